@@ -11,6 +11,7 @@ mod past;
 mod tools;
 
 mod args;
+mod docker_cancel;
 mod docker_plugin;
 mod failure;
 mod help;
@@ -45,6 +46,7 @@ pub fn run() -> ExitCode {
     if let Some(exit) = docker_plugin::answer() {
         return exit.into();
     }
+    docker_cancel::watch();
     completion::complete();
     let args = match Args::read(std::env::args_os()) {
         Ok(args) => args,

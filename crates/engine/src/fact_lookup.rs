@@ -206,6 +206,11 @@ impl Cluster {
             }
             FactQuery::Versions => learned(FactUpdate::Versions(self.versions().await)),
             FactQuery::Login(host) => learned(FactUpdate::Login(host.clone(), self.login_for(host).await)),
+            FactQuery::Build(task) => {
+                let names =
+                    Box::pin(self.docker.build_of(task)).await.map_err(|fault| LookupError::Other(fault.to_string()));
+                learned(FactUpdate::Build(task.clone(), self.learned(names, FactSource::Engine)))
+            }
             FactQuery::Local(text) => {
                 let has = self.docker.has_image(text).await.map_err(|fault| LookupError::Other(fault.to_string()));
                 learned(FactUpdate::Exists(want.clone(), self.learned(has, FactSource::Engine)))
@@ -236,7 +241,7 @@ impl Cluster {
         {
             found.test = about.known().map(|about| about.config.health.clone()).unwrap_or_default();
         }
-        Checkup::new(&found.test, found.last, &found.variables)
+        Checkup::new(&found.test, found.last, &found.variables, &found.command)
     }
 
     /// Asks the registries about the reference in a text.

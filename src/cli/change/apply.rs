@@ -196,8 +196,12 @@ async fn stop_on_signal(out: Out, orders: mpsc::UnboundedSender<SentCommand>) {
         })
     };
     let signal = next().await;
+    let echo = crate::cli::docker_cancel::note_signal();
     out.note("stopping after the current service: the engine cannot stop within a service. A second signal detaches from the change at once");
     let _ = orders.send(SentCommand { command: OperatorCommand::Stop, signal, is_last: true });
+    if let Some(echo) = echo {
+        let _ = tokio::time::timeout(echo, next()).await;
+    }
     let signal = next().await;
     let _ = orders.send(SentCommand { command: OperatorCommand::Detach, signal, is_last: true });
     std::future::pending::<()>().await;

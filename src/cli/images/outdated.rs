@@ -61,7 +61,8 @@ pub async fn survey(
     };
     let details = |facts: &Facts| {
         let of_row = |row: &Outdated| {
-            detailed(row).map(|offers| row.detail_queries(offers.into_iter(), facts)).unwrap_or_default()
+            let details = detailed(row).map(|offers| row.detail_queries(offers.into_iter(), facts));
+            details.into_iter().flatten().chain(row.version_queries.clone())
         };
         rows(facts).iter().flat_map(of_row).collect()
     };
@@ -88,11 +89,12 @@ pub async fn run(cli: &CliContext, asked: &SurveyArgs) -> Result<Exit, Failure> 
 fn as_json(row: &Outdated, world: &World) -> Value {
     let tag = |level| row.offer(level).map(|offer| &offer.tag);
     let offer = |offer: &Offer| json!({ "level": offer.level, "image": offer.image, "built": offer.built, "changes_data": offer.changes_data });
+    let notes: Vec<_> = row.notes.iter().chain(&row.offer_notes).collect();
     json!({
         "name": row.name, "group": world.services.get(&row.service).map(GroupKey::of), "image": row.image, "moved": row.moved,
         "patch": tag(Level::Patch), "minor": tag(Level::Minor), "major": tag(Level::Major),
         "offers": row.offers.iter().map(offer).collect::<Vec<_>>(),
-        "unknown": row.unknown, "notes": row.notes, "built": row.built, "base_outdated": row.base_is_old,
+        "unknown": row.unknown, "notes": notes, "built": row.built, "base_outdated": row.base_is_old,
     })
 }
 

@@ -17,7 +17,7 @@ const LOOKED_UP: usize = 30;
 
 /// Prints the tags of an image's repository, with their ages and digests.
 pub(super) async fn run(session: &Session, image: &ImageRef, asked: &InspectArgs) -> Result<Exit, Failure> {
-    let (cluster, mut facts) = (&session.cluster, Facts::default());
+    let (cluster, mut facts) = (&session.cluster, session.facts());
     let list = |facts: &Facts| {
         let is_open = !facts.tags(image.repository()).answered();
         is_open.then(|| FactQuery::Tags(image.repository().to_owned())).into_iter().collect()

@@ -1,10 +1,11 @@
-//! Signals to commands that follow several clusters, of which one hangs.
+//! Signals to commands, and the cancel by which Docker's CLI replaces them.
 
 use std::os::unix::net::UnixListener;
 
 use rustix::process::{Pid, Signal, kill_process};
 
 use crate::lab::{Program, wait_for};
+use crate::process::machine::Machine;
 use crate::process::secrets::Simulated;
 
 #[test]
@@ -25,4 +26,27 @@ fn a_signal_ends_the_events_of_all_clusters_at_once() {
     let said = running.end().exit(4);
     // Had it waited for that cluster, it would name the call that timed out.
     assert!(said.err.contains("cluster hangs: no answer yet"), "{said:?}");
+}
+
+#[test]
+fn dockers_cancel_stops_a_change_and_counts_once() {
+    for is_to_group in [false, true] {
+        let machine = Machine::start();
+        let socket = machine.home.path().join("plugin");
+        let docker = UnixListener::bind(&socket).unwrap();
+        docker.set_nonblocking(true).unwrap();
+        let program = Program::new(&machine.home.path().join("engine"))
+            .with("DOCKER_CLI_PLUGIN_SOCKET", socket.to_str().unwrap());
+        let pins = ["a", "b"].map(|name| format!("--pin={name}={}:2", machine.app));
+        let running = program.start(&["apply", "shop", &pins[0], &pins[1], "--settle", "1", "--json"]);
+        let connection = wait_for("the plugin", 20, || docker.accept().ok());
+        wait_for("the first update", 60, || machine.image_of("shop_a").contains("app:2").then_some(()));
+        if is_to_group {
+            kill_process(Pid::from_raw(running.pid()).unwrap(), Signal::INT).unwrap();
+        }
+        drop(connection);
+        let said = running.end().json();
+        assert!(said["outcome"] == "detached" && said["units"][0] == "done", "{said}");
+        assert!(machine.image_of("shop_b").contains("app:1"));
+    }
 }

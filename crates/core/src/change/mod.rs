@@ -29,7 +29,6 @@ pub use external_edits::{contradicted, edited_by_others, has_target};
 pub use failure_hints::for_failure;
 pub use next::{Decision, next};
 pub use policy::{ExecutionPolicy, OnFailure, PolicyChoice};
-pub(crate) use probe::PROBE_LABEL;
 pub use probe::{Probe, ProbeAnswer};
 pub use progress::{Progress, StepProgress};
 pub use pull_diagnosis::{AssignedNode, ImageLookups, cause};

@@ -107,6 +107,9 @@ fn failed(plan: &Plan, steps: &[usize], progress: &Progress, mode: ExecutionPoli
         OnFailure::RollBackUnit if progress.state(unit) == StepState::RolledBack || tried => {
             Some(question(Question::Failed { unit }, steps, progress, mode))
         }
+        OnFailure::RollBackUnit if progress.is_past_return(plan, unit) => {
+            Some(if mode.asks { Decision::Ask(Question::Failed { unit }) } else { Decision::EndKeeping(vec![unit]) })
+        }
         OnFailure::RollBackUnit => Some(Decision::RollBack(unit)),
         OnFailure::RollBackAll => Some(going_back(plan, steps, progress, mode)),
     }
@@ -118,6 +121,7 @@ fn going_back(plan: &Plan, steps: &[usize], progress: &Progress, mode: Execution
     let (mut kept, mut carrying) = (Vec::new(), Vec::new());
     for &at in steps.iter().rev().filter(|at| progress.carries(**at)) {
         match plan.steps[at].inverse() {
+            _ if !progress.ordered_back && progress.is_past_return(plan, at) => kept.push(at),
             _ if progress.ordered_back || progress.state(at) != StepState::Done => carrying.push(at),
             Inverse::Needless => {}
             Inverse::OnOrder(_) => kept.push(at),

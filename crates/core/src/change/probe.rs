@@ -5,10 +5,9 @@ use std::fmt;
 use serde::{Deserialize, Serialize};
 
 use crate::swarm::Service;
+use crate::swarm::safety_labels::PROBE_LABEL;
 use crate::text::sanitize::clean;
 
-/// The service label that names a probe.
-pub(crate) const PROBE_LABEL: &str = "pinnace.probe";
 /// The longest text of a probe, in bytes.
 const LONGEST: usize = 1000;
 
@@ -26,7 +25,7 @@ pub struct Probe {
 impl Probe {
     /// Returns the probe that a service's label asks for, if that can be read.
     pub fn of_label(service: &Service) -> Option<Self> {
-        let probe = Self::read(service.label(PROBE_LABEL)?).ok()??;
+        let probe = Self::read(service.safety_label(PROBE_LABEL)?).ok()??;
         Some(Self { published: probe.on_host(service).flatten(), ..probe })
     }
 

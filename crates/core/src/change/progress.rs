@@ -8,7 +8,8 @@ use super::event::{ChangeEvent, ChangeEventKind, StepPhase, TaskLine};
 use super::question::{Concern, OpenQuestion, OperatorCommand, Question};
 use super::wait::Wait;
 use crate::journal::{ChangeSlot, ChangeState, Direction, StepState};
-use crate::plan::{Plan, Step};
+use crate::plan::{NoWayBack, Plan, Step};
+use crate::swarm::has_started;
 use crate::text::problem::Problem;
 use crate::time::Time;
 
@@ -30,6 +31,8 @@ pub struct StepProgress {
     pub ended: Option<Time>,
     /// The tasks as last observed.
     pub tasks: Vec<TaskLine>,
+    /// Whether a new task has started; `None` if no tasks were observed, as after a takeover.
+    pub has_started: Option<bool>,
     /// The engine's update state and message as last observed.
     pub update: String,
     pub wait: Option<Wait>,
@@ -163,9 +166,25 @@ impl Progress {
         self.state(step) == StepState::Done
     }
 
+    /// Returns whether a step that is not done has gone too far for an automatic rollback.
+    pub(super) fn is_past_return(&self, plan: &Plan, at: usize) -> bool {
+        let Some(step) = self.steps.get(at) else { return false };
+        if !matches!(step.state, StepState::Updating | StepState::Failed) || step.direction == Direction::Back {
+            return false;
+        }
+        match plan.steps.get(at).and_then(|step| step.image()?.no_way_back) {
+            Some(NoWayBack::Data) => step.has_started != Some(false),
+            // A canary that stayed would keep its hold for ever.
+            Some(NoWayBack::TagMoved) => !step.hold.stands(),
+            None => false,
+        }
+    }
+
     /// Returns the steps whose newer server has run on data that the image before may not read.
     pub fn with_changed_data<'a>(&self, plan: &'a Plan) -> Vec<&'a Step> {
-        let done = plan.image_updates().filter(|placed| placed.image.changes_data && self.is_done(placed.at));
+        let done = plan.image_updates().filter(|placed| {
+            placed.image.changes_data && (self.is_done(placed.at) || self.is_past_return(plan, placed.at))
+        });
         done.map(|placed| placed.step).collect()
     }
 
@@ -177,7 +196,7 @@ impl Progress {
         let has_none = |at: usize| {
             self.is_done(at) && plan.steps.get(at).and_then(Step::image).is_some_and(|image| image.why_kept().is_some())
         };
-        steps.any(|(at, step)| self.carries(at) && !is_back(step) && !has_none(at))
+        steps.any(|(at, step)| self.carries(at) && !is_back(step) && !has_none(at) && !self.is_past_return(plan, at))
     }
 
     pub fn apply(&mut self, event: &ChangeEvent) {
@@ -257,6 +276,10 @@ impl Progress {
                 step.phases.push((*phase, event.at));
             }
             ChangeEventKind::Tasks { tasks, update, wait, .. } => {
+                if step.direction == Direction::Forward && step.has_started != Some(true) {
+                    let mut fresh = tasks.iter().filter(|task| task.fresh);
+                    step.has_started = Some(fresh.any(|task| has_started(&task.state.clone().into(), &task.error)));
+                }
                 step.tasks.clone_from(tasks);
                 step.update.clone_from(update);
                 step.wait.clone_from(wait);

@@ -4,6 +4,7 @@
 
 use crate::swarm::world::World;
 use crate::swarm::{HealthCheck, HealthState, Service, Task, TaskState};
+use crate::text::passwords::{MASK, replace_passwords};
 use crate::text::sanitize::{clean, cut, quoted};
 
 /// The most characters of a command or an output that are kept.
@@ -22,13 +23,32 @@ pub struct Checkup {
 
 impl Checkup {
     /// Makes it from the engine's words, with the name of each of the variables (`NAME=value`) in the place of its value.
-    pub fn new(test: &[String], last: Result<(i64, String), String>, variables: &[String]) -> Self {
-        let mut values: Vec<(&str, &str)> = variables.iter().filter_map(|entry| entry.split_once('=')).collect();
-        values.retain(|(_, value)| value.len() >= HIDDEN);
-        values.sort_by_key(|(_, value)| std::cmp::Reverse(value.len()));
+    /// Passwords are hidden too: those of the check, and those in the variables and in the task's own `command`.
+    pub fn new(test: &[String], last: Result<(i64, String), String>, variables: &[String], command: &[String]) -> Self {
+        let variables: Vec<(&str, &str)> = variables.iter().filter_map(|entry| entry.split_once('=')).collect();
+        let mut hidden: Vec<(String, String)> = Vec::new();
+        let mut replace = |password: &str| {
+            let variable = variables.iter().find(|(_, value)| *value == password);
+            let shown = variable.map_or_else(|| MASK.to_owned(), |(name, _)| format!("${name}"));
+            // A header's scheme is not always echoed with its token.
+            let token = password.rsplit(' ').next().unwrap_or(password);
+            hidden.extend([password, token].map(|text| (text.to_owned(), shown.clone())));
+            shown
+        };
+        let test = replace_passwords(test, &mut replace);
+        replace_passwords(command, &mut replace);
+        let mut values = Vec::new();
+        for (name, value) in &variables {
+            // In the check, a value such as a URL has lost its password by now.
+            let whole = [(*value).to_owned()];
+            let forms = replace_passwords(&whole, &mut replace).into_iter().chain(whole);
+            values.extend(forms.map(|form| (form, format!("${name}"))));
+        }
+        hidden.append(&mut values);
+        hidden.retain(|(value, _)| value.len() >= HIDDEN);
+        hidden.sort_by_key(|(value, _)| std::cmp::Reverse(value.len()));
         let shown = |text: &str| {
-            let text =
-                values.iter().fold(text.to_owned(), |text, (name, value)| text.replace(value, &format!("${name}")));
+            let text = hidden.iter().fold(text.to_owned(), |text, (value, shown)| text.replace(value, shown));
             cut(clean(&text.split_whitespace().collect::<Vec<_>>().join(" ")), LENGTH)
         };
         let command = test.split_first().filter(|(kind, _)| *kind != "NONE").map(|(_, words)| shown(&words.join(" ")));
@@ -101,9 +121,19 @@ mod tests {
     fn values_of_variables_are_replaced_by_their_names() {
         let words = |text: &str| text.split(' ').map(str::to_owned).collect::<Vec<_>>();
         let last = Ok((1, "AUTH hunter22\n  failed\x1b[2J".to_owned()));
-        let found = Checkup::new(&words("CMD redis-cli -a hunter22 -n 1"), last, &words("PW=hunter22 DB=1"));
+        let found = Checkup::new(&words("CMD redis-cli -a hunter22 -n 1"), last, &words("PW=hunter22 DB=1"), &[]);
         assert_eq!(found.command.unwrap(), "redis-cli -a $PW -n 1");
         assert!(found.last.is_ok_and(|last| last.starts_with("exit 1: AUTH $PW failed") && !last.contains('\x1b')));
-        assert_eq!(Checkup::new(&words("NONE"), Err(String::new()), &[]).command, None);
+        assert_eq!(Checkup::new(&words("NONE"), Err(String::new()), &[], &[]).command, None);
+    }
+
+    #[test]
+    fn a_password_is_hidden_wherever_it_appears_again() {
+        let words = |text: &str| text.split(' ').map(str::to_owned).collect::<Vec<_>>();
+        let test = words("CMD check first second db://u:first@db --token third");
+        let last = Ok((1, "third is wrong".to_owned()));
+        let found = Checkup::new(&test, last, &words("URL=db://u:first@db"), &words("--requirepass second"));
+        assert_eq!(found.command.unwrap(), "check *** *** $URL --token ***");
+        assert_eq!(found.last.unwrap(), "exit 1: *** is wrong");
     }
 }

@@ -10,6 +10,7 @@ pub(crate) mod release;
 pub mod search;
 pub mod tag;
 pub mod updates;
+pub(crate) mod version_tags;
 
 pub use reference::{
     Digest, ImageRef, Platform, RefError, apart, digest_of, image_at, is_shown_as, same, short, with_short_digest,

@@ -22,13 +22,19 @@ const COUNTERS: [&str; 5] = ["r", "ls", "b", "p", "cu"];
 /// The words after which a number counts builds, as in pgEdge's `standard-2`. After any other it may name a variant: `debian-12`.
 const BEFORE_COUNTERS: [&str; 7] = ["standard", "minimal", "build", "rev", "patch", "hotfix", "security"];
 
+/// The words that may name a variant as well as a prerelease.
+const PREVIEWS: [&str; 14] = [
+    "alpha", "beta", "rc", "dev", "develop", "nightly", "canary", "edge", "next", "unstable", "test", "testing", "ea",
+    "snapshot",
+];
+
 /// What the tags of one variant and precision have in common.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Shape {
     has_v: bool,
     /// The count of the version's numbers; `None` if a build number makes any count exact.
     pub precision: Option<usize>,
-    variant: Vec<String>,
+    pub variant: Vec<String>,
     /// The letters of each counter, and the count of its numbers.
     builds: Vec<(String, usize)>,
 }
@@ -45,13 +51,13 @@ pub(crate) struct Place {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Release {
     /// The letters before the version, without a `v`.
-    prefix: String,
+    pub prefix: String,
     has_v: bool,
     pub version: Version,
     pub scheme: TagScheme,
     stage: Stage,
     /// The words that name a variant, in which a smaller number is not older: `debian`, `12`, `php8.2`.
-    variant: Vec<String>,
+    pub variant: Vec<String>,
     /// The numbers that count the builds of this version and variant, each with its letters.
     builds: Vec<(String, Version)>,
 }
@@ -123,6 +129,23 @@ impl Release {
 
     pub(crate) fn is_final(&self) -> bool {
         self.stage == Stage::Final
+    }
+
+    pub(crate) fn may_be_preview(&self) -> bool {
+        let mut words = self.variant.iter().filter_map(|word| word.split(|c: char| !c.is_ascii_alphabetic()).next());
+        words.any(|word| PREVIEWS.contains(&word))
+    }
+
+    /// Splits the variant into its words and the dotted versions of what the image bundles: `vectorchord` and 0.4.3.
+    pub(crate) fn bundled(&self) -> (Vec<&str>, Vec<Version>) {
+        let (mut names, mut versions) = (Vec::new(), Vec::new());
+        for word in &self.variant {
+            let (name, number) = word.split_at(word.find(|c: char| c.is_ascii_digit()).unwrap_or(word.len()));
+            let version = Version::parse(number).filter(|version| version.numbers().len() > 1);
+            names.push(if version.is_some() { name } else { word });
+            versions.extend(version);
+        }
+        (names, versions)
     }
 
     /// Returns what all releases of its variant and precision have in common, and its place among them.
@@ -206,6 +229,16 @@ pub(crate) fn whole_tag(pattern: &str) -> Result<regex::Regex, String> {
     if regex.captures_len() > 1 { Ok(regex) } else { Err("it has no group in parentheses for a number".to_owned()) }
 }
 
+/// Returns the numbers that the groups of a pattern find in a tag.
+pub(crate) fn numbers_by(pattern: &regex::Regex, tag: &str) -> Option<Vec<u64>> {
+    pattern
+        .captures(tag)?
+        .iter()
+        .skip(1)
+        .map(|group| group.map_or(Some(0), |group| group.as_str().parse().ok()))
+        .collect()
+}
+
 fn is_commit(word: &str) -> bool {
     let has = |kind: fn(&u8) -> bool| word.as_bytes().iter().any(kind);
     word.len() >= 7
@@ -227,6 +260,9 @@ fn stage(word: &str) -> Option<Stage> {
     Some(match counted(word)? {
         // Without a number, `dev` names a variant with tools.
         ("dev", Some(number)) => Stage::Development(number),
+        // Without the dot, `b08` counts builds.
+        ("a", Some(number)) if word.contains('.') => Stage::Alpha(number),
+        ("b", Some(number)) if word.contains('.') => Stage::Beta(number),
         ("alpha", number) => Stage::Alpha(number.unwrap_or(0)),
         ("beta", number) => Stage::Beta(number.unwrap_or(0)),
         ("m" | "milestone", Some(number)) => Stage::Milestone(number),

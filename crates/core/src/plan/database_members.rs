@@ -66,7 +66,8 @@ impl<'a> Planner<'a> {
 
     /// Adds a finding if the plan restarts several members of a database.
     pub(crate) fn note_members(&mut self) {
-        for places in self.databases(|step| step.action.is_active() && step.effect.restarts > 0 && !step.has_party()) {
+        let is_watched = |step: &Step| step.via().is_some() || step.members().next().is_some();
+        for places in self.databases(|step| step.action.is_active() && step.effect.restarts > 0 && !is_watched(step)) {
             let members: Vec<(&Step, &Service)> =
                 places.iter().map(|at| &self.steps[*at]).filter_map(|step| Some((step, self.service(step)?))).collect();
             let found = match self.group.kind {

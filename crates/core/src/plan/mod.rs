@@ -43,6 +43,7 @@ pub use precautions::forbids_canary;
 pub use record::ChangeRecord;
 pub use saved::{SavedPlan, SavedPlanError};
 pub use steps::gate::{Canary, GateWait, PlannedGate, Pull};
+pub use steps::image::NoWayBack;
 pub use steps::image::judge::{assess_canary, assess_image};
 pub use steps::image::pace::{Pace, PaceChoice, PaceMeans};
 pub use steps::image::{CredentialOrigin, ImageStep};

@@ -7,11 +7,11 @@ use super::{NodeAction, PlanKind, Step};
 use crate::image::registry::FactQuery;
 use crate::plan::finding::{Code, Finding, Severity};
 use crate::swarm::databases::patroni::{
-    Doubt, LABEL, Member, MemberRule, MemberService, PatroniCluster, PlannedRole, Situation, Source, Survey, Way,
-    doubts,
+    Doubt, Member, MemberRule, MemberService, PatroniCluster, PlannedRole, Situation, Source, Survey, Way, doubts,
 };
 use crate::swarm::databases::{DatabaseQuery, DatabaseReport, Effort, Respondent};
 use crate::swarm::id::ServiceId;
+use crate::swarm::safety_labels::PATRONI_LABEL;
 use crate::swarm::{GroupKey, Service, member_of};
 use crate::text::name_list::join_names;
 
@@ -191,8 +191,9 @@ impl<'a> Planner<'a> {
                 "replication cannot be checked, so the change pauses after each member"
             };
             let message = format!("Patroni cannot be reached ({why}): {instead}");
-            let hint =
-                format!("set the label `{LABEL}` (`port=N,tls`), or look at `patronictl list` before each member");
+            let hint = format!(
+                "set the label `{PATRONI_LABEL}` (`port=N,tls`), or look at `patronictl list` before each member"
+            );
             return Finding::new(Severity::Warning, Code::PatroniUnreachable, subject, message).hint(hint);
         }
         let rule = match self.kind {
@@ -228,7 +229,7 @@ impl<'a> Planner<'a> {
 fn doubt(service: &Service) -> Option<Finding> {
     Some(match doubts(service)? {
         Doubt::Label(mistake) => {
-            let message = format!("`{LABEL}`: {mistake}");
+            let message = format!("`{PATRONI_LABEL}`: {mistake}");
             let finding = Finding::new(Severity::Warning, Code::PatroniLabel, member_of(service), message);
             finding.hint("it takes `off`, or any of `port=N,tls,user=NAME,secret=NAME`; until then it counts as empty")
         }

@@ -90,6 +90,8 @@ pub(super) struct Planner<'a> {
     pub(super) projected: BTreeMap<ServiceId, Service>,
     /// The image, platforms and force counter that each service gets from its step.
     pub(super) targets: BTreeMap<ServiceId, EditableFields>,
+    /// The services whose step only adds the digest of the build that runs.
+    pub(super) kept_builds: BTreeSet<ServiceId>,
     /// The names in the operator's choice of parts that were found.
     pub(super) used_choices: BTreeSet<String>,
     /// What the control plane says of the group.
@@ -126,6 +128,7 @@ impl<'a> Planner<'a> {
             pins_after: None,
             projected: BTreeMap::new(),
             targets: BTreeMap::new(),
+            kept_builds: BTreeSet::new(),
             used_choices: BTreeSet::new(),
             managed: None,
             ends_hold: None,
@@ -254,6 +257,7 @@ impl<'a> Planner<'a> {
         self.leave_held_service();
         self.mark_unverified();
         self.offer_login();
+        self.mark_one_way_updates();
         self.take_care();
         self.guard_members();
         self.busy();
@@ -264,6 +268,7 @@ impl<'a> Planner<'a> {
         self.block();
         self.annotate(&planned);
         self.note_delays();
+        self.note_builds();
         self.note_members();
         self.say_if_idle();
         self.findings = gathered(std::mem::take(&mut self.findings));

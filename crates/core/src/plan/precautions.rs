@@ -1,14 +1,15 @@
 //! Which steps pull first, have a canary and are probed; and the end of a hold that stands in a plan's way.
 
 use super::goal::Scope;
-use super::planner::Planner;
+use super::planner::{Planner, about};
 use super::steps::gate::{Canary, PlannedGate, Pull};
-use super::{EndedHold, Plan, PlanKind, Step, StepAction};
-use crate::change::{PROBE_LABEL, Probe};
+use super::{EndedHold, NoWayBack, Plan, PlanKind, Step, StepAction};
+use crate::change::Probe;
 use crate::plan::finding::{Code, Finding, Severity};
 use crate::swarm::id::NodeId;
+use crate::swarm::safety_labels::{self, PROBE_LABEL};
 use crate::swarm::world::World;
-use crate::swarm::{Database, GroupKey, Service, TaskState, admits, candidates};
+use crate::swarm::{Database, GroupKey, MemberRole, Service, TaskState, admits, candidates};
 use crate::text::name_list::plural;
 
 /// Returns why a step can have no canary of so many tasks.
@@ -18,6 +19,9 @@ pub fn forbids_canary(step: &Step, service: &Service, tasks: u64) -> Option<Stri
         _ if service.mode.is_job() => "it is a job: an update runs it again, and replaces no task".to_owned(),
         _ if Database::of(service).is_some() => {
             "it is a database: its versions must not run side by side for long".to_owned()
+        }
+        _ if step.image().is_some_and(|image| image.no_way_back == Some(NoWayBack::Data)) => {
+            "its first new task changes the data, so a canary could not be taken back".to_owned()
         }
         restarts if restarts <= tasks => {
             format!("it replaces {restarts} {}, so none would wait", plural(usize::from(restarts != 1) + 1, "task"))
@@ -84,6 +88,11 @@ impl Planner<'_> {
             if !step.action.is_active() {
                 continue;
             }
+            // A label does not hold up a rollback.
+            let severity = if self.kind == PlanKind::Rollback { Severity::Info } else { Severity::Warning };
+            for mistake in safety_labels::mistakes(service).into_iter().chain(MemberRole::mistake(service)) {
+                self.findings.push(about(service, severity, Code::LabelIgnored, mistake.why).hint(mistake.hint));
+            }
             let pull = self.pull(&step, service).unwrap_or_default();
             let probe = self.probe(&step, service);
             let health_check = self.has_health_check(&step, self.subject(&service.id).unwrap_or(service));
@@ -147,7 +156,7 @@ impl Planner<'_> {
     /// Returns the probe of a step. A label does not hold up a rollback.
     fn probe(&mut self, step: &Step, service: &Service) -> Option<Probe> {
         let chosen = self.options.care.probe.as_deref();
-        let text = if self.kind == PlanKind::Rollback { chosen } else { chosen.or(service.label(PROBE_LABEL)) }?;
+        let text = if self.kind == PlanKind::Rollback { chosen } else { chosen.or(service.safety_label(PROBE_LABEL)) }?;
         let (why, hint) = match Probe::read(text) {
             Ok(None) => return None,
             Ok(_) if service.mode.is_job() || step.effect.restarts == 0 => return None,

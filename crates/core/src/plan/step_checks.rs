@@ -40,6 +40,7 @@ impl Planner<'_> {
             if self.kind != PlanKind::Pin
                 && !same(&image.to.image, service.image())
                 && let Ok(target) = ImageRef::parse(&image.to.image)
+                && !self.kept_builds.contains(&service.id)
             {
                 let target = as_looked_up(target, facts);
                 let goes_back = is_rollback && step.action == StepAction::Rollback;

@@ -4,6 +4,7 @@
 use super::{GroupKey, ROLE, Service, is_postgres, member_of};
 use crate::image::ImageRef;
 use crate::image::product::Product;
+use crate::text::problem::Problem;
 use crate::text::sanitize::clean;
 
 /// A bind mount or a named volume that the tasks of a service write to.
@@ -56,12 +57,18 @@ pub(crate) enum MemberRole {
 
 impl MemberRole {
     pub(crate) fn of(service: &Service) -> Self {
-        Self::named(service.label(ROLE))
+        Self::named(service.safety_label(ROLE))
+    }
+
+    /// Describes a service's label if it names no known role.
+    pub(crate) fn mistake(service: &Service) -> Option<Problem> {
+        let role = service.safety_label(ROLE).filter(|role| Self::named(Some(role)) == Self::Unknown)?;
+        Some(Problem::new(format!("`{ROLE}` is ignored: `{role}` is not a known role"), "write `primary` or `replica`"))
     }
 
     pub(crate) fn named(role: Option<&str>) -> Self {
         match role.map(|role| role.trim().to_lowercase()).as_deref() {
-            Some("replica" | "standby" | "secondary") => Self::Replica,
+            Some("replica" | "standby" | "secondary" | "slave" | "follower") => Self::Replica,
             Some("primary" | "leader" | "master") => Self::Primary,
             _ => Self::Unknown,
         }

@@ -11,6 +11,7 @@ mod health;
 pub mod id;
 pub mod logs;
 mod placement;
+pub mod safety_labels;
 pub mod secret_reference;
 pub mod selector;
 mod servers;
@@ -52,6 +53,7 @@ pub use spec_parts::{
     SpecPart, TEMPLATE, TemplateParts, is_bookkeeping,
 };
 pub(crate) use spec_parts::{PartDifference, part_differences};
+pub(crate) use task::has_started;
 pub(crate) use task::tasks_by_slot;
 pub use task::{RestartLimit, Task, is_about_image, share_slot};
 pub(crate) use tasks_ended_by_scaling::scale_down;

@@ -1,5 +1,7 @@
 //! The names in a service spec: ports, mounts, networks, secrets, configs and environment variables, without any value.
 
+use std::collections::BTreeMap;
+
 use crate::swarm::secret_reference::SecretReference;
 
 /// A list of names in one allocation, because each of thousands of services has dozens.
@@ -41,6 +43,8 @@ pub struct SpecNames {
     /// The secrets and configs as the engine identifies them.
     pub references: Vec<SecretReference>,
     pub command: CommandSigns,
+    /// The labels of the container that look like safety labels, with their values.
+    pub safety_labels: BTreeMap<String, String>,
 }
 
 /// What the command and the health check of a spec say about its program; their arguments may hold secrets.

@@ -208,6 +208,15 @@ impl Task {
     }
 }
 
+/// Returns whether the state and the error of a task show that its program has started.
+pub(crate) fn has_started(state: &TaskState, error: &str) -> bool {
+    match state {
+        TaskState::Starting | TaskState::Running | TaskState::Complete => true,
+        TaskState::Failed => !error.contains("starting container failed"),
+        _ => false,
+    }
+}
+
 // The series of tasks that replace each other: the slots of a replicated service, the nodes of a global one.
 
 /// The key of a series of tasks: a slot number, or a node id for global services.

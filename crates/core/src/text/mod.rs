@@ -2,6 +2,7 @@
 
 pub mod fuzzy;
 pub mod name_list;
+pub mod passwords;
 pub mod problem;
 pub mod redacted;
 pub mod sanitize;

@@ -20,6 +20,7 @@ use serde_json::value::RawValue;
 
 use super::{spec_fields, spec_parts};
 use pinnace_core::image::Platform;
+use pinnace_core::swarm::safety_labels::resembled;
 use pinnace_core::swarm::secret_reference::{SecretKind, SecretReference};
 use pinnace_core::swarm::{
     Availability, CommandSigns, ComparedSpecs, FailureAction, HealthCheck, Node, NodeState, OuterParts, PORTS,
@@ -349,6 +350,8 @@ fn spec_names(spec: &Value) -> SpecNames {
     let variable = |entry: &Value| entry.as_str().map(|entry| clean(entry.split('=').next().unwrap_or_default()));
     let secrets = container("/Secrets").map(|entry| reference(entry, SecretKind::Secret, "Secret"));
     let configs = container("/Configs").map(|entry| reference(entry, SecretKind::Config, "Config"));
+    let mut safety_labels = labels(spec, "/TaskTemplate/ContainerSpec/Labels");
+    safety_labels.retain(|key, _| resembled(key).is_some());
     SpecNames {
         ports: list(spec, "/EndpointSpec/Ports").iter().map(port).collect(),
         mounts: container("/Mounts").map(mount).collect(),
@@ -358,6 +361,7 @@ fn spec_names(spec: &Value) -> SpecNames {
         environment: container("/Env").filter_map(variable).collect(),
         references: secrets.chain(configs).collect(),
         command: command_signs(spec),
+        safety_labels,
     }
 }
 

@@ -35,6 +35,7 @@ mod service_update;
 mod spec_fields;
 mod spec_parts;
 mod splice;
+mod task_build;
 mod task_health;
 mod tls;
 

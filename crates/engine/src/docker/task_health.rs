@@ -13,6 +13,8 @@ pub(crate) struct TaskHealth {
     /// The exit code and the output of its last run, or why they are not known.
     pub last: Result<(i64, String), String>,
     pub variables: Vec<String>,
+    /// The task's own command, with its arguments.
+    pub command: Vec<String>,
 }
 
 fn words(list: &Value) -> Vec<String> {
@@ -36,7 +38,13 @@ impl Docker {
             Ok((run["ExitCode"].as_i64().unwrap_or(-1), run["Output"].as_str().unwrap_or_default().to_owned()))
         });
         let image = spec["Image"].as_str().unwrap_or_default().to_owned();
-        TaskHealth { image, test, last, variables: words(&spec["Env"]) }
+        TaskHealth {
+            image,
+            test,
+            last,
+            variables: words(&spec["Env"]),
+            command: [words(&spec["Command"]), words(&spec["Args"])].concat(),
+        }
     }
 
     async fn container(&self, id: &str) -> Result<Value, String> {

@@ -8,6 +8,7 @@ use serde_json::Value;
 use pinnace_core::image::product::{is_version_variable, version_numbers};
 use pinnace_core::image::registry::{BuildStep, ImageConfig};
 use pinnace_core::image::{Digest, Platform};
+use pinnace_core::text::passwords::without_passwords;
 use pinnace_core::text::sanitize::clean;
 use pinnace_core::time::Time;
 
@@ -64,7 +65,7 @@ pub(super) fn read(body: &[u8]) -> ParsedImageConfig {
         workdir: text(&run["WorkingDir"]),
         stop_signal: text(&run["StopSignal"]),
         // `NONE` disables an inherited health check.
-        health: if health.first().is_some_and(|it| it == "NONE") { Vec::new() } else { health },
+        health: if health.first().is_some_and(|it| it == "NONE") { Vec::new() } else { without_passwords(&health) },
         versions: version_numbers(&entries, &env),
         env,
         history: items(&all["history"]).take(MANY).map(step).collect(),

@@ -120,7 +120,7 @@ fn after(from: &Uri, headers: &HeaderMap, cut: &mut bool) -> Option<Uri> {
 
 /// Returns the URL of `<…>; rel="next"` in a `Link` header (RFC 8288); an error for a text that holds no link, as it may
 /// be meant to name the next page.
-fn next_of(links: &str) -> Result<Option<String>, ()> {
+pub(super) fn next_of(links: &str) -> Result<Option<String>, ()> {
     let mut rest = links;
     if !rest.trim().is_empty() && !rest.contains('<') {
         return Err(());

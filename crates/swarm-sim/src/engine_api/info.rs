@@ -153,6 +153,15 @@ pub(super) fn containers(world: &World, call: &EngineCall) -> String {
     array(all)
 }
 
+/// Describes the image of a container on this node, by its id. As in containerd's store, that is its digest.
+pub(super) fn image(world: &World, call: &EngineCall, id: &str) -> Option<String> {
+    let tasks = own(world, call)?.tasks.iter().filter_map(|task| world.find_task(task).ok());
+    let images = tasks.filter(|task| task.runs.as_deref() == Some(id)).filter_map(|task| task.spec.named.as_ref());
+    let names: std::collections::BTreeSet<_> =
+        images.map(|image| format!("{}/{}@{id}", image.host, image.repository)).collect();
+    (!names.is_empty()).then(|| json!({ "Id": id, "RepoDigests": names }).to_string())
+}
+
 fn network_value(network: &Network) -> Value {
     json!({ "Name": network.name, "Id": network.id.as_ref(), "Created": rfc3339(network.created), "Scope": "swarm",
         "Driver": network.driver, "EnableIPv6": false, "IPAM": { "Driver": "default", "Options": null, "Config": [] },

@@ -189,6 +189,9 @@ async fn route(sim: &Arc<Sim>, call: EngineCall) -> Result<Response<Body>, ApiEr
         ("POST", ["auth"]) => told(sim.with(|world| distribution::login(world, &call))),
         ("GET", ["distribution", .., "json"]) => distribution::look(sim, &call).await,
         ("GET", ["containers", "json"]) => told(Ok((200, sim.with(|world| info::containers(world, &call))))),
+        ("GET", ["images", id, "json"]) if let Some(image) = sim.with(|world| info::image(world, &call, id)) => {
+            told(Ok((200, image)))
+        }
         ("POST", ["containers", _, "exec"]) => sim.with(|world| beside::create_exec(world, &call)),
         ("POST", ["exec", _, "start"]) => sim.with(|world| beside::start_exec(world, &call)),
         ("GET", ["networks"]) => told(Ok((200, sim.with(|world| info::networks(world))))),

@@ -261,6 +261,7 @@ fn query_answer(condition: Condition, cluster: ClusterId, want: FactQuery) -> Op
         }
         FactQuery::Packages(_)
         | FactQuery::Secret { .. }
+        | FactQuery::Build(_)
         | FactQuery::Local(_)
         | FactQuery::Digest(_)
         | FactQuery::Signature(_)

@@ -1,5 +1,7 @@
 //! What a new version does to a product's data, in every kind of plan; and specs that name a removed secret or config.
 
+mod builds;
+mod no_way_back;
 mod removed_secrets;
 
 use std::fmt::Write as _;
@@ -78,6 +80,24 @@ const PAIRS: &[(&str, &str, &str, &str)] = &[
     ("mongo", "2021.12.16", "7.0.1", ""),
     ("mongo-express", "0.54.0", "1.0.2", ""),
     ("elasticsearch", "8.19.3", "9.1.3", "warning major-jump"),
+    ("elasticsearch", "7.16.3", "8.1.0", "error major-jump"),
+    ("elasticsearch", "8.17.4", "9.0.1", "error major-jump"),
+    ("elasticsearch", "8.18.2", "9.0.1", "warning major-jump"),
+    ("elasticsearch", "8.18.2", "9.1.3", "error major-jump"),
+    ("elasticsearch", "8.17.0", "8.17.4", ""),
+    ("mysql", "8.4.6", "26.7.0", "error major-jump"),
+    ("mysql", "9.7.1", "26.10.0", "warning major-jump"),
+    ("mongo", "8.0.4", "8.3.1", "warning major-jump"),
+    ("mongo", "8.2.1", "9.0.0", "error major-jump"),
+    ("mongo", "8.0.4", "9.0.0", "warning major-jump"),
+    ("clickhouse", "24.12.1", "25.3.2", ""),
+    ("clickhouse", "24.3.1", "25.8.2", "warning major-jump"),
+    ("gitlab-ce", "14.0.12-ce.0", "14.9.5-ce.0", "error major-jump"),
+    ("gitlab-ce", "14.0.12-ce.0", "14.3.6-ce.0", ""),
+    ("spilo", "16", "17", ""),
+    ("spilo", "17", "16", "warning downgrade"),
+    ("spilo", "12", "17", "error major-jump"),
+    ("pgedge-postgres", "17.12-spock5.0.14-standard-1", "17.12-spock6.0.0-beta2-standard-1", "error major-jump"),
     ("minio/minio", "RELEASE.2025-04-22T22-12-26Z", "RELEASE.2024-08-17T01-24-54Z", "warning downgrade"),
     ("eclipse-temurin", "21.0.8_9-jre", "8u462-b08-jre", "warning downgrade"),
     ("traefik", "v3.5.0", "v3.5.0-rc2", "warning downgrade"),

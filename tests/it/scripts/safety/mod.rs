@@ -2,6 +2,7 @@
 
 pub(super) mod admission;
 mod guards;
+mod labels;
 mod protected;
 mod read_only;
 mod slips;

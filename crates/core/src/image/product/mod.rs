@@ -46,8 +46,30 @@ pub(crate) struct DataStep {
     /// 16.4 and 16.10 do not.
     minor_is_safe_from: u64,
     pub upgrade: Upgrade,
+    /// The stops that only some versions have to make.
+    detours: &'static [Detour],
+    refusal: Refusal,
     /// The product's own instructions, as the beginning of a hint.
     pub advice: &'static str,
+}
+
+/// Data of `from` or later has to pass through a release on its way to `to` or later.
+#[derive(Debug, PartialEq, Eq)]
+struct Detour {
+    from: &'static [u64],
+    through: &'static [u64],
+    to: &'static [u64],
+}
+
+/// The updates after which the older server refuses the data, as soon as the newer one has started on it.
+#[derive(Debug, PartialEq, Eq)]
+enum Refusal {
+    NotKnown,
+    AnyUpdate,
+    /// Another second number within this major version.
+    MinorOf(u64),
+    /// Any but a patch from one of these versions, or from a later one of its series.
+    ExceptPatchesFrom(&'static [[u64; 3]]),
 }
 
 /// The way in which data gets to a newer release series.
@@ -57,6 +79,8 @@ pub(crate) enum Upgrade {
     Migration,
     /// The newer server converts the data of any older one.
     InPlace,
+    /// Like `InPlace`, but versions are year and month, and those within twelve months share their data.
+    InPlaceAfterAYear,
     /// The newer server converts the data of the major version before it.
     InPlaceByMajor,
     /// The newer server converts the data, unless one of these series is skipped.
@@ -125,6 +149,12 @@ impl Product {
     }
 }
 
+/// Returns how many PostgreSQL majors before its own an image can run. Spilo runs the one that wrote the data
+/// (zalando/spilo, `PGOLDVERSIONS` in its Dockerfile).
+pub(crate) fn earlier_majors_in(image: &ImageRef) -> u64 {
+    if name_words(image).any(|word| word == "spilo") { 4 } else { 0 }
+}
+
 /// Returns the words of the last part of a repository's name.
 fn name_words(image: &ImageRef) -> impl Iterator<Item = &str> {
     image.path.rsplit('/').next().unwrap_or_default().split(['-', '_', '.'])
@@ -163,7 +193,35 @@ impl DataStep {
 
     /// Returns whether a version has all the numbers that decide about the data; `mysql:8` does not.
     pub(crate) fn is_decided_by(&self, version: &Version) -> bool {
-        version.numbers().len() >= self.numbers(version)
+        version.numbers().len() >= if self.refusal == Refusal::NotKnown { self.numbers(version) } else { 3 }
+    }
+
+    /// Returns whether the data has to be converted or migrated between two versions.
+    pub(crate) fn separates(&self, one: &Version, other: &Version) -> bool {
+        if self.upgrade == Upgrade::InPlaceAfterAYear {
+            let months =
+                |version: &Version| (12 * version.major()).saturating_add(*version.numbers().get(1).unwrap_or(&12));
+            return months(one).abs_diff(months(other)) > 12;
+        }
+        self.series(one).compare(&self.series(other)).is_ne()
+    }
+
+    /// Returns whether `old` refuses the data once `new` has started on it.
+    pub(crate) fn is_one_way(&self, old: &Version, new: &Version) -> bool {
+        // A server that is too new for the data does not touch it.
+        if old.compare(new).is_ge() || self.skipped(old, new).is_some() {
+            return false;
+        }
+        let is_patch = old.first(2) == new.first(2);
+        match self.refusal {
+            Refusal::NotKnown => false,
+            Refusal::AnyUpdate => true,
+            Refusal::MinorOf(major) => !is_patch && old.major() == major && new.major() == major,
+            Refusal::ExceptPatchesFrom(firsts) => {
+                let is_from = |first: &[u64; 3]| old.numbers().starts_with(&first[..2]) && old.numbers() >= &first[..];
+                !(is_patch && firsts.iter().any(is_from))
+            }
+        }
     }
 
     fn numbers(&self, version: &Version) -> usize {
@@ -173,8 +231,14 @@ impl DataStep {
     /// Returns the first series between two that the data has to pass through, if any.
     pub fn skipped(&self, old: &Version, new: &Version) -> Option<Version> {
         let is_between = |stop: &Version| (old.compare(stop), stop.compare(new)) == (Ordering::Less, Ordering::Less);
+        for detour in self.detours {
+            let [from, through, to] = [detour.from, detour.through, detour.to].map(Version::of);
+            if old.compare(&from).is_ge() && new.compare(&to).is_ge() && is_between(&through) {
+                return Some(through);
+            }
+        }
         match self.upgrade {
-            Upgrade::Migration | Upgrade::InPlace => None,
+            Upgrade::Migration | Upgrade::InPlace | Upgrade::InPlaceAfterAYear => None,
             Upgrade::InPlaceByMajor => Some(Version::of(&[old.major() + 1])).filter(is_between),
             Upgrade::InPlaceThrough(stops) => stops.iter().filter_map(|stop| Version::parse(stop)).find(is_between),
         }

@@ -1,6 +1,6 @@
 //! Which releases of a product are worth an update: some lines are short-lived, and some cannot be skipped.
 
-use super::{Product, Upgrade};
+use super::{DataStep, Product, Upgrade};
 use crate::image::ImageRef;
 use crate::image::tag::Version;
 
@@ -36,7 +36,23 @@ const NAMED: [(&[&str], Named); 6] = [
 ];
 
 /// GitLab's required upgrade stops before 17.5; from then on they are x.2, x.5, x.8 and x.11 (docs.gitlab.com, "Upgrade paths").
-const OLD_GITLAB_STOPS: [[u64; 2]; 7] = [[15, 0], [15, 4], [15, 11], [16, 3], [16, 7], [16, 11], [17, 3]];
+const OLD_GITLAB_STOPS: [[u64; 2]; 15] = [
+    [13, 0],
+    [13, 1],
+    [13, 8],
+    [13, 12],
+    [14, 0],
+    [14, 3],
+    [14, 9],
+    [14, 10],
+    [15, 0],
+    [15, 4],
+    [15, 11],
+    [16, 3],
+    [16, 7],
+    [16, 11],
+    [17, 3],
+];
 
 impl ReleaseLines {
     /// Returns the policy of an image whose tag begins with this version.
@@ -73,14 +89,22 @@ impl ReleaseLines {
         }
     }
 
+    /// Returns the first required stop that an update of GitLab leaves out.
+    pub(crate) fn skipped_gitlab_stop(self, old: &[u64], new: &[u64]) -> Option<Version> {
+        let (Some(Named::GitLab), [major, minor, ..], [new_major, new_minor, ..]) = (self.name, old, new) else {
+            return None;
+        };
+        let regular = (*major..=major + 1)
+            .flat_map(|major| [2, 5, 8, 11].map(|minor| [major, minor]))
+            .filter(|stop| *stop >= [17, 5]);
+        let mut stops = OLD_GITLAB_STOPS.into_iter().chain(regular);
+        stops.find(|stop| [*major, *minor] < *stop && *stop < [*new_major, *new_minor]).map(|stop| Version::of(&stop))
+    }
+
     /// Returns whether an update leaves out a release that it has to pass through.
     pub(crate) fn skips(self, old: &[u64], new: &[u64]) -> bool {
-        if let (Some(Named::GitLab), [major, minor, ..], [new_major, new_minor, ..]) = (self.name, old, new) {
-            let regular = (*major..=major + 1)
-                .flat_map(|major| [2, 5, 8, 11].map(|minor| [major, minor]))
-                .filter(|stop| *stop >= [17, 5]);
-            let mut stops = OLD_GITLAB_STOPS.into_iter().chain(regular);
-            return stops.any(|stop| [*major, *minor] < stop && stop < [*new_major, *new_minor]);
+        if self.skipped_gitlab_stop(old, new).is_some() {
+            return true;
         }
         let Some(step) = self.product.and_then(|product| product.data_step.as_ref()) else { return false };
         // A stop within the present major is offered beside the next major, as its `minor`.
@@ -94,10 +118,23 @@ impl ReleaseLines {
     }
 }
 
+/// Returns the rules of an image's product, with its versions in the image's tag and in another one.
+fn versions(image: &ImageRef, tag: &str) -> Option<(&'static DataStep, [Option<Version>; 2])> {
+    let product = Product::of_image(image)?;
+    let other = ImageRef { tag: Some(tag.to_owned()), ..image.clone() };
+    Some((product.data_step.as_ref()?, [image, &other].map(|image| product.named_version(image, None))))
+}
+
 /// Returns whether another tag of an image's repository names a version that changes the data.
 pub(crate) fn changes_data(image: &ImageRef, tag: &str) -> bool {
-    let Some(product) = Product::of_image(image) else { return false };
-    let Some(step) = &product.data_step else { return false };
-    let series = |image: &ImageRef| product.named_version(image, None).map(|version| step.series(&version));
-    series(image) != series(&ImageRef { tag: Some(tag.to_owned()), ..image.clone() })
+    match versions(image, tag) {
+        Some((step, [Some(old), Some(new)])) => step.separates(&old, &new),
+        Some((_, [old, new])) => old != new,
+        None => false,
+    }
+}
+
+/// Returns whether an image refuses its data after an update to another tag of its repository.
+pub(crate) fn is_one_way(image: &ImageRef, tag: &str) -> bool {
+    matches!(versions(image, tag), Some((step, [Some(old), Some(new)])) if step.is_one_way(&old, &new))
 }

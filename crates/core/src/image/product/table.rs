@@ -1,6 +1,7 @@
 //! The known products. Folders and variables are those of the products' official images, and of Bitnami's.
+//! `docs/databases.md` names the source of each rule.
 
-use super::{DataStep, Product, Upgrade};
+use super::{DataStep, Detour, Product, Refusal, Upgrade};
 
 /// A database of which only the names and folders are known.
 const DATABASE: Product = Product {
@@ -17,6 +18,14 @@ const DATABASE: Product = Product {
 
 const ALWAYS: u64 = 0;
 const NEVER: u64 = u64::MAX;
+
+const BY_MAJOR: DataStep = DataStep {
+    minor_is_safe_from: ALWAYS,
+    upgrade: Upgrade::InPlace,
+    detours: &[],
+    refusal: Refusal::NotKnown,
+    advice: "",
+};
 
 pub(super) const POSTGRESQL: Product = Product {
     name: "PostgreSQL",
@@ -45,6 +54,7 @@ pub(super) const POSTGRESQL: Product = Product {
         minor_is_safe_from: 10,
         upgrade: Upgrade::Migration,
         advice: "migrate the data first (pg_upgrade, or dump and restore)",
+        ..BY_MAJOR
     }),
     sorts_by_c_library: true,
     ..DATABASE
@@ -61,8 +71,10 @@ pub(super) static PRODUCTS: &[Product] = &[
         majors: 2..=30,
         data_step: Some(DataStep {
             minor_is_safe_from: NEVER,
-            upgrade: Upgrade::InPlaceThrough(&["3.4", "3.6", "4.0", "4.2", "4.4", "5.0", "6.0", "7.0", "8.0"]),
+            upgrade: Upgrade::InPlaceThrough(&["3.4", "3.6", "4.0", "4.2", "4.4", "5.0", "6.0", "7.0", "8.0", "9.0"]),
+            detours: &[Detour { from: &[8, 2], through: &[8, 3], to: &[9] }],
             advice: "back up, and check that featureCompatibilityVersion is the version that runs",
+            ..BY_MAJOR
         }),
         ..DATABASE
     },
@@ -71,11 +83,14 @@ pub(super) static PRODUCTS: &[Product] = &[
         names: &["mysql", "percona"],
         data_directories: &["/var/lib/mysql", "/bitnami/mysql"],
         version_variables: &["MYSQL_VERSION", "MYSQL_MAJOR"],
-        majors: 5..=30,
+        majors: 5..=99,
         data_step: Some(DataStep {
             minor_is_safe_from: NEVER,
-            upgrade: Upgrade::InPlaceThrough(&["5.6", "5.7", "8.0", "8.4"]),
+            upgrade: Upgrade::InPlaceThrough(&["5.6", "5.7", "8.0", "8.4", "9.7"]),
+            // The number of a calendar version does not say whether its line has long-term support.
+            refusal: Refusal::ExceptPatchesFrom(&[[5, 5, 0], [5, 6, 0], [5, 7, 0], [8, 0, 35], [8, 4, 0], [9, 7, 0]]),
             advice: "back up, and run util.checkForServerUpgrade() in MySQL Shell first",
+            ..BY_MAJOR
         }),
         ..DATABASE
     },
@@ -89,6 +104,7 @@ pub(super) static PRODUCTS: &[Product] = &[
             minor_is_safe_from: NEVER,
             upgrade: Upgrade::InPlace,
             advice: "back up first, and run mariadb-upgrade afterwards",
+            ..BY_MAJOR
         }),
         ..DATABASE
     },
@@ -97,11 +113,7 @@ pub(super) static PRODUCTS: &[Product] = &[
         names: &["mssql", "mssql/server", "mssql/rhel/server"],
         data_directories: &["/var/opt/mssql"],
         majors: 2017..=2099,
-        data_step: Some(DataStep {
-            minor_is_safe_from: ALWAYS,
-            upgrade: Upgrade::InPlace,
-            advice: "back up every database first",
-        }),
+        data_step: Some(DataStep { upgrade: Upgrade::InPlace, advice: "back up every database first", ..BY_MAJOR }),
         ..DATABASE
     },
     Product {
@@ -109,9 +121,15 @@ pub(super) static PRODUCTS: &[Product] = &[
         names: &["elasticsearch"],
         data_directories: &["/usr/share/elasticsearch/data", "/bitnami/elasticsearch"],
         data_step: Some(DataStep {
-            minor_is_safe_from: ALWAYS,
             upgrade: Upgrade::InPlaceByMajor,
+            detours: &[
+                Detour { from: &[7], through: &[7, 17], to: &[8] },
+                Detour { from: &[8], through: &[8, 19], to: &[9, 1] },
+                Detour { from: &[8], through: &[8, 18], to: &[9] },
+            ],
+            refusal: Refusal::AnyUpdate,
             advice: "update to the last minor version, run the Upgrade Assistant and take a snapshot first",
+            ..BY_MAJOR
         }),
         ..DATABASE
     },
@@ -120,9 +138,10 @@ pub(super) static PRODUCTS: &[Product] = &[
         names: &["opensearch"],
         data_directories: &["/usr/share/opensearch/data", "/bitnami/opensearch"],
         data_step: Some(DataStep {
-            minor_is_safe_from: ALWAYS,
             upgrade: Upgrade::InPlaceByMajor,
+            refusal: Refusal::AnyUpdate,
             advice: "update to the last minor version and take a snapshot first",
+            ..BY_MAJOR
         }),
         ..DATABASE
     },
@@ -132,9 +151,9 @@ pub(super) static PRODUCTS: &[Product] = &[
         data_directories: &["/var/lib/cassandra", "/bitnami/cassandra"],
         version_variables: &["CASSANDRA_VERSION"],
         data_step: Some(DataStep {
-            minor_is_safe_from: ALWAYS,
             upgrade: Upgrade::InPlaceByMajor,
             advice: "take a snapshot first, and run nodetool upgradesstables afterwards",
+            ..BY_MAJOR
         }),
         ..DATABASE
     },
@@ -144,9 +163,10 @@ pub(super) static PRODUCTS: &[Product] = &[
         data_directories: &["/var/lib/clickhouse", "/bitnami/clickhouse"],
         majors: 18..=99,
         data_step: Some(DataStep {
-            minor_is_safe_from: ALWAYS,
-            upgrade: Upgrade::InPlace,
+            minor_is_safe_from: NEVER,
+            upgrade: Upgrade::InPlaceAfterAYear,
             advice: "back up, and read the backward incompatible changes in its changelog first",
+            ..BY_MAJOR
         }),
         ..DATABASE
     },
@@ -156,9 +176,10 @@ pub(super) static PRODUCTS: &[Product] = &[
         data_directories: &["/var/lib/influxdb", "/var/lib/influxdb2", "/var/lib/influxdb3"],
         version_variables: &["INFLUXDB_VERSION"],
         data_step: Some(DataStep {
-            minor_is_safe_from: ALWAYS,
             upgrade: Upgrade::Migration,
+            refusal: Refusal::MinorOf(2),
             advice: "migrate the data first (influxd upgrade, or export and import)",
+            ..BY_MAJOR
         }),
         ..DATABASE
     },
@@ -169,9 +190,10 @@ pub(super) static PRODUCTS: &[Product] = &[
         version_variables: &["NEXTCLOUD_VERSION"],
         majors: 9..=99,
         data_step: Some(DataStep {
-            minor_is_safe_from: ALWAYS,
             upgrade: Upgrade::InPlaceByMajor,
+            refusal: Refusal::AnyUpdate,
             advice: "back up its database and its files first",
+            ..BY_MAJOR
         }),
         ..DATABASE
     },

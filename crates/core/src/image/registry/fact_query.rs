@@ -41,6 +41,8 @@ pub enum FactQuery {
     Comparison(crate::change::ComparisonQuery),
     /// The health check of a task, by the task's id.
     Checkup(String),
+    /// The digests of the image that a task runs on the connected node, by the task's id.
+    Build(String),
     /// Whether the engine has an image itself.
     Local(String),
     /// Whether the engine gets an image from its registry without credentials.

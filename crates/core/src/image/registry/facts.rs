@@ -41,6 +41,8 @@ pub enum FactUpdate {
     Exists(FactQuery, Fact<bool>),
     /// The tasks of a held service, if they could be read, and when.
     Comparison(ComparisonQuery, Option<Comparison>, Time),
+    /// The names of the image that a task runs, as `repository@digest`.
+    Build(String, Fact<Vec<String>>),
     /// The health check of a task, and when it was read.
     Checkup(String, Checkup, Time),
     /// What a database said, and when. The world follows each report; a plan keeps to the one that it was made from.
@@ -61,6 +63,7 @@ impl FactUpdate {
             Self::Login(host, _) => FactQuery::Login(host.clone()),
             Self::Exists(query, _) => query.clone(),
             Self::Comparison(query, ..) => FactQuery::Comparison(query.clone()),
+            Self::Build(task, _) => FactQuery::Build(task.clone()),
             Self::Checkup(task, ..) => FactQuery::Checkup(task.clone()),
             Self::Database(query, ..) => FactQuery::Database(query.clone()),
         }
@@ -84,6 +87,7 @@ pub struct Facts {
     renews_versions: bool,
     /// The states of queries about the swarm; the world holds their answers.
     swarm: BTreeMap<FactQuery, Fact<()>>,
+    builds: BTreeMap<String, Fact<Vec<String>>>,
     logins: BTreeMap<String, Fact<bool>>,
     existences: BTreeMap<FactQuery, Fact<bool>>,
     /// The time at which a registry that does not answer now had an image, by reference.
@@ -224,6 +228,10 @@ impl Facts {
         self.comparisons.get(query)?.0.as_ref()
     }
 
+    pub(crate) fn build(&self, task: &str) -> &Fact<Vec<String>> {
+        of(&self.builds, task)
+    }
+
     pub fn checkup(&self, task: &str) -> Option<&Checkup> {
         self.checkups.get(task)?.0.as_ref()
     }
@@ -303,6 +311,7 @@ impl Facts {
             FactUpdate::Tags(repository, fact) => drop(self.tags.insert(repository, fact)),
             FactUpdate::Engine(reference, fact) => drop(self.engine.insert(reference, fact)),
             FactUpdate::Versions(fact) => (self.versions, self.renews_versions) = (fact, false),
+            FactUpdate::Build(task, fact) => drop(self.builds.insert(task, fact)),
             FactUpdate::Login(host, fact) => drop(self.logins.insert(host, fact)),
             FactUpdate::Exists(query, fact) => drop(self.existences.insert(query, fact)),
             FactUpdate::Comparison(query, found, at) => drop(self.comparisons.insert(query, (found, Some(at)))),
@@ -344,6 +353,7 @@ impl Facts {
                 FactQuery::Engine(reference) => drop(self.engine.insert(reference, Fact::Pending)),
                 FactQuery::Versions if self.versions.known().is_some() => {}
                 FactQuery::Versions => self.versions = Fact::Pending,
+                FactQuery::Build(task) => drop(self.builds.insert(task, Fact::Pending)),
                 FactQuery::Login(host) => drop(self.logins.insert(host, Fact::Pending)),
                 FactQuery::Comparison(query) => self.comparisons.entry(query).or_default().1 = None,
                 FactQuery::Checkup(task) => self.checkups.entry(task).or_default().1 = None,
@@ -384,6 +394,7 @@ impl Facts {
             FactQuery::Tags(repository) => unknown(&self.tags, repository),
             FactQuery::Engine(reference) => unknown(&self.engine, reference),
             FactQuery::Versions => self.renews_versions || matches!(self.versions, Fact::Unknown),
+            FactQuery::Build(task) => unknown(&self.builds, task),
             FactQuery::Login(host) => unknown(&self.logins, host),
             FactQuery::Comparison(query) => {
                 self.comparisons.get(query).is_none_or(|(_, at)| at.is_some_and(|at| now.since(at) >= PAUSE))
@@ -431,6 +442,7 @@ impl Facts {
             FactQuery::Engine(reference) => drop(self.engine.remove(reference)),
             FactQuery::Versions if self.versions.known().is_some() => self.renews_versions = true,
             FactQuery::Versions => self.versions = Fact::Unknown,
+            FactQuery::Build(task) => drop(self.builds.remove(task)),
             FactQuery::Login(host) => drop(self.logins.remove(host)),
             FactQuery::Secret { .. } | FactQuery::Local(_) | FactQuery::Public(_) => drop(self.existences.remove(want)),
             _ => drop(self.swarm.remove(want)),
@@ -461,6 +473,7 @@ impl Facts {
 
     /// Removes the answers about secrets, configs and the engine's images, which may have been removed since.
     pub fn forget_secrets(&mut self) {
+        self.builds.retain(|_, fact| matches!(fact, Fact::Pending));
         self.existences.retain(|_, fact| matches!(fact, Fact::Pending));
     }
 

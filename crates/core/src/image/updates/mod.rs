@@ -1,7 +1,7 @@
 //! What is outdated: for each service, whether its tag has moved, and the newest tag of each level.
 //!
-//! A whole swarm costs one list of tags for each repository and one HEAD for each running tag. Build times and base images need
-//! requests that Docker Hub counts, so they are only asked for where the caller wants details.
+//! A whole swarm costs one list of tags for each repository and one HEAD for each running tag, and a few more for one that has moved.
+//! Build times and base images need requests that Docker Hub counts, so they are only asked for where the caller wants details.
 
 mod newer_tags;
 
@@ -11,8 +11,10 @@ use std::sync::Arc;
 pub use self::newer_tags::Level;
 use self::newer_tags::NewerTags;
 use crate::history::RolledBack;
-use crate::image::product::release_lines::changes_data;
+use crate::image::product::release_lines::{changes_data, is_one_way};
 use crate::image::registry::{Fact, FactQuery, Facts, LookupError, Tags};
+use crate::image::tag::constancy;
+use crate::image::version_tags::VersionTags;
 use crate::image::{Digest, ImageRef};
 use crate::pins;
 use crate::plan::Goal;
@@ -55,6 +57,10 @@ pub struct Outdated {
     pub unknown: Option<String>,
     /// What was left out and why, and what else is known.
     pub notes: Vec<String>,
+    /// What is known about the offers.
+    pub offer_notes: Vec<String>,
+    /// The cheap queries that would show the versions behind a moved tag.
+    pub version_queries: Vec<FactQuery>,
     /// Set if a registry has yet to answer.
     pub is_pending: bool,
     /// Set if a registry has failed to, so that something newer may have been missed.
@@ -66,7 +72,15 @@ pub struct Outdated {
 
 /// The newer tags of images, kept while their lists stay the same: a list can have 20,000 tags.
 #[derive(Clone, Debug, Default)]
-pub struct Survey(BTreeMap<String, (Arc<Tags>, Result<NewerTags, String>)>);
+pub struct Survey(BTreeMap<String, SurveyedTags>);
+
+#[derive(Clone, Debug)]
+struct SurveyedTags {
+    tags: Arc<Tags>,
+    newer: Result<NewerTags, String>,
+    /// Found once the tag has moved.
+    versions: Option<VersionTags>,
+}
 
 /// Returns the queries for a service that are cheap: its repository's tags, and the digest that its tag names now.
 pub fn queries(service: &Service, facts: &Facts) -> BTreeSet<FactQuery> {
@@ -100,7 +114,9 @@ impl Survey {
         row.note_moved(&image, &rolled_back, facts);
         match facts.tags(image.repository()) {
             Fact::Known { value: tags, .. } => {
-                match self.newer(&image, tags, facts) {
+                let surveyed = self.surveyed(&image, tags, facts);
+                row.note_versions(&image, surveyed, facts);
+                match &surveyed.newer {
                     Ok(newer) => row.note_newer(&image, newer, &rolled_back, facts),
                     Err(why) => row.unknown = Some(why.clone()),
                 }
@@ -115,13 +131,17 @@ impl Survey {
         row
     }
 
-    fn newer(&mut self, image: &ImageRef, tags: &Arc<Tags>, facts: &Facts) -> &Result<NewerTags, String> {
-        let find = || (tags.clone(), NewerTags::of(image, &tags.names, facts.tag_pattern(image)));
+    fn surveyed(&mut self, image: &ImageRef, tags: &Arc<Tags>, facts: &Facts) -> &mut SurveyedTags {
+        let find = || SurveyedTags {
+            tags: tags.clone(),
+            newer: NewerTags::of(image, &tags.names, facts.tag_pattern(image)),
+            versions: None,
+        };
         let known = self.0.entry(image.without_digest().to_owned()).or_insert_with(find);
-        if !Arc::ptr_eq(&known.0, tags) {
+        if !Arc::ptr_eq(&known.tags, tags) {
             *known = find();
         }
-        &known.1
+        known
     }
 }
 
@@ -155,6 +175,17 @@ impl Outdated {
         }
     }
 
+    fn note_versions(&mut self, image: &ImageRef, surveyed: &mut SurveyedTags, facts: &Facts) {
+        if self.moved == Some(true)
+            && constancy(image.tag_or_latest()).floats()
+            && let Some((old, new)) = image.digest.as_ref().zip(facts.head(image.without_digest()).known())
+        {
+            let versions = surveyed.versions.get_or_insert_with(|| VersionTags::of(image, &surveyed.tags.names));
+            self.version_queries = versions.queries(old, new, facts);
+            self.offer_notes.extend(versions.describe(old, new, facts));
+        }
+    }
+
     fn note_newer(&mut self, image: &ImageRef, newer: &NewerTags, rolled_back: &RolledBack, facts: &Facts) {
         for level in [Level::Patch, Level::Minor, Level::Major] {
             for (_, tag) in newer.all.iter().filter(|(its, _)| *its == level) {
@@ -168,11 +199,17 @@ impl Outdated {
                     self.notes.push(format!("{tag} was built before what runs"));
                 } else {
                     let changes_data = changes_data(image, tag);
+                    if image.digest.is_some() && image.digest == facts.digest(&text) {
+                        self.offer_notes.push(format!("{tag} is the same image as what runs"));
+                    } else if !changes_data && is_one_way(image, tag) {
+                        self.offer_notes.push(format!("{tag} has no way back"));
+                    }
                     self.offers.push(Offer { level, tag: tag.clone(), image: text, built, changes_data });
                     break;
                 }
             }
         }
+        self.notes.extend(newer.by_suffix.as_ref().map(|tag| format!("{tag} has a newer version in its suffix")));
         self.notes.extend(
             newer.elsewhere.as_ref().map(|tag| format!("newer versions exist only in other variants, such as {tag}")),
         );
@@ -189,6 +226,7 @@ impl Outdated {
         let risky = self.offers.iter().find(|offer| offer.changes_data);
         all.extend(risky.map(|offer| format!("{} changes the data", offer.tag)));
         all.extend((self.base_is_old == Some(true)).then(|| "its base image is outdated".to_owned()));
+        all.extend_from_slice(&self.offer_notes);
         all.extend_from_slice(&self.notes);
         all
     }

@@ -1,11 +1,13 @@
 //! The tags of a repository that are newer than the one that runs, by the size of the step.
 
+use std::cmp::{Ordering, Reverse};
+
 use regex::Regex;
 use serde::Serialize;
 
 use crate::image::ImageRef;
 use crate::image::product::release_lines::ReleaseLines;
-use crate::image::release::{Place, Release, whole_tag};
+use crate::image::release::{Place, Release, numbers_by, whole_tag};
 use crate::image::tag::TagScheme;
 
 /// The size of an update.
@@ -39,6 +41,8 @@ pub struct NewerTags {
     pub all: Vec<(Level, String)>,
     /// The newest tag of another variant, if its version is beyond all of these: a variant can end.
     pub elsewhere: Option<String>,
+    /// The newest tag of the same major that bundles something newer, if that major has no other update.
+    pub by_suffix: Option<String>,
 }
 
 fn first_difference(old: &[u64], new: &[u64]) -> Option<usize> {
@@ -61,24 +65,17 @@ impl NewerTags {
     }
 
     fn by_pattern(tag: &str, tags: &[String], pattern: &Regex) -> Result<Self, String> {
-        let numbers = |tag: &str| -> Option<Vec<u64>> {
-            pattern
-                .captures(tag)?
-                .iter()
-                .skip(1)
-                .map(|group| group.map_or(Some(0), |group| group.as_str().parse().ok()))
-                .collect()
-        };
-        let old = numbers(tag).ok_or_else(|| format!("`{tag}` does not fit the pattern of its repository"))?;
+        let old =
+            numbers_by(pattern, tag).ok_or_else(|| format!("`{tag}` does not fit the pattern of its repository"))?;
         let mut newer: Vec<_> =
-            tags.iter().filter_map(|tag| Some((numbers(tag).filter(|new| *new > old)?, tag))).collect();
+            tags.iter().filter_map(|tag| Some((numbers_by(pattern, tag).filter(|new| *new > old)?, tag))).collect();
         newer.sort();
         // A single number counts builds.
         let level =
             |new: &[u64]| first_difference(&old, new).filter(|_| old.len() > 1).map_or(Level::Patch, Level::of_number);
         Ok(Self {
             all: newer.into_iter().rev().map(|(new, tag)| (level(&new), tag.clone())).collect(),
-            elsewhere: None,
+            ..Self::default()
         })
     }
 
@@ -87,6 +84,7 @@ impl NewerTags {
         let is_timestamp = running.scheme == TagScheme::Date && old.version.len() == 1 && !lines.is_version();
         let is_welcome = |new: &[u64]| !lines.is_short_lived(new) || lines.is_short_lived(&old.version);
         let (mut newer, mut others, mut has_kin) = (Vec::new(), Vec::new(), false);
+        let ((names, bundled), mut suffixed) = (running.bundled(), Vec::new());
         for (tag, release) in tags.iter().filter_map(|tag| Some((tag, Release::parse(tag)?))) {
             if !release.is_comparable(running) {
                 continue;
@@ -97,23 +95,45 @@ impl NewerTags {
                 // `18.0` follows `18rc1`.
                 its.precision = shape.precision;
             }
-            match (release.is_final() && new > old && is_welcome(&new.version), its == shape) {
-                (true, true) => newer.push((new, tag)),
-                (true, false) if new.version.len() == old.version.len() => {
-                    others.push((new.version, std::cmp::Reverse(tag.len()), tag));
-                }
-                _ => {}
+            if !release.is_final() || !is_welcome(&new.version) {
+                continue;
             }
+            if its == shape {
+                if new > old {
+                    newer.push((new, tag));
+                }
+                continue;
+            }
+            // A scheme can gain or lose a number; a tag with fewer than three floats.
+            if release.may_be_preview() || new.version.len() < old.version.len().min(3) {
+                continue;
+            }
+            let (its_names, its_bundled) = release.bundled();
+            let is_as_exact = new.version.len() == old.version.len();
+            let is_of_line = is_as_exact && new.version[0] == old.version[0] && new.version >= old.version;
+            let first =
+                its_bundled.iter().zip(&bundled).map(|(its, ours)| its.compare(ours)).find(|order| order.is_ne());
+            if is_of_line && its_names == names && first == Some(Ordering::Greater) {
+                suffixed.push((new.version.clone(), its_bundled, tag));
+            }
+            let version = release.version.first(old.version.len());
+            others.push((version, is_as_exact, its.variant == shape.variant, Reverse(tag.len()), tag));
         }
         if !has_kin {
             return Err("the registry lists no tag of its kind".to_owned());
         }
         newer.sort();
         let newest = &newer.last().map_or(&old, |(new, _)| new).version;
-        let elsewhere = others.into_iter().filter(|(version, ..)| version > newest).max().map(|(.., tag)| tag.clone());
+        let elsewhere = others
+            .into_iter()
+            .filter(|(version, ..)| version.numbers() > newest.as_slice())
+            .max()
+            .map(|(.., tag)| tag.clone());
+        let says_enough = newer.iter().any(|(new, _)| new.version[0] == old.version[0]);
+        let by_suffix = if says_enough { None } else { suffixed.into_iter().max().map(|(.., tag)| tag.clone()) };
         let reachable = newer.into_iter().rev().filter(|(new, _)| !lines.skips(&old.version, &new.version));
         let level = |new: &Place| if is_timestamp { Level::Patch } else { level(lines, &old, new) };
-        Ok(Self { all: reachable.map(|(new, tag)| (level(&new), tag.clone())).collect(), elsewhere })
+        Ok(Self { all: reachable.map(|(new, tag)| (level(&new), tag.clone())).collect(), elsewhere, by_suffix })
     }
 }
 
@@ -183,6 +203,26 @@ mod tests {
     fn a_variant_that_has_ended_is_not_up_to_date() {
         let tags = ["1.2.0-alpine3.20", "1.3.0-alpine3.22", "1.3.0", "1.4.0-rc1"].map(str::to_owned);
         let found = NewerTags::of(&ImageRef::parse("app:1.2.0-alpine3.20").unwrap(), &tags, None).unwrap();
-        assert_eq!(found, NewerTags { all: Vec::new(), elsewhere: Some("1.3.0".to_owned()) });
+        let [elsewhere, by_suffix] = ["1.3.0", "1.3.0-alpine3.22"].map(|tag| Some(tag.to_owned()));
+        assert_eq!(found, NewerTags { all: Vec::new(), elsewhere, by_suffix });
+    }
+
+    #[test]
+    fn newer_builds_of_another_form_are_noted_and_previews_are_not() {
+        for (running, tags, noted) in [
+            (
+                "10.6.0-community",
+                "10.7.0-community 25.11.0.114957-community 25.11.0.114957-developer",
+                "25.11.0.114957-community",
+            ),
+            ("4.0.1.929", "4.0.1 4.1.0 5", "4.1.0"),
+            ("14-chord0.3.0-vec0.2.0", "16-chord0.3.0-vec0.2.0 14-chord0.4.3-vec0.2.0", "14-chord0.4.3-vec0.2.0"),
+            ("v0.107.52", "v0.107.69 v0.108.0-b.80 v0.108.0-a.3 v0.109.0-nightly v0.109.0-beta.1.2", ""),
+            ("16", "16.4 16.4-alpine", ""),
+        ] {
+            let tags: Vec<String> = tags.split(' ').map(str::to_owned).collect();
+            let found = NewerTags::of(&ImageRef::parse(&format!("app:{running}")).unwrap(), &tags, None).unwrap();
+            assert_eq!(found.elsewhere.or(found.by_suffix).unwrap_or_default(), noted, "{running}");
+        }
     }
 }

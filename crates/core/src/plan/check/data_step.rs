@@ -4,15 +4,16 @@ use std::cmp::Ordering;
 use std::collections::BTreeSet;
 
 use crate::history::{last_healthy, ran_here, run_time};
-use crate::image::product::{DataStep, Product, Upgrade};
+use crate::image::product::release_lines::ReleaseLines;
+use crate::image::product::{DataStep, Product, Upgrade, earlier_majors_in};
 use crate::image::registry::{Fact, FactQuery, FactSource, ImageInfo};
-use crate::image::tag::Version;
+use crate::image::tag::{Version, leading};
 use crate::image::{ImageRef, same};
 use crate::journal::StepState;
 use crate::plan::PlacedImageStep;
 use crate::plan::check::image_check_input::{FindingWithoutSubject, ImageCheckInput, ImageCheckReason};
 use crate::plan::finding::{Code, Severity};
-use crate::swarm::{HealthState, Service, is_postgres};
+use crate::swarm::{HealthState, Service, has_started, is_postgres};
 
 /// An image that a service had, beside the image under check.
 pub(super) struct Comparison<'a> {
@@ -28,6 +29,31 @@ struct Crossing {
     step: &'static DataStep,
     old: Version,
     new: Version,
+    /// The first release between them that the data has to pass through.
+    skipped: Option<Version>,
+    /// Set if the newer image also holds the older server.
+    is_bundled: bool,
+}
+
+/// An update after which the older server refuses the data.
+pub(crate) struct OneWay {
+    pub product: &'static str,
+    pub older: Version,
+    pub newer: Version,
+}
+
+impl OneWay {
+    /// Compares the image under check with the one in a service's spec, to which a failed step would return.
+    pub(crate) fn of(case: &ImageCheckInput<'_>, service: &Service) -> Option<Self> {
+        let comparison = Comparison::with(case, service, service.image())?;
+        let product = comparison.common_product()?;
+        let (older, newer) = comparison.versions(product);
+        Self::between(product, older?, newer?)
+    }
+
+    fn between(product: &Product, older: Version, newer: Version) -> Option<Self> {
+        product.data_step.as_ref()?.is_one_way(&older, &newer).then_some(Self { product: product.name, older, newer })
+    }
 }
 
 impl<'a> Comparison<'a> {
@@ -84,12 +110,35 @@ impl<'a> Comparison<'a> {
         pair.filter(|(old, new)| old.name != new.name && old.data_step.is_some())
     }
 
+    fn common_product(&self) -> Option<&'static Product> {
+        if self.products_that_differ().is_some() { None } else { self.product() }
+    }
+
     fn crossing(&self) -> Option<Crossing> {
-        let (Some(product), None) = (self.product(), self.products_that_differ()) else { return None };
+        let product = self.common_product()?;
         let step = product.data_step.as_ref()?;
-        let (old, new) = self.versions(product);
-        let (old, new) = (step.series(&old?), step.series(&new?));
-        old.compare(&new).is_ne().then_some(Crossing { product, step, old, new })
+        let (Some(old), Some(new)) = self.versions(product) else { return None };
+        let bundled = earlier_majors_in(&self.before).min(earlier_majors_in(self.case.image));
+        let is_bundled = (1..=bundled).contains(&old.major().abs_diff(new.major()));
+        if !step.separates(&old, &new) || (is_bundled && old < new) {
+            return None;
+        }
+        let skipped = step.skipped(&old, &new);
+        Some(Crossing { product, step, old: step.series(&old), new: step.series(&new), skipped, is_bundled })
+    }
+
+    /// Returns whether the earlier image's server has started here, even if it never became healthy.
+    fn has_started(&self) -> bool {
+        let mut tasks = self.case.world.tasks(&self.service.id).iter();
+        tasks.any(|task| same(&self.before.text, &task.image) && has_started(&task.state, &task.error))
+            || self.has_run()
+    }
+
+    /// Returns whether the service has its volume where the official image of PostgreSQL had it before 18.
+    fn has_old_postgres_mount(&self) -> bool {
+        self.case.image.path.rsplit('/').next() == Some("postgres")
+            && self.service.storage.iter().any(|mount| mount.target.trim_end_matches('/') == "/var/lib/postgresql/data")
+            && !self.service.names.environment.iter().any(|name| name == "PGDATA")
     }
 
     /// Returns whether the earlier image is known to have run on this service's data, however it fared afterwards.
@@ -139,15 +188,49 @@ impl<'a> Comparison<'a> {
 
 /// Reports a change of version that changes the data. For an image that the service goes back to, it is at most a warning.
 pub(crate) fn check(case: &ImageCheckInput<'_>, service: &Service) -> Option<FindingWithoutSubject> {
-    let healthy = Comparison::with_last_healthy(case, service).filter(Comparison::may_hold_data);
-    let present = Comparison::with(case, service, service.image()).filter(Comparison::may_hold_data);
-    if (healthy.is_none() && present.is_none()) || !case.ran_in(service) {
-        return of_new_image(&healthy?);
+    let healthy = Comparison::with_last_healthy(case, service);
+    let present = Comparison::with(case, service, service.image());
+    of_series(present.as_ref(), healthy.as_ref())
+        .or_else(|| present.iter().chain(&healthy).find_map(refused_data))
+        .or_else(|| other_spock(healthy.as_ref()?))
+        .or_else(|| skipped_gitlab_stop(healthy.as_ref()?))
+}
+
+fn refused_data(comparison: &Comparison<'_>) -> Option<FindingWithoutSubject> {
+    let product = comparison.common_product()?;
+    let (newer, older) = comparison.versions(product);
+    let OneWay { product, older, newer } = OneWay::between(product, older?, newer?)?;
+    let message = format!("{product} {newer} has started here; {older} will likely refuse its data");
+    let hint = format!("restore a backup that {older} made, or stay on {newer} or later");
+    comparison.has_started().then(|| FindingWithoutSubject::new(Severity::Warning, Code::Downgrade, message, hint))
+}
+
+fn other_spock(Comparison { case, service, before }: &Comparison<'_>) -> Option<FindingWithoutSubject> {
+    let major = |image: &ImageRef| Some(Version::at_start(image.tag.as_deref()?.split_once("-spock")?.1)?.0.major());
+    let (old, new) = major(before).zip(major(case.image)).filter(|(old, new)| old != new)?;
+    let severity = if case.ran_in(service) { Severity::Warning } else { Severity::Error };
+    let message = format!("it has Spock {old}; a new image alone does not take a database to Spock {new}");
+    Some(FindingWithoutSubject::new(severity, Code::MajorJump, message, format!("pin an image with Spock {old}")))
+}
+
+fn skipped_gitlab_stop(Comparison { case, service, before }: &Comparison<'_>) -> Option<FindingWithoutSubject> {
+    let (old, new) = (leading(before.tag.as_deref()?)?, leading(case.image.tag.as_deref()?)?);
+    let stop = ReleaseLines::of(before, &old).skipped_gitlab_stop(old.numbers(), new.numbers())?;
+    let severity = if case.ran_in(service) { Severity::Warning } else { Severity::Error };
+    let message = format!("GitLab cannot skip {stop} on the way from {old} to {new}");
+    Some(FindingWithoutSubject::new(severity, Code::MajorJump, message, format!("update to {stop} first")))
+}
+
+fn of_series<'a>(present: Option<&Comparison<'a>>, healthy: Option<&Comparison<'a>>) -> Option<FindingWithoutSubject> {
+    let [present, healthy] = [present, healthy].map(|one| one.filter(|one| one.may_hold_data()));
+    let Comparison { case, service, .. } = healthy.or(present)?;
+    if !case.ran_in(service) {
+        return of_new_image(healthy?);
     }
     // A newer server that ran and failed afterwards has changed the data all the same.
     let comparison = present.into_iter().chain(healthy).find(|one| one.crossing().is_some() && one.has_run())?;
     let crossing = comparison.crossing()?;
-    let found = if crossing.is_upgrade() { crossing.upgrade(&comparison) } else { crossing.downgrade(true) };
+    let found = if crossing.is_upgrade() { crossing.upgrade(comparison) } else { crossing.downgrade(true) };
     Some(FindingWithoutSubject { severity: Severity::Warning, ..found })
 }
 
@@ -183,12 +266,14 @@ impl Crossing {
     }
 
     fn upgrade(&self, comparison: &Comparison<'_>) -> FindingWithoutSubject {
-        let Self { product: Product { name, .. }, step, old, new } = self;
+        let Self { product: Product { name, .. }, step, old, new, skipped, .. } = self;
         let known = if comparison.has_run() { "it last ran healthy on" } else { "its newest known version is" };
         let (severity, message, hint) = if step.upgrade == Upgrade::Migration {
             let hint = format!("{}, or stay on {old}", step.advice);
-            (Severity::Error, format!("{known} {old}; {new} requires a data migration"), hint)
-        } else if let Some(stop) = step.skipped(old, new) {
+            let moves = old.major() < 18 && new.major() >= 18 && comparison.has_old_postgres_mount();
+            let mount = if moves { ", and its volume at /var/lib/postgresql unless `PGDATA` is set" } else { "" };
+            (Severity::Error, format!("{known} {old}; {new} requires a data migration{mount}"), hint)
+        } else if let Some(stop) = skipped {
             let message = format!("{known} {old}; {name} cannot skip {stop} on the way to {new}");
             (Severity::Error, message, format!("update to {stop} first"))
         } else {
@@ -204,7 +289,11 @@ impl Crossing {
         let known = if has_run { "ran here" } else { "is its newest known version" };
         let message = format!("{name} {old} {known}; {new} may not read the data that {old} wrote");
         let hint = format!("restore a backup that {new} made, or stay on {old}");
-        if old.major() == new.major() {
+        if self.is_bundled {
+            let message = format!("this image cannot run the data if that was upgraded to {name} {old}");
+            let hint = format!("ask the server for its version: go on if it is {new} or older");
+            FindingWithoutSubject::new(Severity::Warning, Code::Downgrade, message, hint)
+        } else if old.major() == new.major() {
             FindingWithoutSubject::new(Severity::Warning, Code::Downgrade, message, hint)
         } else {
             FindingWithoutSubject::new(Severity::Error, Code::MajorJump, message, hint)

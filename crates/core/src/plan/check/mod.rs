@@ -195,6 +195,7 @@ pub(crate) fn is_answered(want: &FactQuery, facts: &Facts) -> bool {
         FactQuery::Tags(text) => facts.tags(text).answered(),
         FactQuery::Engine(text) => facts.engine(text).answered(),
         FactQuery::Versions => facts.versions().answered(),
+        FactQuery::Build(task) => facts.build(task).answered(),
         FactQuery::Login(host) => facts.login(host).answered(),
         FactQuery::Secret { .. } | FactQuery::Local(_) | FactQuery::Public(_) => facts.exists(want).answered(),
         FactQuery::Comparison(query) => facts.comparison(query).is_some(),

@@ -148,6 +148,11 @@ codes! {
         "it last ran healthy on 16; 17 requires a data migration";
         "Follow the product's advice in the hint, or stay on the version that runs.";
         "the upgrade notes of each product, such as PostgreSQL's \"Upgrading a PostgreSQL Cluster\"";
+    OneWayUpdate = "one-way-update", "warning":
+        "The older server refuses the data once the newer one has started, and the service's update policy makes Docker return to it after a failure.";
+        "if 8.17.4 fails, Docker rolls back to 8.17.0, which may refuse the data by then";
+        "Back up, and set the service's failure action to `pause`, also in its stack file.";
+        "pinnace's databases";
     Downgrade = "downgrade", "warning; info for a rollback that does not affect the data":
         "The version, prerelease or build is older than the last one that ran healthy here. A date and a version are compared by year.";
         "17.9 is older than 17.10, which ran healthy here";
@@ -205,6 +210,11 @@ codes! {
         "@9a8b7c6d runs, but ghcr.io no longer has it";
         "Push it again, or change to an image that exists.";
         "OCI distribution-spec: manifests may be deleted";
+    BuildUnknown = "build-unknown", "warning; info if the build of one task is kept":
+        "A redeploy of a tag without a digest may start another build. Only a task's own node knows which one it runs.";
+        "the build that runs is not known; `latest` names @1f2e3d4c now, which may be another";
+        "Connect to a manager that runs one of its tasks, pin the build that you want, or take the tag's with `--newest`.";
+        "observed on Docker Engine 20.10: each node resolves a bare tag on its own";
     RunsByTag = "runs-by-tag", "info":
         "The service's image has no digest; the next restart may pull another image.";
         "acme/api:2.8 has no digest; the next restart may pull another image";
@@ -461,6 +471,11 @@ codes! {
         "it replaces 1 task, so none would wait";
         "Plan without a canary. A probe is still asked, after the update.";
         "Docker Engine 28.5, measured";
+    LabelIgnored = "label-ignored", "warning; info for a rollback":
+        "A label looks like `pinnace.probe`, `pinnace.patroni` or `pinnace.role`, but is misspelled, contradicts another, or names no known role.";
+        "the label `pinnace.prob` is ignored";
+        "Correct the label. In a stack file, it belongs under `deploy.labels`.";
+        "pinnace's rollouts";
     NoProbe = "no-probe", "error; warning for a label":
         "The probe cannot be read, or no way leads to the tasks: that needs a network, or a port in host mode.";
         "`pinnace.probe`: `80a` is not a port";

@@ -86,6 +86,8 @@ pub(super) struct Unit {
     undoes_rollback: bool,
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     changes_data: bool,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    no_way_back: Option<super::NoWayBack>,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     tasks: Vec<TaskForecast>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -129,7 +131,7 @@ fn tag(step: &Step) -> Option<String> {
 
 impl Step {
     /// Returns whether the control plane takes part in the step, or a gate of format 3 that must not be left out.
-    pub(super) fn has_party(&self) -> bool {
+    fn has_party(&self) -> bool {
         format_3::prefixed(kind(self), self).is_some()
     }
 }
@@ -207,6 +209,7 @@ impl From<&Step> for Unit {
             from_failed: fared.failed,
             undoes_rollback: false,
             changes_data: false,
+            no_way_back: None,
             tasks: Vec::new(),
             parts: None,
             pace: None,
@@ -235,6 +238,7 @@ impl From<&Step> for Unit {
                 unchecked: image.unchecked.clone(),
                 undoes_rollback: image.undoes_rollback,
                 changes_data: image.changes_data,
+                no_way_back: image.no_way_back,
                 parts: image.parts.clone(),
                 pace: image.pace,
                 care: Care { health_check: image.health_check, ..common.care },
@@ -277,6 +281,7 @@ impl TryFrom<Unit> for Step {
                 unchecked: unit.unchecked,
                 undoes_rollback: unit.undoes_rollback,
                 changes_data: unit.changes_data,
+                no_way_back: unit.no_way_back,
                 parts: unit.parts,
                 pace: unit.pace,
                 health_check: unit.care.health_check,

@@ -10,8 +10,9 @@ use pinnace_core::plan::GateWait;
 use pinnace_core::plan::finding::Code;
 use pinnace_core::swarm::TaskState;
 use pinnace_core::swarm::databases::Effort;
-use pinnace_core::swarm::databases::patroni::{LABEL, MemberCheck, MemberRule, PatroniCluster, Situation, Survey, Way};
+use pinnace_core::swarm::databases::patroni::{MemberCheck, MemberRule, PatroniCluster, Situation, Survey, Way};
 use pinnace_core::swarm::id::ServiceId;
+use pinnace_core::swarm::safety_labels::PATRONI_LABEL;
 use pinnace_core::text::problem::Problem;
 use pinnace_core::time::span;
 
@@ -335,7 +336,7 @@ fn not_switched(answer: Option<Switchover>) -> Problem {
         answer.unwrap_or(Switchover { status: 0, text: "the primary is the same".to_owned() });
     let hint = match status {
         401 => format!(
-            "name the secret with the REST password in the label `{LABEL}` (`secret=NAME,user=NAME`), and plan again"
+            "name the secret with the REST password in the label `{PATRONI_LABEL}` (`secret=NAME,user=NAME`), and plan again"
         ),
         412 | 503 => {
             "plan again later: Patroni keeps the old address of a replaced member for up to 10 minutes".to_owned()

@@ -245,7 +245,8 @@ impl Screen for OutdatedState {
             |row: &Outdated| row.detail_queries(self.chosen(row).into_iter(), &model.clusters[self.cluster].facts);
         // The first row changes while answers come in, and each look at one costs pulls.
         let selected = self.row().filter(|_| self.cursor.is_some() || self.wants.is_empty());
-        self.wants.iter().cloned().chain(selected.into_iter().flat_map(details)).collect()
+        let versions = selected.into_iter().flat_map(|row| &row.version_queries);
+        self.wants.iter().chain(versions).cloned().chain(selected.into_iter().flat_map(details)).collect()
     }
 
     fn click(&mut self, model: &mut Model, column: u16, row: u16) -> Option<Click> {

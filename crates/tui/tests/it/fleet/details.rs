@@ -19,6 +19,7 @@ fn named() -> Vec<One> {
     let names = |names: &[&str]| names.iter().map(|name| (*name).to_owned()).collect();
     let names = SpecNames {
         command: pinnace_core::swarm::CommandSigns::default(),
+        safety_labels: [].into(),
         ports: names(&["8080:80/tcp"]),
         mounts: names(&["assets:/srv/assets:ro"]),
         networks: names(&["net1", "net2"]),

@@ -9,7 +9,7 @@ use std::cmp::{Ordering, Reverse};
 use std::collections::BTreeMap;
 
 use crate::image::registry::{Facts, POSTGRES, Stability, VersionEntry, VersionManifest};
-use crate::image::release::{Place, Release, Shape};
+use crate::image::release::{Place, Release, Shape, numbers_by, whole_tag};
 use crate::image::tag::{PgEdgeTag, TagMutability, TagScheme, Version, constancy, family, leading};
 use crate::image::{Digest, ImageRef};
 use crate::text::fuzzy::Fuzzy;
@@ -103,7 +103,7 @@ impl TagCandidate {
 /// Returns the candidates in the order in which an operator would choose; empty for a malformed repository.
 pub fn candidates(source: &CandidateInput<'_>) -> Vec<TagCandidate> {
     let Ok(repository) = ImageRef::parse(source.repository) else { return Vec::new() };
-    let family = source.runs.first().and_then(|image| image.tag.as_deref()).map(RunningTagFamily::of);
+    let family = source.runs.first().and_then(|image| image.tag.as_deref()).map(ParsedTag::of);
     let mut rows: Vec<(TagRank<'_>, TagCandidate)> = Vec::new();
     let mut proposed: BTreeMap<String, usize> = BTreeMap::new();
     for (at, proposal) in source.proposals.iter().enumerate() {
@@ -121,13 +121,17 @@ pub fn candidates(source: &CandidateInput<'_>) -> Vec<TagCandidate> {
     }
     let names = source.names.unwrap_or_default().iter().filter(|name| !is_attachment(name));
     let has_dates = names.clone().any(|name| TagScheme::of(name) == Some(TagScheme::ShortDate));
+    let pattern = source.facts.tag_pattern(&repository).and_then(|pattern| whole_tag(pattern).ok());
     for name in names.filter(|name| !proposed.contains_key(*name)) {
         let text = format!("{}:{name}", source.repository);
         // A chosen text is written into a document: a registry may list anything as a tag.
         if ImageRef::parse(&text).is_err() {
             continue;
         }
-        let place = TagRank::of(name, family.as_ref(), has_dates);
+        let place = match pattern.as_ref().and_then(|pattern| numbers_by(pattern, name)) {
+            Some(numbers) => TagRank::Patterned(Reverse(numbers)),
+            None => TagRank::of(name, family.as_ref(), has_dates),
+        };
         rows.push((place, source.candidate(text, name, None, &repository)));
     }
     rows.sort_by(|(a, _), (b, _)| a.cmp(b));
@@ -307,73 +311,86 @@ fn other<'m>(manifest: &'m VersionManifest, component: &str, wish: &ProposalInpu
     (asked, manifest.newer_of(component, &version, None))
 }
 
-/// The family and major version of the running tag, which decide the order.
-struct RunningTagFamily {
+/// What the order of tags needs to know of one.
+struct ParsedTag {
+    /// What successive releases and their prereleases share.
     family: String,
     major: Option<u64>,
+    scheme: Option<TagScheme>,
     release: Option<(Release, Shape)>,
+    place: Option<Place>,
 }
 
-impl RunningTagFamily {
-    pub fn of(tag: &str) -> Self {
-        let release = Release::parse(tag).map(|release| (release.clone(), release.shape().0));
-        Self { family: family(tag), major: major(tag), release }
+impl ParsedTag {
+    fn of(tag: &str) -> Self {
+        let Some(release) = Release::parse(tag) else {
+            let family = family(tag).trim_end_matches(|c: char| c.is_ascii_digit()).to_owned();
+            return Self { family, major: None, scheme: TagScheme::of(tag), release: None, place: None };
+        };
+        let (shape, place) = release.shape();
+        let (major, scheme) = release.prefix.is_empty().then_some((release.version.major(), release.scheme)).unzip();
+        let family = if PgEdgeTag::parse(tag).is_some() {
+            family(tag)
+        } else {
+            let prefix = tag.split(|c: char| c.is_ascii_digit()).next().unwrap_or_default();
+            format!("{prefix}{}-{}", major.unwrap_or(0), shape.variant.join("-"))
+        };
+        Self { family, major, scheme, release: Some((release, shape)), place: Some(place) }
     }
 }
 
-fn major(tag: &str) -> Option<u64> {
-    leading(tag).map(|version| version.major())
-}
+type NewestFirst<'a> = Reverse<(Option<Place>, NaturalOrder<'a>)>;
 
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 enum TagRank<'a> {
     /// A proposal of the version manifest, by its position there.
     Proposed(usize),
+    /// A tag that fits the operator's pattern for the repository, newest first.
+    Patterned(Reverse<Vec<u64>>),
     /// A tag of the major, variant and precision that runs, newest first; a release candidate is older than its release.
-    Alike(Reverse<Place>, Reverse<NaturalOrder<'a>>),
+    Alike(NewestFirst<'a>),
     /// A tag of the family that runs, newest first.
-    Related(Reverse<NaturalOrder<'a>>),
+    Related(NewestFirst<'a>),
     /// A tag with a version: the major that runs first, then by major (descending), family and tag (descending).
-    Versioned(Reverse<bool>, Reverse<u64>, String, Reverse<NaturalOrder<'a>>),
+    Versioned(Reverse<bool>, Reverse<u64>, String, NewestFirst<'a>),
     /// A date, newest first. Where a repository has both, its dates are usually older than its versions.
-    Dated(Reverse<NaturalOrder<'a>>),
+    Dated(NewestFirst<'a>),
     /// A build number, newest first.
-    Numbered(Reverse<NaturalOrder<'a>>),
+    Numbered(NewestFirst<'a>),
     /// A tag without a version, by family and tag (descending).
-    Other(String, Reverse<NaturalOrder<'a>>),
+    Other(String, NewestFirst<'a>),
     /// A proposal of the version manifest that the listed repository does not have, by its position there.
     Upstream(usize),
 }
 
 impl<'a> TagRank<'a> {
     /// Returns the rank of a tag; `has_dates` is true if the repository has dates with a short year.
-    pub fn of(tag: &'a str, running: Option<&RunningTagFamily>, has_dates: bool) -> Self {
-        let (family, natural) = (family(tag), Reverse(NaturalOrder(tag)));
+    pub fn of(tag: &'a str, running: Option<&ParsedTag>, has_dates: bool) -> Self {
+        let ParsedTag { family, major, scheme, release, place } = ParsedTag::of(tag);
+        let age = Reverse((place, NaturalOrder(tag)));
         // Another major is a larger step than any other build, and a repository may have left its dates for versions.
-        let is_of_line =
-            |running: &&RunningTagFamily| running.major == major(tag) && TagScheme::of(tag) != Some(TagScheme::Date);
-        if let Some((release, shape)) = running.filter(is_of_line).and_then(|running| running.release.as_ref())
-            && let Some((its, place)) =
-                Release::parse(tag).filter(|its| its.is_comparable(release)).map(|its| its.shape())
-            && its == *shape
+        if scheme != Some(TagScheme::Date)
+            && let Some(ParsedTag { release: Some((ours, our_shape)), .. }) =
+                running.filter(|running| running.major == major)
+            && release.is_some_and(|(its, shape)| its.is_comparable(ours) && shape == *our_shape)
         {
-            return Self::Alike(Reverse(place), natural);
+            return Self::Alike(age);
         }
-        match TagScheme::of(tag) {
-            Some(TagScheme::Date | TagScheme::ShortDate) => return Self::Dated(natural),
-            Some(TagScheme::VersionOrDate) if has_dates => return Self::Dated(natural),
-            Some(TagScheme::Build) => return Self::Numbered(natural),
+        match scheme {
+            Some(TagScheme::Date | TagScheme::ShortDate) => return Self::Dated(age),
+            Some(TagScheme::VersionOrDate) if has_dates => return Self::Dated(age),
+            Some(TagScheme::Build) => return Self::Numbered(age),
             Some(TagScheme::Version | TagScheme::VersionOrDate) | None => {}
         }
         if running.is_some_and(|running| running.family == family) {
-            return Self::Related(natural);
+            return Self::Related(age);
         }
-        match major(tag) {
+        match major {
             Some(major) => {
                 let same = running.is_some_and(|running| running.major == Some(major));
-                Self::Versioned(Reverse(same), Reverse(major), family, natural)
+                Self::Versioned(Reverse(same), Reverse(major), family, age)
             }
-            None => Self::Other(family, natural),
+            None => Self::Other(family, age),
         }
     }
 }
@@ -661,6 +678,38 @@ mod tests {
         assert_eq!(order(&own), [(asked.clone(), Some(true)), (newer.clone(), Some(false))]);
         let cut = CandidateInput { names: Some(&[]), is_cut: true, ..own };
         assert_eq!(order(&cut), [(asked, None), (newer, None)], "an incomplete list says nothing about what it lacks");
+    }
+
+    #[test]
+    fn releases_are_ordered_as_for_updates_whatever_runs() {
+        let patterns = [(image("r.io/own").canonical_repository(), r"\w+-(\d+)".to_owned())].into();
+        let facts = Facts::default().with_rules(&[], &patterns);
+        for (repository, expected) in [
+            ("r.io/a", "RELEASE.2025-04-22T22-12-26Z RELEASE.2025-01-02T01-00-00Z RELEASE.2023-12-23T07-19-11Z"),
+            ("r.io/a", "2.0.0 2.0.0-rc10 2.0.0-rc2 2.0.0-rc1 2.0.0-beta3 1.9.0"),
+            ("r.io/a", "18.1 18rc10 18rc2 18beta1 17.6"),
+            ("r.io/a", "25.11.0.114957-community 10.7.0-community"),
+            ("r.io/a", "16.4.0-debian-12-r28 16.4.0-debian-12-r3 16.3.0-debian-12-r1"),
+            ("r.io/a", "2026.4.0 2026.4.0b2 2025.12.1"),
+            ("r.io/a", "rc10 rc2 rc1"),
+            ("r.io/own", "b-30 c-20 a-10"),
+        ] {
+            let mut listed = names(expected);
+            listed.sort();
+            for runs in [vec![], vec![image(&format!("{repository}:latest"))]] {
+                let source = CandidateInput {
+                    repository,
+                    names: Some(&listed),
+                    is_cut: false,
+                    runs: &runs,
+                    ran: &[],
+                    failed: &[],
+                    proposals: &[],
+                    facts: &facts,
+                };
+                assert_eq!(tags(&candidates(&source)).join(" "), expected);
+            }
+        }
     }
 
     #[test]

@@ -1,9 +1,11 @@
 //! The step that gives a service an image: an update, a rollback or a redeploy.
 
+mod builds;
 mod dead_ends;
 pub mod judge;
 mod leftover_hold;
 mod named_targets;
+mod no_way_back;
 pub(crate) mod notes;
 pub(crate) mod other_causes;
 pub mod pace;
@@ -14,6 +16,7 @@ mod stored_login;
 
 use serde::{Deserialize, Serialize};
 
+pub use self::no_way_back::NoWayBack;
 use self::pace::{Pace, PaceMeans};
 use super::revision::{Restore, StepParts};
 use super::{
@@ -54,6 +57,8 @@ pub struct ImageStep {
     pub undoes_rollback: bool,
     /// Set if the new image has a version that changes the service's data: the image before may not read it afterwards.
     pub changes_data: bool,
+    /// Why not even its own failure takes the step back.
+    pub no_way_back: Option<NoWayBack>,
     /// The parts besides the image that a rollback restores or offers; `None` if only the image differs.
     pub parts: Option<Box<StepParts>>,
     /// The pace of a rollback; `None` if the step goes by the service's update policy.
@@ -96,6 +101,7 @@ impl ImageStep {
             unchecked: None,
             undoes_rollback: false,
             changes_data: false,
+            no_way_back: None,
             parts: None,
             pace: None,
             health_check: None,
@@ -153,6 +159,8 @@ impl ImageStep {
     pub(crate) fn why_kept(&self) -> Option<&'static str> {
         if self.changes_data {
             Some("the image before may not read the data any more")
+        } else if self.no_way_back == Some(NoWayBack::TagMoved) {
+            Some("its tag alone would start another build")
         } else if self.restore().is_some_and(|restore| restore.origin_failed) {
             Some("the revision before was failing")
         } else {

@@ -13,7 +13,7 @@ use crate::plan::duration::batches;
 use crate::plan::finding::Code;
 use crate::plan::options::{CredentialPolicy, UpdateOrderOption, forbids_start_first};
 use crate::plan::planner::Planner;
-use crate::plan::{CredentialOrigin, ImageStep, PlanKind, Step, TaskImpact};
+use crate::plan::{CredentialOrigin, ImageStep, NoWayBack, PlanKind, Step, TaskImpact};
 use crate::swarm::{EditableFields, FailureAction, Service, ServiceMode, Task, TaskState, member_of};
 use crate::text::size::size;
 use crate::time::{age, span};
@@ -34,7 +34,7 @@ impl Planner<'_> {
             let others_follow = step.action.is_active() && Some(at) != last;
             let jumps = step.action.is_active() && !is_rollback && jumps.contains(&&step.name);
             let Some(image) = step.image_mut() else { continue };
-            image.changes_data = jumps && !image.keeps_image();
+            image.changes_data = (jumps && !image.keeps_image()) || image.no_way_back == Some(NoWayBack::Data);
             let image = image.clone();
             let Some(service) = self.world.services.get(&image.service) else { continue };
             if step.via().is_none() {
@@ -48,7 +48,7 @@ impl Planner<'_> {
                 step.remarks.extend(unchecked_risk(service, step.effect.restarts, image.health_check));
             }
             // The rollback of a rollback is never automatic.
-            if !is_rollback && others_follow && image.why_kept().is_some() {
+            if !is_rollback && others_follow && image.why_kept().is_some() && image.no_way_back.is_none() {
                 step.remark(Remark::risk("once it runs, it keeps the new image, even if a later service fails"));
             }
         }
@@ -105,6 +105,15 @@ impl Planner<'_> {
         if self.kind == PlanKind::Rollback {
             let then = if others_follow { "the others still follow" } else { "the change stops and asks you" };
             return step.notes.push(format!("if it fails, {then}; nothing is rolled back automatically"));
+        }
+        if let Some(why) = step.image().and_then(|image| image.no_way_back) {
+            let note = match why {
+                NoWayBack::Data => {
+                    "no way back: once a new task has started, pinnace keeps the new image, even if it fails"
+                }
+                NoWayBack::TagMoved => "if it fails, it keeps the digest: its tag alone would start another build",
+            };
+            return step.notes.push(note.to_owned());
         }
         let runs_again = service.mode.is_job() || one_shot::has_finished(service, self.world.tasks(&service.id));
         let from = service.image();

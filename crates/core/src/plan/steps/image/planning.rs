@@ -380,12 +380,18 @@ impl Planner<'_> {
         // Each node resolves a bare tag on its own: a redeploy pins the digest.
         let asks = by == RedeployImage::Tag || image.digest.is_none();
         let named = if asks { ImageRef::parse(image.without_digest()).unwrap_or(image.clone()) } else { image.clone() };
+        let kept = if asks && by != RedeployImage::Tag { self.build_to_keep(service, &image) } else { None };
+        let keeps_build = kept.is_some();
+        let named = kept.unwrap_or(named);
+        let has_moved = keeps_build && named.digest.is_some();
         let fact = self.facts.image(&named.text);
         self.want(FactQuery::Image(named.text.clone()));
         let resolved = if asks { fact.known() } else { None };
         let (target, reason) = match resolved {
             Some(now) if named.pinned(&now.digest) != image.text => {
-                let why = if image.digest.as_ref().is_none_or(|digest| *digest == now.digest) {
+                let why = if has_moved {
+                    "redeploys the build that runs; its tag names another one now"
+                } else if image.digest.as_ref().is_none_or(|digest| *digest == now.digest) {
                     "redeploys, with the digest that its tag names now"
                 } else {
                     "redeploys, with the image that its tag names now"
@@ -400,7 +406,7 @@ impl Planner<'_> {
             None => (with_restart(&service.places), "redeploys, with the same digest"),
         };
         let doc = Self::doc(self.pins_before.as_ref());
-        let same = target.image == service.image();
+        let same = keeps_build || target.image == service.image();
         let needs_registry = by == RedeployImage::Tag;
         let by = if same { ImageCheckReason::Back } else { ImageCheckReason::Pin(&doc) };
         let case = self.check_input(service, &named, by);
@@ -422,6 +428,9 @@ impl Planner<'_> {
         }
         let action = if is_blocked { StepAction::Blocked } else { StepAction::Update };
         self.push(service, &target, action, vec![reason.to_owned()]);
+        if has_moved && let Some(step) = self.steps.last_mut().and_then(Step::image_mut) {
+            step.no_way_back = Some(super::NoWayBack::TagMoved);
+        }
         self.pin_along(service, &target.image);
     }
 

@@ -237,6 +237,6 @@ pub(crate) fn queries(world: &World, leaving: &BTreeSet<NodeId>) -> BTreeSet<Fac
 }
 
 fn database_member(service: &Service) -> String {
-    let role = service.label(ROLE).map(|role| format!(", {role}")).unwrap_or_default();
+    let role = service.safety_label(ROLE).map(|role| format!(", {role}")).unwrap_or_default();
     format!("db node {}{role}", member_of(service))
 }

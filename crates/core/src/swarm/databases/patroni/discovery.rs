@@ -3,11 +3,10 @@
 use serde::{Deserialize, Serialize};
 
 use crate::swarm::id::ServiceId;
+use crate::swarm::safety_labels::PATRONI_LABEL;
 use crate::swarm::{DATABASE, Database, Service, ServiceMode, member_of};
 use crate::text::sanitize::clean;
 
-/// The service label that says how Patroni is reached, or that the service is no member.
-pub const LABEL: &str = "pinnace.patroni";
 /// What else Patroni's own image runs in a stack.
 const OTHER_PROGRAMS: [&str; 4] = ["etcd", "haproxy", "pgbouncer", "confd"];
 /// Variables that only a member needs.
@@ -47,7 +46,7 @@ impl Default for Access {
 }
 
 impl Access {
-    /// Reads the value of [`LABEL`]; `None` for `off`.
+    /// Reads the value of [`PATRONI_LABEL`]; `None` for `off`.
     fn read(label: &str) -> Result<Option<Self>, String> {
         let mut access = Self::default();
         for word in label.split(',').map(str::trim).filter(|word| !word.is_empty()) {
@@ -81,7 +80,7 @@ pub(crate) enum Doubt {
 pub(crate) fn may_be_member(service: &Service) -> bool {
     let names = ["patroni", "spilo", "postgres"];
     service.label(DATABASE).is_none()
-        && (service.label(LABEL).is_some()
+        && (service.safety_label(PATRONI_LABEL).is_some()
             || service.names.command.starts_patroni
             || !service.storage.is_empty()
             || names.iter().any(|name| service.image().contains(name)))
@@ -93,7 +92,7 @@ fn certainty(service: &Service) -> Option<bool> {
     if !may_be_member(service) || service.mode.is_job() || service.mode == ServiceMode::Replicated(0) {
         return None;
     }
-    if let Some(label) = service.label(LABEL) {
+    if let Some(label) = service.safety_label(PATRONI_LABEL) {
         return (Access::read(label) != Ok(None)).then_some(true);
     }
     let is_named = variables.iter().any(|name| MEMBER_VARIABLES.contains(&name));
@@ -121,7 +120,7 @@ pub(crate) fn members<'a>(services: impl Iterator<Item = &'a Service>) -> Vec<Me
     if matches!(found[..], [(_, false)]) {
         return Vec::new();
     }
-    let own = |service: &Service| Access::read(service.label(LABEL)?).ok()?;
+    let own = |service: &Service| Access::read(service.safety_label(PATRONI_LABEL)?).ok()?;
     // One label serves all members that have none.
     let shared = found.iter().find_map(|(service, _)| own(service)).unwrap_or_default();
     let member = |(service, is_certain): &(&Service, bool)| {
@@ -140,7 +139,7 @@ pub(crate) fn members<'a>(services: impl Iterator<Item = &'a Service>) -> Vec<Me
 
 pub(crate) fn doubts(service: &Service) -> Option<Doubt> {
     certainty(service).filter(|is_certain| *is_certain)?;
-    match service.label(LABEL).map(Access::read) {
+    match service.safety_label(PATRONI_LABEL).map(Access::read) {
         Some(Err(mistake)) => Some(Doubt::Label(mistake)),
         _ => (service.mode != ServiceMode::Replicated(1)).then_some(Doubt::SeveralTasks),
     }

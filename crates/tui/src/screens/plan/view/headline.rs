@@ -234,7 +234,7 @@ fn waits(screen: &PlanState) -> String {
         Some(FactQuery::ImageInfo(_)) => "the versions in the images",
         Some(FactQuery::Signature(_)) => "signatures",
         Some(FactQuery::Secret { .. }) => "secrets and configs",
-        Some(FactQuery::Local(_) | FactQuery::Public(_)) => "what the engine says of the image",
+        Some(FactQuery::Build(_) | FactQuery::Local(_) | FactQuery::Public(_)) => "what the engine says of the image",
         _ => "the journal",
     };
     format!("reading {word} …")

@@ -1,0 +1,52 @@
+//! Updates that nothing may take back automatically.
+
+use serde::{Deserialize, Serialize};
+
+use crate::image::ImageRef;
+use crate::plan::PlanKind;
+use crate::plan::check::data_step::OneWay;
+use crate::plan::check::image_check_input::ImageCheckReason;
+use crate::plan::finding::{Code, Severity};
+use crate::plan::planner::{Planner, about};
+use crate::plan::steps::remark::Remark;
+use crate::text::sanitize::quoted;
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum NoWayBack {
+    /// The older server refuses the data once the newer one has started.
+    Data,
+    /// The spec before has only a tag, which no longer names the build that ran.
+    TagMoved,
+}
+
+impl Planner<'_> {
+    /// Marks the steps after which the older server refuses the data, and warns where Docker would return to it.
+    pub(crate) fn mark_one_way_updates(&mut self) {
+        if self.kind == PlanKind::Rollback {
+            return;
+        }
+        let mut steps = std::mem::take(&mut self.steps);
+        for step in steps.iter_mut().filter(|step| step.action.is_active() && step.effect.restarts > 0) {
+            let Some(image) = step.image_mut() else { continue };
+            let Some(service) = self.world.services.get(&image.service) else { continue };
+            let Ok(target) = ImageRef::parse(&image.to.image) else { continue };
+            let case = self.check_input(service, &target, ImageCheckReason::Back);
+            let Some(OneWay { product, older, newer }) = OneWay::of(&case, service) else { continue };
+            image.no_way_back = Some(NoWayBack::Data);
+            if image.engine_rolls_back {
+                let message =
+                    format!("if {newer} fails, Docker rolls back to {older}, which may refuse the data by then");
+                let hint = format!(
+                    "first run `docker service update --update-failure-action pause {}`",
+                    quoted(&service.name)
+                );
+                self.findings.push(about(service, Severity::Warning, Code::OneWayUpdate, message).hint(hint));
+            }
+            step.remarks.push(Remark::risk(format!(
+                "no way back to {product} {older} once {newer} has started: back up first"
+            )));
+        }
+        self.steps = steps;
+    }
+}

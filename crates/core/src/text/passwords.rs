@@ -1,0 +1,179 @@
+//! Passwords in a command, recognized by their place: after an option, in an assignment, a URL or a header.
+
+use std::sync::LazyLock;
+
+use regex::{Captures, Regex};
+
+/// What is shown instead of a password.
+pub(crate) const MASK: &str = "***";
+
+/// The beginnings of the names of clients, and their short option for a password.
+const CLIENTS: [(&[&str], &str); 6] = [
+    (&["redis-cli", "valkey-cli", "keydb-cli"], "-a"),
+    (&["mysql", "mariadb", "mongo", "cqlsh", "cypher-shell", "rabbitmqadmin", "couchbase-cli", "sshpass"], "-p"),
+    (&["sqlcmd", "mosquitto_"], "-P"),
+    (&["ldap"], "-w"),
+    (&["influx"], "-t"),
+    (&["curl"], "-b"),
+];
+
+/// The name of an option, variable, parameter or header that holds a password.
+const NAME: &str = r"[[:word:].-]*(?i-u:pass|passwd|password|passphrase|pwd?|secret|token|auth|authorization|bearer|key|cookie|credentials?)";
+
+/// The most shells within shells that are looked into.
+const DEEPEST: usize = 4;
+
+struct Patterns {
+    /// A word of a script, with its quotes. A parser of shell words would lose their places.
+    word: Regex,
+    /// A word that announces a password.
+    announcement: Regex,
+    /// A text that only says where a password is.
+    reference: Regex,
+    /// The places within a word; the first group is the password.
+    places: Vec<Regex>,
+}
+
+static PATTERNS: LazyLock<Option<Patterns>> = LazyLock::new(|| {
+    let places = [
+        format!(r"(?s)^{NAME}(?:=|:\s*)(.+)"),
+        format!(r"(?s)^(?:--header=|-H)[[:punct:]]?{NAME}:\s*(.+)"),
+        r"(?s)^(?:-[uU]|--(?:proxy-)?user=)[^:]*:(.+)".to_owned(),
+        r"://[^\s:/]*:(\S+)@".to_owned(),
+        r"(?:https?|rediss?|nats)://([^\s:/@]+)@".to_owned(),
+        r"^[[:word:]]+[:/]([^\s/]\S*)@".to_owned(),
+        r#"\b(?:AUTH|Bearer|Basic|^auth)\s+([^"'\\\r\n]+)"#.to_owned(),
+        r"(?i-u:auth)=?\([^,)]*,\s*([^)]+)".to_owned(),
+        format!(r#"(?:^|[^[:word:]./@-]){NAME}\\?["']?\s*[=:]\s*(\\?"[^"]*"|'[^']*'|[^\s&;"']+)"#),
+    ];
+    Some(Patterns {
+        word: Regex::new(r#"(?:"(?:\\.|[^"\\])*"|'[^']*'|\\.|[^\s;|&])+"#).ok()?,
+        announcement: Regex::new(&format!("^(?:-{NAME}|AUTH|auth)$")).ok()?,
+        reference: Regex::new(r"^(?:\$[A-Z_][A-Z0-9_]*|\$\{[[:word:]]+\}|(?:\$\(|`)cat(?: [^)`]*[)`])?)$").ok()?,
+        places: places.iter().map(|place| Regex::new(place).ok()).collect::<Option<_>>()?,
+    })
+});
+
+/// Returns the words of a command or a health check without their passwords.
+pub fn without_passwords(words: &[String]) -> Vec<String> {
+    replace_passwords(words, &mut |_| MASK.to_owned())
+}
+
+pub(crate) fn replace_passwords(words: &[String], replace: &mut dyn FnMut(&str) -> String) -> Vec<String> {
+    // Most images have no health check, and need not pay for the patterns.
+    if words.is_empty() {
+        return Vec::new();
+    }
+    let Some(patterns) = &*PATTERNS else { return vec![MASK.to_owned(); words.len()] };
+    let mut reader = CommandReader { patterns, replace, before: Default::default(), options: Vec::new() };
+    words.iter().map(|word| reader.word(word, 0)).collect()
+}
+
+struct CommandReader<'a> {
+    patterns: &'static Patterns,
+    replace: &'a mut dyn FnMut(&str) -> String,
+    /// The last two words.
+    before: [String; 2],
+    /// The short options for a password of the clients that were named.
+    options: Vec<&'static str>,
+}
+
+fn unquoted(word: &str) -> &str {
+    ['"', '\''].iter().find_map(|quote| word.strip_prefix(*quote)?.strip_suffix(*quote)).unwrap_or(word)
+}
+
+impl CommandReader<'_> {
+    fn word(&mut self, word: &str, depth: usize) -> String {
+        let (bare, patterns) = (unquoted(word), self.patterns);
+        let [earlier, last] = std::mem::take(&mut self.before);
+        self.before = [last.clone(), bare.to_owned()];
+        let short_option =
+            last.strip_prefix('-').filter(|rest| !rest.starts_with('-')).and_then(|rest| rest.chars().last());
+        // For an unknown program, these may as well take a port or a path.
+        let is_likely = ["-p", "-P", "-a"].contains(&last.as_str())
+            && !bare.starts_with(['-', '/'])
+            && bare.parse::<u16>().is_err();
+        let is_announced = self.options.contains(&last.as_str())
+            || (patterns.announcement.is_match(&last) && !last.starts_with("--no-"))
+            || ["authenticate_user", "AUTH"].contains(&earlier.as_str());
+        let is_script = last == "CMD-SHELL"
+            || (bare.contains(' ') && (short_option == Some('c') || last == "CMD" || bare.starts_with("$(")));
+        let shown = if is_likely || (is_announced && !bare.starts_with("--")) || depth > DEEPEST {
+            self.hide(bare)
+        } else if is_script {
+            patterns.word.replace_all(bare, |found: &Captures<'_>| self.word(&found[0], depth + 1)).into_owned()
+        } else if let Some(option) = self.options.iter().copied().find(|option| bare.starts_with(option)) {
+            format!("{option}{}", self.hide(&bare[option.len()..]))
+        } else if (matches!(short_option, Some('u' | 'U')) || last.ends_with("-user"))
+            && !bare.contains("://")
+            && let Some((user, password)) = bare.split_once(':')
+        {
+            format!("{user}:{}", self.hide(password))
+        } else {
+            let program = bare.rsplit(['/', '(', '`']).next().unwrap_or(bare);
+            let clients = CLIENTS.iter().filter(|(names, _)| names.iter().any(|name| program.starts_with(name)));
+            self.options.extend(clients.map(|(_, option)| *option));
+            self.within(bare)
+        };
+        word.replacen(bare, &shown, 1)
+    }
+
+    fn within(&mut self, word: &str) -> String {
+        let mut word = word.to_owned();
+        for place in &self.patterns.places {
+            let ranges: Vec<_> = place.captures_iter(&word).filter_map(|found| Some(found.get(1)?.range())).collect();
+            for range in ranges.into_iter().rev() {
+                let hidden = self.hide(&word[range.clone()]);
+                word.replace_range(range, &hidden);
+            }
+        }
+        word
+    }
+
+    fn hide(&mut self, text: &str) -> String {
+        let password = text.trim_matches(['"', '\'', '\\']);
+        if password.is_empty() || self.patterns.reference.is_match(password) {
+            return text.to_owned();
+        }
+        text.replacen(password, &(self.replace)(password), 1)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn shown(words: &[&str]) -> String {
+        without_passwords(&words.iter().map(|word| (*word).to_owned()).collect::<Vec<_>>())[1..].join(" ")
+    }
+
+    #[test]
+    fn only_the_passwords_are_hidden() {
+        for command in [
+            "redis-cli -p 6379 --no-auth-warning -a *** ping | grep PONG",
+            "redis-cli -u redis://:***@cache ping",
+            "[ \"$(redis-cli -a *** ping)\" = PONG ]",
+            "mysqladmin ping -uroot -p*** -P 3306",
+            "mysqladmin ping --password='***' || exit 1",
+            "sh -c \"PGPASSWORD=*** psql -c 'select 1'\"",
+            "psql 'host=db password=*** user=app'",
+            "/opt/bin/sqlcmd -U sa -P \"***\" -Q 'SELECT 1'",
+            "curl -fsu elastic:*** 'http://localhost:9200/?token=***&a=1'",
+            "curl -H 'Authorization: ***' -d '{\"password\": \"***\"}' localhost",
+            "wget --header='X-Api-Key: ***' --http-password *** localhost",
+            "mongosh --eval 'db.auth(\"root\", \"***\")'",
+            "printf 'AUTH ***\\r\\n' | nc localhost 6379",
+            "sqlplus system/***@db",
+            "rabbitmqctl authenticate_user guest ***",
+            "/check -p ***",
+            "redis-cli -a \"$(cat /run/secrets/pw)\" -a $PW ping",
+            "pg_isready -U postgres -p 5432 && curl -f http://auth:8080/health",
+        ] {
+            assert_eq!(shown(&["CMD-SHELL", &command.replace(MASK, "s3c/r@t")]), command);
+        }
+        assert_eq!(
+            shown(&["CMD", "mysql", "-pa b;c", "--password=d e&f", "--token", "g h"]),
+            "mysql -p*** --password=*** --token ***"
+        );
+    }
+}

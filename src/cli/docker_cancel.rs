@@ -1,0 +1,40 @@
+//! A cancel of `docker pinnace`. Docker's CLI forwards no signal to a plugin; it closes a socket instead.
+
+use std::io;
+use std::os::unix::net::UnixStream;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
+
+use rustix::process::{Signal, getpid, kill_process};
+
+const SOCKET: &str = "DOCKER_CLI_PLUGIN_SOCKET";
+const ECHO: Duration = Duration::from_millis(250);
+
+static IS_CANCELLED: AtomicBool = AtomicBool::new(false);
+
+/// Turns the end of Docker's socket into a signal, so that each verb ends as it does without Docker.
+pub(super) fn watch() {
+    let Some(mut stream) = std::env::var(SOCKET).ok().and_then(|address| connect(&address).ok()) else { return };
+    std::thread::spawn(move || {
+        let _ = io::copy(&mut stream, &mut io::sink());
+        if !IS_CANCELLED.swap(true, Ordering::SeqCst) {
+            // A shell starts its background jobs with SIGINT ignored.
+            let _ = kill_process(getpid(), Signal::TERM);
+        }
+    });
+}
+
+fn connect(address: &str) -> io::Result<UnixStream> {
+    #[cfg(target_os = "linux")]
+    if let Some(name) = address.strip_prefix('@') {
+        use std::os::linux::net::SocketAddrExt as _;
+        return UnixStream::connect_addr(&std::os::unix::net::SocketAddr::from_abstract_name(name)?);
+    }
+    UnixStream::connect(address)
+}
+
+/// Notes the first signal, and returns for how long another one may be its echo: a signal to the process group arrives both
+/// directly and through Docker.
+pub(super) fn note_signal() -> Option<Duration> {
+    (std::env::var_os(SOCKET).is_some() && IS_CANCELLED.swap(true, Ordering::SeqCst)).then_some(ECHO)
+}
