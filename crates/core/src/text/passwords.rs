@@ -39,12 +39,12 @@ static PATTERNS: LazyLock<Option<Patterns>> = LazyLock::new(|| {
         format!(r"(?s)^{NAME}(?:=|:\s*)(.+)"),
         format!(r"(?s)^(?:--header=|-H)[[:punct:]]?{NAME}:\s*(.+)"),
         r"(?s)^(?:-[uU]|--(?:proxy-)?user=)[^:]*:(.+)".to_owned(),
+        format!(r#"(?:^|[^[:word:]./:@-]){NAME}\\?["']?\s*[=:]\s*(\\?"[^"]*"|'[^']*'|[^\s&;"']+)"#),
         r"://[^\s:/]*:(\S+)@".to_owned(),
         r"(?:https?|rediss?|nats)://([^\s:/@]+)@".to_owned(),
         r"^[[:word:]]+[:/]([^\s/]\S*)@".to_owned(),
         r#"\b(?:AUTH|Bearer|Basic|^auth)\s+([^"'\\\r\n]+)"#.to_owned(),
         r"(?i-u:auth)=?\([^,)]*,\s*([^)]+)".to_owned(),
-        format!(r#"(?:^|[^[:word:]./@-]){NAME}\\?["']?\s*[=:]\s*(\\?"[^"]*"|'[^']*'|[^\s&;"']+)"#),
     ];
     Some(Patterns {
         word: Regex::new(r#"(?:"(?:\\.|[^"\\])*"|'[^']*'|\\.|[^\s;|&])+"#).ok()?,
@@ -87,8 +87,10 @@ impl CommandReader<'_> {
         let (bare, patterns) = (unquoted(word), self.patterns);
         let [earlier, last] = std::mem::take(&mut self.before);
         self.before = [last.clone(), bare.to_owned()];
-        let short_option =
-            last.strip_prefix('-').filter(|rest| !rest.starts_with('-')).and_then(|rest| rest.chars().last());
+        let short_option = last
+            .strip_prefix('-')
+            .filter(|rest| rest.len() <= 5 && rest.chars().all(char::is_alphabetic))
+            .and_then(|rest| rest.chars().last());
         // For an unknown program, these may as well take a port or a path.
         let is_likely = ["-p", "-P", "-a"].contains(&last.as_str())
             && !bare.starts_with(['-', '/'])

@@ -6,7 +6,6 @@ use pinnace_core::image::ImageRef;
 use pinnace_core::image::registry::tags::TagCandidate;
 use pinnace_core::image::registry::{Fact, FactQuery};
 use pinnace_core::pins;
-use pinnace_core::pins::PinScope;
 use pinnace_core::plan::Goal;
 use pinnace_core::plan::finding::Severity;
 use pinnace_core::swarm::GroupKey;

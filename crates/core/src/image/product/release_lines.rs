@@ -1,6 +1,6 @@
 //! Which releases of a product are worth an update: some lines are short-lived, and some cannot be skipped.
 
-use super::{DataStep, Product, Upgrade};
+use super::{DataStep, Product};
 use crate::image::ImageRef;
 use crate::image::tag::Version;
 
@@ -108,10 +108,8 @@ impl ReleaseLines {
         }
         let Some(step) = self.product.and_then(|product| product.data_step.as_ref()) else { return false };
         // A stop within the present major is offered beside the next major, as its `minor`.
-        let from = match (&step.upgrade, old, new) {
-            (Upgrade::InPlaceThrough(_), [major, ..], [new_major, ..]) if major != new_major => {
-                Version::of(&[*major, u64::MAX])
-            }
+        let from = match (old, new) {
+            ([major, ..], [new_major, ..]) if major != new_major => Version::of(&[*major, u64::MAX]),
             _ => Version::of(old),
         };
         step.skipped(&from, &Version::of(new)).is_some()

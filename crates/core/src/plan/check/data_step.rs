@@ -3,7 +3,7 @@
 use std::cmp::Ordering;
 use std::collections::BTreeSet;
 
-use crate::history::{last_healthy, ran_here, run_time};
+use crate::history::{evidence, last_healthy, ran_here, run_time};
 use crate::image::product::release_lines::ReleaseLines;
 use crate::image::product::{DataStep, Product, Upgrade, earlier_majors_in};
 use crate::image::registry::{Fact, FactQuery, FactSource, ImageInfo};
@@ -267,7 +267,14 @@ impl Crossing {
 
     fn upgrade(&self, comparison: &Comparison<'_>) -> FindingWithoutSubject {
         let Self { product: Product { name, .. }, step, old, new, skipped, .. } = self;
-        let known = if comparison.has_run() { "it last ran healthy on" } else { "its newest known version is" };
+        let Comparison { case, service, before } = comparison;
+        let known = if evidence(case.world, case.group, service, &before.text).ran_healthy() {
+            "it last ran healthy on"
+        } else if comparison.has_run() {
+            "it last ran on"
+        } else {
+            "its newest known version is"
+        };
         let (severity, message, hint) = if step.upgrade == Upgrade::Migration {
             let hint = format!("{}, or stay on {old}", step.advice);
             let moves = old.major() < 18 && new.major() >= 18 && comparison.has_old_postgres_mount();

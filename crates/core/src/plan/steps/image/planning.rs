@@ -352,9 +352,11 @@ impl Planner<'_> {
 
     pub(crate) fn redeploy(&mut self, scope: &Scope, by: RedeployImage) {
         let services = self.in_scope(scope);
+        let doc = Self::doc(self.pins_before.as_ref());
         for service in &services {
-            self.redeploy_service(service, by);
+            self.redeploy_service(service, by, &doc);
         }
+        self.pin_along(&doc);
         if services.is_empty() {
             self.raise(
                 Severity::Info,
@@ -365,7 +367,7 @@ impl Planner<'_> {
         }
     }
 
-    fn redeploy_service(&mut self, service: &Service, by: RedeployImage) {
+    fn redeploy_service(&mut self, service: &Service, by: RedeployImage, doc: &PinDoc) {
         if matches!(service.mode, ServiceMode::Replicated(0)) {
             return self.push(service, &service.places, StepAction::None, vec!["stopped: no task restarts".into()]);
         }
@@ -405,10 +407,9 @@ impl Planner<'_> {
             None if image.digest.is_none() => (with_restart(&service.places), "redeploys, by tag only"),
             None => (with_restart(&service.places), "redeploys, with the same digest"),
         };
-        let doc = Self::doc(self.pins_before.as_ref());
         let same = keeps_build || target.image == service.image();
         let needs_registry = by == RedeployImage::Tag;
-        let by = if same { ImageCheckReason::Back } else { ImageCheckReason::Pin(&doc) };
+        let by = if same { ImageCheckReason::Back } else { ImageCheckReason::Pin(doc) };
         let case = self.check_input(service, &named, by);
         let ran = same || ran_here(self.world, self.group, service, &target.image);
         let mut is_blocked = check::blocks(&named, fact, ran);
@@ -431,16 +432,22 @@ impl Planner<'_> {
         if has_moved && let Some(step) = self.steps.last_mut().and_then(Step::image_mut) {
             step.no_way_back = Some(super::NoWayBack::TagMoved);
         }
-        self.pin_along(service, &target.image);
     }
 
-    /// Updates a pin that names another image, so that it does not contradict the redeploy.
-    fn pin_along(&mut self, service: &Service, image: &str) {
-        let text = self.pins_after.clone().unwrap_or_default();
-        let doc = pins::read(&text);
-        let covered = doc.effective(self.group, service).map(|(_, image)| image.to_owned());
-        if covered.is_some_and(|pin| pin != pins::MANIFEST && !pins::means(&pin, image)) {
-            self.pins_after = Some(pins::set(&text, &self.own_key(&doc, service), image));
+    /// Updates the pins that name other images, so that they do not contradict the redeploy.
+    fn pin_along(&mut self, doc: &PinDoc) {
+        let mut edits = Vec::new();
+        for step in self.steps.iter().filter(|step| step.action != StepAction::None).filter_map(Step::image) {
+            if let Some(service) = self.world.services.get(&step.service)
+                && doc
+                    .effective(self.group, service)
+                    .is_some_and(|(_, pin)| pin != pins::MANIFEST && !pins::means(pin, &step.to.image))
+            {
+                edits.push((self.own_key(doc, service), Some(step.to.image.as_str())));
+            }
+        }
+        if let Some(text) = &mut self.pins_after {
+            pins::edit_as_read(text, doc, edits);
         }
     }
 

@@ -304,26 +304,32 @@ impl Planner<'_> {
             return;
         }
         let mut text = self.pins_before.clone().unwrap_or_default();
-        let mut older: BTreeMap<ChangeId, PinDoc> = BTreeMap::new();
+        let mut older: BTreeMap<&ChangeId, PinDoc> = BTreeMap::new();
+        let going: BTreeSet<_> = ways.iter().map(|(service, _)| &service.id).collect();
+        let mut restored = BTreeMap::new();
         for (service, way) in ways {
-            if let Some(change) = &way.undoes {
-                let doc = older.entry(change.clone()).or_insert_with(|| self.doc_before(change));
-                for key in pins::keys_of(self.group, service).into_iter().filter(|key| *key != PinScope::Group) {
-                    let alone = self.alone(&key, ways);
-                    text = match doc.pins.get(&key) {
-                        Some(image) if alone => pins::set(&text, &key, image),
-                        None if alone => pins::clear(&text, &key),
-                        _ => text,
-                    };
+            let Some(change) = &way.undoes else { continue };
+            let doc = older.entry(change).or_insert_with(|| self.doc_before(change));
+            for key in pins::keys_of(self.group, service).into_iter().filter(|key| *key != PinScope::Group) {
+                if pins::covered_by(&key, self.group, self.world).iter().all(|covered| going.contains(&covered.id)) {
+                    restored.insert(key.clone(), doc.pins.get(&key).cloned());
                 }
             }
-            let doc = pins::read(&text);
-            let covered = doc.effective(self.group, service).map(|(_, image)| image.to_owned());
+        }
+        let doc = pins::read(&text);
+        pins::edit_as_read(
+            &mut text,
+            &doc,
+            restored.iter().map(|(key, image)| (key.clone(), image.as_deref())).collect(),
+        );
+        let (doc, mut edits) = (pins::read(&text), Vec::new());
+        for (service, way) in ways {
             // Without a pin there is nothing to keep in step: a rollback makes none that nobody asked for.
-            if covered.is_some_and(|image| !means(&image, &way.places.image)) {
-                text = pins::set(&text, &self.own_key(&doc, service), &way.places.image);
+            if doc.effective(self.group, service).is_some_and(|(_, image)| !means(image, &way.places.image)) {
+                edits.push((self.own_key(&doc, service), Some(way.places.image.as_str())));
             }
         }
+        pins::edit_as_read(&mut text, &doc, edits);
         if pins::read(&text).pins != Self::doc(self.pins_before.as_ref()).pins {
             self.pins_after = Some(text);
         }
@@ -345,18 +351,11 @@ impl Planner<'_> {
         Self::doc(record.and_then(|record| record.plan.pins_before.as_ref()))
     }
 
-    /// Returns whether every service that a key covers is rolled back, so that the key may change.
-    fn alone(&self, key: &PinScope, ways: &[(Service, RollbackTarget)]) -> bool {
-        let mut covered = self.world.members(self.group).filter(|service| pins::covers(key, self.group, service));
-        covered.all(|service| ways.iter().any(|(going, _)| going.id == service.id))
-    }
-
     /// Returns the key that pins this service and no other: the one in force if it does, otherwise a new
     /// one.
     pub(crate) fn own_key(&self, doc: &PinDoc, service: &Service) -> PinScope {
-        let others = || self.world.members(self.group).filter(|other| other.id != service.id);
         let in_force = doc.effective(self.group, service).map(|(key, _)| key);
-        let own = in_force.filter(|key| !others().any(|other| pins::covers(key, self.group, other)));
+        let own = in_force.filter(|key| pins::covered_by(key, self.group, self.world).len() == 1);
         own.cloned().unwrap_or_else(|| match self.group.kind {
             GroupKind::Service | GroupKind::Nodes => PinScope::Group,
             GroupKind::Stack => PinScope::Service(member_of(service)),
