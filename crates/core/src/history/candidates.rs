@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use crate::history::service_steps::unread;
-use crate::history::{CandidateSource, RollbackTarget, RunVerdict, evidence, nodes_that_had, run_time, steps};
+use crate::history::{CandidateSource, RollbackTarget, RunVerdict, evidence, nodes_that_ran, run_time, steps};
 use crate::image::registry::{Fact, FactQuery, Facts, LookupError, tags};
 use crate::image::tag::{constancy, family};
 use crate::image::{Digest, ImageRef, digest_of, same};
@@ -339,9 +339,7 @@ impl RunEvidence {
             }
         };
         let digest = digest_of(text);
-        // A node also has the image of a task that it never started.
-        let has_started = past.likely_ran || !matches!(fared, ImageRunOutcome::Unknown | ImageRunOutcome::NeverStarted);
-        let nodes = if has_started { nodes_that_had(world, group, text) } else { Vec::new() };
+        let nodes = nodes_that_ran(world, group, text, past.likely_ran || past.verdict == RunVerdict::Ran);
         RollbackCandidate {
             digest,
             source: self.source,

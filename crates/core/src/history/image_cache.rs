@@ -65,13 +65,19 @@ fn note(stays: &mut Stays, host: &str, until: Option<Time>) {
     }
 }
 
-/// Returns the names of all nodes that had an image, also of those that take no task now.
-pub(crate) fn nodes_that_had(world: &World, group: &GroupKey, image: &str) -> Vec<String> {
+/// Returns the names of all nodes that ran an image. If it `works`, those are the nodes that had it; otherwise a node may have had it
+/// and never got it to run.
+pub(crate) fn nodes_that_ran(world: &World, group: &GroupKey, image: &str, works: bool) -> Vec<String> {
     let digest = digest_of(image);
     let end = digest.as_ref().map_or(image, Digest::as_str);
-    let mut had = ran_on(world, group, end, had_image);
-    add_remembered(world, &NodeNames::new(world.nodes.values()), end, &mut had);
-    had.into_keys().collect()
+    let mut stays = ran_on(world, group, end, |task, service, now| {
+        did_run(task, service, now)
+            || if works { task.had_its_image() } else { task.exited_with_error() && !task.was_unhealthy() }
+    });
+    if works {
+        add_remembered(world, &NodeNames::new(world.nodes.values()), end, &mut stays);
+    }
+    stays.into_keys().collect()
 }
 
 /// A console remembers the tasks that the engine forgot.

@@ -23,7 +23,7 @@ use crate::journal::{ChangeEntry, StepState, short_id};
 use crate::plan::{PlanKind, Restore, Step};
 use crate::swarm::id::ChangeId;
 use crate::swarm::world::World;
-use crate::swarm::{EditableFields, GroupKey, Service};
+use crate::swarm::{EditableFields, GroupKey, Service, has_crashed};
 use crate::time::Time;
 
 impl RollbackTarget {
@@ -157,9 +157,11 @@ fn took_out(world: &World, group: &GroupKey, service: &Service, change: &ChangeI
 
 /// Returns whether Docker has taken the last update of a service back, or is doing so, and what it restores does not fail.
 pub(crate) fn is_mended_by_docker(world: &World, group: &GroupKey, service: &Service) -> bool {
-    let Some(rollback) = DockerRollback::of(world, group, service) else { return false };
-    let restarted = world.health(&service.id).and_then(|health| health.restarted);
-    !has_own_trouble(world, service) && restarted <= rollback.at
+    if DockerRollback::of(world, group, service).is_none() || has_own_trouble(world, service) {
+        return false;
+    }
+    let mut since = world.tasks(&service.id).iter().filter(|task| task.since > service.last_update());
+    !(world.is_unsettled(service) && since.any(|task| service.is_revision_of(task) && has_crashed(service, task)))
 }
 
 /// Returns the previous spec of a failing service, whatever speaks against it: it may have failed because something else was wrong,
@@ -167,7 +169,9 @@ pub(crate) fn is_mended_by_docker(world: &World, group: &GroupKey, service: &Ser
 pub(crate) fn last_resort(world: &World, group: &GroupKey, service: &Service) -> Option<RollbackTarget> {
     let all = revisions(world, group, service);
     let [present, previous, ..] = &all[..] else { return None };
-    let risks_tasks = previous.verdict == RunVerdict::FailedHere && world.runs_well_in(service) > 0;
+    let is_half_way =
+        service.is_rollout_paused() || service.update.as_ref().is_some_and(|update| update.state.is_in_progress());
+    let risks_tasks = !is_half_way && previous.verdict == RunVerdict::FailedHere && world.runs_well_in(service) > 0;
     (service.has_new_revision() && is_failing(world, service, present) && !risks_tasks).then(|| previous.into())
 }
 

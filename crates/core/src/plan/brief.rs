@@ -45,8 +45,10 @@ impl Plan {
             PlanKind::Redeploy => format!("Redeploy {subject}"),
             PlanKind::Scale => format!("Scale {subject}{to}"),
             PlanKind::Rollback
-                if self.image_updates().all(|one| {
-                    one.step.action == StepAction::Update && one.image.keeps_image() && one.image.ends_leftover_hold()
+                if steps.iter().all(|step| {
+                    step.image().is_some_and(|image| {
+                        image.keeps_image() && image.restore().is_none() && image.ends_leftover_hold()
+                    })
                 }) =>
             {
                 format!("End the leftover hold of {subject}")

@@ -430,6 +430,12 @@ impl Service {
     }
 }
 
+impl SpecDifference {
+    pub(crate) fn replaces_tasks(&self) -> bool {
+        self.is_in_template() || self.path == PORTS
+    }
+}
+
 /// The origin of a rollback that the engine carries out.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum RollbackOrigin {

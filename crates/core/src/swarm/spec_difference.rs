@@ -20,10 +20,6 @@ pub struct SpecDifference {
 }
 
 impl SpecDifference {
-    pub(crate) fn replaces_tasks(&self) -> bool {
-        self.is_in_template() || self.path == super::PORTS
-    }
-
     pub fn of(path: &str) -> Self {
         Self { path: path.to_owned(), ..Self::default() }
     }

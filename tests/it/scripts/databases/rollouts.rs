@@ -383,12 +383,20 @@ async fn each_order_to_continue_takes_one_member_however_long_the_reason_is() {
 
 #[tokio::test(start_paused = true)]
 async fn a_bad_variable_is_rolled_back_in_the_primary_too() {
-    let swarm = stack(Reach::Port).led_by(1);
-    let before = swarm.specs(&MEMBERS).await;
-    for name in MEMBERS {
-        meddle(&swarm, name, |spec| spec["TaskTemplate"]["ContainerSpec"]["Env"][1] = json!("SIM_BEHAVIOUR=no-stream"));
+    let swarm = Stack { fewer: 1, ..stack(Reach::Port) }.led_by(1);
+    let before = swarm.specs(&MEMBERS[..2]).await;
+    for name in [MEMBERS[1], MEMBERS[0]] {
+        meddle(&swarm, name, |spec| {
+            spec["TaskTemplate"]["ContainerSpec"]["Env"] = json!([
+                "PATRONI_SCOPE=db",
+                "A=b",
+                "SIM_BEHAVIOUR=no-stream",
+                if name == MEMBERS[1] { "SIM_NOFAILOVER=1" } else { "B=1" }
+            ])
+        });
+        pass(60).await;
     }
-    pass(120).await;
+    assert_eq!(primary(&swarm), MEMBERS[0]);
     swarm.at("node-1").run(&["rollback", "db", "--ack"]).await.exit(0);
-    assert_eq!(swarm.specs(&MEMBERS).await, before);
+    assert_eq!(swarm.specs(&MEMBERS[..2]).await, before);
 }

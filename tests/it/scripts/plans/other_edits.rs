@@ -158,7 +158,7 @@ async fn a_rollback_without_a_target_names_the_edit() {
     meddle(&swarm, "cron-box", |spec| spec["TaskTemplate"]["ContainerSpec"]["Env"] = json!(["SIM_BEHAVIOUR=exit:1"]));
     pass(20).await;
     let operator = swarm.at("node-1");
-    let said = operator.run(&["rollback", "cron-box", "--image-only"]).await.exit(0);
+    let said = operator.run(&["rollback", "cron-box", "--image-only"]).await.exit(1);
     assert!(said.out.contains("`pinnace rollback cron-box`) undoes that edit"), "{}", said.out);
     let mut desk = Desk::open(&operator, (80, 24));
     desk_at(&mut desk, "cron-box").await;

@@ -60,7 +60,6 @@ async fn a_build_that_only_outlived_the_settle_time_never_ran_healthy() {
     let operator = swarm.at("node-1");
     operator.run(&["apply", "web", &format!("--pin={HUB}/app:1.2.0"), "--settle", "1"]).await.exit(0);
     let older = format!("--pin={HUB}/app:1.1.0");
-    pass(5).await;
     says(&operator.run(&["plan", "web", &older]).await, "older than 1.2.0, which this service had");
     pass(60).await;
     says(&operator.run(&["plan", "web", &older]).await, "older than 1.2.0, which ran healthy here");

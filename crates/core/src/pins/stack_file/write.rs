@@ -106,11 +106,15 @@ fn common_image<'a>(line: &ImageLine, images: &'a BTreeMap<String, String>) -> O
     (!line.is_aliased && line.services.iter().all(|service| images.get(service) == Some(image))).then_some(image)
 }
 
-/// Returns the line of an image with this value, without what else is in it: that may be a password.
+/// Returns the line of an image with this value, without other values in it: one may be a password.
 fn shown(text: &str, bytes: &Range<usize>, value: &str) -> String {
     let before = text[..bytes.start].rsplit(['\n', '\r']).next().unwrap_or_default();
     match before.trim_start().strip_prefix("image:").map(str::trim_start) {
-        Some(quote @ ("" | "'" | "\"")) => format!("{before}{value}{quote}"),
+        Some(quote @ ("" | "'" | "\"")) => {
+            let rest = text[bytes.end + quote.len()..].split(['\n', '\r']).next().unwrap_or_default();
+            let comment = if rest.trim_start().starts_with('#') { rest } else { "" };
+            format!("{before}{value}{quote}{comment}")
+        }
         _ => format!("image: {value}"),
     }
 }
@@ -219,7 +223,8 @@ mod tests {
     fn only_images_are_shown() {
         for (service, after) in [
             ("{user: secret, image: app:1, environment: {PW: secret}}", "image: app:2"),
-            ("\n    image: 'app:1' # secret", "    image: 'app:2'"),
+            ("\n    image: 'app:1' # why", "    image: 'app:2' # why"),
+            ("{\n    image: app:1, user: secret}", "    image: app:2"),
         ] {
             let line = written(&format!("services:\n  a: {service}\n"), &[("a", "app:2")]).changed.remove(0);
             assert_eq!((line.before, line.after.as_str()), (after.replace('2', "1"), after));

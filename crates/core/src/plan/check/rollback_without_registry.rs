@@ -15,7 +15,7 @@ use crate::swarm::{GroupKey, Service};
 ///
 /// The previous spec and a digest that ran here need no registry: nodes that ran it have it cached. The result is then a warning
 /// with a separate acknowledgement. If the registry no longer has the digest, every node that may get a
-/// task must have run it, unless the service fails anyway. Any other image stays an error.
+/// task must have run it, unless it is the previous spec of a failing service. Any other image stays an error.
 pub(crate) fn assess(case: &ImageCheckInput<'_>, service: &Service, why: &LookupError) -> FindingWithoutSubject {
     let said = failure(case.image, why, true);
     if said.severity != Severity::Error {
@@ -28,12 +28,9 @@ pub(crate) fn assess(case: &ImageCheckInput<'_>, service: &Service, why: &Lookup
     let ran = case.image.digest.is_some() && ran_here(case.world, case.group, service, &case.image.text);
     let cached = !lands.is_empty() && lands.iter().all(|land| land.ran);
     let is_gone = *why == LookupError::NotFound && !cached;
-    let may_go = if has_copy(case.world, case.group, service, case.image) {
-        !is_gone || case.world.is_unsettled(service)
-    } else {
-        ran && !is_gone
-    };
-    if !may_go {
+    let is_last_hope = is_previous(service, case.image) && case.world.is_unsettled(service);
+    let may_be_cached = (ran || has_copy(case.world, case.group, service, case.image)) && !is_gone;
+    if !is_last_hope && !may_be_cached {
         return said;
     }
     let message = format!("{}; {}", reason(case.image, why), where_it_ran(case, service));
@@ -42,11 +39,17 @@ pub(crate) fn assess(case: &ImageCheckInput<'_>, service: &Service, why: &Lookup
     FindingWithoutSubject::new(Severity::Warning, Code::NotVerified, message, hint)
 }
 
-/// Returns whether an image is that of the previous spec, or of a task that likely ran.
+fn is_previous(service: &Service, image: &ImageRef) -> bool {
+    image.text != service.image() && service.previous.as_ref().is_some_and(|previous| previous.image == image.text)
+}
+
+/// Returns whether the engine has a revision with an image that is worth a try: the previous spec, or a task that likely ran.
 pub(crate) fn has_copy(world: &World, group: &GroupKey, service: &Service, image: &ImageRef) -> bool {
-    let is_previous = service.previous.as_ref().is_some_and(|previous| previous.image == image.text);
-    image.text != service.image()
-        && (is_previous || (image.digest.is_some() && evidence(world, group, service, &image.text).likely_ran))
+    let past = evidence(world, group, service, &image.text);
+    if is_previous(service, image) {
+        return world.is_unsettled(service) || !past.has_failed();
+    }
+    image.text != service.image() && image.digest.is_some() && past.likely_ran
 }
 
 /// Explains in one clause why the registry does not verify an image.

@@ -316,6 +316,9 @@ fn a_pause_names_what_else_needs_attention() {
         // The tag of one instance has no version, so the plan reads it from the image.
         assert!(lines_of(&state).join("\n").contains("reading the versions in the images"));
         found(&mut state, WRONG, '6');
+        let text = lines_of(&state).join("\n");
+        assert!(text.contains("the build that runs is not known"), "{text}");
+        press(&mut state, "w");
         state = scenario::applied(state);
         event(&mut state, ChangeEventKind::Unit { unit: 0, state: StepState::Done });
         event(&mut state, ChangeEventKind::Asked { question: Question::StepPause });

@@ -149,8 +149,8 @@ async fn way_back(stage: &mut Stage<'_>, operator: &Operator, service: &str) {
         let siblings = stage.plot.services.iter().filter(|other| other.group == "database/store");
         let in_sibling = siblings.clone().any(|other| other.name == name)
             && siblings.clone().any(|other| truth.ran(&other.name, to));
-        let is_last_resort =
-            warned("not-known-to-run") && unit["reasons"][0].as_str().unwrap().contains("previous spec");
+        let is_last_resort = (warned("not-known-to-run") || warned("no-way-back"))
+            && unit["reasons"][0].as_str().unwrap().contains("previous spec");
         if !truth.ran(name, to) && !in_sibling && !is_last_resort {
             wrong.push(format!("rollback {service}: {to} never ran in {name}: {unit}"));
         }

@@ -16,7 +16,6 @@ mod stored_login;
 
 use serde::{Deserialize, Serialize};
 
-pub use self::no_way_back::NoWayBack;
 use self::pace::{Pace, PaceMeans};
 use super::revision::{Restore, StepParts};
 use super::{
@@ -65,6 +64,15 @@ pub struct ImageStep {
     pub pace: Option<Pace>,
     /// Whether the new tasks have a health check; `None` if that is not known.
     pub health_check: Option<bool>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum NoWayBack {
+    /// The older server refuses the data once the newer one has started.
+    Data,
+    /// The spec before has only a tag, which no longer names the build that ran.
+    TagMoved,
 }
 
 /// The source of the registry credentials for an update.

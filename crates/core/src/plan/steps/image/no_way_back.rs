@@ -1,7 +1,6 @@
 //! Updates that nothing may take back automatically.
 
-use serde::{Deserialize, Serialize};
-
+use super::NoWayBack;
 use crate::image::ImageRef;
 use crate::plan::PlanKind;
 use crate::plan::check::data_step::OneWay;
@@ -10,15 +9,6 @@ use crate::plan::finding::{Code, Severity};
 use crate::plan::planner::{Planner, about};
 use crate::plan::steps::remark::Remark;
 use crate::text::sanitize::quoted;
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "kebab-case")]
-pub enum NoWayBack {
-    /// The older server refuses the data once the newer one has started.
-    Data,
-    /// The spec before has only a tag, which no longer names the build that ran.
-    TagMoved,
-}
 
 impl Planner<'_> {
     /// Marks the steps after which the older server refuses the data, and warns where Docker would return to it.
