@@ -59,7 +59,7 @@ impl Out {
         match self {
             Self::Standard => standard_output::write_bytes(bytes),
             Self::Kept(kept) => {
-                kept.lock().unwrap_or_else(PoisonError::into_inner).0.push_str(&String::from_utf8_lossy(bytes))
+                kept.lock().unwrap_or_else(PoisonError::into_inner).0.push_str(&String::from_utf8_lossy(bytes));
             }
             Self::Merged(_) => self.note(&String::from_utf8_lossy(bytes)),
         }

@@ -392,7 +392,7 @@ async fn a_bad_variable_is_rolled_back_in_the_primary_too() {
                 "A=b",
                 "SIM_BEHAVIOUR=no-stream",
                 if name == MEMBERS[1] { "SIM_NOFAILOVER=1" } else { "B=1" }
-            ])
+            ]);
         });
         pass(60).await;
     }

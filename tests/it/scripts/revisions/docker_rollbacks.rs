@@ -81,6 +81,7 @@ async fn a_later_outage_does_not_lead_back_to_it() {
         outage(&swarm, "shop_web", seconds).await;
         let operator = swarm.at("node-1");
         says(&roll_back(&operator, &["shop_web"]).await.exit(1), "and this plan brings that back");
+        roll_back(&operator, &["shop", "--ack"]).await.exit(1);
         assert!(operator.writes().is_empty());
         let mut desk = Desk::open(&operator, (120, 40));
         desk_at(&mut desk, "shop_web").await;

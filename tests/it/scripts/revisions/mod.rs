@@ -93,7 +93,7 @@ pub(super) fn docker_rollback(swarm: &Swarm, service: &str) {
 async fn release(swarm: &Swarm, tags: &[(&str, &str)]) {
     for (name, tag) in tags {
         deploy(swarm, &format!("shop_{name}"), tag, |spec| {
-            spec["Labels"]["com.docker.stack.image"] = json!(format!("{HUB}/app:{tag}"))
+            spec["Labels"]["com.docker.stack.image"] = json!(format!("{HUB}/app:{tag}"));
         });
     }
     pass(30).await;

@@ -40,12 +40,10 @@ impl Planner<'_> {
         }
         let mut holds =
             self.world.history(self.group).newest_first().filter_map(|entry| entry.slot.labels.former_hold());
+        let order = if service.policy.start_first { "start-first" } else { "stop-first" };
         let (value, which) = match holds.find(|hold| hold.service == service.id) {
             Some(hold) => (hold.own, "the policy from before that hold"),
-            None => {
-                let order = if service.policy.start_first { "start-first" } else { "stop-first" };
-                (Some(default_policy(order)), "Docker's default policy, because its own is not known")
-            }
+            None => (Some(default_policy(order)), "Docker's default policy, because its own is not known"),
         };
         let message = format!("its update policy has the endless delay of an earlier hold; it gets {which}");
         let waiting = effect(service, target, self.world.tasks(&service.id)).restarts;

@@ -87,6 +87,10 @@ impl Planner<'_> {
             return None;
         }
         let previous = way.revision.as_deref()?;
+        // Only whoever names one service may mean to undo its rollback.
+        if previous.is_rolled_back && *scope == Scope::Group && self.group.kind != GroupKind::Service {
+            return None;
+        }
         let has_lost_parts = previous.verdict == RunVerdict::FailedHere
             && !previous.is_rolled_back
             && service.previous_template.is_some();
@@ -124,7 +128,7 @@ impl Planner<'_> {
                 TargetSearch::Found(way) => ways.push((service.clone(), *way)),
                 TargetSearch::Needs(wants) => self.wants.extend(wants),
                 TargetSearch::AlreadyRolledBack(change) => {
-                    rolled_back.push(DeadEnd::new(scope, DeadEndCause::RolledBackBy(change), &[service]))
+                    rolled_back.push(DeadEnd::new(scope, DeadEndCause::RolledBackBy(change), &[service]));
                 }
                 TargetSearch::NoneKnown => without.push(service),
             }
