@@ -44,7 +44,7 @@ pub use health_watch::HealthWatch;
 pub use image_cache::describe;
 pub(crate) use image_cache::{ImagePlaces, landings, nodes_by_text, nodes_that_ran};
 pub use needed_images::{NeededImage, needed_image_queries, needed_images};
-pub(crate) use newest_deploy::NewestDeploy;
+pub(crate) use newest_deploy::{NewestDeploy, were_deployed_together};
 pub use node_condition::{ConditionOrigin, NodeCondition, condition_queries, node_conditions};
 pub use pins_in_force::in_force;
 pub(crate) use revision::is_revision_id;

@@ -93,6 +93,12 @@ impl<'a> NewestDeploy<'a> {
     }
 }
 
+/// Returns whether one deploy gave two services their revisions, as far as their tasks show that.
+pub(crate) fn were_deployed_together(world: &World, group: &GroupKey, one: &Service, other: &Service) -> bool {
+    let [one, other] = [one, other].map(|service| Update::of(world, group, service));
+    !one.is_taken_back && one.goes_with(&other) && other.goes_with(&one)
+}
+
 impl<'a> Update<'a> {
     fn of(world: &World, group: &GroupKey, service: &'a Service) -> Self {
         let is_taken_back = DockerRollback::of(world, group, service).is_some();

@@ -5,7 +5,7 @@
 //! That of any other is the image that ran immediately before the current one. The journal's newest change names it
 //! only while the service still runs the result of that change, and no other client deployed since. Otherwise the engine's
 //! previous spec names it, then the list of the service's earlier images. Only an image that is proven to have run, and that
-//! did not fail afterwards, is chosen automatically.
+//! did not fail afterwards, is chosen automatically, or a newer one than that which likely ran.
 
 use std::collections::BTreeSet;
 
@@ -16,7 +16,7 @@ use super::rollback_target::RollbackTarget;
 use crate::history::candidates::replaced_targets;
 use crate::history::external_event_detection::external_deploy;
 use crate::history::service_steps::{CandidateSource, undone, unit_of};
-use crate::history::{Evidence, evidence};
+use crate::history::{Evidence, RolledBack, evidence};
 use crate::image::registry::{FactQuery, Facts};
 use crate::image::{ImageRef, digest_of, is_named, same};
 use crate::journal::{ChangeEntry, StepState, short_id};
@@ -131,7 +131,7 @@ pub fn way_back(world: &World, facts: &Facts, group: &GroupKey, service: &Servic
     match by_image {
         // Without running tasks to keep, the journal's target is as good, and says which pins go with it.
         TargetSearch::Found(way) if same(&way.places.image, image) => {
-            if !present.has_other_parts(good) && good.running == 0 {
+            if !present.has_other_parts(good) && good.running == 0 && evidence(world, group, service, image).is_good() {
                 return TargetSearch::Found(way);
             }
             let places = EditableFields { update: way.places.update.clone(), ..whole.places };
@@ -191,13 +191,15 @@ pub(crate) fn image_way_back(world: &World, facts: &Facts, group: &GroupKey, ser
     }
     let taken_out = DockerRollback::of(world, group, service).and_then(|rollback| rollback.image);
     let is_mended = is_mended_by_docker(world, group, service);
-    let is_target = |image: &str| {
+    let is_other = |image: &str| {
         // Only for a service that works does the way back mean to undo a rollback.
         (is_mended || !taken_out.is_some_and(|out| same(out, image)))
             && !is_same_build(world, facts, group, image, service.image())
-            && evidence(world, group, service, image).is_good()
     };
-    if let Some(previous) = service.previous.as_ref().filter(|previous| is_target(&previous.image)) {
+    if let Some(previous) = &service.previous
+        && is_other(&previous.image)
+        && evidence(world, group, service, &previous.image).is_good()
+    {
         return TargetSearch::Found(Box::new(RollbackTarget {
             places: previous.clone(),
             source: CandidateSource::EnginePrevious,
@@ -214,8 +216,26 @@ pub(crate) fn image_way_back(world: &World, facts: &Facts, group: &GroupKey, ser
         return want(FactQuery::ExternalDeploys(group.clone()));
     }
     // After a redeploy the engine's previous spec has the same image, and a crash loop outruns the task history.
-    let last = replaced_targets(world, group, service).into_iter().find(|target| is_target(&target.places.image));
-    last.map_or(TargetSearch::NoneKnown, |target| TargetSearch::Found(Box::new(target)))
+    let rolled_back =
+        if world.is_unsettled(service) { RolledBack::default() } else { RolledBack::of(world, group, service) };
+    let mut nearer = None;
+    for target in replaced_targets(world, group, service) {
+        let image = &target.places.image;
+        if ImageRef::parse(image).is_ok_and(|image| rolled_back.find(&image, image.digest.as_ref()).is_some())
+            || !is_other(image)
+        {
+            continue;
+        }
+        let past = evidence(world, group, service, image);
+        if past.is_good() {
+            // A proof is no reason to go back past a release that likely ran.
+            return TargetSearch::Found(Box::new(nearer.unwrap_or(target)));
+        }
+        if past.likely_ran && past.verdict == RunVerdict::NotKnown {
+            nearer.get_or_insert(target);
+        }
+    }
+    TargetSearch::NoneKnown
 }
 
 /// Returns when a service last had an image, as the list of its earlier images shows it.

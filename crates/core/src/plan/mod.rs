@@ -39,7 +39,7 @@ pub use options::{
     forbids_start_first, needs_stop_first,
 };
 pub use planner::{PlanDraft, plan};
-pub use precautions::forbids_canary;
+pub use precautions::{forbids_canary, ignored_labels};
 pub use record::ChangeRecord;
 pub use saved::{SavedPlan, SavedPlanError};
 pub use steps::gate::{Canary, GateWait, PlannedGate, Pull};

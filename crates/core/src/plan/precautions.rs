@@ -30,6 +30,11 @@ pub fn forbids_canary(step: &Step, service: &Service, tasks: u64) -> Option<Stri
     })
 }
 
+pub fn ignored_labels(service: &Service, severity: Severity) -> impl Iterator<Item = Finding> {
+    let mistakes = safety_labels::mistakes(service).into_iter().chain(MemberRole::mistake(service));
+    mistakes.map(move |mistake| about(service, severity, Code::LabelIgnored, mistake.why).hint(mistake.hint))
+}
+
 impl EndedHold {
     /// Returns the hold in which a group's change waits for a decision.
     pub fn of(world: &World, group: &GroupKey) -> Option<Self> {
@@ -90,9 +95,7 @@ impl Planner<'_> {
             }
             // A label does not hold up a rollback.
             let severity = if self.kind == PlanKind::Rollback { Severity::Info } else { Severity::Warning };
-            for mistake in safety_labels::mistakes(service).into_iter().chain(MemberRole::mistake(service)) {
-                self.findings.push(about(service, severity, Code::LabelIgnored, mistake.why).hint(mistake.hint));
-            }
+            self.findings.extend(ignored_labels(service, severity));
             let pull = self.pull(&step, service).unwrap_or_default();
             let probe = self.probe(&step, service);
             let health_check = self.has_health_check(&step, self.subject(&service.id).unwrap_or(service));

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use pinnace_core::image::registry::FactQuery;
 use pinnace_core::swarm::world::World;
-use pinnace_core::swarm::{Availability, DATABASE, FailureAction, Node, STACK, Service, ServiceMode};
+use pinnace_core::swarm::{Availability, DATABASE, FailureAction, HOLD_DELAY, Node, STACK, Service, ServiceMode};
 use pinnace_core::text::sanitize::clean;
 use pinnace_core::time::age;
 
@@ -131,6 +131,7 @@ pub(crate) fn dangers(service: &Service) -> Vec<String> {
 
 fn seconds(duration: Duration) -> String {
     match duration.as_secs() {
+        _ if duration >= Duration::from_nanos(HOLD_DELAY) => "endless".to_owned(),
         _ if !duration.as_millis().is_multiple_of(1000) => format!("{:.1} s", duration.as_secs_f64()),
         seconds if seconds < 120 => format!("{seconds} s"),
         _ => age(duration),

@@ -157,3 +157,19 @@ async fn killed_at_each_write_of_hold_and_release() {
         assert_eq!(ended, (Some(0), 6, 0, before[0].clone()), "{at:?} write {nth}: {said:?}");
     }
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_canary_that_was_taken_back_is_no_way_back_however_long_it_ran() {
+    for by_resume in [true, false] {
+        let (swarm, _) = held(POLICIES[1]).await;
+        pass(600).await;
+        let operator = swarm.at("node-2");
+        if by_resume {
+            resume(&operator, "shop", &["--roll-back"]).await.exit(0);
+        } else {
+            operator.run(&["rollback", "shop_web"]).await.exit(0);
+        }
+        says(&operator.run(&["rollback", "shop_web"]).await.exit(0), "nothing to do");
+        assert_eq!(running(&swarm, "1").await.len(), 6);
+    }
+}

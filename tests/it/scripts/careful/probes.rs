@@ -88,3 +88,9 @@ async fn only_a_build_that_passes_its_probe_is_recorded() {
         );
     }
 }
+
+#[tokio::test(start_paused = true)]
+async fn check_names_a_misspelled_probe() {
+    let operator = shop("labels = { 'pinnace.prob' = 'tcp://:80' }\n").at("node-1");
+    says(&operator.run(&["check", "shop"]).await.exit(0), "warning label-ignored");
+}

@@ -88,3 +88,41 @@ async fn what_only_went_along_may_come_again() {
     release(&swarm, &mended).await;
     operator.run(&["status"]).await.exit(0);
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_short_release_is_not_skipped_for_an_older_one_with_a_proof() {
+    let swarm = swarm_of(&["shop_api", "shop_web"], 1, "");
+    release(&swarm, &[("api", "1.1.0"), ("web", "1.1.0")]).await;
+    deploy(&swarm, "shop_web", "1.2.0", |_| ());
+    deploy(&swarm, "shop_api", "crash", |_| ());
+    pass(8).await;
+    let operator = swarm.at("node-1");
+    roll_back(&operator, &["shop_api"]).await.exit(0);
+    roll_back(&operator, &["shop_web"]).await.exit(3);
+    roll_back(&operator, &["shop_web", "--ack"]).await.exit(0);
+    assert_eq!([tag(&swarm, "shop_api"), tag(&swarm, "shop_web")], ["1.1.0"; 2]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_whole_deploy_is_found_after_it_was_repeated() {
+    let swarm = swarm_of(&["shop_api", "shop_old", "shop_web"], 1, "TaskTemplate.RestartPolicy.Delay = 40000000000\n");
+    release(&swarm, &[("api", "1.0.0"), ("old", "1.1.0"), ("web", "1.0.0")]).await;
+    for _ in 0..2 {
+        release(&swarm, &[("api", "crash"), ("old", "1.1.0"), ("web", "1.1.0")]).await;
+    }
+    swarm.at("node-1").run(&["rollback", "shop", "--whole-deploy"]).await.exit(0);
+    assert_eq!(["shop_api", "shop_old", "shop_web"].map(|name| tag(&swarm, name)), ["1.0.0", "1.1.0", "1.0.0"]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_forgotten_release_that_is_skipped_is_named() {
+    let swarm = swarm_of(&["shop_web"], 1, "");
+    let operator = swarm.at("node-1");
+    operator.run(&["record"]).await.exit(0);
+    for tag in ["1.1.0", "crash"] {
+        release(&swarm, &[("web", tag)]).await;
+    }
+    pass(200).await;
+    says(&roll_back(&operator, &["shop", "--dry-run"]).await.exit(0), "1.1.0, which is not known to have run");
+    roll_back(&operator, &["shop_web", "--to", "1.1.0", "--ack"]).await.exit(0);
+}

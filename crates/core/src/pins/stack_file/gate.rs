@@ -101,7 +101,11 @@ pub fn check(group: &GroupKey, images: &[FileImage], in_force: &PinDoc, world: &
         let reversal = RolledBack::of(world, group, service).find(image, digest.as_ref());
         if !is_it(service.image()) && matches!(reversal, Some(Reversal::Ordered | Reversal::AfterFailure)) {
             let finding = about(Severity::Error, Code::BringsBack, format!("{has}, which was rolled back"));
-            found.push(finding.hint(format!("name a build that works; {write} what was restored")));
+            found.push(finding.hint(if lasting.contains_key(&service.id) {
+                format!("name a build that works; {write} what was restored")
+            } else {
+                format!("name a build that works; the service has {} now", crate::image::image_at(service.image()))
+            }));
         } else if let Some(pin) = pinned
             && is_named(pin, service.image())
             && !is_it(pin)

@@ -164,14 +164,14 @@ impl Merged {
         let mut services = BTreeSet::new();
         finding.services.retain(|service| services.insert(service.clone()));
         let parts = finding.subject.split(", ").map(str::to_owned);
-        Self { subjects: parts.chain([finding.subject.clone()]).collect(), services, finding }
+        Self { subjects: parts.collect(), services, finding }
     }
 
     fn add(&mut self, other: Finding) {
-        if !self.subjects.contains(&other.subject) {
+        if !other.subject.split(", ").all(|part| self.subjects.contains(part)) {
             self.finding.subject.push_str(", ");
             self.finding.subject.push_str(&other.subject);
-            self.subjects.extend(other.subject.split(", ").map(str::to_owned).chain([other.subject.clone()]));
+            self.subjects.extend(other.subject.split(", ").map(str::to_owned));
         }
         let fresh = other.services.into_iter().filter(|service| self.services.insert(service.clone()));
         self.finding.services.extend(fresh);

@@ -154,7 +154,7 @@ impl World {
             && self.has_leftover_hold(service)
         {
             health.state = HealthState::HeldLong;
-            health.waits = Some("an earlier hold left its endless delay: updates stand still".to_owned());
+            health.waits = Some("an earlier hold left its endless delay".to_owned());
         }
         let last = self.health.get(id);
         if health.state == HealthState::Ok && self.membership(service).is_some_and(|member| member.trouble.is_some()) {

@@ -24,7 +24,12 @@ impl Planner<'_> {
             return false;
         }
         for service in held {
-            self.push(service, &service.places, StepAction::Update, vec!["keeps its image".to_owned()]);
+            let reason = if service.rollback().is_some() {
+                "keeps the canary that Docker rolled back to; `B` (`--to`) goes to another image"
+            } else {
+                "keeps its image"
+            };
+            self.push(service, &service.places, StepAction::Update, vec![reason.to_owned()]);
         }
         true
     }

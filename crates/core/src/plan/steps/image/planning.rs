@@ -309,7 +309,8 @@ impl Planner<'_> {
         }
         // An earlier policy does not come back if it would let two tasks clash.
         let clashes = has_start_first(target) == Some(true) && forbids_start_first(service).is_some();
-        let present = EditableFields { update: service.places.update.clone(), ..target.clone() };
+        let own = if self.world.has_leftover_hold(service) { target } else { &service.places };
+        let present = EditableFields { update: own.update.clone(), ..target.clone() };
         match self.switches_to_stop_first(service) {
             true => with_order(&present, "stop-first"),
             false if clashes => present,

@@ -10,7 +10,7 @@ use crate::history::{
     is_known_beside_journal, queries, steps, undoes_rollback,
 };
 use crate::image::registry::FactQuery;
-use crate::image::{ImageRef, same};
+use crate::image::{ImageRef, is_named, same, short};
 use crate::pins;
 use crate::pins::{PinDoc, PinScope, means};
 use crate::plan::check::image_check_input::ImageCheckReason;
@@ -71,6 +71,7 @@ impl Planner<'_> {
         for (service, way) in &ways {
             if to.is_none() && way.places.image != service.image() {
                 self.wants.extend(way.digest_queries(self.world, self.facts, self.group, service));
+                self.findings.extend(self.skipped_image(service, way));
             }
             self.roll_back(service, way);
         }
@@ -84,6 +85,18 @@ impl Planner<'_> {
             ways.retain(|(service, _)| service.id != step.service);
         }
         self.pins_back(&ways);
+    }
+
+    /// Names the previous spec's image if a target is older, and nothing is known against it: a crash loop may have pushed its proof out.
+    fn skipped_image(&self, service: &Service, way: &RollbackTarget) -> Option<Finding> {
+        let image = &service.previous.as_ref()?.image;
+        let is_skipped =
+            service.rollback().is_none() && !is_named(image, &way.places.image) && !is_named(image, service.image());
+        (is_skipped && evidence(self.world, self.group, service, image).verdict == RunVerdict::NotKnown).then(|| {
+            let message = format!("this goes back past {}, which is not known to have run", short(image));
+            about(service, Severity::Info, Code::NotKnownToRun, message)
+                .hint("if that one worked, choose it with `B` (`--to`)")
+        })
     }
 
     /// Says why services stay as they are. An edit of something else than the image may be what the operator wants undone, so

@@ -7,7 +7,7 @@ use super::dead_ends::{DeadEnd, DeadEndCause};
 use super::other_causes::COPY_IS_GONE;
 use crate::history::{
     NewestDeploy, RollbackTarget, RunVerdict, TargetSearch, has_own_trouble, image_way_back, is_mended_by_docker,
-    journal_way, last_resort, revisions, way_back,
+    journal_way, last_resort, revisions, way_back, were_deployed_together,
 };
 use crate::image::registry::FactQuery;
 use crate::plan::Scope;
@@ -166,6 +166,14 @@ impl Planner<'_> {
         let others: Targets =
             healthy.iter().filter_map(|service| Some(((*service).clone(), self.same_deploy(service, ways)?))).collect();
         if others.is_empty() {
+            if self.options.rollback.whole_deploy && !healthy.is_empty() && !ways.is_empty() {
+                self.raise(
+                    Severity::Info,
+                    Code::SameDeploy,
+                    "no other service is known to have changed in the same deploy",
+                    "",
+                );
+            }
             return;
         }
         let names: Vec<String> = others.iter().map(|(service, _)| member_of(service)).collect();
@@ -280,9 +288,12 @@ impl Planner<'_> {
         times.find(|other| other.since(at).max(at.since(*other)) <= SAME_DEPLOY)?;
         self.want_history(service);
         let all = revisions(self.world, self.group, service);
-        // Tasks may give the copy, but only the previous spec shows that the last update changed anything.
+        // If the same file was deployed again, no previous spec shows the difference any more.
         let is_changed = service.previous_template.is_some()
-            || service.previous.as_ref().is_some_and(|old| old.image != service.image());
+            || service.previous.as_ref().is_some_and(|old| old.image != service.image())
+            || failing.iter().any(|(other, _)| {
+                !other.has_new_revision() && were_deployed_together(self.world, self.group, service, other)
+            });
         all.get(1).filter(|previous| is_changed && previous.verdict != RunVerdict::FailedHere).map(RollbackTarget::from)
     }
 
