@@ -339,7 +339,7 @@ impl RunEvidence {
             }
         };
         let digest = digest_of(text);
-        let nodes = nodes_that_ran(world, group, text, past.likely_ran || past.verdict == RunVerdict::Ran);
+        let nodes = nodes_that_ran(world, group, text);
         RollbackCandidate {
             digest,
             source: self.source,

@@ -65,31 +65,28 @@ fn note(stays: &mut Stays, host: &str, until: Option<Time>) {
     }
 }
 
-/// Returns the names of all nodes that ran an image. If it `works`, those are the nodes that had it; otherwise a node may have had it
-/// and never got it to run.
-pub(crate) fn nodes_that_ran(world: &World, group: &GroupKey, image: &str, works: bool) -> Vec<String> {
+/// Returns the names of the nodes that had an image, without those that may never have got it to run.
+pub(crate) fn nodes_that_ran(world: &World, group: &GroupKey, image: &str) -> Vec<String> {
     let digest = digest_of(image);
     let end = digest.as_ref().map_or(image, Digest::as_str);
     let mut stays = ran_on(world, group, end, |task, service, now| {
         did_run(task, service, now)
-            || if works { task.had_its_image() } else { task.exited_with_error() && !task.was_unhealthy() }
+            || (task.exited_with_error() && !task.was_unhealthy())
+            || !world.good_tasks(service, &[task]).is_empty()
     });
-    if works {
-        add_remembered(world, &NodeNames::new(world.nodes.values()), end, &mut stays);
+    let names = NodeNames::new(world.nodes.values());
+    for node in world.nodes.values().filter(|node| world.memory().saw_it_run(end, &node.id)) {
+        stays.insert(names.of(node), None);
     }
     stays.into_keys().collect()
 }
 
-/// A console remembers the tasks that the engine forgot.
-fn add_remembered(world: &World, names: &NodeNames<'_>, digest: &str, had: &mut Stays) {
-    for (node, seen) in world.nodes_with_image(digest) {
-        had.entry(names.of(node)).or_insert(Some(seen));
-    }
-}
-
 fn candidate_nodes(world: &World, service: &Service, end: &str, mut had: Stays) -> Vec<CandidateNode> {
     let names = NodeNames::new(world.nodes.values());
-    add_remembered(world, &names, end, &mut had);
+    // A console remembers the tasks that the engine forgot.
+    for (node, seen) in world.nodes_with_image(end) {
+        had.entry(names.of(node)).or_insert(Some(seen));
+    }
     let all = world.candidates(service);
     // A node that is down or drained gets no task, unless there is no other.
     let takes = all.iter().copied().filter(|node| node.takes_tasks()).collect::<Vec<_>>();

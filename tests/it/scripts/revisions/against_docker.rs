@@ -93,7 +93,7 @@ async fn played(seed: u64) -> (Swarm, usize, String) {
 #[tokio::test(start_paused = true)]
 async fn a_rollback_restores_service_wherever_dockers_does() {
     let first = random::number("PINNACE_SEED").unwrap_or(0);
-    let worlds = random::number("PINNACE_WORLDS").unwrap_or(sample::amount(12, 40));
+    let worlds = random::number("PINNACE_WORLDS").unwrap_or(sample::amount(12, 150));
     let (mut restored, mut only_by_us, mut failures) = (0, 0, Vec::new());
     for seed in first..first + worlds {
         println!("playing seed {seed}");
@@ -119,7 +119,7 @@ async fn a_rollback_restores_service_wherever_dockers_does() {
     println!("of {worlds} worlds, both restored {restored}, and only pinnace {only_by_us}");
     assert!(failures.is_empty(), "{}", failures.join("\n"));
     assert!(worlds < 12 || restored >= 1, "no world needed a rollback");
-    assert!(worlds < 40 || (restored >= 5 && only_by_us >= 1), "{restored}, {only_by_us}");
+    assert!(worlds < 150 || (restored >= 5 && only_by_us >= 1), "{restored}, {only_by_us}");
 }
 
 fn fails_by_itself(template: &Value) -> bool {

@@ -20,14 +20,21 @@ pub(crate) struct TaskMemory {
     replaced: BTreeMap<ServiceId, BTreeMap<String, Time>>,
     /// How the revisions of a service stood when they were seen being replaced, the oldest first.
     revisions: BTreeMap<ServiceId, Vec<ReplacedRevision>>,
-    /// By digest and node id: when a container of the image was seen last.
-    nodes: BTreeMap<String, BTreeMap<NodeId, Time>>,
+    /// By digest and node id.
+    nodes: BTreeMap<String, BTreeMap<NodeId, ImageOnNode>>,
     /// By node id: when the newest task that came there was created.
     newest: BTreeMap<NodeId, Time>,
     /// By service id: the newest task that was seen starting, and since when it was.
     starting: BTreeMap<ServiceId, (String, Time)>,
     /// By service id: how long the newest of these tasks that runs now took to start.
     starts: BTreeMap<ServiceId, Duration>,
+}
+
+#[derive(Clone, Copy, Debug, Default)]
+struct ImageOnNode {
+    /// When a container of it was seen last.
+    last: Time,
+    has_run: bool,
 }
 
 /// The most replaced revisions that are remembered of a service.
@@ -99,7 +106,10 @@ impl TaskMemory {
         if task.had_its_image() {
             let at = if task.state.is_over() { task.since.unwrap_or(now) } else { now };
             update(&mut self.nodes, digest.as_str(), |nodes| {
-                update(nodes, node, |last: &mut Time| *last = (*last).max(at));
+                update(nodes, node, |seen: &mut ImageOnNode| {
+                    seen.last = seen.last.max(at);
+                    seen.has_run |= task.state == TaskState::Running;
+                });
             });
         }
     }
@@ -176,6 +186,10 @@ impl TaskMemory {
 
     /// Returns the ids of the nodes on which a container of an image with this digest was seen, with the last time.
     pub(super) fn nodes_with_image(&self, digest: &str) -> impl Iterator<Item = (&NodeId, Time)> {
-        self.nodes.get(digest).into_iter().flatten().map(|(node, at)| (node, *at))
+        self.nodes.get(digest).into_iter().flatten().map(|(node, seen)| (node, seen.last))
+    }
+
+    pub(crate) fn saw_it_run(&self, digest: &str, node: &NodeId) -> bool {
+        self.nodes.get(digest).and_then(|nodes| nodes.get(node)).is_some_and(|seen| seen.has_run)
     }
 }
