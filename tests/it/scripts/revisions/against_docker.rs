@@ -83,6 +83,10 @@ async fn played(seed: u64) -> (Swarm, usize, String) {
     }
     // Nobody rolls back before a failure shows.
     pass(dice.one(&[45, 200])).await;
+    // Docker's rollback can wait a minute for a task that never had a node. What it restores gets the same time to fail.
+    if service(&swarm, "web").await["UpdateStatus"]["State"] == "rollback_started" {
+        pass(60 + 45).await;
+    }
     if mishaps.below(4) == 0 {
         story.push_str("the registry is down\n");
         break_registry(&swarm, Misbehaviour::Down);
