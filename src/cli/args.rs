@@ -331,11 +331,10 @@ pub enum Verb {
         #[arg(long, help_heading = "Output")]
         json: bool,
     },
-    /// Show why tasks are pending, node by node, and what would help
+    /// Show what is wrong with a service or a node, the likely cause, and the next step
     #[command(after_help = help::WHY)]
     Why {
-        /// GROUP, GROUP/SERVICE, or the name of a service; of a group, its services with pending tasks. Or a node that
-        /// was drained or is down: where its tasks went
+        /// GROUP, GROUP/SERVICE, or the name of a service; of a group, its services in trouble. Or a node
         target: String,
         /// Print JSON
         #[arg(long, help_heading = "Output")]

@@ -23,9 +23,9 @@ Examples:
   pinnace status storefront --json";
 pub(super) const WHY: &str = "\
 Examples:
-  pinnace why shop_api          exit code 1 if a task is pending
-  pinnace why stack/shop        every service of the stack with pending tasks
-  pinnace why worker-3          where the tasks of a drained or lost node went, and what is at risk since";
+  pinnace why shop_api          its last words, the suspects and the next step; exit code 1 if something is wrong
+  pinnace why stack/shop        every service of the stack that is in trouble, the root first
+  pinnace why worker-3          what fails on a node, and where its tasks went if it is drained or lost";
 pub(super) const WHERE: &str = "\
 Examples:
   pinnace where ghcr.io/acme/api:1.7     in the clusters of the configuration and the present one

@@ -1,7 +1,9 @@
 //! The resolution of queries: the facts that a plan or a check needs, and the loop that plans until no query is
 //! left.
 
+use pinnace_core::diagnosis::cause;
 use pinnace_core::diagnosis::health_check::Checkup;
+use pinnace_core::swarm::id::ServiceId;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
@@ -35,6 +37,8 @@ const PATIENCE_WITH_TAG: Duration = Duration::from_secs(20);
 /// The most rounds of queries before a draft is used as it is; each round answers all queries of the draft
 /// before.
 const ROUNDS: usize = 12;
+/// The lines in which a task's last words are looked for; a Java stack trace takes most of them.
+const LAST_LINES: u32 = 200;
 
 pub(crate) enum Answer {
     /// What the swarm said, for the world.
@@ -64,6 +68,22 @@ impl Cluster {
             draft = plan(goal, options, world, facts, self.docker.clock().now());
         }
         Ok(draft)
+    }
+
+    /// Reads what the diagnoses of these services need, and then of others that fail. What cannot be read stays unknown.
+    pub async fn learn_causes(&self, services: &[ServiceId], world: &mut World, facts: &mut Facts) {
+        for _ in 0..ROUNDS {
+            let named = services.iter().filter_map(|id| world.services.get(id));
+            let mut wants = cause::queries(world, facts, named.clone());
+            // They may be victims, or share a node. No registry is waited for on their account.
+            let others = world.afflicted().filter(|other| world.state(&other.id).is_trouble());
+            wants.extend(
+                cause::queries(world, facts, named.chain(others)).into_iter().filter(FactQuery::is_for_cluster),
+            );
+            if wants.is_empty() || self.learn(&wants, world, facts).await.is_err() {
+                break;
+            }
+        }
     }
 
     /// Resolves the queries that the check of a pin document needs.
@@ -194,6 +214,12 @@ impl Cluster {
             FactQuery::Comparison(query) => {
                 let found = Box::pin(self.compare(query, Default::default())).await;
                 learned(FactUpdate::Comparison(query.clone(), found, self.docker.clock().now()))
+            }
+            FactQuery::Postmortem { service, task } => {
+                let found =
+                    Box::pin(self.docker.postmortem(task, crate::logs::last_lines(&self.docker, task, LAST_LINES)))
+                        .await;
+                seen(Observation::Postmortem(service.clone(), Box::new(found)))
             }
             FactQuery::Checkup(task) => {
                 let found = Box::pin(self.checkup(task)).await;

@@ -10,6 +10,7 @@ use super::planning::{self, PlanWithInput};
 use crate::cli::args::{OnFailureArg, PlanApplyArgs, PlanArgs, SharedApplyArgs};
 use crate::cli::connect::cluster_guard::{admit_change, consent};
 use crate::cli::connect::session::{CliContext, Session};
+use crate::cli::live::diagnoses;
 use crate::cli::{Exit, Failure, usage};
 use crate::out::Out;
 use pinnace_core::change::admission::{Admitted, Need};
@@ -22,6 +23,7 @@ use pinnace_core::swarm::world::World;
 use pinnace_core::swarm::{GroupKey, selector};
 use pinnace_core::text::problem::Problem;
 use pinnace_core::text::sanitize::quoted;
+use pinnace_core::wire::v1::Diagnosis;
 use pinnace_engine::execute::{
     ChangeChannels, ExecuteOptions, ExecutionStart, RunOutcome, TakeoverRefusal, change_id, execute,
 };
@@ -167,9 +169,17 @@ pub async fn follow(session: &Session, admitted: Admitted, how: &SharedApplyArgs
     };
     let held = if outcome == RunOutcome::Detached { progress.held() } else { None };
     let word = if held.is_some() { "held" } else { label(&outcome) };
+    let failed = plan.steps.iter().zip(&progress.steps).filter(|(_, step)| step.failure.is_some());
+    let failed: Vec<_> = failed.filter_map(|(step, _)| Some(step.service()?.id.clone())).collect();
+    let diagnosed = Box::pin(diagnoses::after_failure(session, &failed)).await;
     if json {
-        session.out.json(&to_json(plan, &progress, word, held));
+        session.out.json(&to_json(plan, &progress, word, held, &diagnosed));
     } else {
+        for (name, diagnosis) in diagnosed {
+            session.out.entry(2, &format!("{name}: {}", diagnosis.symptom));
+            // What to do about the change follows below.
+            diagnoses::print(session, &Diagnosis { next: None, ..diagnosis }.lines());
+        }
         session.out.line(&format!("{}: {word}", plan.group));
     }
     if session.out.has_failed() {
@@ -208,12 +218,19 @@ async fn stop_on_signal(out: Out, orders: mpsc::UnboundedSender<SentCommand>) {
 }
 
 /// Returns the result of a change as JSON; `held` is the step that holds. The phases are those of each step's last direction.
-fn to_json(plan: &Plan, progress: &Progress, outcome: &str, held: Option<usize>) -> Value {
+fn to_json(
+    plan: &Plan,
+    progress: &Progress,
+    outcome: &str,
+    held: Option<usize>,
+    diagnosed: &[(String, Diagnosis)],
+) -> Value {
     let (mut checked, mut failures, mut notes, mut phases) = (Vec::new(), Vec::new(), Vec::new(), Vec::new());
     for (Step { name, .. }, step) in plan.steps.iter().zip(&progress.steps) {
         checked.extend(step.checked.iter().map(|text| json!({ "service": name, "text": text })));
         if let Some(Problem { why, hint }) = &step.failure {
-            failures.push(json!({ "service": name, "why": why, "hint": hint }));
+            let diagnosis = diagnosed.iter().find(|(service, _)| service == name).map(|(_, found)| found);
+            failures.push(json!({ "service": name, "why": why, "hint": hint, "diagnosis": diagnosis }));
         }
         notes.extend(step.notes.iter().map(|note| json!({ "service": name, "note": note })));
         for (phase, at, took) in step.steps() {

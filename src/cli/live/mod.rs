@@ -1,6 +1,7 @@
 //! The verbs that show what runs now.
 
 pub(super) mod databases;
+pub(super) mod diagnoses;
 pub(super) mod logs;
 pub(super) mod node_conditions;
 pub(super) mod returned;

@@ -2,10 +2,11 @@
 
 use std::collections::BTreeMap;
 
-use super::{databases, node_conditions, returned};
+use super::{databases, diagnoses, node_conditions, returned};
 use crate::cli::connect::session::{CliContext, Session, offset};
 use crate::cli::{Exit, Failure};
 use crate::out::{self, Out};
+use pinnace_core::diagnosis::cause::{blame, diagnose_node};
 use pinnace_core::history::returned::Returned;
 use pinnace_core::history::{DockerRollback, changed_since_good};
 use pinnace_core::image::digest_of;
@@ -16,7 +17,7 @@ use pinnace_core::text::sanitize::{clean, quoted};
 use pinnace_core::time::{Time, age};
 use pinnace_core::wire::v1::{
     StatusChanged, StatusCondition, StatusCrashes, StatusDegradation, StatusNode, StatusOutput, StatusReturned,
-    StatusRolledBack, StatusService,
+    StatusRolledBack, StatusService, SuspectKind,
 };
 
 /// Prints the cluster's nodes and services; exit code 1 if a service needs attention, or no change can be made.
@@ -40,18 +41,21 @@ pub async fn run(cli: &CliContext, group: Option<&str>, asks: bool, json: bool) 
         BTreeMap::new()
     });
     returned.retain(|id, _| world.services.get(id).is_some_and(is_shown));
+    let facts = diagnoses::read(&session, &mut world, is_shown).await;
     let now = session.cluster.docker.clock().now();
     let shown = world.services.values().filter(|service| is_shown(service));
     let mut services: Vec<(HealthState, StatusService)> = shown
         .filter_map(|service| Some((service, world.health(&service.id)?)))
         .map(|(service, health)| {
             let returned = returned.get(&service.id).map(|back| returned_of(back, now));
-            (health.state, StatusService { returned, ..row(&world, service, health) })
+            let diagnosis = diagnoses::of(&session, &world, &facts, service);
+            (health.state, StatusService { returned, diagnosis, ..row(&world, service, health) })
         })
         .collect();
     services.sort_by(|(a_state, a), (b_state, b)| {
         (a_state, &a.group, &a.member, &a.name).cmp(&(b_state, &b.group, &b.member, &b.name))
     });
+    services.sort_by_key(|(_, row)| row.diagnosis.as_ref().is_none_or(|found| found.victims.is_empty()));
     let mut status = StatusOutput {
         cluster: session.name.clone(),
         nodes: Vec::new(),
@@ -72,7 +76,10 @@ pub async fn run(cli: &CliContext, group: Option<&str>, asks: bool, json: bool) 
     for node in nodes {
         let own = found.remove(&node.id).unwrap_or_default();
         conditions.extend(own.iter().map(|one| clean(&format!("{}: {}", node.hostname, one.describe(read_at)))));
+        let diagnosis = diagnose_node(&world, &facts, node).map(|found| diagnoses::in_cluster(&session, found));
+        conditions.extend(diagnosis.as_ref().map(|found| format!("{}: {}", node.hostname, blame(&found.victims))));
         status.nodes.push(StatusNode {
+            diagnosis,
             hostname: node.hostname.clone(),
             role: node.role.to_string(),
             state: node.state.to_string(),
@@ -168,6 +175,7 @@ fn row(world: &World, service: &Service, health: &Health) -> StatusService {
         }),
         changed: changed.map(|changed| StatusChanged { text: changed.words, at: changed.at }),
         returned: None,
+        diagnosis: None,
         rolled_back: DockerRollback::of(world, &GroupKey::of(service), service).map(|rollback| StatusRolledBack {
             by: if rollback.by == RollbackOrigin::Engine { "engine" } else { "client" }.to_owned(),
             at: rollback.at,
@@ -203,7 +211,10 @@ fn text(out: &Out, status: &StatusOutput, conditions: &[String], now: Time) {
             let when = rollback.at.map(|at| format!(" {}", ago(at, now))).unwrap_or_default();
             rows.push(vec![String::new(), format!("  ↳ {}{when}", rollback.text)]);
         }
-        if let Some(changed) = &service.changed {
+        let has_suspect = service.diagnosis.as_ref().is_some_and(|found| {
+            found.suspects.first().is_some_and(|first| matches!(first.kind, SuspectKind::Service | SuspectKind::Node))
+        });
+        if !has_suspect && let Some(changed) = &service.changed {
             let when = changed.at.map(|at| format!(" {}", ago(at, now))).unwrap_or_default();
             rows.push(vec![String::new(), format!("  ↳ changed{when}: {}", clean(&changed.text))]);
         }
@@ -211,12 +222,21 @@ fn text(out: &Out, status: &StatusOutput, conditions: &[String], now: Time) {
             rows.push(vec![String::new(), format!("  ↳ {} · {}, {}", member.text, member.source, ago(member.at, now))]);
         }
         let is_said = |error: &&String| service.database.as_ref().is_some_and(|member| member.text.starts_with(*error));
-        if let Some(error) = service.error.as_ref().filter(|error| !is_said(error)) {
-            rows.push(vec![String::new(), format!("  ↳ {error}")]);
+        let mut lines = Vec::new();
+        match &service.diagnosis {
+            Some(found) => {
+                lines.extend([&found.symptom].into_iter().filter(|symptom| !is_said(symptom)).cloned());
+                lines.extend(found.last_words.clone());
+                if found.is_wrong
+                    && let Some(first) = found.suspects.first()
+                {
+                    lines.push(first.headline());
+                    lines.extend((!found.victims.is_empty()).then(|| blame(&found.victims)));
+                }
+            }
+            None => lines.extend(service.error.clone()),
         }
-        if let Some(crashes) = &service.crashes {
-            rows.push(vec![String::new(), format!("  ↳ {}", crashes.text)]);
-        }
+        rows.extend(lines.into_iter().map(|line| vec![String::new(), format!("  ↳ {line}")]));
     }
     out.table(&rows);
     for one in &status.databases {

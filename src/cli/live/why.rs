@@ -1,25 +1,28 @@
-//! `pinnace why`: shows why tasks are pending, node by node, and what would help.
+//! `pinnace why`: shows what is wrong with a service or a node, why, and what would help.
 
-use super::node_conditions;
+use super::{databases, diagnoses, node_conditions};
 use crate::cli::connect::session::{CliContext, Session};
 use crate::cli::{Exit, Failure};
 use crate::out::Out;
+use pinnace_core::diagnosis::cause::{causes, diagnose_node};
 use pinnace_core::diagnosis::health_check;
 use pinnace_core::diagnosis::node_report::{describe_moves, node_report};
 use pinnace_core::diagnosis::placement::{
     ConditionState, NodeVerdict, PlacementDiagnosis, diagnose, waits_for_placement,
 };
-use pinnace_core::history::{TargetSearch, way_back};
+use pinnace_core::history::{DockerRollback, TargetSearch, way_back};
 use pinnace_core::image::registry::{FactQuery, Facts};
 use pinnace_core::plan::Scope;
+use pinnace_core::swarm::databases::Effort;
 use pinnace_core::swarm::id::NodeId;
 use pinnace_core::swarm::world::World;
-use pinnace_core::swarm::{GroupKey, Service, selector};
+use pinnace_core::swarm::{GroupKey, NodeState, Service, selector};
 use pinnace_core::text::name_list::plural;
 use pinnace_core::text::sanitize::clean;
 use pinnace_core::time::Time;
 use pinnace_core::wire::v1::{
-    PendingCondition, PendingNode, PendingRemedy, PendingSentence, PendingService, WhyNode, WhyOutput,
+    Diagnosis, NextStep, PendingCondition, PendingNode, PendingRemedy, PendingSentence, PendingService, SuspectKind,
+    WhyNode, WhyOutput,
 };
 
 /// The most nodes that are printed for people; JSON has all.
@@ -27,7 +30,7 @@ const MOST: usize = 15;
 /// The most rounds of reading what a rollback target depends on.
 const ROUNDS: usize = 8;
 
-/// Prints the diagnosis of each service of the target that waits for a place to run; exit code 1 if there is one.
+/// Prints the diagnosis of a service, of those of a group that have one, or of a node; exit code 1 if something is wrong.
 pub async fn run(cli: &CliContext, target: &str, json: bool) -> Result<Exit, Failure> {
     let session = Session::open(cli)?;
     let stuck = session.config.settings.stuck();
@@ -41,11 +44,22 @@ pub async fn run(cli: &CliContext, target: &str, json: bool) -> Result<Exit, Fai
         },
     };
     let is_named = matches!(scope, Scope::Service(_)) || world.members(&group).count() == 1;
-    let services = world.members(&group).filter(|service| scope.holds(service));
-    let services: Vec<Service> = services
-        .filter(|one| is_named || waits_for_placement(&world, &one.id) || health_check::suspect(&world, one).is_some())
-        .cloned()
-        .collect();
+    databases::read(&session, &mut world, |other| *other == group, Effort::Watch).await?;
+    let is_meant = |service: &Service| GroupKey::of(service) == group && scope.holds(service);
+    let facts = if is_named {
+        let ids: Vec<_> = world.members(&group).filter(|one| is_meant(one)).map(|one| one.id.clone()).collect();
+        diagnoses::read_named(&session, &mut world, &ids).await
+    } else {
+        diagnoses::read(&session, &mut world, is_meant).await
+    };
+    let mut services: Vec<Service> = world.members(&group).filter(|one| is_meant(one)).cloned().collect();
+    services.retain(|one| {
+        is_named
+            || waits_for_placement(&world, &one.id)
+            || health_check::suspect(&world, one).is_some()
+            || diagnoses::of(&session, &world, &facts, one).is_some()
+    });
+    services.sort_by_key(|one| (!causes(&world).roots.contains_key(&one.id), !world.state(&one.id).is_trouble()));
     for service in
         services.iter().filter(|service| waits_for_placement(&world, &service.id)).cloned().collect::<Vec<_>>()
     {
@@ -61,28 +75,52 @@ pub async fn run(cli: &CliContext, target: &str, json: bool) -> Result<Exit, Fai
         let networks = service.names.networks.iter().map(|id| FactQuery::Network(id.to_owned())).collect();
         let _ = session.cluster.learn(&networks, &mut world, &mut Facts::default()).await;
     }
-    let diagnosed: Vec<_> = services.iter().map(|service| (service, diagnose(&world, service))).collect();
     let checks =
         futures_util::future::join_all(services.iter().map(|service| health_check(&session, &world, service))).await;
-    if json {
-        let services =
-            diagnosed.iter().zip(&checks).map(|((service, found), check)| view(service, found, check)).collect();
-        session.out.json(&WhyOutput { services, node: None });
-    } else if diagnosed.is_empty() {
-        session.out.line(&format!("{group}: no task waits for a node"));
-    } else {
-        for (at, (service, found)) in diagnosed.iter().enumerate() {
-            if at > 0 {
+    let (mut views, mut is_wrong) = (Vec::new(), false);
+    for (service, check) in services.iter().zip(&checks) {
+        let (placement, mut diagnosis) = (diagnose(&world, service), diagnoses::of(&session, &world, &facts, service));
+        let waits = !placement.pending.is_empty() || placement.has_no_node;
+        is_wrong |= waits || diagnosis.as_ref().is_some_and(|found| found.is_wrong);
+        // The table of nodes says it better.
+        let is_in_table = diagnosis
+            .as_ref()
+            .and_then(|found| found.suspects.first())
+            .map_or(waits, |first| first.kind == SuspectKind::Placement);
+        if is_in_table && let Some(found) = &mut diagnosis {
+            found.next = placement
+                .remedies
+                .first()
+                .map(|best| NextStep { text: best.text.clone(), command: best.command.clone() });
+        }
+        if !json {
+            if !views.is_empty() {
                 session.out.line("");
             }
-            text(&session.out, &world, service, found);
-            for (label, text) in &checks[at] {
-                session.out.line(&format!("  {label:<7} {text}"));
+            if !(waits && is_in_table) {
+                headline(&session.out, &world, service, diagnosis.as_ref());
+                diagnoses::print(&session, &diagnosis.as_ref().map(Diagnosis::lines).unwrap_or_default());
             }
+            diagnoses::print(&session, check);
+            text(&session.out, service, &placement);
         }
+        views.push(PendingService { diagnosis, ..view(service, &placement, check) });
     }
-    let pending = diagnosed.iter().any(|(_, found)| !found.pending.is_empty() || found.has_no_node);
-    Ok(if pending { Exit::Trouble } else { Exit::Done })
+    if json {
+        session.out.json(&WhyOutput { services: views, node: None });
+    } else if views.is_empty() {
+        session.out.line(&format!("{group}: no service is in trouble"));
+    }
+    Ok(if is_wrong { Exit::Trouble } else { Exit::Done })
+}
+
+fn headline(out: &Out, world: &World, service: &Service, diagnosis: Option<&Diagnosis>) {
+    let Some(health) = world.health(&service.id) else { return };
+    let rollback = DockerRollback::of(world, &GroupKey::of(service), service).map(|rollback| rollback.describe());
+    let mut parts =
+        vec![format!("{}: {}, {}/{} tasks run", service.name, health.state.label(), health.running, health.desired)];
+    parts.extend(diagnosis.map(|found| found.symptom.clone()).into_iter().chain(rollback));
+    out.entry(2, &parts.join("; "));
 }
 
 /// Returns the lines about the health check that may explain a service's trouble.
@@ -93,19 +131,30 @@ async fn health_check(session: &Session, world: &World, service: &Service) -> Ve
     }
 }
 
-/// Prints what became of the tasks of a node that was drained or is down; exit code 1 if services lack something since.
+/// Prints what fails on a node, and what became of its tasks if it was drained or is down.
 async fn of_node(session: &Session, world: &mut World, id: &NodeId, json: bool) -> Result<Exit, Failure> {
     node_conditions::read(session, world).await;
     node_conditions::read_tasks(session, world, id).await;
+    let facts = diagnoses::read(session, world, |_| false).await;
     let now = session.cluster.docker.clock().now();
     let (Some(node), Some(report)) = (world.nodes.get(id), node_report(world, id, Time(i64::MIN), now)) else {
         return Ok(Exit::Done);
     };
     let out = &session.out;
+    let diagnosis = diagnose_node(world, &facts, node).map(|found| diagnoses::in_cluster(session, found));
+    let is_wrong = diagnosis.is_some() || node.state != NodeState::Ready || node.is_lost_manager();
     if json {
-        out.json(&WhyOutput { services: Vec::new(), node: Some(WhyNode::new(&node.hostname, &report)) });
+        out.json(&WhyOutput {
+            services: Vec::new(),
+            node: Some(WhyNode { diagnosis, ..WhyNode::new(&node.hostname, &report) }),
+        });
     } else {
-        if report.conditions.is_empty() {
+        if let Some(found) = &diagnosis {
+            out.line(&format!("{}: {}", node.hostname, found.symptom));
+            diagnoses::print(session, &found.lines());
+        } else if node.is_lost_manager() && report.conditions.is_empty() {
+            out.line(&format!("{}: the leader does not reach this manager", node.hostname));
+        } else if report.conditions.is_empty() {
             out.line(&clean(&format!("{}: ready and active", node.hostname)));
         }
         for condition in &report.conditions {
@@ -122,19 +171,15 @@ async fn of_node(session: &Session, world: &mut World, id: &NodeId, json: bool) 
         }
     }
     let is_weaker = !report.short.is_empty() || !report.on_one_node.is_empty();
-    Ok(if is_weaker { Exit::Trouble } else { Exit::Done })
+    Ok(if is_wrong || is_weaker { Exit::Trouble } else { Exit::Done })
 }
 
-fn text(out: &Out, world: &World, service: &Service, found: &PlacementDiagnosis) {
+fn text(out: &Out, service: &Service, found: &PlacementDiagnosis) {
     let count: u64 = found.pending.iter().map(|reason| reason.tasks).sum();
     if found.has_no_node {
         out.line(&format!("{}: this global service runs on no node", service.name));
-    } else if count == 0 {
-        let state = world.state(&service.id).label();
-        out.line(&format!("{}: no task waits for a node ({state})", service.name));
-        if !found.nodes.iter().any(|node| node.verdict == NodeVerdict::NoTask) {
-            return;
-        }
+    } else if count == 0 && !found.nodes.iter().any(|node| node.verdict == NodeVerdict::NoTask) {
+        return;
     }
     for reason in &found.pending {
         let tasks = plural(usize::try_from(reason.tasks).unwrap_or(usize::MAX), "task");
@@ -211,5 +256,6 @@ fn view(service: &Service, found: &PlacementDiagnosis, check: &[(&str, String)])
         nodes: nodes.collect(),
         notes: found.notes.iter().cloned().chain(check).collect(),
         remedies: remedies.collect(),
+        diagnosis: None,
     }
 }

@@ -3,13 +3,13 @@
 use pinnace_core::diagnosis::handover::{Handover, Period, troubled};
 use pinnace_core::swarm::logs::parse_since;
 use pinnace_core::swarm::world::World;
-use pinnace_core::swarm::{Service, TaskState, selector};
+use pinnace_core::swarm::{GroupKey, Service, TaskState, selector};
 use pinnace_engine::logs::last_lines;
 
 use super::history::read_timeline;
 use crate::cli::args::ReportArgs;
 use crate::cli::connect::session::{CliContext, Session, offset};
-use crate::cli::live::{databases, node_conditions, returned};
+use crate::cli::live::{databases, diagnoses, node_conditions, returned};
 use crate::cli::{Exit, Failure, usage};
 
 /// The most services whose logs are read, and the lines of each.
@@ -32,7 +32,8 @@ pub async fn run(cli: &CliContext, args: &ReportArgs) -> Result<Exit, Failure> {
     read_timeline(&session, &mut world, only).await?;
     returned::read(&session, &mut world, group).await?;
     node_conditions::read(&session, &mut world).await;
-    let mut report = Handover::new(&session.name, &world, only, Period::until(clock.now(), since, offset()));
+    let facts = diagnoses::read(&session, &mut world, |service| is_meant(&GroupKey::of(service))).await;
+    let mut report = Handover::new(&session.name, &world, &facts, only, Period::until(clock.now(), since, offset()));
     if args.logs {
         let read = async |service: &Service| (service.name.clone(), last_of(&session, &world, service).await);
         report

@@ -1,5 +1,6 @@
 //! The handover: what is wrong now, what happened in the last hours, and what is still open, as Markdown for a chat.
 
+use super::cause::{diagnose, diagnose_node};
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
 use std::time::Duration;
@@ -7,7 +8,7 @@ use std::time::Duration;
 use serde::Serialize;
 
 use crate::history::{Episode, TimelineEntry, episodes, incident_timeline, node_conditions, returned, unread};
-use crate::image::registry::FactQuery;
+use crate::image::registry::{FactQuery, Facts};
 use crate::journal::{ChangeEntry, ChangeState, ExternalEventKind, StepState, operator_name};
 use crate::pins::export;
 use crate::plan::Scope;
@@ -100,7 +101,7 @@ pub fn troubled<'a>(world: &'a World, only: Only<'a>) -> Vec<&'a Service> {
 }
 
 impl Handover {
-    pub fn new(cluster: &str, world: &World, only: Only<'_>, period: Period) -> Self {
+    pub fn new(cluster: &str, world: &World, facts: &Facts, only: Only<'_>, period: Period) -> Self {
         let subject = match only {
             None => cluster.to_owned(),
             Some((_, Scope::Service(name))) => format!("{name} in {cluster}"),
@@ -111,7 +112,7 @@ impl Handover {
             cluster: clean(&subject),
             since: period.since,
             until: period.now,
-            wrong: wrong(world, only, period),
+            wrong: wrong(world, facts, only, period),
             changed: Vec::new(),
             weights: Vec::new(),
             rolled_back: Vec::new(),
@@ -227,7 +228,7 @@ fn conditions(world: &World, node: &Node, now: Time) -> String {
     format!("node {}: {}", node.hostname, all.join("; "))
 }
 
-fn wrong(world: &World, only: Only<'_>, period: Period) -> Vec<String> {
+fn wrong(world: &World, facts: &Facts, only: Only<'_>, period: Period) -> Vec<String> {
     let mut all = Vec::new();
     if let ConnectionState::Lost { why, .. } = &world.link {
         all.push(format!("the cluster does not answer, so all of this may be old: {why}"));
@@ -238,11 +239,16 @@ fn wrong(world: &World, only: Only<'_>, period: Period) -> Vec<String> {
     all.extend(world.degradation().map(|limit| limit.describe(period.offset)));
     let lost = nodes(world).into_iter().filter(|node| node.state != NodeState::Ready);
     all.extend(lost.map(|node| conditions(world, node, period.now)));
+    for node in world.nodes.values() {
+        all.extend(diagnose_node(world, facts, node).map(|found| format!("node {}: {}", node.hostname, found.symptom)));
+    }
     for service in troubled(world, only) {
         let Some(health) = world.health(&service.id) else { continue };
         let since = health.since.map(|at| format!(" for at least {}", age(period.now.since(at)))).unwrap_or_default();
-        let why = health.error.as_ref().map(|error| error.text.clone()).or_else(|| health.waits.clone());
-        let why = why.or_else(|| world.membership(service)?.trouble).map(|why| format!(": {why}")).unwrap_or_default();
+        // The last words are a line of a log, which a handover has only on request.
+        let diagnosis = diagnose(world, facts, service).unwrap_or_default();
+        let cause = diagnosis.suspects.first().map(|first| format!("; {}", first.headline())).unwrap_or_default();
+        let why = format!(": {}{cause}", diagnosis.symptom);
         let (state, running, desired) = (health.state.label(), health.running, health.desired);
         all.push(format!("{}: {state}{since}, {running}/{desired} tasks run{why}", service.name));
     }

@@ -4,13 +4,11 @@
 
 use crate::swarm::world::World;
 use crate::swarm::{HealthCheck, HealthState, Service, Task, TaskState};
-use crate::text::passwords::{MASK, replace_passwords};
+use crate::text::mask::Mask;
 use crate::text::sanitize::{clean, cut, quoted};
 
 /// The most characters of a command or an output that are kept.
 const LENGTH: usize = 400;
-/// The least length of a variable's value that is hidden; shorter ones match by chance.
-const HIDDEN: usize = 4;
 
 /// What is known of the health check of a task.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -25,32 +23,9 @@ impl Checkup {
     /// Makes it from the engine's words, with the name of each of the variables (`NAME=value`) in the place of its value.
     /// Passwords are hidden too: those of the check, and those in the variables and in the task's own `command`.
     pub fn new(test: &[String], last: Result<(i64, String), String>, variables: &[String], command: &[String]) -> Self {
-        let variables: Vec<(&str, &str)> = variables.iter().filter_map(|entry| entry.split_once('=')).collect();
-        let mut hidden: Vec<(String, String)> = Vec::new();
-        let mut replace = |password: &str| {
-            let variable = variables.iter().find(|(_, value)| *value == password);
-            let shown = variable.map_or_else(|| MASK.to_owned(), |(name, _)| format!("${name}"));
-            // A header's scheme is not always echoed with its token.
-            let token = password.rsplit(' ').next().unwrap_or(password);
-            hidden.extend([password, token].map(|text| (text.to_owned(), shown.clone())));
-            shown
-        };
-        let test = replace_passwords(test, &mut replace);
-        replace_passwords(command, &mut replace);
-        let mut values = Vec::new();
-        for (name, value) in &variables {
-            // In the check, a value such as a URL has lost its password by now.
-            let whole = [(*value).to_owned()];
-            let forms = replace_passwords(&whole, &mut replace).into_iter().chain(whole);
-            values.extend(forms.map(|form| (form, format!("${name}"))));
-        }
-        hidden.append(&mut values);
-        hidden.retain(|(value, _)| value.len() >= HIDDEN);
-        hidden.sort_by_key(|(value, _)| std::cmp::Reverse(value.len()));
-        let shown = |text: &str| {
-            let text = hidden.iter().fold(text.to_owned(), |text, (value, shown)| text.replace(value, shown));
-            cut(clean(&text.split_whitespace().collect::<Vec<_>>().join(" ")), LENGTH)
-        };
+        let mut mask = Mask::new(variables, command);
+        let test = mask.take_passwords(test);
+        let shown = |text: &str| cut(mask.apply(text), LENGTH);
         let command = test.split_first().filter(|(kind, _)| *kind != "NONE").map(|(_, words)| shown(&words.join(" ")));
         let result = |(exit, output): (i64, String)| match shown(&output) {
             output if output.is_empty() => format!("exit {exit}, no output"),

@@ -1,5 +1,6 @@
 //! Tasks that are unevenly spread over the nodes. The engine moves no task to a node that came back; a redeploy does.
 
+use super::cause::is_suspect_node;
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::plan::{Goal, RedeployImage, Scope};
@@ -26,15 +27,25 @@ fn can_move(world: &World, service: &Service) -> bool {
         && Database::of(service).is_none()
 }
 
+fn failed_last_on(world: &World, service: &Service, node: &Node) -> bool {
+    let there = world.tasks(&service.id).iter().filter(|task| task.node.as_ref() == Some(&node.id));
+    there.max_by_key(|task| task.created).is_some_and(|task| task.failed() && service.is_revision_of(task))
+}
+
 impl UnevenSpread {
     /// Finds the services that have at least two more tasks on one node than on another with room; `None` if there are none.
     pub fn of(world: &World) -> Option<Self> {
+        // A redeploy would put tasks on a suspect node too.
+        if world.nodes.values().any(|node| node.takes_tasks() && is_suspect_node(world, &node.id)) {
+            return None;
+        }
         let nodes: Vec<&Node> = world.nodes.values().filter(|node| node.takes_tasks()).collect();
         let (loads, mut found) = (std::cell::LazyCell::new(|| world.loads()), Self::default());
         for service in world.services.values().filter(|service| can_move(world, service)) {
             let most = nodes.iter().map(|node| loads.tasks(node, service)).max().unwrap_or(0);
             let is_short = |node: &&&Node| {
                 loads.tasks(node, service) + 2 <= most
+                    && !failed_last_on(world, service, node)
                     && loads.refusal(node, service, &service.places, OwnTasks::Stay).is_none()
             };
             let short: Vec<String> = nodes.iter().filter(is_short).map(|node| clean(&node.hostname)).collect();

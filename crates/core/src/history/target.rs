@@ -13,6 +13,7 @@ use super::docker_rollback::DockerRollback;
 use super::revision::{Revision, RunVerdict};
 use super::revisions::{has_own_trouble, is_failing, last_good, revisions};
 use super::rollback_target::RollbackTarget;
+use crate::diagnosis::cause::causes;
 use crate::history::candidates::replaced_targets;
 use crate::history::external_event_detection::external_deploy;
 use crate::history::service_steps::{CandidateSource, undone, unit_of};
@@ -22,7 +23,7 @@ use crate::image::{ImageRef, digest_of, is_named, same};
 use crate::journal::{ChangeEntry, StepState, short_id};
 use crate::plan::{PlanKind, Restore, Step};
 use crate::swarm::id::ChangeId;
-use crate::swarm::world::World;
+use crate::swarm::world::{RootRemedy, World};
 use crate::swarm::{EditableFields, GroupKey, Service, has_crashed};
 use crate::time::Time;
 
@@ -110,8 +111,11 @@ fn is_same_build(world: &World, facts: &Facts, group: &GroupKey, one: &str, othe
 /// Finds the default rollback target of a service.
 pub fn way_back(world: &World, facts: &Facts, group: &GroupKey, service: &Service) -> TargetSearch {
     let by_image = image_way_back(world, facts, group, service);
+    // A service that looks healthy has failed all the same if its deploy broke those that use it.
+    let breaks_others =
+        causes(world).roots.get(&service.id).is_some_and(|root| root.remedy == Some(RootRemedy::RollBack));
     if matches!(by_image, TargetSearch::Needs(_))
-        || !world.is_unsettled(service)
+        || !(breaks_others || world.is_unsettled(service))
         || is_mended_by_docker(world, group, service)
     {
         return by_image;
@@ -120,7 +124,7 @@ pub fn way_back(world: &World, facts: &Facts, group: &GroupKey, service: &Servic
         return TargetSearch::Needs(BTreeSet::from([FactQuery::Tasks(service.id.clone())]));
     }
     let all = revisions(world, group, service);
-    let present = all.first().filter(|present| is_failing(world, service, present));
+    let present = all.first().filter(|present| breaks_others || is_failing(world, service, present));
     let Some((present, good)) = present.zip(last_good(&all)) else { return by_image };
     let image = &good.places.image;
     let is_usable = || {
@@ -140,6 +144,7 @@ pub fn way_back(world: &World, facts: &Facts, group: &GroupKey, service: &Servic
         // What that rollback took out is no way back.
         TargetSearch::AlreadyRolledBack(ref change) if took_out(world, group, service, change, good) => by_image,
         _ if present.has_other_parts(good) => TargetSearch::Found(Box::new(whole)),
+        _ if breaks_others && is_usable() => TargetSearch::Found(Box::new(whole)),
         TargetSearch::NoneKnown if present.verdict != RunVerdict::Ran && is_usable() => {
             TargetSearch::Found(Box::new(whole))
         }

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use crate::swarm::host_names::HostNames;
 use crate::swarm::secret_reference::SecretReference;
 
 /// A list of names in one allocation, because each of thousands of services has dozens.
@@ -43,6 +44,10 @@ pub struct SpecNames {
     /// The secrets and configs as the engine identifies them.
     pub references: Vec<SecretReference>,
     pub command: CommandSigns,
+    /// The names and addresses that it answers to in its networks.
+    pub aliases: HostNames,
+    /// The hosts that its variables and arguments may name.
+    pub hosts: HostNames,
     /// The labels of the container that look like safety labels, with their values.
     pub safety_labels: BTreeMap<String, String>,
 }

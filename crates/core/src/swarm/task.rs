@@ -190,10 +190,12 @@ impl Task {
     /// Returns whether its node is known to be why it failed: it never started a container of the image, or another program has
     /// a port that the task publishes.
     pub(crate) fn was_refused_by_its_node(&self) -> bool {
-        let port_is_taken = ["port is already allocated", "address already in use"];
-        self.state == TaskState::Rejected
-            || (self.error.starts_with("starting container failed")
-                && port_is_taken.iter().any(|text| self.error.contains(text)))
+        self.state == TaskState::Rejected || self.found_its_port_taken()
+    }
+
+    pub(crate) fn found_its_port_taken(&self) -> bool {
+        self.error.starts_with("starting container failed")
+            && ["port is already allocated", "address already in use"].iter().any(|text| self.error.contains(text))
     }
 
     /// Returns whether the task has reached its node and has not ended. One that waits for room may name its node already.

@@ -1,5 +1,6 @@
 //! Version 1 of the JSON formats: plan, record, status, history and image information.
 
+mod diagnosis;
 mod image_search;
 mod inspect;
 mod pending;
@@ -17,6 +18,7 @@ pub use crate::plan::{
     Acceptance, CandidateNode, ChangeRecord, CredentialOrigin, Plan, PlanKind, SpecEdit, SpecImage, Step, StepAction,
     TaskImpact, UnknownKeys,
 };
+pub use diagnosis::{Diagnosis, DiagnosisSuspect, NextStep, SuspectKind};
 pub use image_search::{FoundImage, SearchedCluster, UndecidedServiceImage, WhereOutput};
 pub use inspect::{ImageInspectOutput, InspectBase, InspectContractResult, InspectPlatformImage, InspectSignature};
 pub use pending::{PendingCondition, PendingNode, PendingRemedy, PendingSentence, PendingService, WhyOutput};
@@ -67,6 +69,9 @@ pub struct StatusNode {
     /// The conditions in which it takes no new tasks, with their origin as far as it is known.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub conditions: Vec<StatusCondition>,
+    /// What is wrong with it and why; absent if there is nothing to say.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub diagnosis: Option<Diagnosis>,
 }
 
 /// A service in [`StatusOutput`].
@@ -105,6 +110,9 @@ pub struct StatusService {
     /// What is known of it as a member of a database; absent if it is none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub database: Option<StatusMember>,
+    /// What is wrong with it and why; absent if there is nothing to say.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub diagnosis: Option<Diagnosis>,
 }
 
 /// Docker's own rollback, in [`StatusService`].

@@ -20,6 +20,7 @@ use serde_json::value::RawValue;
 
 use super::{spec_fields, spec_parts};
 use pinnace_core::image::Platform;
+use pinnace_core::swarm::host_names::HostNames;
 use pinnace_core::swarm::safety_labels::resembled;
 use pinnace_core::swarm::secret_reference::{SecretKind, SecretReference};
 use pinnace_core::swarm::{
@@ -143,6 +144,8 @@ pub(super) struct ServiceJson<'a> {
     update: Value,
     #[serde(rename = "ServiceStatus", default)]
     status: Value,
+    #[serde(borrow, rename = "Endpoint", default)]
+    endpoint: Option<&'a RawValue>,
 }
 
 impl ServiceJson<'_> {
@@ -193,7 +196,7 @@ impl ServiceJson<'_> {
             health_check,
             exclusive: has_host_port(&spec) || writable(&spec).next().is_some(),
             storage: storage(&spec),
-            names: Box::new(spec_names(&spec)),
+            names: Box::new(spec_names(&spec, self.endpoint.map_or("", RawValue::get))),
             own_command: ["/TaskTemplate/ContainerSpec/Command", "/TaskTemplate/ContainerSpec/Args"]
                 .iter()
                 .any(|path| !list(&spec, path).is_empty()),
@@ -339,7 +342,7 @@ fn update(value: &Value, offset: ClockOffset) -> Option<UpdateStatus> {
 // The conversion of the names in a service spec. Values of environment variables are cut off here.
 
 /// Reads the names in a service spec.
-fn spec_names(spec: &Value) -> SpecNames {
+fn spec_names(spec: &Value, endpoint: &str) -> SpecNames {
     let container = member(spec, "/TaskTemplate/ContainerSpec").unwrap_or(&Value::Null);
     let container = |part: &str| list(container, part).iter();
     // Older specs have their networks beside the task template.
@@ -352,7 +355,17 @@ fn spec_names(spec: &Value) -> SpecNames {
     let configs = container("/Configs").map(|entry| reference(entry, SecretKind::Config, "Config"));
     let mut safety_labels = labels(spec, "/TaskTemplate/ContainerSpec/Labels");
     safety_labels.retain(|key, _| resembled(key).is_some());
+    let own_names = ["/Name", "/TaskTemplate/ContainerSpec/Hostname"].into_iter().filter_map(|path| member(spec, path));
+    let aliases =
+        own_names.chain(networks.iter().flat_map(|network| list(network, "/Aliases"))).filter_map(Value::as_str);
+    // The only texts with a slash are its virtual addresses: `"10.0.1.7/24"`.
+    let addresses = endpoint.split('"').filter_map(|text| Some(text.split_once('/')?.0));
+    // A first word alone is the program, which is often called like a service.
+    let arguments = container("/Command").chain(container("/Args")).filter_map(Value::as_str).enumerate();
+    let arguments = arguments.filter(|(at, word)| *at > 0 || word.contains([':', '=', ' '])).map(|(_, word)| word);
     SpecNames {
+        aliases: aliases.chain(addresses).collect(),
+        hosts: HostNames::in_spec(container("/Env").filter_map(Value::as_str), arguments),
         ports: list(spec, "/EndpointSpec/Ports").iter().map(port).collect(),
         mounts: container("/Mounts").map(mount).collect(),
         networks: networks.iter().map(|network| text(network, "/Target")).collect(),

@@ -37,6 +37,7 @@ mod spec_parts;
 mod splice;
 mod task_build;
 mod task_health;
+mod task_postmortem;
 mod tls;
 
 pub use client::Docker;

@@ -17,7 +17,7 @@ pub(crate) struct TaskHealth {
     pub command: Vec<String>,
 }
 
-fn words(list: &Value) -> Vec<String> {
+pub(super) fn words(list: &Value) -> Vec<String> {
     Vec::deserialize(list).unwrap_or_default()
 }
 
@@ -47,7 +47,7 @@ impl Docker {
         }
     }
 
-    async fn container(&self, id: &str) -> Result<Value, String> {
+    pub(super) async fn container(&self, id: &str) -> Result<Value, String> {
         self.get("reading a container", &format!("/containers/{}/json", encoded(id))).await.map_err(|fault| {
             if fault.is_not_found() { "the engine does not have its container".to_owned() } else { fault.to_string() }
         })

@@ -7,6 +7,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use crate::screens::commands;
+use pinnace_core::diagnosis::cause::watch_queries;
 use pinnace_core::history::recording::{ASK_AGAIN, failed_image_queries};
 use pinnace_core::image::registry::{Fact, FactQuery};
 use pinnace_core::plan::check;
@@ -46,6 +47,7 @@ pub(super) fn watch(state: &mut State, effects: &mut Vec<Effect>) {
             let is_close = is_shown && at_keys;
             wants.extend(one.world.watch_databases(&mut one.facts, is_close, state.model.now));
             wants.extend(searched(state, cluster));
+            wants.extend(cause_queries(state, cluster));
         }
         if is_shown && at_keys {
             wants.extend(tags(state));
@@ -64,6 +66,24 @@ pub(super) fn watch(state: &mut State, effects: &mut Vec<Effect>) {
         }
         ask(state, cluster, &wants, effects);
     }
+}
+
+/// Returns what the diagnoses of the services in trouble need: of the selected one, of those on the screen, then of others.
+fn cause_queries(state: &State, cluster: ClusterId) -> BTreeSet<FactQuery> {
+    let (one, selection) = (&state.model.clusters[cluster], state.selection());
+    let world = &one.world;
+    if world.troubled() == 0 || world.link != ConnectionState::Live {
+        return BTreeSet::new();
+    }
+    let is_wrong = |service: &&Service| world.state(&service.id).is_trouble();
+    let shown = visible(&state.model, &state.fleet, cluster).filter_map(|row| row.service.as_ref());
+    let shown = selection.service_id().into_iter().chain(shown).filter_map(|id| world.services.get(id));
+    watch_queries(
+        world,
+        &one.facts,
+        shown.filter(is_wrong).chain(world.afflicted().take_while(is_wrong)),
+        state.model.now,
+    )
 }
 
 /// Emits what to poll closely in each cluster that is or was on the screen.

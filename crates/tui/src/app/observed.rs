@@ -1,9 +1,12 @@
 //! What clusters and registries report, and which rows of the fleet it changes.
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
 
+use pinnace_core::diagnosis::cause::causes;
 use pinnace_core::image::registry::{FactQuery, FactUpdate, LookupError};
 use pinnace_core::plan::finding::Severity;
+use pinnace_core::swarm::GroupKey;
 use pinnace_core::swarm::databases::patroni::Source;
 use pinnace_core::swarm::databases::{DatabaseQuery, Effort};
 use pinnace_core::swarm::world::Observation;
@@ -39,6 +42,19 @@ pub(super) fn see(state: &mut State, cluster: ClusterId, seen: Vec<Observation>)
     };
 }
 
+/// Notes that the rows of roots and victims are out of date: what happens in one group may explain another.
+pub(super) fn follow_causes(state: &mut State) {
+    for cluster in state.model.clusters.ids() {
+        let one = &mut state.model.clusters[cluster];
+        let before = std::mem::replace(&mut one.causes, Arc::clone(causes(&one.world)));
+        if before != one.causes {
+            let services = before.services().chain(one.causes.services()).filter_map(|id| one.world.services.get(id));
+            let groups = services.map(GroupKey::of).collect();
+            cluster_lists::outdate_groups(&state.model, &mut state.fleet, cluster, &groups);
+        }
+    }
+}
+
 /// Returns whether an observation changes no rows but those of the groups that [`World::apply`] names.
 ///
 /// [`World::apply`]: pinnace_core::swarm::world::World::apply
@@ -46,6 +62,7 @@ fn is_about_services(seen: &Observation) -> bool {
     matches!(
         seen,
         Observation::Services(_)
+            | Observation::Postmortem(..)
             | Observation::ServiceIds(_)
             | Observation::SomeServices(_)
             | Observation::GoneServices(_)
@@ -95,7 +112,9 @@ pub(super) fn learn(state: &mut State, cluster: ClusterId, learned: FactUpdate) 
     }
     let Some(one) = state.model.clusters.get_mut(cluster) else { return };
     let reference = match &learned {
-        FactUpdate::Image(reference, _) | FactUpdate::ImageInfo(reference, _) => Some(reference.clone()),
+        FactUpdate::Image(reference, _)
+        | FactUpdate::ImageInfo(reference, _)
+        | FactUpdate::Exists(FactQuery::Public(reference), _) => Some(reference.clone()),
         // The rows say nothing of these, but a filter may ask for them.
         FactUpdate::Packages(..)
         | FactUpdate::Tags(..)

@@ -156,6 +156,7 @@ fn catch_up(state: &mut State) -> Vec<Effect> {
     fleet::settle_cursor(&state.model, &mut state.fleet);
     let rows_wait = due.rows && is_awaited && cluster_lists::can_wait(&state.model, &state.fleet);
     if due.rows && !rows_wait {
+        super::observed::follow_causes(state);
         cluster_lists::refresh(&mut state.model, &mut state.fleet);
         go_to::after_message(state);
     }

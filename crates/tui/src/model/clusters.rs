@@ -140,6 +140,8 @@ pub struct ClusterState {
     pub local_changes: Vec<LocalChange>,
     /// The logs that were read of tasks that failed in changes.
     pub failed_logs: FailedTaskLogs,
+    /// The causes that the rows show.
+    pub causes: std::sync::Arc<pinnace_core::swarm::world::Causes>,
     /// What is recorded of the cluster, and whether its registries answer.
     pub recorder: Recorder,
     /// True once the operator opened the cluster from the list of all clusters.
@@ -185,6 +187,7 @@ impl ClusterState {
             has_local_journal: false,
             local_changes: Vec::new(),
             failed_logs: FailedTaskLogs::default(),
+            causes: std::sync::Arc::default(),
             recorder: Recorder::default(),
             is_wanted: false,
             drifted: BTreeMap::new(),

@@ -8,6 +8,7 @@ pub mod nodes;
 pub(crate) mod permanent_fix;
 pub(crate) mod returned;
 pub(crate) mod rollback;
+pub(crate) mod root_cause;
 pub mod selection;
 pub(crate) mod service_settings;
 pub(crate) mod tasks;

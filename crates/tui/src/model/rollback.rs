@@ -160,6 +160,9 @@ pub(crate) fn is_choice(model: &Model, selection: &Selection<'_>) -> bool {
 
 /// Returns the rollback target of the selected service, once it is known.
 pub(crate) fn target_summary(model: &Model, selection: &Selection<'_>) -> Option<RollbackTargetSummary> {
+    if super::root_cause::offer(model, selection).is_some() {
+        return None;
+    }
     selected_rollback(model, selection)?.summary.clone()
 }
 

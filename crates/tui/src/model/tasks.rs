@@ -1,12 +1,10 @@
-//! The tasks of a service: their order, their hosts, and their errors.
+//! The tasks of a service: their order and their hosts.
 
 use std::sync::Arc;
 
-use pinnace_core::image::ImageRef;
-use pinnace_core::image::registry::{Fact, Facts, LookupError};
 use pinnace_core::swarm::id::ServiceId;
 use pinnace_core::swarm::world::World;
-use pinnace_core::swarm::{Task, TaskState, is_about_image};
+use pinnace_core::swarm::{Task, TaskState};
 use pinnace_core::text::sanitize::clean;
 
 /// Sorts a service's tasks by slot (for a global service by node), the newest task of each slot first.
@@ -50,40 +48,6 @@ pub fn host(world: &World, task: &Task) -> String {
 /// Returns whether a task failed, or should run and reports an error.
 pub(crate) fn is_bad(task: &Task) -> bool {
     task.state.is_failure() || (!task.error.is_empty() && task.desired == TaskState::Running)
-}
-
-/// Returns an error without the image reference, which the row shows already.
-pub(crate) fn short_error(text: &str, image: &str) -> String {
-    let text = clean(text);
-    let bare = image.split('@').next().unwrap_or(image);
-    let cut = [image, bare].iter().filter(|name| name.contains(['/', ':'])).find_map(|name| {
-        let (before, after) = text.split_once(*name)?;
-        let before = before.trim_end_matches([':', ' ', '"']);
-        let after = after.trim_start_matches([':', '"']);
-        Some(format!("{before}{after}"))
-    });
-    cut.filter(|text| text.len() > 5).unwrap_or(text)
-}
-
-/// Explains by the registry's answer why a node could not get an image; `None` for other errors, and until the
-/// registry is asked.
-pub fn cause(facts: &Facts, error: &str, image: &str) -> Option<String> {
-    if !is_about_image(error) {
-        return None;
-    }
-    let host = ImageRef::parse(image).map(|image| image.host).unwrap_or_default();
-    match facts.image(image) {
-        Fact::Unknown => None,
-        Fact::Pending => Some(format!("asking {host} …")),
-        Fact::Known { .. } => Some(format!(
-            "{host} has it, but the node could not pull it: check the service's credentials and the node's network"
-        )),
-        Fact::Failed { why, .. } => Some(match why {
-            LookupError::NotFound => format!("{}, so no node can pull it", why.sentence(&host, "such image")),
-            LookupError::Unreachable(_) => format!("not known: {host} does not answer this machine"),
-            _ => clean(&why.sentence(&host, "such image")),
-        }),
-    }
 }
 
 /// Returns whether a task has ended, or is to end.

@@ -1,5 +1,6 @@
 //! What the actions on the selection mean, on whichever screen it was made.
 
+use pinnace_core::diagnosis::cause::causes;
 use pinnace_core::diagnosis::spread::UnevenSpread;
 use std::collections::BTreeSet;
 
@@ -18,12 +19,12 @@ use pinnace_core::swarm::{Availability, GroupKey, GroupKind, Node, NodeState, Se
 use pinnace_core::text::sanitize::clean;
 
 use crate::action::Action;
-use crate::model::Model;
 use crate::model::clusters::{ClusterId, open_in};
 use crate::model::rollback::{is_choice, selected_rollback, selected_service, target_summary};
 use crate::model::selection::{SelectedReplicas, Selection};
 use crate::model::timeline::HistoryScope;
 use crate::model::unavailable::Unavailable;
+use crate::model::{Model, root_cause};
 use crate::prompts::{FooterInputPurpose, PinTarget};
 use crate::screens::{Destination, Intent, LogSubject, Resolution};
 use crate::wrap::middle;
@@ -43,6 +44,8 @@ pub(crate) fn rollback(model: &Model, selection: &Selection<'_>, (group, scope):
     }
     if group.kind == GroupKind::Nodes {
         undo_on_node(&model.clusters[cluster].world, selection.node.as_ref())?;
+    } else if let Some(offer) = root_cause::offer(model, selection) {
+        return Ok(Intent::plan(cluster, offer.goal));
     } else if matches!(scope, Scope::Service(_)) {
         let (one, group, service) = selected_service(model, selection).ok_or(Unavailable::Gone)?;
         let rollback = selected_rollback(model, selection).ok_or(Unavailable::Gone)?;
@@ -288,12 +291,22 @@ pub(crate) fn pick_image(model: &Model, selection: &Selection<'_>) -> Resolution
     Ok(Intent::PickImage { targets: vec![pin_of(model, cluster, group, service)?], name: member_of(service) })
 }
 
-/// Returns the node under the cursor, else the drained or paused node that the selected service would run on if it were active: the
+/// Returns the active node on which the tasks of the selected service fail.
+fn suspect_node<'a>(model: &'a Model, selection: &Selection<'_>) -> Option<&'a Node> {
+    let (world, service) = (&model.clusters[selection.cluster].world, selection.service_id().ok()?);
+    let nodes = causes(world).nodes.iter().filter(|(_, victims)| victims.contains(service));
+    nodes.filter_map(|(id, _)| world.nodes.get(id)).find(|node| node.takes_tasks())
+}
+
+/// Returns the node under the cursor, else a suspect node, else the drained or paused node that the selected service would run on if it were active: the
 /// one that the diagnosis of its placement names, else one that its tasks left.
 pub(crate) fn selected_node<'a>(model: &'a Model, selection: &Selection<'_>) -> Result<&'a Node, Unavailable> {
     let world = &model.clusters[selection.cluster].world;
     if let Some(id) = &selection.node {
         return world.nodes.get(id).ok_or(Unavailable::NoNode);
+    }
+    if let Some(node) = suspect_node(model, selection) {
+        return Ok(node);
     }
     let service = selection.service_id().map_err(|_| Unavailable::NoNode)?;
     let left = world.health(service).into_iter().flat_map(|health| &health.left);
@@ -306,6 +319,10 @@ pub(crate) fn selected_node<'a>(model: &'a Model, selection: &Selection<'_>) -> 
 /// Returns the labels that the keys have on the row or the screen of a service.
 pub(crate) fn service_label(model: &Model, selection: &Selection<'_>, action: Action) -> Option<String> {
     match action {
+        Action::Rollback if let Some(offer) = root_cause::offer(model, selection) => Some(offer.label),
+        Action::NodeActions if let Some(node) = suspect_node(model, selection) => {
+            Some(format!("pause, drain {} …", clean(&node.hostname)))
+        }
         Action::Rollback if is_choice(model, selection) => Some("choose a rollback".to_owned()),
         Action::Rollback if selected_rollback(model, selection)?.offers_parts => Some("choose what to undo".to_owned()),
         // It stands behind the key that rolls back to its target, and reads on from there.
@@ -340,7 +357,8 @@ pub(crate) fn is_misplaced(model: &Model, selection: &Selection<'_>) -> bool {
     let waits = health.waits.as_deref();
     let has_error = health.error.as_ref().is_some_and(|error| Some(error.text.as_str()) != waits);
     let has_no_node = |text: &str| text.starts_with("no suitable node") && !text.contains("unsupported platform");
-    !has_error && (!health.left.is_empty() || waits.is_some_and(has_no_node))
+    suspect_node(model, selection).is_some()
+        || (!has_error && (!health.left.is_empty() || waits.is_some_and(has_no_node)))
 }
 
 /// Returns whether the newest change of a service's group set the number of its tasks.

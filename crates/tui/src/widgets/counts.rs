@@ -1,8 +1,9 @@
 //! The state of a whole cluster in numbers.
 
+use pinnace_core::diagnosis::cause::causes;
 use pinnace_core::journal::ChangeEntry;
 use pinnace_core::swarm::world::ConnectionState;
-use pinnace_core::swarm::{GroupKey, HealthState, NodeState};
+use pinnace_core::swarm::{GroupKey, HealthState, Node, NodeState};
 use pinnace_core::text::name_list::plural;
 
 use crate::config::StyleRole;
@@ -70,6 +71,8 @@ pub(crate) fn counts(model: &Model, cluster: ClusterId, short: bool) -> ClusterC
     };
     note(troubled, format!("{troubled} of {all}{services} {verb} attention"));
     note(down, format!("{down} {} down", plural(down, "node")));
+    let suspect = causes(world).nodes.keys().filter(|id| world.nodes.get(*id).is_some_and(Node::takes_tasks)).count();
+    note(suspect, format!("tasks fail on {suspect} {}", plural(suspect, "node")));
     note(unfinished, format!("{unfinished} {} unfinished", plural(unfinished, "change")));
     let loud = !parts.is_empty();
     let mut note = |count: usize, word: &str| {

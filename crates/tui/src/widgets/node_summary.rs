@@ -1,6 +1,8 @@
 //! The summary of a node: its state, whether its machine can be stopped, and what depends on it, the most important first.
 
+use pinnace_core::diagnosis::cause::{diagnose_node, is_suspect_node};
 use pinnace_core::diagnosis::node_report::{NodeDependent, NodeReport, RemainingTasks, describe_moves};
+use pinnace_core::swarm::world::World;
 use pinnace_core::swarm::{Availability, GroupKey, Node, NodeState, Role};
 use pinnace_core::text::name_list::{join_names, plural};
 use pinnace_core::text::sanitize::clean;
@@ -12,7 +14,7 @@ use crate::model::changes::describe;
 use crate::model::nodes::WatchedNode;
 use crate::widgets::detail_lines::SummaryLine;
 use crate::widgets::line_builder::ascii;
-use crate::widgets::symbols;
+use crate::widgets::{diagnosis, symbols};
 use crate::wrap::wrapped;
 
 /// The most services that a line names.
@@ -27,7 +29,11 @@ pub(crate) fn lines(model: &Model, watched: &WatchedNode, room: usize) -> Vec<Su
         return vec![SummaryLine { label: "", parts: vec![(StyleRole::Failing, text)] }];
     };
     let mut summary = Summary { room, lines: Vec::new() };
-    summary.lines.push(SummaryLine { label: "state", parts: standing(node, ascii(model)) });
+    summary.lines.push(SummaryLine { label: "state", parts: standing(world, node, ascii(model)) });
+    for (label, text) in diagnose_node(world, &model.clusters[watched.cluster].facts, node).unwrap_or_default().lines()
+    {
+        summary.put(label, diagnosis::role(label), &text);
+    }
     for (at, condition) in report.conditions.iter().enumerate() {
         let is_down = at == 0 && node.state != NodeState::Ready && !node.state_message.is_empty();
         let message = if is_down { format!(" ({})", clean(&node.state_message)) } else { String::new() };
@@ -60,6 +66,7 @@ pub(crate) fn lines(model: &Model, watched: &WatchedNode, room: usize) -> Vec<Su
         summary.put("managers", role, &format!("{lead}{managers}{own}"));
     }
     if node.availability != Availability::Active
+        && !is_suspect_node(world, &node.id)
         && let Some(key) = model.config.keymap.keys_for(KeyContext::Node, Action::NodeActions)
     {
         let when = if node.state == NodeState::Ready { "" } else { "once it is ready, " };
@@ -143,8 +150,8 @@ impl Summary {
     }
 }
 
-fn standing(node: &Node, ascii: bool) -> Vec<(StyleRole, String)> {
-    let (sign, _, role) = symbols::node(node, ascii);
+fn standing(world: &World, node: &Node, ascii: bool) -> Vec<(StyleRole, String)> {
+    let (sign, _, role) = symbols::node(world, node, ascii);
     let availability = node.availability.label();
     let reach = match (&node.reachability, node.leader) {
         (_, true) => ", leader".to_owned(),

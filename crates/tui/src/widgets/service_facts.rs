@@ -10,11 +10,10 @@ use pinnace_core::text::sanitize::clean;
 use crate::config::StyleRole;
 use crate::model::badges::{Badge, image_badges};
 use crate::model::clusters::ClusterState;
-use crate::model::tasks::cause;
 use crate::model::{Model, ago_in_words};
 use crate::widgets::detail_lines::{StyledText, SummaryLine};
 use crate::widgets::line_builder::ascii;
-use crate::widgets::symbols;
+use crate::widgets::{diagnosis, symbols};
 
 /// Lists the facts about a service, the most important first.
 pub(crate) fn facts(cluster: &ClusterState, service: &Service, group: &GroupKey, model: &Model) -> Vec<SummaryLine> {
@@ -29,6 +28,9 @@ pub(crate) fn facts(cluster: &ClusterState, service: &Service, group: &GroupKey,
             if health.fresh < health.running { format!(", {} of them new", health.fresh) } else { String::new() };
         let tasks = format!("   {}/{} tasks running{fresh}", health.running, health.desired);
         pair("state", vec![(role, format!("{sign} {}", health.state.label())), (StyleRole::Text, tasks)]);
+    }
+    for line in diagnosis::lines(cluster, service) {
+        pair(line.label, line.parts);
     }
     if let Some(member) = cluster.world.membership(service) {
         pair("database", membership(&member, model));
@@ -85,10 +87,9 @@ fn trouble(cluster: &ClusterState, service: &Service) -> Vec<SummaryLine> {
     }
     let waits = health.and_then(|health| health.waits.as_ref());
     if let Some(error) = health.and_then(|health| health.error.as_ref()).filter(|error| Some(&error.text) != waits) {
-        pair("error", vec![(StyleRole::Failing, clean(&error.text))]);
-        if let Some(cause) = cause(&cluster.facts, &error.text, &error.image) {
-            pair("cause", vec![(StyleRole::Text, cause)]);
-        }
+        let node = error.node.as_ref().and_then(|id| cluster.world.nodes.get(id));
+        let on = node.map(|node| format!(" · {}", clean(&node.hostname))).unwrap_or_default();
+        pair("error", vec![(StyleRole::Failing, clean(&error.text)), (StyleRole::Dim, on)]);
     }
     if let Some(task) = health_check::suspect(&cluster.world, service) {
         for (label, text) in cluster.facts.checkup(&task.id).iter().flat_map(|found| found.lines(&cluster.world, task))

@@ -1,5 +1,6 @@
 //! The symbol, word and role of every status.
 
+use pinnace_core::diagnosis::cause::is_suspect_node;
 use pinnace_core::history::TimelineEntry;
 use pinnace_core::journal::{ChangeState, ExternalEvent, ExternalEventKind, ServiceAction, StepState};
 use pinnace_core::plan::finding::Severity;
@@ -46,13 +47,14 @@ pub(crate) fn state_role(state: HealthState) -> StyleRole {
 }
 
 /// Returns a node's symbol, word and role; the word is empty for a node without peculiarities.
-pub fn node(node: &Node, ascii: bool) -> (&'static str, &'static str, StyleRole) {
+pub fn node(world: &World, node: &Node, ascii: bool) -> (&'static str, &'static str, StyleRole) {
     let (sign, plain, word, role) = match (&node.state, &node.availability) {
         (NodeState::Down, _) => ("✖", "x", "down", StyleRole::Failing),
         (NodeState::Disconnected, _) => ("✖", "x", "disconnected", StyleRole::Failing),
         (NodeState::Ready, Availability::Drain) => ("○", "o", "drained", StyleRole::Stopped),
         (NodeState::Ready, Availability::Pause) => ("‖", "=", "paused", StyleRole::Waiting),
         (NodeState::Ready, _) if node.is_lost_manager() => ("▼", "v", "no vote", StyleRole::Failing),
+        (NodeState::Ready, _) if is_suspect_node(world, &node.id) => ("▼", "v", "tasks fail", StyleRole::Failing),
         (NodeState::Ready, _) => ("●", "+", "", StyleRole::Ok),
         _ => ("?", "?", "unknown", StyleRole::Unknown),
     };

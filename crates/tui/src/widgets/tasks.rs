@@ -2,6 +2,7 @@
 
 use crate::model::clusters::ClusterState;
 use crate::prompts::{Copyable, TextDialog};
+use pinnace_core::diagnosis::cause::short_error;
 use pinnace_core::diagnosis::health_check;
 use pinnace_core::image::{ImageRef, digest_of, same, short};
 use pinnace_core::swarm::world::World;
@@ -10,7 +11,7 @@ use pinnace_core::text::name_list::plural;
 use pinnace_core::text::sanitize::clean;
 
 use crate::config::StyleRole;
-use crate::model::tasks::{self, short_error};
+use crate::model::tasks;
 use crate::model::{Model, ago};
 use crate::widgets::detail_lines::DetailLines;
 use crate::widgets::line_builder::{LineBuilder, ascii};
@@ -40,11 +41,14 @@ pub(crate) fn add_tasks(page: &mut DetailLines<'_>, model: &Model, (world, servi
         page.text(0, &[(StyleRole::Dim, "none".to_owned())], 1);
     }
     let hidden = if listed.len() > most { listed.len() - (most - 1) } else { 0 };
+    // What the facts above say already is not repeated, nor the error of the task before.
+    let health = world.health(&service.id);
+    let mut said =
+        health.and_then(|health| health.waits.as_deref().or(health.error.as_ref().map(|error| error.text.as_str())));
     for (task, is_newest) in listed.iter().take(listed.len() - hidden) {
         let slot = task.slot.filter(|_| *is_newest).map(|slot| slot.to_string()).unwrap_or_default();
         add_task(page, model, task, (Some(&slot), &tasks::host(world, task)));
-        // The facts above say already what the service waits for.
-        if world.health(&service.id).and_then(|health| health.waits.as_deref()) != Some(task.error.as_str()) {
+        if task.error.is_empty() || said.replace(&task.error) != Some(task.error.as_str()) {
             add_error(page, model, task);
         }
     }
@@ -82,7 +86,7 @@ pub(crate) fn add_error(page: &mut DetailLines<'_>, model: &Model, task: &Task) 
             _ => StyleRole::Dim,
         };
         let of = other.map(|image| format!(" · with {}", clean(&image))).unwrap_or_default();
-        page.text(5, &[(role, note + &of)], 2);
+        page.text(5, &[(role, middle(&note, 2 * page.room.saturating_sub(10)) + &of)], 4);
     }
 }
 
@@ -115,6 +119,7 @@ pub(crate) fn put_error(pen: &mut LineBuilder<'_>, task: &Task, role: StyleRole)
         // The engine writes `task: non-zero exit (1)`.
         let exit = if task.exited_with_error() { task.exit_code } else { None };
         let text = exit.map_or_else(|| short_error(&task.error, &task.image), |code| format!("exit {code}"));
+        let text = middle(&text, pen.room());
         pen.put(role, &text);
     }
 }

@@ -14,6 +14,7 @@ pub(crate) use tasks::{did_run, run_time};
 
 use super::revision::{Revision, RunVerdict};
 use super::service_steps::CandidateSource;
+use crate::diagnosis::cause::is_innocent;
 use crate::image::same;
 use crate::journal::StepState;
 use crate::plan::PlacedImageStep;
@@ -108,6 +109,13 @@ impl<'a> Clues<'a> {
         }
     }
 
+    /// What the service has now is not marked by failures that have a better suspect.
+    fn excuse_failures(&mut self) {
+        if !self.failures.is_empty() && is_innocent(self.world, self.service) {
+            self.failures.clear();
+        }
+    }
+
     fn is_empty(&self) -> bool {
         self.runs.is_empty() && self.failures.is_empty() && self.missing.is_empty()
     }
@@ -140,6 +148,9 @@ impl<'a> Clues<'a> {
 pub fn evidence(world: &World, group: &GroupKey, service: &Service, image: &str) -> Evidence {
     let mut clues = Clues::new(world, group, service, image);
     clues.add_tasks_of_image();
+    if same(image, service.image()) {
+        clues.excuse_failures();
+    }
     clues.add_journal_of_image();
     if clues.is_empty() && runs_in_sibling(world, group, service, image) {
         return Evidence { verdict: RunVerdict::Ran, in_sibling: true, ..clues.weigh() };
@@ -158,6 +169,9 @@ pub(super) fn of_revision(
     let image = &revision.places.image;
     let mut clues = Clues::new(world, group, service, image);
     clues.add_tasks_of_revision(tasks);
+    if revision.source == CandidateSource::Now {
+        clues.excuse_failures();
+    }
     if clues.is_empty() && revision.source != CandidateSource::Now {
         match world.memory().was_well(&service.id, &revision.text, image) {
             Some(true) => clues.runs.push(ProvenRun::seen(None)),

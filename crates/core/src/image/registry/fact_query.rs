@@ -41,6 +41,11 @@ pub enum FactQuery {
     Comparison(crate::change::ComparisonQuery),
     /// The health check of a task, by the task's id.
     Checkup(String),
+    /// What a task of a service left behind.
+    Postmortem {
+        service: ServiceId,
+        task: String,
+    },
     /// The digests of the image that a task runs on the connected node, by the task's id.
     Build(String),
     /// Whether the engine has an image itself.
@@ -63,7 +68,8 @@ impl FactQuery {
     pub fn is_for_cluster(&self) -> bool {
         matches!(
             self,
-            Self::Tasks(_)
+            Self::Postmortem { .. }
+                | Self::Tasks(_)
                 | Self::Record(_)
                 | Self::Journal
                 | Self::ExternalDeploys(_)

@@ -1,6 +1,7 @@
 //! Cached answers to queries, and the queries in progress.
 
 use crate::diagnosis::health_check::Checkup;
+use crate::swarm::id::ServiceId;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
@@ -101,6 +102,8 @@ pub struct Facts {
     comparisons: BTreeMap<ComparisonQuery, (Option<Comparison>, Option<Time>)>,
     /// The health checks of tasks, kept like the comparisons.
     checkups: BTreeMap<String, (Option<Checkup>, Option<Time>)>,
+    /// When the postmortem of each service was asked for last.
+    postmortems: BTreeMap<ServiceId, Time>,
     control_plane: Option<ControlPlaneSettings>,
     contracts: Arc<Contracts>,
     bases: Arc<BTreeMap<String, String>>,
@@ -232,6 +235,11 @@ impl Facts {
         of(&self.builds, task)
     }
 
+    /// Counts the postmortems that were asked for in the last seconds.
+    pub(crate) fn recent_postmortems(&self, now: Time) -> usize {
+        self.postmortems.values().filter(|asked| now.since(**asked) < PAUSE).count()
+    }
+
     pub fn checkup(&self, task: &str) -> Option<&Checkup> {
         self.checkups.get(task)?.0.as_ref()
     }
@@ -356,6 +364,10 @@ impl Facts {
                 FactQuery::Build(task) => drop(self.builds.insert(task, Fact::Pending)),
                 FactQuery::Login(host) => drop(self.logins.insert(host, Fact::Pending)),
                 FactQuery::Comparison(query) => self.comparisons.entry(query).or_default().1 = None,
+                FactQuery::Postmortem { service, .. } => {
+                    self.postmortems.retain(|_, asked| now.since(*asked) < PAUSE);
+                    self.postmortems.insert(service, now);
+                }
                 FactQuery::Checkup(task) => self.checkups.entry(task).or_default().1 = None,
                 FactQuery::Database(query) => drop(self.databases.insert(query, None)),
                 want @ (FactQuery::Secret { .. } | FactQuery::Local(_) | FactQuery::Public(_)) => {
@@ -398,6 +410,9 @@ impl Facts {
             FactQuery::Login(host) => unknown(&self.logins, host),
             FactQuery::Comparison(query) => {
                 self.comparisons.get(query).is_none_or(|(_, at)| at.is_some_and(|at| now.since(at) >= PAUSE))
+            }
+            FactQuery::Postmortem { service, .. } => {
+                self.postmortems.get(service).is_none_or(|at| now.since(*at) >= PAUSE)
             }
             FactQuery::Checkup(task) => {
                 self.checkups.get(task).is_none_or(|(_, at)| at.is_some_and(|at| now.since(at) >= PAUSE))

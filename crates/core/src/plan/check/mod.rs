@@ -201,7 +201,8 @@ pub(crate) fn is_answered(want: &FactQuery, facts: &Facts) -> bool {
         FactQuery::Comparison(query) => facts.comparison(query).is_some(),
         FactQuery::Checkup(task) => facts.checkup(task).is_some(),
         FactQuery::Database(query) => facts.database(query).is_some(),
-        FactQuery::Tasks(_)
+        FactQuery::Postmortem { .. }
+        | FactQuery::Tasks(_)
         | FactQuery::Record(_)
         | FactQuery::Journal
         | FactQuery::ExternalDeploys(_)

@@ -366,6 +366,16 @@ codes! {
         "1.1.0 runs well in 1 task, so that may not be the cause; this plan replaces it too";
         "Find the cause first: a node, or something that the service needs at its start.";
         "the engine's tasks";
+    LikelyCause = "likely-cause", "warning":
+        "The rollback takes a service because others that use it began to fail after its deploy. It is an info if that service fails too, or if you named it.";
+        "it looks healthy, but its last deploy is likely why shop_api, shop_worker fail";
+        "Read the reasons in `pinnace why`, and acknowledge.";
+        "the diagnosis";
+    OtherCause = "other-cause", "warning":
+        "The trouble of this service did not begin with its deploy, and another service or a node is a better suspect.";
+        "its own rollback will likely not help; likely cause: shop_redis was scaled to 0";
+        "Mend that suspect first.";
+        "the diagnosis";
     AlreadyFailing = "already-failing", "info":
         "One of several services that the plan updates fails already. If it fails with the new image too, all of them are rolled back.";
         "it fails already, so it will likely fail with the new image too, which undoes the other updates";

@@ -19,6 +19,8 @@ pub(super) struct HealthTable {
     failed_images: BTreeMap<String, u64>,
     /// The ids of the services whose tasks fail or keep ending, or whose rollout is paused for that.
     failing: BTreeSet<ServiceId>,
+    /// The ids of the services in trouble, and after them of those whose tasks failed lately.
+    afflicted: BTreeSet<(bool, ServiceId)>,
     /// The number of missing services of each group; one without any is left out.
     missing: BTreeMap<GroupKey, usize>,
     /// The time after which a wait needs attention; `None` for the default.
@@ -39,6 +41,9 @@ impl HealthTable {
         if health.state.is_loop() || matches!(health.state, HealthState::Failing | HealthState::Paused) {
             self.failing.insert(id.clone());
         }
+        if health.state.is_trouble() || health.restarted.is_some() || health.error.is_some() {
+            self.afflicted.insert((!health.state.is_trouble(), id.clone()));
+        }
         self.by_service.insert(id, health);
     }
 
@@ -52,6 +57,7 @@ impl HealthTable {
             self.failed_images.insert(image, count - 1);
         }
         self.failing.remove(id);
+        self.afflicted.remove(&(!old.state.is_trouble(), id.clone()));
     }
 
     pub(super) fn set_missing(&mut self, group: &GroupKey, count: usize) {
@@ -98,6 +104,11 @@ impl World {
     /// Iterates over the images that tasks cannot get at present, each once.
     pub fn failed_images(&self) -> impl Iterator<Item = &String> {
         self.health.failed_images.keys()
+    }
+
+    /// Iterates over the services in trouble, and then over those whose tasks failed lately.
+    pub fn afflicted(&self) -> impl Iterator<Item = &Service> {
+        self.health.afflicted.iter().filter_map(|(_, id)| self.services.get(id))
     }
 
     /// Returns the services whose tasks fail or keep ending, or whose rollout is paused for that.

@@ -1,6 +1,7 @@
 //! The state of one cluster as last observed.
 
 mod call_health;
+mod causes;
 mod connection;
 mod databases;
 mod degradation;
@@ -34,6 +35,7 @@ use crate::text::problem::Problem;
 use crate::time::Time;
 
 pub use call_health::{AnswerTimes, CallHealth, FailedWrite, SlowAnswers};
+pub use causes::{Causes, Root, RootRemedy};
 pub use connection::{ConnectionState, EngineInfo};
 pub use databases::Membership;
 pub use degradation::{CutOff, Degradation};
@@ -67,6 +69,7 @@ pub struct World {
     former: FormerServices,
     node_edits: Vec<NodeEdit>,
     health: HealthTable,
+    causes: causes::CauseTable,
     databases: databases::Databases,
     groups: BTreeMap<GroupKey, Vec<ServiceId>>,
     histories: Histories,
@@ -96,12 +99,17 @@ impl World {
         if seen.renews_picture() {
             self.heard = Some(now);
         }
+        self.outdate_causes(matches!(seen, Observation::Postmortem(..)), now);
         let has_specs = matches!(seen, Observation::Services(_) | Observation::SomeServices(_));
         let mut groups = BTreeSet::new();
         // The services to assess anew. With an empty list, those that are due by time still are.
         let mut touched = None;
         match seen {
             Observation::Database(group, report) => touched = Some(self.take_report(group, report)),
+            Observation::Postmortem(service, found) => {
+                groups.extend(self.services.get(&service).map(GroupKey::of));
+                self.causes.postmortems.insert(service, (found, now));
+            }
             Observation::Link(link) => self.link = link,
             Observation::Calls(health) => self.calls = health,
             Observation::Engine(engine) => self.engine = engine,
@@ -237,6 +245,7 @@ impl World {
     }
 
     fn regroup(&mut self) {
+        self.causes.directory.take();
         let mut groups: HashMap<GroupKey, Vec<&Service>> = HashMap::new();
         for service in self.services.values() {
             groups.entry(GroupKey::of(service)).or_default().push(service);

@@ -55,6 +55,8 @@ pub enum Observation {
         /// All tasks, running and ended.
         tasks: Vec<Task>,
     },
+    /// What a task of a service left behind.
+    Postmortem(ServiceId, Box<crate::swarm::postmortem::Postmortem>),
     /// All tasks that the swarm keeps of a node, also those that are stopping and those of jobs.
     OnNode {
         node: NodeId,

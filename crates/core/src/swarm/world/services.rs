@@ -67,6 +67,9 @@ impl World {
         {
             self.memory.remember_revision(old, was_well);
         }
+        if old.names != service.names {
+            self.causes.directory.take();
+        }
         let place = |service: &Service| (GroupKey::of(service), member_of(service), service.name.clone());
         let (before, after) = (place(old), place(&service));
         self.groups_are_old |= before != after;
@@ -99,6 +102,7 @@ impl World {
         self.tasks.remove(id);
         self.memory.forget(id);
         self.crashes.forget(id);
+        self.causes.postmortems.remove(id);
         self.health.remove(id);
     }
 }

@@ -1,15 +1,16 @@
 //! The output of `pinnace why --json`.
 
+use super::diagnosis::Diagnosis;
 use serde::{Deserialize, Serialize};
 
 use crate::diagnosis::node_report::NodeReport;
 use crate::history::NodeCondition;
 use crate::time::Time;
 
-/// The services with pending tasks, and why these are pending.
+/// What is wrong with services or a node, and why.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct WhyOutput {
-    /// The services with pending tasks; a service that was named is listed in any case.
+    /// The services in trouble and their roots; a service that was named is listed in any case.
     pub services: Vec<PendingService>,
     /// The node that was named instead of a service, with what became of its tasks.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -31,6 +32,9 @@ pub struct PendingService {
     pub notes: Vec<String>,
     /// What would help, the most likely first.
     pub remedies: Vec<PendingRemedy>,
+    /// What is wrong with it and why; absent if there is nothing to say.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub diagnosis: Option<Diagnosis>,
 }
 
 /// The reason of some pending tasks in [`PendingService`].
@@ -125,6 +129,9 @@ pub struct WhyNode {
     pub missing: Vec<WhyMissingTasks>,
     /// The services of moved tasks that should have several tasks, and now run on one node alone.
     pub on_one_node: Vec<WhyMovedTask>,
+    /// What is wrong with it and why; absent if there is nothing to say.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub diagnosis: Option<Diagnosis>,
 }
 
 /// A service with the node that it, or one of its tasks, runs on.
@@ -158,6 +165,7 @@ impl WhyNode {
         };
         Self {
             hostname: hostname.to_owned(),
+            diagnosis: None,
             conditions: report.conditions.iter().map(StatusCondition::from).collect(),
             moved: report.moved.iter().map(|task| on_node(&task.service, task.to.as_ref())).collect(),
             missing: report.short.iter().map(missing).collect(),

@@ -167,7 +167,7 @@ fn known(model: &Model, world: &World, target: &PaletteTarget) -> (StyleRole, St
             (symbols::state_role(health), format!("{sign} {}  {}", health.label(), clean(&short(service.image()))))
         }),
         PaletteTarget::Node(id) => world.nodes.get(id).map_or(gone, |node| {
-            let (sign, word, role) = symbols::node(node, ascii(model));
+            let (sign, word, role) = symbols::node(world, node, ascii(model));
             let word = if word.is_empty() { node.availability.as_str() } else { word };
             (role, format!("{sign} {word}  {}", if node.leader { "leader" } else { node.role.as_str() }))
         }),

@@ -2,6 +2,7 @@
 
 mod view;
 
+use pinnace_core::diagnosis::cause;
 use pinnace_core::diagnosis::spread::UnevenSpread;
 use pinnace_core::plan::{NodeAction, Plan, Scope, Step, StepAction, Values};
 use std::borrow::Cow;
@@ -469,7 +470,16 @@ impl Screen for ChangeScreenState {
             Some(FactQuery::Comparison(seen.plan?.steps.get(at)?.comparison_query()?))
         };
         let record = entry.map(|entry| FactQuery::Record(entry.slot.change.clone()));
-        record.into_iter().chain(shown(model, self).and_then(held)).collect()
+        let one = &model.clusters[self.cluster];
+        let failed = self
+            .failed
+            .as_ref()
+            .and_then(|log| one.world.services.get(shown(model, self)?.plan?.steps.get(log.unit)?.service()?.id));
+        record
+            .into_iter()
+            .chain(shown(model, self).and_then(held))
+            .chain(cause::queries(&one.world, &one.facts, failed))
+            .collect()
     }
 
     fn line(&self, what: FooterInputPurpose) -> Option<&str> {

@@ -100,7 +100,7 @@ fn draw_spread(frame: &mut Frame<'_>, area: Rect, lines: usize, note: Option<Str
 
 /// Returns a node's symbol, word and role; that it is well is not known while its cluster does not answer.
 fn sign_of(node: &Node, model: &Model) -> (&'static str, &'static str, StyleRole) {
-    match symbols::node(node, ascii(model)) {
+    match symbols::node(model.world(), node, ascii(model)) {
         (_, word, StyleRole::Ok) if matches!(model.world().link, ConnectionState::Lost { .. }) => {
             ("?", word, StyleRole::Unknown)
         }
@@ -320,7 +320,7 @@ fn nodes_table<'a>(model: &'a Model, fleet: &'a FleetState, room: usize) -> Tabl
         pen.column(StyleRole::Text, if node.leader { "leader" } else { node.role.as_str() }, cells);
     });
     let standing = Column::left("STATE", 18, |pen, node: &Node, cells| {
-        let (_, word, role) = symbols::node(node, ascii(model));
+        let (_, word, role) = symbols::node(model.world(), node, ascii(model));
         let word = if word.is_empty() { node.availability.as_str() } else { word };
         let text = condition(node, model, cells - 1).unwrap_or_else(|| word.to_owned());
         pen.column(role, &text, cells);
@@ -337,7 +337,7 @@ fn nodes_table<'a>(model: &'a Model, fleet: &'a FleetState, room: usize) -> Tabl
     let has_platform = room >= 80;
     let heading = if has_platform { "ENGINE     PLATFORM" } else { "ENGINE" };
     let about = Column::rest(heading, move |pen, node: &Node| {
-        let (_, _, role) = symbols::node(node, ascii(model));
+        let (_, _, role) = symbols::node(model.world(), node, ascii(model));
         // A node's problem is more important than its engine and platform.
         if !node.state_message.is_empty() {
             // The engine writes `heartbeat failure for node in "unknown" state`.

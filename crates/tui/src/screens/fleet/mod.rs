@@ -16,6 +16,7 @@ pub(crate) mod row_view;
 pub mod rows;
 mod view;
 
+use pinnace_core::diagnosis::cause::diagnose;
 use pinnace_core::diagnosis::spread::UnevenSpread;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -674,7 +675,13 @@ fn details(model: &Model, fleet: &FleetState) -> TextDialog {
         lines.extend(wrong.filter(|wrong| wrong.waits).map(|wrong| format!("pending  {}", wrong.text)));
         let crashes = model.world().health(&id).and_then(|health| health.crashes.as_ref());
         lines.extend(crashes.map(|crashes| format!("crashes  {}", clean(&crashes.describe_all()))));
-        lines.extend(wrong.and_then(|wrong| wrong.cause.as_ref()).map(|cause| format!("cause    {cause}")));
+        lines.extend(
+            row.service
+                .iter()
+                .filter_map(|id| diagnose(model.world(), &model.cluster().facts, model.world().services.get(id)?))
+                .flat_map(|found| found.lines())
+                .map(|(label, text)| format!("{label:<8} {text}")),
+        );
         if let Some(changed) = model.world().health(&id).and_then(|health| health.changed.as_ref()) {
             let at = changed.at.map_or(String::new(), |at| format!("   replaced {}", when(at)));
             lines.push(format!("before   {}{at}", clean(&changed.from)));

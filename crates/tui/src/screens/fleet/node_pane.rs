@@ -10,7 +10,7 @@ use pinnace_core::diagnosis::spread::UnevenSpread;
 
 /// Returns for each node, in the order of the pane, whether it is in trouble or takes no tasks.
 pub(super) fn troubled(model: &Model, fleet: &FleetState) -> Vec<bool> {
-    nodes(model, fleet).into_iter().map(|node| !is_well(node)).collect()
+    nodes(model, fleet).into_iter().map(|node| !is_well(model.world(), node)).collect()
 }
 
 /// Runs an action of this pane.

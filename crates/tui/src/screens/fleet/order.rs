@@ -2,7 +2,9 @@
 
 use std::collections::BTreeMap;
 
+use pinnace_core::diagnosis::cause::{causes, is_suspect_node};
 use pinnace_core::image::ImageRef;
+use pinnace_core::swarm::id::ServiceId;
 use pinnace_core::swarm::world::World;
 use pinnace_core::swarm::{Health, Node, NodeState, Role, TaskState};
 use pinnace_core::time::Time;
@@ -60,6 +62,12 @@ pub enum ServiceLoss {
 }
 
 impl ServiceLoss {
+    /// Returns the largest loss among the services that fail because of this one.
+    pub(super) fn caused_by(world: &World, service: &ServiceId) -> Self {
+        let victims = causes(world).roots.get(service).into_iter().flat_map(|root| &root.victims);
+        victims.filter_map(|id| world.health(id)).map(Self::of).min().unwrap_or(Self::None)
+    }
+
     /// Returns the loss of a service. The number of tasks that run between two crashes decides nothing: it changes all the time.
     pub(super) fn of(health: &Health) -> Self {
         let crashing = health.crashes.as_ref().map_or(0, |crashes| crashes.places);
@@ -92,9 +100,9 @@ impl FleetOrder {
     }
 }
 
-/// Returns whether a node takes tasks, and the leader reaches it if it is a manager.
-pub(super) fn is_well(node: &Node) -> bool {
-    node.takes_tasks() && !node.is_lost_manager()
+/// Returns whether a node takes tasks and does not fail them, and the leader reaches it if it is a manager.
+pub(super) fn is_well(world: &World, node: &Node) -> bool {
+    node.takes_tasks() && !node.is_lost_manager() && !is_suspect_node(world, &node.id)
 }
 
 /// Returns the nodes in this order; equal ones by name.
@@ -110,7 +118,7 @@ pub(crate) fn nodes_in_order(world: &World, order: NodeOrder) -> Vec<&Node> {
     let rank = |node: &Node| match order {
         NodeOrder::Name => Vec::new(),
         NodeOrder::Trouble => {
-            vec![u64::from(node.state == NodeState::Ready), u64::from(is_well(node)), is_worker(node)]
+            vec![u64::from(node.state == NodeState::Ready), u64::from(is_well(world, node)), is_worker(node)]
         }
         NodeOrder::Role => vec![u64::from(!node.leader), is_worker(node)],
         NodeOrder::Tasks => vec![u64::MAX - counts.get(node.id.as_str()).copied().unwrap_or(0)],

@@ -1,5 +1,6 @@
 //! The view of one fleet row, and the columns of the fleet's table.
 
+use pinnace_core::diagnosis::cause::Symptom;
 use pinnace_core::image::{ImageRef, digest_of, short};
 use pinnace_core::swarm::world::{ConnectionState, World};
 use pinnace_core::swarm::{GroupKind, HealthState, NodeState};
@@ -16,7 +17,7 @@ use crate::model::clusters::{ClusterId, ClusterState};
 use crate::model::{Model, ago, ago_in_words};
 use crate::screens::fleet::FleetState;
 use crate::screens::fleet::order::FleetOrder;
-use crate::screens::fleet::rows::{ClusterRow, FleetRow, GroupRow, RecentServiceChange, ServiceProblem, ServiceRow};
+use crate::screens::fleet::rows::{ClusterRow, FleetRow, GroupRow, RecentServiceChange, ServiceRow};
 use crate::widgets::counts::counts;
 use crate::widgets::line_builder::{LineBuilder, ascii, plain_line};
 use crate::widgets::service_facts::membership;
@@ -257,6 +258,9 @@ fn service(row: &ServiceRow, model: &Model, theme: &Theme, columns: &FleetColumn
             }
             lines.extend(row.membership.as_ref().map(|member| below(membership(member, model))));
         }
+        (1, Some(cause @ (RecentServiceChange::Cause(_) | RecentServiceChange::Root(_))), _) => {
+            lines.push(below(happened(row, cause, model, room_below)))
+        }
         (1, Some(changed), Some(wrong)) => {
             let was = format!(" · {}", was(changed, model));
             let mut parts = problem_parts(row, wrong, model, (room_below.saturating_sub(width(&was)), false));
@@ -309,18 +313,29 @@ fn tasks_role(row: &ServiceRow) -> StyleRole {
 }
 
 /// Returns the brief text of a problem if the long one would be cut, because that ends with the exit code.
-fn problem_text(problem: &ServiceProblem, room: usize) -> &str {
+fn problem_text(problem: &Symptom, room: usize) -> &str {
     if problem.brief.is_empty() || width(&problem.text) <= room { &problem.text } else { &problem.brief }
+}
+
+/// An error keeps its end, where the cause is.
+fn shortened(problem: &Symptom, text: &str, room: usize) -> String {
+    if problem.waits { end(text, room) } else { middle(text, room) }
 }
 
 /// Writes the image with its badges; for a row that has a problem and no detail line, the problem instead.
 fn image_and_marks(pen: &mut LineBuilder<'_>, row: &ServiceRow, cells: usize, by_tag_shows: bool) {
+    if let (0, Some(RecentServiceChange::Root(text))) = (row.lines, &row.changed) {
+        pen.column(StyleRole::Waiting, text, cells);
+        return;
+    }
     if let (0, Some(wrong)) = (row.lines, &row.wrong) {
         let role = if wrong.waits { StyleRole::Waiting } else { StyleRole::Failing };
         let pause = if row.marks.contains(&Badge::Paused) { Badge::Paused.label() } else { "" };
         let gap = if pause.is_empty() { 0 } else { 2 };
         let room = cells.saturating_sub(width(pause) + gap);
-        pen.column(role, problem_text(wrong, room), room).gap(gap).put(StyleRole::Waiting, pause);
+        pen.column(role, &shortened(wrong, problem_text(wrong, room), room), room)
+            .gap(gap)
+            .put(StyleRole::Waiting, pause);
         return;
     }
     if let (0, Some(trouble)) = (row.lines, row.membership.as_ref().and_then(|member| member.trouble.as_ref())) {
@@ -403,6 +418,9 @@ fn happened(row: &ServiceRow, changed: &RecentServiceChange, model: &Model, room
         RecentServiceChange::Returned(returned) => {
             vec![(StyleRole::Waiting, end(&returned.describe(|at| ago_in_words(model, at)), room))]
         }
+        RecentServiceChange::Cause(text) | RecentServiceChange::Root(text) => {
+            vec![(StyleRole::Waiting, text.replace('→', symbols::arrow(ascii(model))))]
+        }
         RecentServiceChange::Unfinished(text) => vec![(StyleRole::Waiting, text.clone())],
         RecentServiceChange::EngineRolledBack { message, at } => {
             let when = ago_words(model, *at);
@@ -431,7 +449,9 @@ fn was(changed: &RecentServiceChange, model: &Model) -> String {
             format!("{}{}", changed_words(words, model, 28), ago_words(model, *at))
         }
         RecentServiceChange::Returned(_) => "back after a rollback".to_owned(),
-        RecentServiceChange::Unfinished(text) => text.clone(),
+        RecentServiceChange::Unfinished(text) | RecentServiceChange::Cause(text) | RecentServiceChange::Root(text) => {
+            text.clone()
+        }
         RecentServiceChange::Gone { .. } => "removed".to_owned(),
     }
 }
@@ -454,7 +474,7 @@ fn apart(from: &str, to: &str) -> (String, String) {
 /// Writes a problem into `room` cells; with `aged`, its age is never cut off.
 fn problem_parts(
     row: &ServiceRow,
-    wrong: &ServiceProblem,
+    wrong: &Symptom,
     model: &Model,
     (room, aged): (usize, bool),
 ) -> Vec<(StyleRole, String)> {
@@ -464,10 +484,10 @@ fn problem_parts(
     let age = if aged { ago_words(model, wrong.at) } else { String::new() };
     let room = room.saturating_sub(width(&age));
     let text = problem_text(wrong, room.saturating_sub(width(lead)));
-    let text = end(&format!("{lead}{text}"), room);
+    let text = shortened(wrong, &format!("{lead}{text}"), room);
     let left = room.saturating_sub(width(&text));
     let mut parts = vec![(role, text)];
-    if let Some(cause) = &wrong.cause
+    if let Some(cause) = &row.pull_cause
         && left > 8
     {
         parts.push((StyleRole::Text, end(&format!(" · {cause}"), left)));

@@ -11,6 +11,7 @@ use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use pinnace_core::diagnosis::cause::Symptom;
 use pinnace_core::history::returned::Returned;
 use pinnace_core::image::registry::Facts;
 use pinnace_core::swarm::id::ServiceId;
@@ -237,7 +238,9 @@ pub struct ServiceRow {
     /// The last change, while it explains the state or is still news.
     pub changed: Option<RecentServiceChange>,
     /// The current problem.
-    pub wrong: Option<ServiceProblem>,
+    pub wrong: Option<Symptom>,
+    /// Why its image cannot be pulled; it follows the problem on its line.
+    pub pull_cause: Option<String>,
     /// Its role in a database; the line for the problem has it while there is no other.
     pub membership: Option<Box<Membership>>,
     /// The number of detail lines below the row, for `changed` and `wrong`; fewer if the page has no room.
@@ -247,9 +250,14 @@ pub struct ServiceRow {
 }
 
 impl ServiceRow {
-    /// Returns whether it needs an operator whatever its state: its change is unfinished, or it has what was rolled back.
+    /// Returns whether it needs an operator whatever its state: others fail for it, its change is unfinished, or it has what was rolled back.
     fn waits_for_operator(&self) -> bool {
         matches!(self.changed, Some(RecentServiceChange::Unfinished(_) | RecentServiceChange::Returned(_)))
+            || self.is_root()
+    }
+
+    fn is_root(&self) -> bool {
+        matches!(self.changed, Some(RecentServiceChange::Root(_)))
     }
 
     /// Returns the number of detail lines that the row has if there is room for all.
@@ -273,6 +281,10 @@ pub enum RecentServiceChange {
         words: String,
         at: Option<Time>,
     },
+    /// A better suspect than its own last change.
+    Cause(String),
+    /// Other services fail because of it.
+    Root(String),
     /// A deploy of what was rolled back.
     Returned(Box<Returned>),
     /// An automatic rollback by the engine.
@@ -290,21 +302,6 @@ pub enum RecentServiceChange {
         summary: String,
         at: Option<Time>,
     },
-}
-
-/// A problem of a service, and its cause.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct ServiceProblem {
-    /// The newest error, or the condition that the service waits for.
-    pub text: String,
-    /// A shorter text for a row without room; empty if the text can only be cut.
-    pub brief: String,
-    /// True if the service waits for something, false if something failed.
-    pub waits: bool,
-    /// The cause by the registry's answer, if one was looked up.
-    pub cause: Option<String>,
-    /// The time of the error, or the start of the wait, if known.
-    pub at: Option<Time>,
 }
 
 /// The operator's choice for a fold; without a choice, the layout decides.
@@ -493,6 +490,7 @@ impl FleetOrder {
                 let value = self.value(&row.label, row.desired, &row.image, row.since);
                 // An unfinished change of a healthy service is as urgent as one of a group.
                 let state = if row.waits_for_operator() { row.state.min(HealthState::Updating) } else { row.state };
+                let state = if row.is_root() { HealthState::Failing } else { state };
                 (value, row.is_old, row.loss, state, row.label.to_lowercase())
             }
             FleetRow::Group(row) => {
@@ -513,8 +511,8 @@ mod tests {
     use pinnace_core::swarm::{DATABASE, STACK, Service, ServiceMode, Task, TaskState};
 
     use super::*;
-    use crate::model::tasks::short_error;
     use crate::screens::fleet::rows::list_rows::ListRows;
+    use pinnace_core::diagnosis::cause::short_error;
 
     /// Builds a world of services, each with `up` or an error; the name before the underscore is the stack.
     fn world(services: &[(&str, &str)]) -> World {
@@ -695,11 +693,11 @@ mod tests {
         let Some(RecentServiceChange::Image { from, at }) = row.changed else { panic!("{:?}", row.changed) };
         assert_eq!((from.as_str(), at), ("reg/app:1.6", row.since));
         let wrong = row.wrong.unwrap();
-        assert_eq!((wrong.text.as_str(), wrong.cause), ("No such image", None));
+        assert_eq!((wrong.text.as_str(), row.pull_cause), ("No such image", None));
         facts.learn("reg/app:1.7", Fact::Failed { why: LookupError::NotFound, at: NOW });
-        assert!(told(&facts).wrong.unwrap().cause.unwrap().ends_with("has no such image, so no node can pull it"));
+        assert!(told(&facts).pull_cause.unwrap().ends_with("has no such image, so no node can pull it"));
         facts.learn("reg/app:1.7", Fact::Failed { why: LookupError::Denied, at: NOW });
-        assert!(told(&facts).wrong.unwrap().cause.unwrap().ends_with("refuses the credentials used here"));
+        assert!(told(&facts).pull_cause.unwrap().ends_with("refuses the credentials used here"));
     }
 
     #[test]

@@ -24,6 +24,8 @@ pub(super) enum DeadEndCause {
     TakenBack(Option<ChangeId>),
     /// The newest deploy gave them no other image.
     ImageStayed,
+    /// Another service is to blame, which this plan cannot mend.
+    Victim,
     /// To go back would run it again.
     OneShot,
 }
@@ -54,7 +56,23 @@ impl Planner<'_> {
             [] => "nothing to do: no such service".to_owned(),
             _ => format!("{outcome}: no earlier image is known to have run well in {}", names.join(", ")),
         };
-        for DeadEnd { scope, cause, services } in dead_ends {
+        for DeadEnd { scope, cause, mut services } in dead_ends {
+            let before = findings.len();
+            services.retain(|name| {
+                let found = world.service_named(name).and_then(|service| self.other_cause(service, Severity::Info));
+                let Some(found) = found else { return true };
+                let finding = Finding::new(
+                    Severity::Info,
+                    Code::NoWayBack,
+                    name.clone(),
+                    format!("{outcome}: {}", found.message),
+                );
+                findings.push(finding.hint(found.hint).on([name.clone()]));
+                false
+            });
+            if services.is_empty() && findings.len() > before {
+                continue;
+            }
             let subject = match scope {
                 Scope::Member(name) | Scope::Service(name) => name,
                 Scope::Group | Scope::Services(_) => self.group.to_string(),
@@ -78,7 +96,7 @@ impl Planner<'_> {
                     hint = format!("if that does no harm, ask for it: `pinnace rollback {}`", quoted(&names));
                     Some(format!("{names} runs once, and would run again"))
                 }
-                DeadEndCause::NoneKnown => world
+                DeadEndCause::NoneKnown | DeadEndCause::Victim => world
                     .service_named(&names)
                     .filter(|service| is_mended_by_docker(world, self.group, service))
                     .and_then(|service| Some(DockerRollback::of(world, self.group, service)?.describe())),

@@ -12,6 +12,7 @@ pub mod pace;
 pub(super) mod planning;
 mod rollback;
 mod rollback_targets;
+mod root_causes;
 mod stored_login;
 
 use serde::{Deserialize, Serialize};

@@ -153,6 +153,5 @@ fn not_the_image(world: &World, service: &Service, what: &str) -> Option<Finding
 }
 
 fn find_the_cause(service: &Service) -> String {
-    let group = quoted(&GroupKey::of(service).to_string());
-    format!("find the cause first: `l` shows the logs, `pinnace status {group}` the last error")
+    format!("find the cause first: `pinnace why {}`", quoted(&service.name))
 }

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::dead_ends::{DeadEnd, DeadEndCause};
 use super::other_causes::other_edit;
 use super::rollback_targets::Targets;
+use crate::diagnosis::cause::is_innocent;
 use crate::history::{
     CandidateSource, DockerRollback, RollbackTarget, RunVerdict, claimed_by, describe_edits, evidence, in_force,
     is_known_beside_journal, queries, steps, undoes_rollback,
@@ -61,6 +62,9 @@ impl Planner<'_> {
         }
         // Members that do not stream count as failing.
         self.survey(self.group, |service| scope.names(&service.member, &service.name));
+        if to.is_none() {
+            self.want_causes(scope);
+        }
         let mut dead_ends = Vec::new();
         let mut ways = match to {
             Some(RollbackChoice::Change(change)) => self.before_change(scope, change),
@@ -72,6 +76,9 @@ impl Planner<'_> {
             if to.is_none() && way.places.image != service.image() {
                 self.wants.extend(way.digest_queries(self.world, self.facts, self.group, service));
                 self.findings.extend(self.skipped_image(service, way));
+            }
+            if to.is_none() {
+                self.check_cause(scope, service);
             }
             self.roll_back(service, way);
         }
@@ -136,7 +143,11 @@ impl Planner<'_> {
         let findings = self.dead_end_findings(scope, dead_ends, !ways.is_empty(), offer.as_deref());
         // An error says already that the way back is gone.
         if findings.iter().all(|finding| finding.severity != Severity::Error) {
-            self.findings.extend(left.iter().filter_map(|service| other_edit(world, service, None)));
+            self.findings.extend(
+                left.iter()
+                    .filter(|service| !is_innocent(world, service))
+                    .filter_map(|service| other_edit(world, service, None)),
+            );
         }
         self.findings.extend(findings);
     }

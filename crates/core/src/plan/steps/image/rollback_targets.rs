@@ -109,7 +109,12 @@ impl Planner<'_> {
         let world = self.world;
         let services = self.in_scope(scope);
         let is_alone = services.len() == 1;
+        let roots: Vec<_> =
+            services.iter().filter(|service| self.breaks_others(service)).map(|root| root.id.clone()).collect();
         let fails = |service: &&Service| {
+            if roots.contains(&service.id) {
+                return true;
+            }
             if is_alone {
                 return world.is_unsettled(service);
             }
@@ -124,6 +129,9 @@ impl Planner<'_> {
         };
         let (mut ways, mut without, mut rolled_back) = (Targets::new(), Vec::new(), Vec::new());
         for service in services.iter().filter(fails) {
+            if !is_alone && self.is_whole_stack(scope) && self.leaves_victim(service, dead_ends) {
+                continue;
+            }
             match self.search(service) {
                 TargetSearch::Found(way) => ways.push((service.clone(), *way)),
                 TargetSearch::Needs(wants) => self.wants.extend(wants),
@@ -252,6 +260,10 @@ impl Planner<'_> {
             }
         }
         None
+    }
+
+    pub(super) fn has_way_back(&self, service: &Service) -> bool {
+        matches!(self.search(service), TargetSearch::Found(_) | TargetSearch::Needs(_))
     }
 
     fn search(&self, service: &Service) -> TargetSearch {

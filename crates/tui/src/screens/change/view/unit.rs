@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use pinnace_core::change::{Question, StepPhase, StepProgress, TaskLine};
+use pinnace_core::diagnosis::cause::diagnose;
 use pinnace_core::image::image_at;
 use pinnace_core::journal::{Direction, StepState};
 use pinnace_core::plan::{Plan, Step, StepAction, TaskWords, Values};
@@ -108,6 +109,9 @@ impl ChangeView<'_> {
             self.in_work(at, step, lines);
         }
         if let Some(failed) = self.screen.failed.as_ref().filter(|failed| focus && failed.unit == at) {
+            if step.failure.is_some() {
+                self.cause(planned, lines);
+            }
             self.failed_task(failed, lines);
         }
     }
@@ -122,6 +126,24 @@ impl ChangeView<'_> {
         }
         if self.model.size.height >= TALL {
             unit_details::add_past(lines, self.model, (self.screen.cluster, plan), planned);
+        }
+    }
+
+    /// Adds the last words and the first suspect, unless another change has followed.
+    fn cause(&self, planned: Option<&Step>, lines: &mut Vec<Line<'static>>) {
+        let one = &self.model.clusters[self.screen.cluster];
+        let newest = one.world.history(&self.screen.group).newest_first().next();
+        let is_newest = self.seen.entry.zip(newest).is_none_or(|(own, newest)| own.slot.seq == newest.slot.seq);
+        if is_newest
+            && let Some(found) =
+                planned.and_then(|step| diagnose(&one.world, &one.facts, one.world.services.get(step.service()?.id)?))
+        {
+            if let Some(words) = &found.last_words {
+                self.below(StyleRole::Failing, &format!("last words: {words}"), lines);
+            }
+            if let Some(first) = found.suspects.first() {
+                self.below(StyleRole::Text, &first.headline(), lines);
+            }
         }
     }
 

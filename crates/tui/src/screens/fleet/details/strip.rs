@@ -3,6 +3,7 @@
 
 use std::collections::BTreeSet;
 
+use pinnace_core::diagnosis::cause::short_error;
 use pinnace_core::history::timeline;
 use pinnace_core::plan::Scope;
 use pinnace_core::swarm::id::ServiceId;
@@ -16,13 +17,14 @@ use ratatui::text::Line;
 
 use crate::config::{StyleRole, Theme};
 use crate::model::nodes::tasks_on;
-use crate::model::tasks::{self, short_error};
+use crate::model::tasks;
 use crate::model::{Model, ago};
 use crate::screens::fleet::rows::FleetRow;
 use crate::screens::fleet::{FleetState, FocusedPane, nodes};
+use crate::widgets::detail_lines::LABEL;
 use crate::widgets::line_builder::{LineBuilder, ascii, draw_lines, plain_line};
-use crate::widgets::symbols;
 use crate::widgets::tasks::task_image;
+use crate::widgets::{diagnosis, symbols};
 use crate::wrap::middle;
 
 /// Draws the panel.
@@ -91,6 +93,15 @@ fn of_service(
     let (waiting, others): (Vec<_>, Vec<_>) =
         all.into_iter().partition(|task| task.desired == TaskState::Running && task.state != TaskState::Running);
     let all = waiting.into_iter().chain(others);
+    let said = diagnosis::lines(model.cluster(), service);
+    for line in said.iter().filter(|line| line.label != "or") {
+        let mut pen = LineBuilder::new(theme, room.saturating_sub(1));
+        pen.gap(3).column(StyleRole::Dim, line.label, LABEL);
+        for (role, text) in &line.parts {
+            pen.put(*role, text);
+        }
+        lines.push(pen.line());
+    }
     if let Some(crashes) = world.health(id).and_then(|health| health.crashes.as_ref()) {
         lines.push(plain_line(theme, room.saturating_sub(1), 3, StyleRole::Text, &clean(&crashes.describe_all())));
     }
@@ -125,7 +136,8 @@ fn task_line(task: &Task, model: &Model, theme: &Theme, room: usize) -> Line<'st
     let cells = if room < 110 { 28 } else { 36 };
     pen.column(StyleRole::Dim, &task_image(task, cells - 2), cells);
     if !task.error.is_empty() {
-        pen.put(role, &short_error(&task.error, &task.image));
+        let error = middle(&short_error(&task.error, &task.image), pen.room());
+        pen.put(role, &error);
     } else if task.state.is_failure() || task.state.is_over() {
         pen.put(StyleRole::Dim, &clean(&task.end_note()));
     }
@@ -155,11 +167,11 @@ fn of_group(group: &GroupKey, model: &Model, theme: &Theme, room: usize) -> Vec<
 }
 
 fn of_node(node: &Node, model: &Model, theme: &Theme, room: usize) -> Vec<Line<'static>> {
-    let (_, _, role) = symbols::node(node, ascii(model));
+    let (_, _, role) = symbols::node(model.world(), node, ascii(model));
     let what = if node.leader { "leader" } else { node.role.as_str() };
     let mut lines = vec![title(&clean(&node.hostname), what, theme, room)];
     let mut pen = LineBuilder::new(theme, room);
-    pen.gap(3).put(role, &standing(node));
+    pen.gap(3).put(role, &standing(model.world(), node));
     if !node.state_message.is_empty() {
         pen.put(role, &format!(": {}", clean(&node.state_message)));
     }
@@ -177,8 +189,8 @@ fn of_node(node: &Node, model: &Model, theme: &Theme, room: usize) -> Vec<Line<'
 }
 
 /// Describes the state of a node and its availability, without what follows from the other.
-fn standing(node: &Node) -> String {
-    let (_, word, _) = symbols::node(node, false);
+fn standing(world: &World, node: &Node) -> String {
+    let (_, word, _) = symbols::node(world, node, false);
     let availability = match node.availability {
         Availability::Drain => "drained",
         Availability::Pause => "paused",

@@ -5,6 +5,7 @@ use std::collections::{BTreeSet, HashMap, HashSet};
 use std::sync::Arc;
 use std::time::Duration;
 
+use pinnace_core::diagnosis::cause::causes;
 use pinnace_core::history::{drift, returned};
 use pinnace_core::journal::ChangeEntry;
 use pinnace_core::pins;
@@ -34,6 +35,7 @@ pub(super) struct ListedGroup<'a> {
 #[derive(Debug)]
 pub(super) struct GroupSummary {
     class: Urgency,
+    breaks_other_groups: bool,
     /// The largest loss by one of its services.
     loss: ServiceLoss,
     /// The number of services, missing ones included.
@@ -58,6 +60,8 @@ pub(super) struct GroupMember<'a> {
     health: Option<&'a Health>,
     /// True if it has again what was rolled back.
     has_returned: bool,
+    /// What other services lose because of it.
+    caused: ServiceLoss,
 }
 
 /// The urgency of a group or service, in display order.
@@ -103,7 +107,7 @@ pub(super) fn gather<'a>(view: &FleetRowsInput<'a>) -> Vec<ListedGroup<'a>> {
 impl GroupMember<'_> {
     pub(super) fn urgency(&self) -> Urgency {
         match self.health.map(|health| health.state) {
-            _ if self.has_returned => Urgency::Trouble,
+            _ if self.has_returned || self.caused != ServiceLoss::None => Urgency::Trouble,
             Some(state) if state.is_trouble() => Urgency::Trouble,
             Some(HealthState::Ok | HealthState::Finished | HealthState::Stopped) => Urgency::Healthy,
             _ => Urgency::Updating,
@@ -126,6 +130,7 @@ impl<'a> GroupMembers<'a> {
             service,
             health: view.world.health(&service.id),
             has_returned: returned.contains_key(&service.id),
+            caused: ServiceLoss::caused_by(view.world, &service.id),
         };
         let services = view.world.members(key).filter(passes).map(member).collect();
         Self { services, missing, pins }
@@ -135,13 +140,18 @@ impl<'a> GroupMembers<'a> {
         let class = self.services.iter().map(GroupMember::urgency).min().unwrap_or(Urgency::Healthy);
         let class = if view.world.history(key).unfinished().is_some() { class.min(Urgency::Unfinished) } else { class };
         let class = if self.missing.is_empty() { class } else { Urgency::Trouble };
-        let loss = self.healths().map(ServiceLoss::of).min().unwrap_or(ServiceLoss::None);
+        let caused = self.services.iter().map(|member| member.caused).min().unwrap_or(ServiceLoss::None);
+        let loss = self.healths().map(ServiceLoss::of).fold(caused, Ord::min);
+        let victims_of =
+            |member: &GroupMember<'_>| causes(view.world).roots.get(&member.service.id).map(|root| &root.victims);
+        let mut victims = self.services.iter().filter_map(victims_of).flatten();
         let loud = self.services.iter().filter(|member| member.urgency() != Urgency::Healthy).count();
         let due = |GroupMember { service, .. }: &GroupMember<'_>| {
             Some((service.id.clone(), view.due(key, self.pins.as_ref(), service)?))
         };
         GroupSummary {
             class,
+            breaks_other_groups: victims.any(|id| !view.world.member_ids(key).contains(id)),
             loss: if self.missing.is_empty() { loss } else { ServiceLoss::Whole },
             count: self.services.len() + self.missing.len(),
             troubled: loud + self.missing.len(),
@@ -218,7 +228,11 @@ impl<'a> GroupMembers<'a> {
         let left_out = self.services.len() + self.missing.len() - own.len();
         // The worst first. The sort is stable: equal rows keep the order of the members.
         own.sort_by_key(|row| {
-            (row.loss, row.state != HealthState::Updating && !row.waits_for_operator() && !is_news(row, view.now))
+            (
+                !row.is_root(),
+                row.loss,
+                row.state != HealthState::Updating && !row.waits_for_operator() && !is_news(row, view.now),
+            )
         });
         if view.order != FleetOrder::Trouble {
             own.sort_by_cached_key(|row| view.order.value(&row.label, row.desired, &row.image, row.since));
@@ -236,9 +250,9 @@ impl<'a> ListedGroup<'a> {
         self.summary.class == Urgency::Healthy
     }
 
-    /// Returns the group's place among the others: the most urgent first, of those the largest loss, then by name.
-    pub(super) fn place(&self) -> (Urgency, ServiceLoss, &'a str, &'a GroupKey) {
-        (self.summary.class, self.summary.loss, &self.key.name, self.key)
+    /// Returns the group's place among the others: the most urgent first, of those the largest loss, a root before its victims, then by name.
+    pub(super) fn place(&self) -> (Urgency, ServiceLoss, bool, &'a str, &'a GroupKey) {
+        (self.summary.class, self.summary.loss, !self.summary.breaks_other_groups, &self.key.name, self.key)
     }
 
     pub(super) fn members(&self, view: &FleetRowsInput<'a>) -> &GroupMembers<'a> {

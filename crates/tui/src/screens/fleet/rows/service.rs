@@ -2,20 +2,22 @@
 
 use std::time::Duration;
 
+use pinnace_core::diagnosis::cause::{Symptom, blame, causes, diagnose};
 use pinnace_core::history::{changed_since_good, returned};
+use pinnace_core::image::registry::Fact;
 use pinnace_core::journal::{ChangeEntry, StepState};
 use pinnace_core::pins::{PinDoc, PinScope};
 use pinnace_core::plan::{Step, StepAction, Values};
 use pinnace_core::swarm::world::{ConnectionState, World};
-use pinnace_core::swarm::{GroupKey, GroupKind, Health, HealthState, NodeState, Service, TaskState, member_of};
+use pinnace_core::swarm::{GroupKey, GroupKind, Health, HealthState, Service, member_of};
 use pinnace_core::text::sanitize::clean;
 use pinnace_core::time::Time;
+use pinnace_core::wire::v1::SuspectKind;
 
 use crate::model::badges::{Badge, badges};
 use crate::model::changes;
-use crate::model::tasks::{cause, short_error};
 use crate::screens::fleet::order::ServiceLoss;
-use crate::screens::fleet::rows::{FleetRowsInput, RecentServiceChange, ServiceProblem, ServiceRow};
+use crate::screens::fleet::rows::{FleetRowsInput, RecentServiceChange, ServiceRow};
 
 /// The time for which an automatic rollback by the engine is shown in full.
 const NEWS: Duration = Duration::from_secs(24 * 3600);
@@ -37,17 +39,61 @@ pub(crate) fn row(view: &FleetRowsInput<'_>, group: &GroupKey, pins: Option<&Pin
     row.changed = changed(view, group, service);
     if let Some(health) = view.world.health(&service.id) {
         let Health { state, running, desired, since, since_is_least, .. } = *health;
-        let (loss, wrong) = (ServiceLoss::of(health), wrong(view, service, health));
+        let (loss, wrong) = (ServiceLoss::of(health), Symptom::of(view.world, service, health));
         row = ServiceRow { state, loss, running, desired, since, since_is_least, wrong, ..row };
     }
+    add_diagnosis(view, service, &mut row);
     row.marks = badges((view.world, view.facts), service, view.due(group, pins, service).is_some());
     match &row.wrong {
         None => row.membership = view.world.membership(service).map(Box::new),
         // The detail line states the cause in full.
-        Some(wrong) if wrong.cause.is_some() => row.marks.retain(|mark| *mark != Badge::Gone),
+        Some(_) if row.pull_cause.is_some() => row.marks.retain(|mark| *mark != Badge::Gone),
         Some(_) => {}
     }
     row
+}
+
+/// Puts the last words before the figures, and the first suspect in the place of a change that is not to blame.
+fn add_diagnosis(view: &FleetRowsInput<'_>, service: &Service, row: &mut ServiceRow) {
+    if !row.state.is_trouble() && !causes(view.world).roots.contains_key(&service.id) {
+        return;
+    }
+    let Some(found) = diagnose(view.world, view.facts, service) else { return };
+    if let Some((wrong, words)) = row.wrong.as_mut().zip(found.last_words)
+        && !wrong.waits
+    {
+        wrong.text = format!("{words} · {}", if wrong.brief.is_empty() { &wrong.text } else { &wrong.brief });
+        wrong.brief = words;
+    }
+    let mut line = None;
+    if let Some(first) = found.suspects.first() {
+        match first.kind {
+            SuspectKind::Image | SuspectKind::Login => {
+                row.pull_cause = (*view.facts.image(service.image()) != Fact::Unknown).then(|| first.text.clone());
+            }
+            // The row says that already.
+            SuspectKind::Placement => {}
+            SuspectKind::Node if first.is_certain => {}
+            SuspectKind::Deploy
+                if row.changed.is_some() && found.suspects.iter().all(|one| one.kind != SuspectKind::Memory) => {}
+            SuspectKind::Unknown if row.changed.is_none() => {}
+            _ => {
+                let also =
+                    found.suspects.iter().skip(1).find(|one| one.is_certain).map(|one| format!("; {}", one.text));
+                line = Some(RecentServiceChange::Cause(first.headline() + &also.unwrap_or_default()));
+            }
+        }
+    }
+    if !found.victims.is_empty() {
+        let prefix = format!("{}_", row.group.name);
+        let names: Vec<&str> = found.victims.iter().map(|name| name.strip_prefix(&prefix).unwrap_or(name)).collect();
+        let own = found.suspects.first().map(|first| format!(" · {}", first.headline())).unwrap_or_default();
+        line = Some(RecentServiceChange::Root(blame(&names) + &own));
+        row.loss = row.loss.min(ServiceLoss::caused_by(view.world, &service.id));
+    }
+    if line.is_some() && !row.waits_for_operator() {
+        row.changed = line;
+    }
 }
 
 /// Returns the row of a service of which only the name is known.
@@ -72,6 +118,7 @@ fn bare_row(view: &FleetRowsInput<'_>, group: &GroupKey, name: &str, member: Str
         since_is_least: false,
         changed: None,
         wrong: None,
+        pull_cause: None,
         membership: None,
         lines: 0,
         cluster: view.flat.map(clean),
@@ -151,133 +198,6 @@ fn changed(view: &FleetRowsInput<'_>, group: &GroupKey, service: &Service) -> Op
     }
     let changed = health.changed.as_ref()?;
     Some(RecentServiceChange::Image { from: clean(&changed.from), at: changed.at })
-}
-
-fn wrong(view: &FleetRowsInput<'_>, service: &Service, health: &Health) -> Option<ServiceProblem> {
-    let mut problem = problem(view, service, health)?;
-    if health.state.is_loop() || health.state == HealthState::Failing {
-        let down = hosts_down(view, service);
-        if !down.is_empty() {
-            let also = format!(" · {} down", are(&down));
-            problem.text += &also;
-            if !problem.brief.is_empty() {
-                problem.brief += &also;
-            }
-        }
-    }
-    Some(problem)
-}
-
-fn problem(view: &FleetRowsInput<'_>, service: &Service, health: &Health) -> Option<ServiceProblem> {
-    if health.state == HealthState::NodeDown {
-        return Some(node_down(view, service));
-    }
-    if let Some(problem) = left(view, health).or_else(|| crashes(health)) {
-        return Some(problem);
-    }
-    if let Some(error) = &health.error {
-        let text = short_error(&error.text, &error.image);
-        let cause = cause(view.facts, &error.text, &error.image);
-        let waits = health.waits.as_deref().is_some_and(|waits| waits == error.text);
-        return Some(ServiceProblem { text, brief: String::new(), waits, cause, at: error.at });
-    }
-    if let Some(text) = &health.waits {
-        return Some(ServiceProblem { text: clean(text), waits: true, at: health.since, ..ServiceProblem::default() });
-    }
-    let is_failing = matches!(health.state, HealthState::Failing | HealthState::CrashLoop | HealthState::Restarting);
-    let text = match health.state {
-        HealthState::Paused => clean(&service.update.as_ref()?.message),
-        HealthState::Pending => format!("{}/{} tasks running", health.running, health.desired),
-        _ if !is_failing => return None,
-        _ if view.world.knows_history(&service.id) => "tasks keep ending, without an error of their own".to_owned(),
-        _ => "tasks keep exiting; loading their errors …".to_owned(),
-    };
-    Some(ServiceProblem { text, waits: health.state == HealthState::Pending, ..ServiceProblem::default() })
-}
-
-/// Describes crashes in figures, if they are the present problem and the engine's error says less.
-fn crashes(health: &Health) -> Option<ServiceProblem> {
-    let crashes = health.crashes.as_ref()?;
-    let error = health.error.as_ref();
-    // A task that has run for a while hides the error before it, but does not end a crash loop.
-    let is_newest = match error {
-        Some(error) => error.text == crashes.error,
-        None => crashes.error.is_empty() || health.state.is_loop(),
-    };
-    let explained = crashes.explain();
-    let is_loud = health.state.is_trouble() || health.state == HealthState::Updating;
-    if !is_loud || !is_newest || (crashes.count == 1 && explained.is_none()) {
-        return None;
-    }
-    let is_exit = crashes.error.is_empty() || crashes.error.starts_with("task: non-zero exit");
-    let (text, brief) = if is_exit {
-        let explained = explained.map(|text| format!(": {text}")).unwrap_or_default();
-        (format!("{}{explained}", crashes.describe()), crashes.brief())
-    } else {
-        let image = error.map_or("", |error| &error.image);
-        (format!("{} · {}", crashes.describe(), short_error(&crashes.error, image)), String::new())
-    };
-    let at = error.and_then(|error| error.at);
-    Some(ServiceProblem { text, brief, waits: false, cause: None, at })
-}
-
-/// Describes the problem of a service whose tasks left nodes that are drained or down, and do not run elsewhere yet;
-/// `None` if they have a reason of their own not to run.
-fn left(view: &FleetRowsInput<'_>, health: &Health) -> Option<ServiceProblem> {
-    let waits = health.waits.as_deref();
-    // An update replaces tasks whatever became of a node.
-    if health.state.is_loop()
-        || matches!(health.state, HealthState::Updating | HealthState::Failing)
-        || health.left.is_empty()
-        || health.error.as_ref().is_some_and(|error| Some(&*error.text) != waits)
-    {
-        return None;
-    }
-    let nodes = health.left.iter().filter_map(|id| view.world.nodes.get(id));
-    let mut parts = Vec::new();
-    for (is_down, word) in [(true, "down"), (false, "drained")] {
-        let affected = nodes.clone().filter(|node| (node.state == NodeState::Down) == is_down);
-        let hosts: Vec<_> = affected.map(|node| clean(&node.hostname)).collect();
-        if !hosts.is_empty() {
-            parts.push(format!("{} {word}", are(&hosts)));
-        }
-    }
-    let then = waits.map_or_else(|| format!("{}/{} tasks running", health.running, health.desired), clean);
-    let at = health.error.as_ref().map_or(health.since, |error| error.at);
-    let text = format!("{}; {then}", parts.join(", "));
-    Some(ServiceProblem { text, brief: String::new(), waits: true, cause: None, at })
-}
-
-/// Describes the problem of a service with a node that is down: the state of its tasks there is unknown, and
-/// their replacements may be pending.
-fn node_down(view: &FleetRowsInput<'_>, service: &Service) -> ServiceProblem {
-    let tasks = view.world.tasks(&service.id);
-    let waiting = tasks.iter().filter(|task| task.desired == TaskState::Running && !task.error.is_empty());
-    let newest = waiting.max_by_key(|task| task.created);
-    let then = newest.map_or("the state of its tasks there is not known".to_owned(), |task| {
-        format!("the replacement is pending: {}", clean(&task.error))
-    });
-    let text = format!("{} down; {then}", are(&hosts_down(view, service)));
-    ServiceProblem { text, brief: String::new(), waits: false, cause: None, at: None }
-}
-
-/// Returns the names of the nodes that are down and had tasks of a service which did not end before.
-fn hosts_down(view: &FleetRowsInput<'_>, service: &Service) -> Vec<String> {
-    let tasks = view.world.tasks(&service.id).iter().filter(|task| !task.state.is_over());
-    let nodes = tasks.filter_map(|task| view.world.nodes.get(task.node.as_ref()?));
-    let mut hosts: Vec<_> =
-        nodes.filter(|node| node.state == NodeState::Down).map(|node| clean(&node.hostname)).collect();
-    hosts.sort();
-    hosts.dedup();
-    hosts
-}
-
-fn are(hosts: &[String]) -> String {
-    match hosts {
-        [] => "its node is".to_owned(),
-        [one] => format!("{one} is"),
-        many => format!("{} are", many.join(", ")),
-    }
 }
 
 /// Returns whether the row shows a recent automatic rollback by the engine; such rows come before other healthy ones.

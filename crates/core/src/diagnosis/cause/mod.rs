@@ -1,0 +1,92 @@
+//! What is wrong, and why: the one diagnosis that rows, panels, verbs and rollbacks read.
+//!
+//! `trouble` says what has to be explained. `own_causes`, `chain` and `ranking` find suspects, and `suspect::Weight` orders them.
+
+mod chain;
+mod own_causes;
+mod queries;
+mod ranking;
+mod suspect;
+mod symptom;
+mod trouble;
+mod words;
+
+pub use queries::{queries, watch_queries};
+pub(crate) use ranking::is_innocent;
+pub use ranking::{causes, is_suspect_node, root_to_mend};
+pub use symptom::{Symptom, short_error};
+
+use self::suspect::{Cause, Weight};
+use self::trouble::Trouble;
+use crate::image::registry::Facts;
+use crate::swarm::id::ServiceId;
+use crate::swarm::world::World;
+use crate::swarm::{HealthState, Node, Service};
+use crate::text::name_list::{counted, join_names};
+use crate::wire::v1::{Diagnosis, SuspectKind};
+
+/// The most suspects that are named.
+const SUSPECTS: usize = 4;
+
+/// Diagnoses a service; `None` if it is well, had no failure lately, and no other fails for it.
+pub fn diagnose(world: &World, facts: &Facts, service: &Service) -> Option<Diagnosis> {
+    let root = causes(world).roots.get(&service.id);
+    let victims = root.map(|root| names(world, &root.victims)).unwrap_or_default();
+    let is_wrong = world.state(&service.id).is_trouble();
+    if !is_wrong && let Some(root) = root {
+        let next = Some(words::mend_root(&service.name, root.remedy));
+        return Some(Diagnosis { is_wrong: true, symptom: blame(&victims), next, victims, ..Diagnosis::default() });
+    }
+    let trouble = Trouble::of(world, service)?;
+    let mut diagnosis = Diagnosis { is_wrong, symptom: symptom::of_trouble(&trouble), victims, ..Diagnosis::default() };
+    // A hold is its own reason, and without tasks nothing is known yet.
+    if trouble.health.state == HealthState::HeldLong || !world.knows_history(&service.id) {
+        return Some(diagnosis);
+    }
+    match trouble.postmortem().map(|found| &found.last_words) {
+        Some(Ok(words)) => diagnosis.last_words = words.as_ref().map(|words| words.text.clone()),
+        Some(Err(why)) => diagnosis.no_last_words = Some(format!("cannot be read: {why}")),
+        None => {}
+    }
+    let mut suspects = ranking::rank(&trouble);
+    let best = suspects.first().map_or(Weight::Remote, |first| first.weight);
+    suspects.retain(|one| one.weight > Weight::Remote || best < Weight::BeganWithIt);
+    let mut worded = Vec::from_iter((best == Weight::Remote).then(|| trouble.not_known()));
+    worded.extend(suspects.iter().take(SUSPECTS).map(|one| trouble.word(facts, &one.cause)));
+    // What a deploy took away, its rollback brings back.
+    let is_by_deploy = chain::blames_deploy(&suspects)
+        && matches!(suspects[0].cause, Cause::Memory { .. } | Cause::BindSource(_) | Cause::Image | Cause::Port)
+        && worded[0].suspect.kind != SuspectKind::Login;
+    if is_wrong || trouble.health.state == HealthState::Updating {
+        let mended = worded.iter().find(|one| !is_by_deploy || one.suspect.kind == SuspectKind::Deploy);
+        diagnosis.next = mended.map(|one| one.next.clone());
+    }
+    diagnosis.suspects = worded.into_iter().map(|one| one.suspect).collect();
+    Some(diagnosis)
+}
+
+/// Diagnoses a node that failures have in common; `None` for any other.
+pub fn diagnose_node(world: &World, facts: &Facts, node: &Node) -> Option<Diagnosis> {
+    let victims = causes(world).nodes.get(&node.id)?;
+    let mut found = diagnose(world, facts, world.services.get(victims.first()?)?)?;
+    found.suspects.retain(|one| one.subject == node.hostname);
+    let symptom = format!("tasks of {} fail on it", counted(victims.len(), "service"));
+    Some(Diagnosis {
+        is_wrong: true,
+        symptom,
+        next: Some(words::spare_node(node)),
+        victims: names(world, victims),
+        ..found
+    })
+}
+
+/// Says that a service is the root of these: `likely why api, worker fail`.
+pub fn blame<S: AsRef<str>>(victims: &[S]) -> String {
+    format!("likely why {} {}", join_names(victims, 3), if victims.len() == 1 { "fails" } else { "fail" })
+}
+
+fn names(world: &World, services: &[ServiceId]) -> Vec<String> {
+    let mut names: Vec<String> = services.iter().filter_map(|id| Some(world.services.get(id)?.name.clone())).collect();
+    names.sort();
+    names
+}

@@ -1,0 +1,123 @@
+//! The suspects that a service's own spec and tasks show: its deploy, and what its tasks lack.
+
+use std::time::Duration;
+
+use super::suspect::{Cause, DeployRecord, Suspect, Weight};
+use super::trouble::{RECENT, Trouble};
+use crate::swarm::postmortem::Topic;
+use crate::swarm::{HealthState, Task, TaskState};
+use crate::time::Time;
+
+/// The time after a deploy within which a failure came with it.
+const AT_ONCE: Duration = Duration::from_secs(25);
+
+pub(super) fn find<'a>(trouble: &Trouble<'a>) -> Vec<Suspect<'a>> {
+    let Trouble { world, service, health, .. } = *trouble;
+    let mut found = Vec::new();
+    let mut add = |weight, cause| found.push(Suspect { weight, cause });
+    if matches!(health.state, HealthState::NodeDown | HealthState::Pending | HealthState::Paused) {
+        let is_unplaced =
+            world.tasks(&service.id).iter().any(|task| task.is_unplaced() && task.desired <= TaskState::Complete);
+        if is_unplaced || health.state == HealthState::NodeDown {
+            for node in health.left.iter().filter_map(|id| world.nodes.get(id)) {
+                add(Weight::BehindTheProof, Cause::NodeAway(node));
+            }
+        }
+        if is_unplaced || (!world.nodes.is_empty() && !world.candidates(service).iter().any(|node| node.takes_tasks()))
+        {
+            add(Weight::Proven, Cause::Placement);
+        }
+    }
+    if let Some(attempts) = health.gave_up {
+        add(Weight::GaveUp, Cause::RestartsUsedUp(attempts));
+    }
+    let resource = trouble.failures.first().and_then(|task| resource(trouble, task));
+    let lacks_memory =
+        matches!(resource, Some(Suspect { cause: Cause::Memory { .. }, weight }) if weight > Weight::Faint);
+    found.extend(resource);
+    found.extend(deploy(trouble, lacks_memory));
+    found
+}
+
+fn resource<'a>(trouble: &Trouble<'a>, task: &'a Task) -> Option<Suspect<'a>> {
+    let (error, postmortem) = (task.error.as_str(), trouble.postmortem());
+    let was_out_of_memory = postmortem.and_then(|found| found.was_out_of_memory);
+    let (weight, cause) = if error.contains("no space left on device") {
+        (Weight::Proven, Cause::Disk { is_certain: true })
+    } else if let Some((_, path)) = error.split_once("bind source path does not exist: ") {
+        (Weight::Proven, Cause::BindSource(path))
+    } else if let Some(volume) = postmortem.and_then(|found| found.stale_volume.as_ref()) {
+        (if task.exited_with_error() { Weight::Plausible } else { Weight::Proven }, Cause::Volume(volume))
+    } else if task.lacked_its_image() {
+        (Weight::Proven, Cause::Image)
+    } else if task.found_its_port_taken() {
+        (Weight::Proven, Cause::Port)
+    } else if was_out_of_memory == Some(true) {
+        (Weight::Proven, Cause::Memory { is_certain: true })
+    } else if trouble.topic() == Topic::Memory || error.contains("OOM") {
+        (Weight::Named, Cause::Memory { is_certain: false })
+    } else if trouble.topic() == Topic::Disk {
+        (Weight::Named, Cause::Disk { is_certain: false })
+    } else if task.exit_code == Some(137) && !task.was_unhealthy() {
+        // The engine sometimes misses that the kernel killed a container which had only just started.
+        let weight = match (trouble.service.memory_limit, was_out_of_memory) {
+            (Some(_), Some(_)) if trouble.failures.len() == 1 => return None,
+            (Some(_), _) => Weight::Named,
+            (None, None) => Weight::Faint,
+            (None, Some(_)) => return None,
+        };
+        (weight, Cause::Memory { is_certain: false })
+    } else {
+        return None;
+    };
+    Some(Suspect { weight, cause })
+}
+
+fn deploy<'a>(trouble: &Trouble<'a>, lacks_memory: bool) -> Option<Suspect<'a>> {
+    let Some(deploy) = trouble.deploy.clone().filter(|deploy| trouble.is_after(deploy.at)) else {
+        let is_new =
+            !trouble.failures.is_empty() && record(trouble, trouble.service.created?) == DeployRecord::FailedAtOnce;
+        return is_new.then_some(Suspect { weight: Weight::LastDeploy, cause: Cause::FirstDeploy });
+    };
+    let record = if trouble.failed_before_deploy() { DeployRecord::FailedBefore } else { record(trouble, deploy.at) };
+    let is_recent = trouble.began.since(deploy.at) <= RECENT;
+    let mut edited = deploy.edits.iter().flat_map(|edit| &edit.names);
+    let is_named = trouble.last_words().is_some_and(|words| edited.any(|name| words.variables.contains(name)));
+    let leaks = lacks_memory && !deploy.edits.iter().any(|edit| edit.path.contains("/Resources"));
+    let weight = match record {
+        DeployRecord::RanWell(_) | DeployRecord::Forgotten if !is_recent => Weight::Remote,
+        DeployRecord::RanWell(_) if leaks && trouble.failures.len() == 1 => Weight::BehindTheProof,
+        DeployRecord::RanWell(_) => Weight::Faint,
+        DeployRecord::FailedBefore => Weight::LastDeploy,
+        _ if leaks => Weight::BehindTheProof,
+        DeployRecord::FailedAtOnce if is_named => Weight::NamedEdit,
+        DeployRecord::Forgotten if is_named => Weight::BeganWithIt,
+        DeployRecord::Forgotten => Weight::LastDeploy,
+        DeployRecord::FailedAtOnce | DeployRecord::Wears(_) => Weight::BeganWithIt,
+    };
+    Some(Suspect { weight, cause: Cause::Deploy(deploy, record) })
+}
+
+fn record(trouble: &Trouble<'_>, deployed: Time) -> DeployRecord {
+    let (service, quiet) = (trouble.service, trouble.began.since(deployed));
+    let never_came_up = |task: &&Task| task.state == TaskState::Rejected || task.message == "starting";
+    let is_of_deploy = |task: &&Task| task.created.is_some_and(|created| created.since(deployed) < AT_ONCE);
+    if quiet < AT_ONCE
+        || trouble.is_taken_back
+        || trouble.failures.last().is_some_and(|first| never_came_up(first) && is_of_deploy(first))
+    {
+        return DeployRecord::FailedAtOnce;
+    }
+    // A slow leak's earlier failures are older than the present trouble.
+    let slot = trouble.failures.first().map(|task| task.series());
+    let ended = trouble.world.tasks(&service.id).iter().filter(|task| Some(task.series()) == slot && task.failed());
+    let lives: Vec<Duration> = ended.filter(|task| service.is_revision_of(task)).map(Task::lifetime).collect();
+    if let (Some(shortest), Some(longest), [_, _, ..]) = (lives.iter().min(), lives.iter().max(), &lives[..])
+        && *longest < 2 * *shortest
+        && *shortest >= AT_ONCE
+        && quiet <= lives.iter().sum()
+    {
+        return DeployRecord::Wears(*shortest);
+    }
+    if trouble.is_start_forgotten { DeployRecord::Forgotten } else { DeployRecord::RanWell(quiet) }
+}

@@ -1,0 +1,79 @@
+//! What a diagnosis has yet to read. The cost does not grow with the outage.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use super::chain::Chain;
+use super::trouble::Trouble;
+use crate::image::registry::{FactQuery, Facts};
+use crate::swarm::Service;
+use crate::swarm::world::World;
+use crate::time::Time;
+
+/// The most services whose logs are read at a time.
+const BUDGET: usize = 12;
+/// The age at which a console reads last words again, if another task has ended since.
+const RENEWED: Duration = Duration::from_secs(30);
+
+/// Returns the open queries about the first of these services that have failures, and about what they use.
+pub fn queries<'a>(
+    world: &'a World,
+    facts: &Facts,
+    services: impl IntoIterator<Item = &'a Service>,
+) -> BTreeSet<FactQuery> {
+    open(world, facts, services, None)
+}
+
+/// Returns them for a console, which keeps the answers fresh, and stays within the budget while the operator scrolls.
+pub fn watch_queries<'a>(
+    world: &'a World,
+    facts: &Facts,
+    services: impl IntoIterator<Item = &'a Service>,
+    now: Time,
+) -> BTreeSet<FactQuery> {
+    let mut wants = open(world, facts, services, Some(now));
+    if facts.recent_postmortems(now) >= 2 * BUDGET {
+        wants.retain(|want| !matches!(want, FactQuery::Postmortem { .. }));
+    }
+    wants
+}
+
+fn open<'a>(
+    world: &'a World,
+    facts: &Facts,
+    services: impl IntoIterator<Item = &'a Service>,
+    now: Option<Time>,
+) -> BTreeSet<FactQuery> {
+    let (mut wants, mut seen) = (BTreeSet::new(), BTreeSet::new());
+    let (mut services, mut used) = (services.into_iter(), Vec::new());
+    let mut left = BUDGET;
+    while left > 0
+        && let Some(service) = used.pop().or_else(|| services.next())
+    {
+        if !seen.insert(&service.id) {
+            continue;
+        }
+        let Some(trouble) = Trouble::of(world, service) else { continue };
+        left -= 1;
+        if let Some(task) = trouble.failures.first().filter(|task| task.lacked_its_image()) {
+            let (image, public) = (facts.image(&task.image), FactQuery::Public(task.image.to_string()));
+            wants.extend((!image.answered()).then(|| FactQuery::Image(task.image.to_string())));
+            wants.extend((image.known().is_some() && !facts.exists(&public).answered()).then_some(public));
+        }
+        let Some(task) = trouble.witness() else { continue };
+        let is_old = world.postmortem(&service.id).zip(now).is_some_and(|((found, read), now)| {
+            now.since(read) >= RENEWED && (found.task != task.id || !task.state.is_over() || found.last_words.is_err())
+        });
+        if is_old || trouble.postmortem().is_none() {
+            wants.insert(FactQuery::Postmortem { service: service.id.clone(), task: task.id.clone() });
+        }
+        wants.extend((!world.knows_service_events()).then_some(FactQuery::EngineEvents));
+        let mut chain = Chain::default();
+        chain.suspects(&trouble);
+        for other in chain.visited {
+            wants.extend((!world.knows_history(&other.id)).then(|| FactQuery::Tasks(other.id.clone())));
+            used.extend(world.state(&other.id).is_trouble().then_some(other));
+        }
+    }
+    wants
+}

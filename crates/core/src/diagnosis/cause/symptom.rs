@@ -1,0 +1,194 @@
+//! What the engine shows of a service's trouble, in one line.
+
+use super::trouble::Trouble;
+use crate::swarm::id::NodeId;
+use crate::swarm::world::World;
+use crate::swarm::{Health, HealthState, NodeState, Service, TaskState, is_about_image};
+use crate::text::name_list::counted;
+use crate::text::sanitize::clean;
+use crate::time::Time;
+
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Symptom {
+    /// The newest error, or the condition that the service waits for.
+    pub text: String,
+    /// A shorter text for a row without room; empty if the text can only be cut.
+    pub brief: String,
+    /// True if the service waits for something, false if something failed.
+    pub waits: bool,
+    /// The time of the error, or the start of the wait, if known.
+    pub at: Option<Time>,
+}
+
+impl Symptom {
+    pub fn of(world: &World, service: &Service, health: &Health) -> Option<Self> {
+        let mut problem = problem(world, service, health)?;
+        if health.state.is_loop() || health.state == HealthState::Failing {
+            let down = hosts_down(world, service);
+            if !down.is_empty() {
+                let also = format!(" · {} down", are(&down));
+                problem.text += &also;
+                if !problem.brief.is_empty() {
+                    problem.brief += &also;
+                }
+            }
+        }
+        Some(problem)
+    }
+}
+
+fn problem(world: &World, service: &Service, health: &Health) -> Option<Symptom> {
+    if health.state == HealthState::NodeDown {
+        return Some(node_down(world, service));
+    }
+    if let Some(problem) = left(world, health).or_else(|| crashes(world, health)) {
+        return Some(problem);
+    }
+    if let Some(error) = &health.error {
+        let text = on_node(world, error.node.as_ref(), short_error(&error.text, &error.image));
+        let waits = health.waits.as_deref().is_some_and(|waits| waits == error.text);
+        return Some(Symptom { text, brief: String::new(), waits, at: error.at });
+    }
+    if let Some(text) = &health.waits {
+        return Some(Symptom { text: clean(text), waits: true, at: health.since, ..Symptom::default() });
+    }
+    let is_failing = matches!(health.state, HealthState::Failing | HealthState::CrashLoop | HealthState::Restarting);
+    let text = match health.state {
+        HealthState::Paused => clean(&service.update.as_ref()?.message),
+        HealthState::Pending => format!("{}/{} tasks running", health.running, health.desired),
+        _ if !is_failing => return None,
+        _ if world.knows_history(&service.id) => "tasks keep ending, without an error of their own".to_owned(),
+        _ => "tasks keep exiting; loading their errors …".to_owned(),
+    };
+    Some(Symptom { text, waits: health.state == HealthState::Pending, ..Symptom::default() })
+}
+
+/// Describes crashes in figures, if they are the present problem and the engine's error says less.
+fn crashes(world: &World, health: &Health) -> Option<Symptom> {
+    let crashes = health.crashes.as_ref()?;
+    let error = health.error.as_ref();
+    // A task that has run for a while hides the error before it, but does not end a crash loop.
+    let is_newest = match error {
+        Some(error) => error.text == crashes.error,
+        None => crashes.error.is_empty() || health.state.is_loop(),
+    };
+    let explained = crashes.explain();
+    let is_loud = health.state.is_trouble() || health.state == HealthState::Updating;
+    if !is_loud || !is_newest || (crashes.count == 1 && explained.is_none()) {
+        return None;
+    }
+    let is_exit = crashes.error.is_empty() || crashes.error.starts_with("task: non-zero exit");
+    let (text, brief) = if is_exit {
+        let explained = explained.map(|text| format!(": {text}")).unwrap_or_default();
+        (format!("{}{explained}", crashes.describe()), crashes.brief())
+    } else {
+        let image = error.map_or("", |error| &error.image);
+        let error = on_node(world, error.and_then(|error| error.node.as_ref()), short_error(&crashes.error, image));
+        (format!("{} · {error}", crashes.describe()), error)
+    };
+    let at = error.and_then(|error| error.at);
+    Some(Symptom { text, brief, waits: false, at })
+}
+
+/// Describes the problem of a service whose tasks left nodes that are drained or down, and do not run elsewhere yet;
+/// `None` if they have a reason of their own not to run.
+fn left(world: &World, health: &Health) -> Option<Symptom> {
+    let waits = health.waits.as_deref();
+    // An update replaces tasks whatever became of a node.
+    if health.state.is_loop()
+        || matches!(health.state, HealthState::Updating | HealthState::Failing)
+        || health.left.is_empty()
+        || health.error.as_ref().is_some_and(|error| Some(&*error.text) != waits)
+    {
+        return None;
+    }
+    let nodes = health.left.iter().filter_map(|id| world.nodes.get(id));
+    let mut parts = Vec::new();
+    for (is_down, word) in [(true, "down"), (false, "drained")] {
+        let affected = nodes.clone().filter(|node| (node.state == NodeState::Down) == is_down);
+        let hosts: Vec<_> = affected.map(|node| clean(&node.hostname)).collect();
+        if !hosts.is_empty() {
+            parts.push(format!("{} {word}", are(&hosts)));
+        }
+    }
+    let then = waits.map_or_else(|| format!("{}/{} tasks running", health.running, health.desired), clean);
+    let at = health.error.as_ref().map_or(health.since, |error| error.at);
+    let text = format!("{}; {then}", parts.join(", "));
+    Some(Symptom { text, brief: String::new(), waits: true, at })
+}
+
+/// Describes the problem of a service with a node that is down: the state of its tasks there is unknown, and
+/// their replacements may be pending.
+fn node_down(world: &World, service: &Service) -> Symptom {
+    let tasks = world.tasks(&service.id);
+    let waiting = tasks.iter().filter(|task| task.desired == TaskState::Running && !task.error.is_empty());
+    let newest = waiting.max_by_key(|task| task.created);
+    let then = newest.map_or("the state of its tasks there is not known".to_owned(), |task| {
+        format!("the replacement is pending: {}", clean(&task.error))
+    });
+    let text = format!("{} down; {then}", are(&hosts_down(world, service)));
+    Symptom { text, brief: String::new(), waits: false, at: None }
+}
+
+/// Returns the names of the nodes that are down and had tasks of a service which did not end before.
+fn hosts_down(world: &World, service: &Service) -> Vec<String> {
+    let tasks = world.tasks(&service.id).iter().filter(|task| !task.state.is_over());
+    let nodes = tasks.filter_map(|task| world.nodes.get(task.node.as_ref()?));
+    let mut hosts: Vec<_> =
+        nodes.filter(|node| node.state == NodeState::Down).map(|node| clean(&node.hostname)).collect();
+    hosts.sort();
+    hosts.dedup();
+    hosts
+}
+
+fn are(hosts: &[String]) -> String {
+    match hosts {
+        [] => "its node is".to_owned(),
+        [one] => format!("{one} is"),
+        many => format!("{} are", many.join(", ")),
+    }
+}
+
+/// Returns an error without the image reference, which the row shows already.
+pub fn short_error(text: &str, image: &str) -> String {
+    let text = clean(text);
+    let bare = image.split('@').next().unwrap_or(image);
+    let cut = [image, bare].iter().filter(|name| name.contains(['/', ':'])).find_map(|name| {
+        let (before, after) = text.split_once(*name)?;
+        let before = before.trim_end_matches([':', ' ', '"']);
+        let after = after.trim_start_matches([':', '"']);
+        Some(format!("{before}{after}"))
+    });
+    cut.filter(|text| text.len() > 5).unwrap_or(text)
+}
+
+/// Names the node before an error that may be its own.
+fn on_node(world: &World, node: Option<&NodeId>, error: String) -> String {
+    let is_anywhere =
+        error.starts_with("task: non-zero exit") || (is_about_image(&error) && !error.contains("no space left"));
+    match node.and_then(|id| world.nodes.get(id)) {
+        Some(node) if !is_anywhere => format!("{}: {error}", node.hostname),
+        _ => error,
+    }
+}
+
+/// Describes a trouble, also one that is over.
+pub(super) fn of_trouble(trouble: &Trouble<'_>) -> String {
+    let Trouble { world, service, health, .. } = *trouble;
+    if !trouble.is_taken_back
+        && let Some(symptom) = Symptom::of(world, service, health)
+    {
+        return symptom.text;
+    }
+    let Some(task) = trouble.failures.first() else {
+        return world.membership(service).and_then(|member| member.trouble).unwrap_or_default();
+    };
+    let end = if task.error.is_empty() {
+        task.end_note()
+    } else {
+        on_node(world, task.node.as_ref(), short_error(&task.error, &task.image))
+    };
+    let lead = if health.has_recovered() { "recovered; " } else { "" };
+    let when = if trouble.is_taken_back { "with another revision" } else { "lately" };
+    format!("{lead}{} failed {when}: {end}", counted(trouble.failures.len(), "task"))
+}

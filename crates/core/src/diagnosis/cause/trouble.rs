@@ -1,0 +1,181 @@
+//! What has to be explained: the failures of one service, when they began, and the deploy before them.
+
+use std::cmp::Reverse;
+use std::time::Duration;
+
+use crate::image::same;
+use crate::swarm::postmortem::{LastWords, Postmortem, Topic};
+use crate::swarm::world::{ServiceEventKind, World};
+use crate::swarm::{Health, HealthState, SETTLED, Service, SpecDifference, Task, TaskState, has_crashed};
+use crate::time::Time;
+
+/// By how much the times of one event differ between a service, its tasks and their nodes.
+pub(super) const SLACK: Duration = Duration::from_secs(3);
+/// For how long an event stays a suspect if the engine has forgotten the first failure.
+pub(super) const RECENT: Duration = Duration::from_secs(3600);
+/// The time before the newest failure in which others belong to it.
+const SERIES: Duration = Duration::from_secs(600);
+
+/// An update that gave a service another revision.
+#[derive(Clone, Debug)]
+pub(super) struct Deploy<'a> {
+    pub at: Time,
+    /// The images before and after it, if they differ.
+    pub images: Option<(&'a str, &'a str)>,
+    pub edits: Vec<SpecDifference>,
+}
+
+impl<'a> Deploy<'a> {
+    /// Any later write overwrites the previous spec. Then tasks may still show the deploy, or the engine's events.
+    pub fn last(world: &'a World, service: &'a Service) -> Option<Self> {
+        if service.has_new_revision() {
+            let edits = service.previous_differs.iter().filter(|part| part.replaces_tasks()).cloned().collect();
+            return Some(Self::new(service.last_update()?, &service.previous.as_ref()?.image, service.image(), edits));
+        }
+        if service.rollback().is_some() {
+            return None;
+        }
+        let (own, others): (Vec<&Task>, Vec<&Task>) =
+            world.tasks(&service.id).iter().partition(|task| service.is_revision_of(task));
+        if let Some(old) = others.into_iter().max_by_key(|task| task.created) {
+            return Self::between(
+                old,
+                own.into_iter().filter(|task| task.created > old.created).min_by_key(|task| task.created)?,
+            );
+        }
+        world.service_events().iter().rev().find_map(|event| match &event.kind {
+            ServiceEventKind::Image { from, to } if event.service == service.id && same(to, service.image()) => {
+                Some(Self::new(event.at, from, to, Vec::new()))
+            }
+            _ => None,
+        })
+    }
+
+    fn between(old: &'a Task, new: &'a Task) -> Option<Self> {
+        let edits =
+            new.parts.as_ref().zip(old.parts.as_ref()).map(|(new, old)| new.differences(old)).unwrap_or_default();
+        Some(Self::new(new.created?, &old.image, &new.image, edits))
+    }
+
+    fn new(at: Time, from: &'a str, to: &'a str, edits: Vec<SpecDifference>) -> Self {
+        Self { at, images: (from != to).then_some((from, to)), edits }
+    }
+}
+
+pub(super) struct Trouble<'a> {
+    pub world: &'a World,
+    pub service: &'a Service,
+    pub health: &'a Health,
+    /// The newest first.
+    pub failures: Vec<&'a Task>,
+    pub began: Time,
+    /// Set if it may have begun before: the engine keeps five tasks of a slot.
+    pub is_start_forgotten: bool,
+    pub deploy: Option<Deploy<'a>>,
+    /// Set if the failures are those of an update that the service no longer has.
+    pub is_taken_back: bool,
+}
+
+impl<'a> Trouble<'a> {
+    /// `None` for a service that is well, and had no failure lately.
+    pub fn of(world: &'a World, service: &'a Service) -> Option<Self> {
+        let health = world.health(&service.id)?;
+        let (tasks, now) = (world.tasks(&service.id), world.heard?);
+        let is_wrong = health.state.is_trouble();
+        let mut failures: Vec<&Task> =
+            tasks.iter().filter(|task| task.failed() || has_crashed(service, task)).collect();
+        failures.sort_by_key(|task| Reverse(task.since));
+        let newest = failures.first().copied();
+        let last = newest.and_then(|task| task.since).unwrap_or_default();
+        if !is_wrong
+            && (now.since(last) >= SERIES || matches!(health.state, HealthState::Finished | HealthState::Stopped))
+        {
+            return None;
+        }
+        let replaced = newest.filter(|task| !is_wrong && !service.is_revision_of(task));
+        failures.retain(|task| {
+            let is_meant =
+                replaced.map_or(service.is_revision_of(task), |one| one.image == task.image && one.rest == task.rest);
+            is_meant && task.since.is_some_and(|at| last.since(at) < SERIES && !(is_wrong && Some(at) < health.since))
+        });
+        let first = failures.last().copied();
+        let deploy = match replaced {
+            Some(_) => Deploy::between(tasks.iter().find(|task| service.is_revision_of(task))?, first?),
+            None => Deploy::last(world, service),
+        };
+        let (began, is_start_forgotten) = if is_wrong {
+            (health.since.unwrap_or(now), health.since_is_least || health.since.is_none())
+        } else {
+            let first = first?;
+            (
+                first.since?,
+                replaced.is_none() && failures.len() > 2 && tasks.iter().all(|task| task.created >= first.created),
+            )
+        };
+        Some(Self {
+            world,
+            service,
+            health,
+            failures,
+            began,
+            is_start_forgotten,
+            deploy,
+            is_taken_back: replaced.is_some(),
+        })
+    }
+
+    pub fn is_after(&self, event: Time) -> bool {
+        event.since(self.began) <= SLACK
+    }
+
+    /// Returns the task whose log may say why: the one that ended last, else one that does not become healthy or stays down.
+    pub fn witness(&self) -> Option<&'a Task> {
+        let newest = self.failures.first().copied();
+        // Only the connected engine can say whether it killed a container for its memory.
+        let is_near = |task: &&Task| task.exit_code == Some(137) && task.node.as_ref() == Some(&self.world.engine.node);
+        if newest.is_some_and(|task| task.exit_code == Some(137)) {
+            return self.failures.iter().copied().find(is_near).or(newest);
+        }
+        let tasks = self.world.tasks(&self.service.id).iter();
+        let stuck = tasks.filter(|task| matches!(task.state, TaskState::Starting | TaskState::Complete));
+        newest.or_else(|| stuck.max_by_key(|task| task.created)).filter(|task| !task.lacked_its_image())
+    }
+
+    /// Returns the postmortem of a task of this trouble. That of an earlier trouble would mislead.
+    pub fn postmortem(&self) -> Option<&'a Postmortem> {
+        let ((found, read), witness) = (self.world.postmortem(&self.service.id)?, self.witness()?);
+        let is_of_revision =
+            self.deploy.as_ref().zip(found.created).is_none_or(|(deploy, created)| deploy.at.since(created) <= SLACK);
+        (found.task == witness.id || (read >= self.began && is_of_revision)).then_some(found)
+    }
+
+    pub fn last_words(&self) -> Option<&'a LastWords> {
+        self.postmortem()?.last_words.as_ref().ok()?.as_ref()
+    }
+
+    pub fn topic(&self) -> Topic {
+        self.last_words().map_or(Topic::NoError, |words| words.topic)
+    }
+
+    /// Returns the tasks with the failing revision that have clearly outlived the newest failure.
+    pub fn survivors(&self) -> Vec<&'a Task> {
+        let Some(failed) = self.failures.first().filter(|task| self.service.is_revision_of(task)) else {
+            return Vec::new();
+        };
+        let (needed, now) = (SETTLED.max(2 * failed.lifetime()), self.world.heard.unwrap_or_default());
+        let mut tasks: Vec<&Task> = self.world.tasks(&self.service.id).iter().collect();
+        tasks.retain(|task| {
+            task.state == TaskState::Running && !task.is_stopping() && self.service.is_revision_of(task)
+        });
+        tasks.retain(|task| task.since.is_some_and(|since| now.since(since) >= needed));
+        tasks
+    }
+
+    /// Returns whether the revision before its deploy was failing when that came.
+    pub fn failed_before_deploy(&self) -> bool {
+        let Some(deploy) = &self.deploy else { return false };
+        let crashed = self.world.tasks(&self.service.id).iter().filter(|task| has_crashed(self.service, task));
+        let shortly = Duration::from_secs(20) + self.service.restart_delay;
+        crashed.filter_map(|task| task.since).any(|at| at < deploy.at && deploy.at.since(at) < shortly)
+    }
+}

@@ -1,0 +1,299 @@
+//! The words for a suspect, and the next step that follows from it.
+
+use std::collections::BTreeSet;
+
+use super::ranking::causes;
+use super::suspect::{Cause, DeployRecord, Event, Link, UsedService};
+use super::trouble::{Deploy, Trouble};
+use crate::history::describe_edits;
+use crate::image::registry::{Fact, FactQuery, Facts, LookupError};
+use crate::image::{ImageRef, apart};
+use crate::swarm::world::{RootRemedy, World};
+use crate::swarm::{Availability, Node, NodeState, Task};
+use crate::text::name_list::join_names;
+use crate::text::sanitize::{clean, quoted};
+use crate::text::size::memory;
+use crate::time::{Time, span};
+use crate::wire::v1::{DiagnosisSuspect, NextStep, SuspectKind};
+
+pub(super) struct Worded {
+    pub suspect: DiagnosisSuspect,
+    pub next: NextStep,
+}
+
+impl Worded {
+    fn new(kind: SuspectKind, subject: &str, text: impl AsRef<str>, next: NextStep) -> Self {
+        let suspect = DiagnosisSuspect {
+            kind,
+            subject: clean(subject),
+            is_certain: false,
+            text: clean(text.as_ref()),
+            reason: String::new(),
+        };
+        Self { suspect, next }
+    }
+
+    fn certain(mut self, is_certain: bool) -> Self {
+        self.suspect.is_certain = is_certain;
+        self
+    }
+
+    fn because(mut self, reason: impl AsRef<str>) -> Self {
+        self.suspect.reason = clean(reason.as_ref());
+        self
+    }
+}
+
+fn advice(text: impl AsRef<str>) -> NextStep {
+    NextStep { text: clean(text.as_ref()), command: String::new() }
+}
+
+pub(super) fn step(text: impl AsRef<str>, command: &str, argument: &str) -> NextStep {
+    NextStep { command: format!("{command} {}", quoted(argument)), ..advice(text) }
+}
+
+pub(super) fn hosts(world: &World, tasks: &[&Task]) -> String {
+    let names: BTreeSet<&str> =
+        tasks.iter().filter_map(|task| Some(world.nodes.get(task.node.as_ref()?)?.hostname.as_str())).collect();
+    if names.is_empty() { "its node".to_owned() } else { join_names(&Vec::from_iter(names), 3) }
+}
+
+pub(super) fn mend_root(name: &str, remedy: Option<RootRemedy>) -> NextStep {
+    match remedy {
+        Some(RootRemedy::RollBack) => step("roll that back", "pinnace rollback", name),
+        Some(RootRemedy::Start(count)) => step("start it again", "pinnace scale", &format!("{name}={count}")),
+        None => step("read its log", "pinnace logs", name),
+    }
+}
+
+pub(super) fn spare_node(node: &Node) -> NextStep {
+    if node.availability == Availability::Active {
+        step(
+            "keep new tasks off it, and look at its disk, network and engine log",
+            "pinnace node pause",
+            &node.hostname,
+        )
+    } else {
+        advice(format!("look at the disk, network and engine log of {} before you activate it", node.hostname))
+    }
+}
+
+impl Deploy<'_> {
+    fn describe(&self) -> String {
+        let mut parts =
+            Vec::from_iter(self.images.map(|(from, to)| apart(from, to)).map(|(from, to)| format!("{from} → {to}")));
+        if !self.edits.is_empty() {
+            parts.push(describe_edits(&self.edits));
+        }
+        if parts.is_empty() { String::new() } else { format!(" ({})", parts.join(", ")) }
+    }
+}
+
+impl Trouble<'_> {
+    pub(super) fn word(&self, facts: &Facts, cause: &Cause<'_>) -> Worded {
+        let name = self.service.name.as_str();
+        let mut alike = self.failures.clone();
+        alike.retain(|task| task.error == self.failures[0].error);
+        let on = hosts(self.world, &alike);
+        match *cause {
+            Cause::Deploy(ref deploy, record) => self.own_deploy(deploy, record),
+            Cause::FirstDeploy => {
+                Worded::new(SuspectKind::Deploy, name, "its own spec or image", mend_root(name, None))
+                    .because("It began to fail as soon as it was created.")
+            }
+            Cause::Service(ref used) => self.used_service(used),
+            Cause::Node(node) => self.shared_node(node),
+            Cause::NodeAway(node) => {
+                let host = &node.hostname;
+                let next = if node.state == NodeState::Ready {
+                    step("if it is ready for tasks", "pinnace node activate", host)
+                } else {
+                    advice(format!("bring {host} back"))
+                };
+                Worded::new(SuspectKind::Node, host, format!("{host} is {}", node.standing()), next).certain(true)
+            }
+            Cause::Memory { is_certain } => {
+                let (limit, next) = match self.service.memory_limit {
+                    Some(limit) => (
+                        format!("limit {}", memory(limit)),
+                        step("raise the limit", "docker service update --limit-memory SIZE", name),
+                    ),
+                    None => (
+                        "no limit".to_owned(),
+                        advice(format!("look at the program's own limit, and at what else uses memory on {on}")),
+                    ),
+                };
+                Worded::new(SuspectKind::Memory, name, format!("it ran out of memory ({limit})"), next)
+                    .certain(is_certain)
+                    .because(if is_certain {
+                        "The kernel killed its container for that.".to_owned()
+                    } else {
+                        format!("`dmesg` on {on} shows whether the kernel killed it.")
+                    })
+            }
+            Cause::Disk { is_certain } => {
+                let next = advice(format!("free space on {on}; `docker system df` there shows what takes it"));
+                Worded::new(SuspectKind::Disk, &on, format!("a disk of {on} is full"), next).certain(is_certain)
+            }
+            Cause::BindSource(path) => {
+                let next =
+                    advice(format!("mount or restore {path} on {on}; with a new folder it starts without its data"));
+                Worded::new(SuspectKind::BindSource, path, format!("{path} does not exist on {on}"), next).certain(true)
+            }
+            Cause::Volume(volume) => {
+                let node = self.postmortem().and_then(|found| self.world.nodes.get(found.node.as_ref()?));
+                let on = node.map_or(on.as_str(), |node| &node.hostname);
+                let how = format!(
+                    "scale it to 0, save any data in the volume, and remove the volume on {on} before you start it again"
+                );
+                let text = format!("{on} has the volume {} with other options", volume.name);
+                Worded::new(SuspectKind::VolumeOptions, &volume.name, text, step(how, "docker volume rm", &volume.name))
+                    .certain(volume.is_certain)
+                    .because("A node keeps a volume as it first made it.")
+            }
+            Cause::Port => {
+                let next = advice(format!("stop what has the port; `ss -lntup` on {on} names it"));
+                Worded::new(SuspectKind::Port, &on, format!("a port that it publishes is taken on {on}"), next)
+                    .certain(true)
+            }
+            Cause::Image => self.image(facts, &on),
+            Cause::Placement => Worded::new(
+                SuspectKind::Placement,
+                name,
+                "no node accepts its task",
+                step("see what each node lacks", "pinnace why", name),
+            )
+            .certain(true),
+            Cause::RestartsUsedUp(attempts) => {
+                let text =
+                    format!("its restarts are used up (max_attempts {attempts}), so Docker starts no more tasks");
+                Worded::new(
+                    SuspectKind::Restarts,
+                    name,
+                    text,
+                    step("once it can work, start it again", "pinnace redeploy", name),
+                )
+                .certain(true)
+            }
+        }
+    }
+
+    pub(super) fn not_known(&self) -> Worded {
+        let reason = if self.is_start_forgotten { "Docker no longer shows when the trouble began." } else { "" };
+        Worded::new(SuspectKind::Unknown, "", "not known", mend_root(&self.service.name, None)).because(reason)
+    }
+
+    fn before_the_trouble(&self, at: Time) -> String {
+        if !self.is_after(at) {
+            return "after the trouble began".to_owned();
+        }
+        let failure = if self.is_start_forgotten { "oldest failure that Docker still has" } else { "trouble began" };
+        let time = self.began.since(at);
+        format!("{} before the {failure}", if time.as_secs() == 0 { "just".to_owned() } else { span(time) })
+    }
+
+    fn own_deploy(&self, deploy: &Deploy<'_>, record: DeployRecord) -> Worded {
+        let name = &self.service.name;
+        let (what, next) = if self.is_taken_back {
+            ("the revision that was replaced", mend_root(name, None))
+        } else if self.service.rollback().is_some() {
+            ("its rollback", step("choose another revision", "pinnace history", name))
+        } else {
+            ("its own deploy", step("roll it back", "pinnace rollback", name))
+        };
+        Worded::new(SuspectKind::Deploy, name, format!("{what}{}", deploy.describe()), next).because(match record {
+            DeployRecord::FailedAtOnce => "The trouble began with it.".to_owned(),
+            DeployRecord::Wears(life) => format!("Since then, tasks end after about {}.", span(life)),
+            DeployRecord::RanWell(time) => format!("But it ran for {} before the trouble began.", span(time)),
+            DeployRecord::FailedBefore => "But tasks failed before it too.".to_owned(),
+            DeployRecord::Forgotten => format!("It came {}.", self.before_the_trouble(deploy.at)),
+        })
+    }
+
+    fn used_service(&self, used: &UsedService<'_>) -> Worded {
+        let (name, own) = (used.name, &self.service.name);
+        let text = match &used.event {
+            Event::Changed(deploy) => format!("{name} changed{}", deploy.describe()),
+            Event::Restarted => format!("{name} restarted"),
+            Event::Fails => format!("{name} is down"),
+            Event::ScaledToZero => format!("{name} was scaled to 0"),
+            Event::Removed => format!("{name} was removed"),
+            Event::Absent => format!("no service answers to {name} in its networks"),
+            Event::Nothing => format!("{name}, although it looks healthy"),
+        };
+        let next = match (&used.event, used.remedy) {
+            (Event::Removed, _) => advice(format!("deploy {name} again")),
+            (Event::Absent, _) => {
+                advice("if that service was removed, deploy it again; otherwise correct the name or the networks")
+            }
+            (Event::Fails, None) => step("find its cause", "pinnace why", name),
+            (_, None) if self.health.gave_up.is_some() => {
+                step(format!("if {name} works again"), "pinnace redeploy", own)
+            }
+            (_, remedy) => mend_root(name, remedy),
+        };
+        let link = match used.link {
+            Link::Network => "They share a network, and the last words are about a connection.".to_owned(),
+            _ if !used.through.is_empty() => format!("{own} uses it through {}.", used.through.join(" and ")),
+            Link::Spec => format!("The spec of {own} names it."),
+            Link::LastWords => "The last words point to it.".to_owned(),
+        };
+        let when = used.at.map(|at| format!("That was {}. ", self.before_the_trouble(at))).unwrap_or_default();
+        Worded::new(SuspectKind::Service, name, text, next).because(when + &link)
+    }
+
+    fn shared_node(&self, node: &Node) -> Worded {
+        let (world, survivors, host) = (self.world, self.survivors(), &node.hostname);
+        let mut reasons = Vec::new();
+        if !survivors.is_empty() {
+            reasons.push(format!("The same revision of {} works on {}.", self.service.name, hosts(world, &survivors)));
+        }
+        let others = causes(world).nodes.get(&node.id).into_iter().flatten().filter(|id| **id != self.service.id);
+        let others: Vec<&String> = others.filter_map(|id| Some(&world.services.get(id)?.name)).collect();
+        if !others.is_empty() {
+            reasons.push(format!("Tasks of {} fail there too.", join_names(&others, 3)));
+        }
+        Worded::new(SuspectKind::Node, host, format!("the node {host}"), spare_node(node)).because(reasons.join(" "))
+    }
+
+    /// Most engines say `No such image`, whatever kept a node from pulling it.
+    fn image(&self, facts: &Facts, on: &str) -> Worded {
+        let image = self.failures.first().map_or(self.service.image(), |task| &task.image);
+        let (name, host) = (&self.service.name, ImageRef::parse(image).map(|image| image.host).unwrap_or_default());
+        let send = |text: &str| step(text, "pinnace redeploy --send-credentials", name);
+        let look = advice(format!("on {on}, check the engine's log, the disk, and the connection to {host}"));
+        match facts.image(image) {
+            Fact::Known { .. } if facts.exists(&FactQuery::Public(image.to_owned())).known() == Some(&false) => {
+                let text = format!("{host} requires a login, and the service has no credentials that work");
+                Worded::new(SuspectKind::Login, &host, text, send("give it yours"))
+                    .because("Your own login gets the image.")
+            }
+            Fact::Known { .. } => {
+                Worded::new(SuspectKind::Image, image, format!("{host} has it, but {on} could not pull it"), look)
+            }
+            Fact::Failed { why: why @ LookupError::NotFound, .. } => {
+                let text = format!("{}, so no node can pull it", why.sentence(&host, "such image"));
+                let next = if image.contains('@') {
+                    step("push that build again, or take what its tag names now", "pinnace redeploy --newest", name)
+                } else {
+                    advice("push the image, or pin one that exists")
+                };
+                Worded::new(SuspectKind::Image, image, text, next).certain(true)
+            }
+            Fact::Failed { why, .. } if why.concerns_login() => Worded::new(
+                SuspectKind::Login,
+                &host,
+                why.sentence(&host, "such image"),
+                send(&format!("run `docker login {}`, then", quoted(&host))),
+            ),
+            Fact::Failed { why: LookupError::Unreachable(_), .. } => {
+                Worded::new(SuspectKind::Image, image, format!("{host} does not answer this machine"), look)
+            }
+            Fact::Failed { why, .. } => Worded::new(SuspectKind::Image, image, why.sentence(&host, "such image"), look),
+            Fact::Pending => {
+                Worded::new(SuspectKind::Image, image, format!("the pull failed; asking {host} …"), look).certain(true)
+            }
+            Fact::Unknown => Worded::new(SuspectKind::Image, image, "the pull failed", look).certain(true),
+        }
+    }
+}

@@ -1,0 +1,99 @@
+//! What the search for causes needs beyond one service: who answers to which name, what tasks left behind, and its last result.
+
+use std::collections::{BTreeMap, HashMap};
+use std::sync::{Arc, OnceLock};
+use std::time::Duration;
+
+use super::World;
+use crate::swarm::Service;
+use crate::swarm::host_names::HostName;
+use crate::swarm::id::{NodeId, ServiceId};
+use crate::swarm::postmortem::Postmortem;
+use crate::time::Time;
+
+/// The number of services in trouble from which the causes are kept for [`KEPT`], whatever is observed: no key waits for them.
+const MANY: usize = 50;
+const KEPT: Duration = Duration::from_secs(3);
+
+/// The services and nodes that others fail for.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Causes {
+    pub roots: BTreeMap<ServiceId, Root>,
+    /// The nodes that failures have in common, with the services that fail there.
+    pub nodes: BTreeMap<NodeId, Vec<ServiceId>>,
+}
+
+impl Causes {
+    /// Iterates over all roots and victims.
+    pub fn services(&self) -> impl Iterator<Item = &ServiceId> {
+        self.roots.iter().flat_map(|(id, root)| root.victims.iter().chain([id])).chain(self.nodes.values().flatten())
+    }
+}
+
+/// A service at the end of a chain of services that use each other.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Root {
+    pub victims: Vec<ServiceId>,
+    pub remedy: Option<RootRemedy>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum RootRemedy {
+    RollBack,
+    /// It gets the replicas that it had.
+    Start(u64),
+}
+
+#[derive(Clone, Debug, Default)]
+pub(super) struct CauseTable {
+    /// The services by network and name.
+    pub directory: OnceLock<HashMap<(HostName, HostName), Vec<ServiceId>>>,
+    /// The newest of each service, with the time at which it was read.
+    pub postmortems: HashMap<ServiceId, (Box<Postmortem>, Time)>,
+    causes: OnceLock<Arc<Causes>>,
+    outdated: Time,
+}
+
+impl World {
+    pub(super) fn outdate_causes(&mut self, is_answer: bool, now: Time) {
+        if is_answer || self.troubled() < MANY || now.since(self.causes.outdated) >= KEPT {
+            (self.causes.causes, self.causes.outdated) = (OnceLock::new(), now);
+        }
+    }
+
+    pub(crate) fn causes_or(&self, search: impl FnOnce() -> Causes) -> &Arc<Causes> {
+        self.causes.causes.get_or_init(|| Arc::new(search()))
+    }
+
+    pub(crate) fn postmortem(&self, service: &ServiceId) -> Option<(&Postmortem, Time)> {
+        self.causes.postmortems.get(service).map(|(found, read)| (&**found, *read))
+    }
+
+    pub(crate) fn postmortems(&self) -> impl Iterator<Item = (&ServiceId, &Postmortem)> {
+        self.causes.postmortems.iter().map(|(service, (found, _))| (service, &**found))
+    }
+
+    /// Iterates over the services that answer to a name in the networks of a client.
+    pub(crate) fn answering<'a>(&'a self, client: &'a Service, name: HostName) -> impl Iterator<Item = &'a Service> {
+        let found = client
+            .names
+            .networks
+            .iter()
+            .filter_map(move |network| self.directory().get(&(HostName::of(network), name)));
+        found.flatten().filter_map(|id| self.services.get(id))
+    }
+
+    fn directory(&self) -> &HashMap<(HostName, HostName), Vec<ServiceId>> {
+        self.causes.directory.get_or_init(|| {
+            let mut all: HashMap<_, Vec<ServiceId>> = HashMap::new();
+            for service in self.services.values() {
+                for network in service.names.networks.iter().map(HostName::of) {
+                    for name in service.names.aliases.iter() {
+                        all.entry((network, name)).or_default().push(service.id.clone());
+                    }
+                }
+            }
+            all
+        })
+    }
+}

@@ -1,0 +1,104 @@
+//! A diagnosis, as `why`, `status` and a failed change print it.
+
+use serde::{Deserialize, Serialize};
+
+/// What is wrong with a service or a node, why, and what to do.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Diagnosis {
+    /// Set if it needs attention now; otherwise this is about recent failures.
+    pub is_wrong: bool,
+    /// What the engine shows.
+    pub symptom: String,
+    /// The telling line in the log of the task that ended last, with the names of variables in place of their values.
+    pub last_words: Option<String>,
+    /// Why there are no last words, if the log was asked for.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub no_last_words: Option<String>,
+    /// The best first.
+    pub suspects: Vec<DiagnosisSuspect>,
+    /// What to do about the first suspect.
+    pub next: Option<NextStep>,
+    /// The services that likely fail because of it.
+    pub victims: Vec<String>,
+}
+
+/// A possible cause in a [`Diagnosis`].
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct DiagnosisSuspect {
+    /// `deploy`, `service`, `node`, `memory`, `disk`, `bind-source`, `volume-options`, `port`, `login`, `image`, `placement`,
+    /// `restarts` or `unknown`.
+    pub kind: SuspectKind,
+    /// The name of the service, node, path, volume or image.
+    pub subject: String,
+    /// Set if it is proven.
+    pub is_certain: bool,
+    /// What happened to it.
+    pub text: String,
+    /// What speaks for it or against it; may be empty.
+    pub reason: String,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum SuspectKind {
+    Deploy,
+    Service,
+    Node,
+    Memory,
+    Disk,
+    BindSource,
+    VolumeOptions,
+    Port,
+    Login,
+    Image,
+    Placement,
+    Restarts,
+    #[serde(other)]
+    Unknown,
+}
+
+/// The next step in a [`Diagnosis`].
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct NextStep {
+    /// The instruction.
+    pub text: String,
+    /// The command that does it; empty if no single command does.
+    pub command: String,
+}
+
+impl DiagnosisSuspect {
+    /// Describes it as the first suspect: `likely cause: shop_redis was scaled to 0`.
+    pub fn headline(&self) -> String {
+        format!("{}: {}", if self.is_likely() { "likely cause" } else { "cause" }, self.text)
+    }
+
+    fn is_likely(&self) -> bool {
+        !self.is_certain && self.kind != SuspectKind::Unknown
+    }
+}
+
+impl Diagnosis {
+    /// Returns all but the symptom as labelled lines.
+    pub fn lines(&self) -> Vec<(&'static str, String)> {
+        let mut lines = Vec::from_iter(self.last_words.clone().map(|words| ("last words", words)));
+        lines.extend(self.no_last_words.clone().map(|why| ("log", why)));
+        for (at, suspect) in self.suspects.iter().enumerate() {
+            let (label, lead) = match at {
+                0 => ("cause", if suspect.is_likely() { "likely: " } else { "" }),
+                _ => (if suspect.is_certain { "also" } else { "or" }, ""),
+            };
+            lines.push((label, format!("{lead}{}. {}", suspect.text, suspect.reason).trim_end().to_owned()));
+        }
+        if !self.victims.is_empty() {
+            lines.push(("affects", crate::text::name_list::join_names(&self.victims, 8)));
+        }
+        lines.extend(self.next.as_ref().map(|next| ("next", next.to_string())));
+        lines
+    }
+}
+
+impl std::fmt::Display for NextStep {
+    fn fmt(&self, formatter: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(formatter, "{}{}{}", self.text, if self.command.is_empty() { "" } else { ": " }, self.command)
+    }
+}
