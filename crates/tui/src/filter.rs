@@ -14,7 +14,7 @@ use pinnace_core::swarm::logs::find;
 use pinnace_core::swarm::world::World;
 use pinnace_core::swarm::{GroupKey, HealthState, Service, member_of};
 
-use crate::model::badges::{Badge, badges};
+use crate::model::badges::{Badge, badges, with_implied};
 
 /// The field of a service that a term searches.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -156,7 +156,7 @@ impl FleetFilter {
         service: &Service,
         has_drifted: impl Fn() -> bool,
     ) -> bool {
-        let badges = || badges((world, facts), service, has_drifted());
+        let badges = || with_implied(badges((world, facts), service, has_drifted()));
         self.terms.iter().all(|term| {
             if let Some(subject) = &term.subject {
                 let found = is_searched(subject, service.image(), facts, &mut BTreeSet::new());

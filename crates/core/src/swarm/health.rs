@@ -8,6 +8,7 @@
 
 mod crashes;
 mod exits;
+mod loops;
 mod state;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -82,6 +83,16 @@ pub struct Health {
     pub crashes: Option<Box<CrashSeries>>,
     /// Set when the engine rolled the last update back automatically.
     pub engine_rolled_back: bool,
+    /// The most restarts that its policy allows, if a missing task has used them up and is not replaced.
+    pub gave_up: Option<u64>,
+    pub(crate) outlived_failures: bool,
+}
+
+impl Health {
+    /// Returns whether the service runs well again after several recent failures.
+    pub fn has_recovered(&self) -> bool {
+        self.state == HealthState::Ok && self.outlived_failures
+    }
 }
 
 /// The time after which a hold needs attention.
@@ -140,6 +151,8 @@ pub(crate) fn assess(
         restarted,
         crashes: if is_loud || restarted.is_some() { view.crashes().map(Box::new) } else { None },
         engine_rolled_back: service.is_rolled_back_by_engine(),
+        gave_up: if state == HealthState::Failing { view.gave_up() } else { None },
+        outlived_failures: restarted.is_some() && view.outlived_failures(),
     }
 }
 
@@ -185,6 +198,10 @@ impl<'a> HealthInput<'a> {
             let is_lost = self.tasks.iter().any(|task| self.is_lost(task));
             return if is_lost { HealthState::NodeDown } else { HealthState::Pending };
         }
+        // What the swarm gave up is in no loop any more.
+        if running < desired && self.gave_up().is_some() {
+            return HealthState::Failing;
+        }
         let update = self.service.update.as_ref().map(|update| &update.state);
         let is_paused = self.service.is_rollout_paused();
         // A pause stops the rollout, and not the tasks that it has started.
@@ -200,9 +217,7 @@ impl<'a> HealthInput<'a> {
         if running < desired && self.tasks.iter().any(|task| self.is_lost(task)) {
             return self.own_trouble().unwrap_or(HealthState::NodeDown);
         }
-        let exited = if running < desired { self.exited() } else { None };
-        // What the swarm gave up is in no loop any more.
-        if exited == Some(HealthState::Failing) || (running < desired && self.ended_server().is_some()) {
+        if running < desired && self.ended_server().is_some() {
             return HealthState::Failing;
         }
         if let Some(state) = self.loops(false) {
@@ -213,7 +228,10 @@ impl<'a> HealthInput<'a> {
             return HealthState::Failing;
         }
         // One end beside tasks that run is a replacement.
-        if let Some(state) = exited.filter(|_| running == 0 || self.exits_again()) {
+        if running < desired && self.exited() && (running == 0 || self.exits_again()) {
+            return HealthState::Restarting;
+        }
+        if let Some(state) = self.early_crashes() {
             return state;
         }
         let updating = update.is_some_and(UpdateState::is_in_progress);
@@ -315,32 +333,6 @@ impl<'a> HealthInput<'a> {
             let bad = tasks.iter().position(|task| task.state.is_failure() && self.is_current(task));
             !up && bad.is_some_and(|bad| !tasks[..bad].iter().any(|task| clears(task)))
         })
-    }
-
-    /// Returns the state of a service if a slot is in a loop: at least two of its tasks ended lately after they
-    /// had come up. Tasks that end within `LIVED` count as failures only; they count as a loop
-    /// once a new task runs, until it has outlived them, or at any time while the rollout `is_paused`.
-    fn loops(&self, is_paused: bool) -> Option<HealthState> {
-        self.slots.iter().filter_map(|tasks| self.slot_loop(tasks, is_paused)).min()
-    }
-
-    fn slot_loop(&self, tasks: &[&Task], is_paused: bool) -> Option<HealthState> {
-        let (mut ends, mut long_runs, mut has_failure) = (0, 0, false);
-        for task in tasks {
-            let ended = task.state == TaskState::Failed
-                || (task.state == TaskState::Complete && self.service.restart == RestartCondition::Any);
-            let (Some(created), Some(since)) = (task.created, task.since) else { continue };
-            if !ended || self.now.since(since) >= LOOP_WINDOW || !self.is_current(task) {
-                continue;
-            }
-            long_runs += u32::from(since.since(created) >= LIVED);
-            ends += 1;
-            has_failure |= task.state == TaskState::Failed;
-        }
-        let is_young = |task: &Task| task.since.is_some_and(|since| self.now.since(since) < RECOVERED);
-        let is_up = |task: &&Task| task.desired == TaskState::Running && self.is_running(task) && is_young(task);
-        let loops = long_runs >= 2 || (ends >= 2 && (is_paused || tasks.iter().any(is_up)));
-        loops.then_some(if has_failure { HealthState::CrashLoop } else { HealthState::Restarting })
     }
 
     /// Returns whether a task gets its image for longer than usual: the failures before it are not what holds it up.

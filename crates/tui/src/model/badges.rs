@@ -5,7 +5,7 @@ use pinnace_core::image::digest_of;
 use pinnace_core::image::registry::{Fact, Facts, LookupError, ResolvedImage};
 use pinnace_core::plan::check::running_image_checks;
 use pinnace_core::swarm::world::World;
-use pinnace_core::swarm::{GroupKey, HealthState, Service};
+use pinnace_core::swarm::{GroupKey, Health, HealthState, Service};
 
 /// A badge beside a service's image.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -26,6 +26,8 @@ pub enum Badge {
     RolledBack,
     /// A task that failed recently and was replaced.
     Restarted,
+    /// A service that runs well again after several recent failures.
+    Recovered,
     /// An image that is built on an older build of its base image.
     BaseOld,
     /// A tag without a digest: the next restart may bring another image.
@@ -34,7 +36,7 @@ pub enum Badge {
 
 impl Badge {
     /// All badges, in the order in which they stand beside an image.
-    pub(crate) const ALL: [Self; 10] = [
+    pub(crate) const ALL: [Self; 11] = [
         Self::Paused,
         Self::Returned,
         Self::Drifted,
@@ -43,6 +45,7 @@ impl Badge {
         Self::TagRemoved,
         Self::RolledBack,
         Self::Restarted,
+        Self::Recovered,
         Self::BaseOld,
         Self::ByTag,
     ];
@@ -59,6 +62,7 @@ impl Badge {
             Self::BaseOld => "base outdated",
             Self::RolledBack => "rolled back",
             Self::Restarted => "restarted",
+            Self::Recovered => "recovered",
             Self::ByTag => "tag only",
         }
     }
@@ -71,7 +75,9 @@ impl Badge {
             Self::TagRemoved => Some("the image itself is still in the registry"),
             Self::BaseOld => Some("its base image has a newer build"),
             Self::ByTag => Some("a restart may update it"),
-            Self::Paused | Self::Returned | Self::Drifted | Self::RolledBack | Self::Restarted => None,
+            Self::Paused | Self::Returned | Self::Drifted | Self::RolledBack | Self::Restarted | Self::Recovered => {
+                None
+            }
         }
     }
 }
@@ -93,11 +99,21 @@ pub(crate) fn badges((world, facts): (&World, &Facts), service: &Service, has_dr
     if health.is_some_and(|health| health.engine_rolled_back) {
         marks.push(Badge::RolledBack);
     }
-    if health.is_some_and(|health| health.restarted.is_some()) {
+    if health.is_some_and(Health::has_recovered) {
+        marks.push(Badge::Recovered);
+    } else if health.is_some_and(|health| health.restarted.is_some()) {
         marks.push(Badge::Restarted);
     }
     marks.sort();
     marks
+}
+
+/// Adds the badges that a filter finds, although they are not shown: a service that recovered has restarted too.
+pub(crate) fn with_implied(mut badges: Vec<Badge>) -> Vec<Badge> {
+    if badges.contains(&Badge::Recovered) {
+        badges.push(Badge::Restarted);
+    }
+    badges
 }
 
 /// Returns the badges about an image, from what the registry answered.

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use super::{HealthInput, LOOP_WINDOW};
+use super::{HealthInput, LOOP_WINDOW, RECOVERED};
 use crate::swarm::task::{TaskSlotKey, is_about_health, slot_key};
 use crate::swarm::{HealthCheck, RestartCondition, Service, Task, TaskState};
 use crate::text::size::memory;
@@ -216,6 +216,61 @@ const STEADY: Duration = Duration::from_secs(600);
 /// The time after the creation of a service within which its first tasks are made.
 const FIRST: Duration = Duration::from_secs(10);
 
+/// The least run time of a task that ran well, beside others that failed much sooner.
+const WELL: Duration = Duration::from_secs(20);
+
+/// Returns about how long an ended task ran: it was created before the restart delay.
+pub(super) fn run_time(service: &Service, task: &Task) -> Duration {
+    task.lifetime().saturating_sub(service.restart_delay)
+}
+
+/// Returns whether a crashed task, by its place in a slot, lived far longer than the failures after it or, while there are none,
+/// than the two before it. Tasks that leak live about equally long.
+fn ran_well(service: &Service, tasks: &[&Task], at: usize) -> bool {
+    let task = tasks[at];
+    let run = run_time(service, task);
+    if run < WELL || !is_crash(service, task) || task.message == "starting" {
+        return false;
+    }
+    let failed_run = |other: &&Task| {
+        let has_failed = (other.failed() || has_crashed(service, other)) && is_current(service, other);
+        has_failed.then(|| run_time(service, other))
+    };
+    let later = tasks[..at].iter().filter_map(failed_run).max();
+    let quick = later.or_else(|| tasks[at + 1..].iter().filter_map(failed_run).take(2).max());
+    quick.is_some_and(|quick| run >= quick * 3)
+}
+
+/// Returns the crashes of a slot since it last ran well, newest first.
+pub(super) fn last_crashes<'t>(service: &Service, tasks: &[&'t Task]) -> Vec<&'t Task> {
+    let mut crashes: Vec<&Task> = Vec::new();
+    for (at, task) in tasks.iter().copied().enumerate() {
+        if task.state == TaskState::Shutdown && run_time(service, task) >= RECOVERED {
+            break;
+        }
+        if !is_crash(service, task) {
+            continue;
+        }
+        let newest = crashes.first().and_then(|newest| newest.since);
+        if newest.zip(task.since).is_some_and(|(newest, end)| newest.since(end) >= LOOP_WINDOW) {
+            break;
+        }
+        crashes.push(task);
+        if ran_well(service, tasks, at) {
+            break;
+        }
+    }
+    crashes
+}
+
+/// Returns whether a task has run clearly longer than those that crashed before it, which are given newest first.
+pub(super) fn has_outlived(service: &Service, task: &Task, crashes: &[&Task], now: Time) -> bool {
+    // The first of several may have run for hours before the trouble began.
+    let repeated = crashes.iter().take(crashes.len().saturating_sub(1).max(1));
+    let longest = repeated.map(|crash| run_time(service, crash)).max().unwrap_or_default();
+    task.state == TaskState::Running && task.since.is_none_or(|since| now.since(since) >= RECOVERED.max(longest * 2))
+}
+
 /// The earliest time at which a service is known to have been in its present trouble.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct TroubleStart {
@@ -227,7 +282,14 @@ pub(crate) struct TroubleStart {
 /// Returns the beginning of what goes wrong with a service's tasks; `None` if they do not show it.
 /// `slots` has the tasks of each slot, newest first.
 pub(crate) fn trouble_start(service: &Service, slots: &[Vec<&Task>], now: Time) -> Option<TroubleStart> {
-    let starts: Vec<TroubleStart> = slots.iter().filter_map(|tasks| of_slot(service, tasks, now)).collect();
+    let troubled = slots.iter().filter(|tasks| {
+        !tasks.first().is_some_and(|newest| has_outlived(service, newest, &last_crashes(service, tasks), now))
+    });
+    let mut starts: Vec<TroubleStart> = troubled.filter_map(|tasks| of_slot(service, tasks, now)).collect();
+    if starts.is_empty() {
+        // A pause outlasts the failures that caused it.
+        starts.extend(slots.iter().filter_map(|tasks| of_slot(service, tasks, now)));
+    }
     let at = starts.iter().map(|start| start.at).min()?;
     Some(TroubleStart { at, is_least: starts.iter().any(|start| start.is_least) })
 }
@@ -235,7 +297,7 @@ pub(crate) fn trouble_start(service: &Service, slots: &[Vec<&Task>], now: Time) 
 /// Goes back from the newest task of a slot to the last one that ran well, or had another spec.
 fn of_slot(service: &Service, tasks: &[&Task], now: Time) -> Option<TroubleStart> {
     let mut began = None;
-    for task in tasks {
+    for (at, task) in tasks.iter().enumerate() {
         let ended_alone = task.state.is_failure() || is_crash(service, task);
         let ran_until = if ended_alone { task.since } else { Some(now) };
         let began_to_run = if ended_alone { task.created } else { task.since };
@@ -252,7 +314,7 @@ fn of_slot(service: &Service, tasks: &[&Task], now: Time) -> Option<TroubleStart
         }
         if ended_alone {
             began = task.since.or(began);
-            if is_steady {
+            if is_steady || ran_well(service, tasks, at) {
                 return began.map(|at| TroubleStart { at, is_least: false });
             }
         } else if task.state != TaskState::Running {
@@ -410,6 +472,11 @@ mod tests {
             // The engine forgot what was before the oldest crash.
             (vec![(Running, Running, 5, 3), crash(30), crash(60), crash(90)], Some((70, true))),
             (vec![crash(30), crash(60), (Failed, Shutdown, 9000, 90)], Some((90, false))),
+            // It crashed while it started, and then ran well for two minutes.
+            (vec![crash(30), (Failed, Shutdown, 150, 30), crash(170)], Some((30, false))),
+            (vec![(Failed, Shutdown, 150, 30), crash(170), crash(190)], Some((30, false))),
+            // It leaks.
+            (vec![(Failed, Shutdown, 150, 30), (Failed, Shutdown, 290, 150)], Some((150, true))),
             // The node of the newest attempt went down.
             (vec![(Pending, Running, 5, 5), (TaskState::Preparing, Shutdown, 9, 9), crash(60)], Some((40, true))),
             // An update or a drain stopped the task before.

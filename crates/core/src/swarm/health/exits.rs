@@ -1,25 +1,26 @@
-//! Tasks that ended with exit code 0 although they should run on: none failed, and yet they are missing.
+//! Tasks that ended with exit code 0 although they should run on: none failed, and yet they are missing. And tasks that
+//! used up their restarts, however they ended.
 
 use std::time::Duration;
 
 use super::crashes::has_crashed;
-use super::{HealthInput, HealthState, RECOVERED, STALLED, TaskError};
-use crate::swarm::{RestartCondition, Task, TaskState};
+use super::{HealthInput, RECOVERED, STALLED, TaskError};
+use crate::swarm::{RestartCondition, ServiceMode, Task, TaskState};
 use crate::time::span;
 
 /// The time by which the tasks of a one-shot that is never restarted may end apart.
 const UNEVEN: Duration = Duration::from_secs(3600);
 
 impl HealthInput<'_> {
-    /// Returns the state of a service whose tasks are missing because the newest ones ended with exit code 0; `None` if
-    /// they are missing for another reason.
-    pub(super) fn exited(&self) -> Option<HealthState> {
-        let exits = self.slots.iter().filter(|tasks| self.newest_exit(tasks).is_some());
-        let state = |tasks: &Vec<&Task>| match self.given_up(tasks) {
-            Some(_) => HealthState::Failing,
-            None => HealthState::Restarting,
-        };
-        exits.map(state).min()
+    /// Returns whether a task is missing because the newest one of its slot ended with exit code 0.
+    pub(super) fn exited(&self) -> bool {
+        self.slots.iter().any(|tasks| self.newest_exit(tasks).is_some())
+    }
+
+    /// Returns the number of restarts that a slot has used up.
+    pub(super) fn gave_up(&self) -> Option<u64> {
+        let task = self.slots.iter().find_map(|tasks| self.given_up(tasks))?;
+        Some(task.restart_limit.as_ref()?.attempts)
     }
 
     /// Returns whether two tasks of a slot ended with exit code 0.
@@ -59,7 +60,8 @@ impl HealthInput<'_> {
 
     /// Returns why the swarm no longer starts a task that ended with exit code 0: the engine has no error for that.
     pub(super) fn used_up_restarts(&self) -> Option<TaskError> {
-        let task = self.slots.iter().filter_map(|tasks| self.given_up(tasks)).max_by_key(|task| task.since)?;
+        let given_up = self.slots.iter().filter_map(|tasks| self.given_up(tasks));
+        let task = given_up.filter(|task| self.has_exited(task)).max_by_key(|task| task.since)?;
         let limit = task.restart_limit.as_ref()?;
         let restarts = if limit.attempts == 1 { "restart" } else { "restarts" };
         let within = if limit.window.is_zero() { String::new() } else { format!(" in {}", span(limit.window)) };
@@ -79,15 +81,22 @@ impl HealthInput<'_> {
         (self.has_exited(newest) && self.is_current(newest)).then_some(newest)
     }
 
-    /// Returns the newest task of a slot if it ended with exit code 0 and the swarm does not replace it any more.
-    fn given_up<'t>(&self, tasks: &[&'t Task]) -> Option<&'t Task> {
-        let newest =
-            self.newest_exit(tasks).filter(|newest| tasks.first().is_some_and(|first| first.id == newest.id))?;
-        let attempts = newest.restart_limit.as_ref()?.attempts;
+    /// Returns the newest task of a slot if it ended, and its restarts are used up.
+    pub(super) fn given_up<'t>(&self, tasks: &[&'t Task]) -> Option<&'t Task> {
+        let newest = *tasks.first()?;
+        let limit = newest.restart_limit.as_ref().filter(|limit| limit.attempts > 0)?;
+        let has_ended = |task: &Task| (task.state.is_failure() || self.has_exited(task)) && self.is_current(task);
+        if !has_ended(newest) || (self.service.mode == ServiceMode::Global && !self.is_given_up(newest)) {
+            return None;
+        }
+        let counts = |task: &Task| {
+            limit.window.is_zero()
+                || newest.since.zip(task.since).is_some_and(|(last, at)| last.since(at) <= limit.window)
+        };
         // The swarm replaces a task at once, but the successor may not have been read yet.
-        let ends = tasks.iter().filter(|task| has_crashed(self.service, task) && self.is_current(task)).count() as u64;
+        let ends = tasks.iter().filter(|task| has_ended(task) && counts(task)).count() as u64;
         let is_old = newest.since.is_some_and(|since| self.now.since(since) >= RECOVERED);
-        (ends > attempts || is_old).then_some(newest)
+        (ends > limit.attempts || is_old).then_some(newest)
     }
 }
 
@@ -97,7 +106,7 @@ mod tests {
 
     use super::*;
     use crate::sample;
-    use crate::swarm::{Health, RestartLimit, STUCK, Service, ServiceMode, assess};
+    use crate::swarm::{Health, HealthState, RestartLimit, STUCK, Service, assess};
     use crate::time::Time;
 
     /// Returns a task that ran for so many seconds, and ended with exit code 0 so many seconds ago.

@@ -3,7 +3,7 @@
 /// The state of a service; the order of the variants is by urgency, the most urgent first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum HealthState {
-    /// Tasks are missing because the newest ones failed, or ended and used up their restarts.
+    /// Tasks are missing because the newest ones failed, or ended and used up their restarts; or a new revision has just crashed.
     Failing,
     /// A crash loop: tasks start and fail again and again.
     CrashLoop,

@@ -104,6 +104,7 @@ fn known_as(badge: Badge) -> &'static str {
         Badge::TagMoved => "tag moved newer build update",
         Badge::BaseOld => "base outdated newer build update",
         Badge::Gone => "not found missing image gone",
+        Badge::Recovered => "recovered restarted",
         _ => badge.label(),
     }
 }
