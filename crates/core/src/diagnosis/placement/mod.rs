@@ -5,6 +5,7 @@
 //! from its nodes, services and tasks. What does not follow from them is not known, and is never called a fit.
 
 mod conditions;
+mod last_nodes;
 mod remedies;
 
 use std::cmp::Reverse;

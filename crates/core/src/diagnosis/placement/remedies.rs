@@ -2,7 +2,9 @@
 
 use std::mem::discriminant;
 
+use super::last_nodes::{LastNodes, demanded_id};
 use super::{JudgedNode, NodeVerdict, PlacementInput, is_global};
+use crate::diagnosis::cause::is_suspect_node;
 use crate::history::{TargetSearch, node_conditions, way_back};
 use crate::image::registry::Facts;
 use crate::image::short;
@@ -52,6 +54,22 @@ impl RemedyAction {
     }
 }
 
+/// A remedy with the nodes on which the task would then start; without any if that is open.
+struct Advice<'a> {
+    remedy: PlacementRemedy,
+    nodes: Vec<&'a JudgedNode<'a>>,
+}
+
+impl PlacementRemedy {
+    fn on<'a>(self, nodes: impl IntoIterator<Item = &'a JudgedNode<'a>>) -> Advice<'a> {
+        Advice { remedy: self, nodes: nodes.into_iter().collect() }
+    }
+
+    fn anywhere<'a>(self) -> Advice<'a> {
+        self.on([])
+    }
+}
+
 fn other(text: String, command: String) -> PlacementRemedy {
     PlacementRemedy { action: RemedyAction::Other, text, command }
 }
@@ -66,7 +84,12 @@ pub(super) fn find(input: &PlacementInput<'_>, judged: &[JudgedNode<'_>], has_no
         }
         _ => false,
     };
-    let search = RemedySearch { input, service: input.service, refused: judged.iter().filter(could_help).collect() };
+    let last = LastNodes::find(input);
+    let mut refused: Vec<_> = judged.iter().filter(could_help).collect();
+    refused.retain(|judged| !last.rejoined.contains_key(&judged.node.id));
+    refused.retain(|judged| last.has_data(judged.node) || !is_suspect_node(input.world, &judged.node.id));
+    refused.sort_by_key(|judged| !last.contains(judged.node));
+    let search = RemedySearch { input, service: input.service, refused, last };
     let mut found = Vec::new();
     found.extend(search.stop_first());
     found.extend(search.rollback());
@@ -82,18 +105,37 @@ pub(super) fn find(input: &PlacementInput<'_>, judged: &[JudgedNode<'_>], has_no
     if let Some(nearest) = search.nearest().filter(|nearest| found.is_empty() || search.is_only_way(nearest)) {
         found.push(search.obstacles(nearest));
     }
-    found
+    let leads_to_data = |advice: &Advice<'_>| advice.nodes.iter().any(|judged| search.last.has_data(judged.node));
+    if !found.iter().any(leads_to_data)
+        && let Some(judged) = search.refused().find(|judged| search.last.has_data(judged.node))
+    {
+        found.push(search.obstacles(judged));
+    }
+    found.sort_by_key(|advice| !leads_to_data(advice));
+    found.into_iter().map(|advice| search.with_caveats(advice)).collect()
 }
 
 struct RemedySearch<'a> {
     input: &'a PlacementInput<'a>,
     service: &'a Service,
-    /// The nodes that refuse a task which could run there, the nearest first.
+    /// The nodes that refuse a task which could run there: those where it ran last, and then the nearest first.
     refused: Vec<&'a JudgedNode<'a>>,
+    last: LastNodes<'a>,
 }
 
 impl<'a> RemedySearch<'a> {
-    /// Iterates over the refused nodes, the nearest first.
+    fn with_caveats(&self, advice: Advice<'_>) -> PlacementRemedy {
+        let Advice { remedy, nodes } = advice;
+        let mut sentences = vec![remedy.text];
+        sentences.extend(self.last.describe_data(&nodes));
+        for judged in nodes {
+            if self.last.has_data(judged.node) && is_suspect_node(self.input.world, &judged.node.id) {
+                sentences.push(format!("But tasks fail on {}: look into that first", judged.name));
+            }
+        }
+        PlacementRemedy { text: sentences.join(". "), ..remedy }
+    }
+
     fn refused(&self) -> impl Iterator<Item = &'a JudgedNode<'a>> {
         self.refused.iter().copied()
     }
@@ -114,7 +156,7 @@ impl<'a> RemedySearch<'a> {
     }
 
     /// Proposes the order stop-first if nothing but the service's own old task is in the way of the new one.
-    fn stop_first(&self) -> Option<PlacementRemedy> {
+    fn stop_first(&self) -> Option<Advice<'a>> {
         let service = self.service;
         let fits = |judged: &&JudgedNode<'_>| {
             let refusal = self.input.loads.refusal(judged.node, service, &service.places, OwnTasks::Leave);
@@ -133,7 +175,7 @@ impl<'a> RemedySearch<'a> {
             ),
             // Without new tasks, the engine stops the old one and leaves the one that waits pending (seen on 28.5).
             format!("docker service update --update-order stop-first --force {}", quoted(&service.name)),
-        ))
+        ).on(self.refused().filter(fits)))
     }
 
     /// Returns whether one more node could take a task: a constraint to one host rules that out.
@@ -152,7 +194,7 @@ impl<'a> RemedySearch<'a> {
     }
 
     /// Proposes a rollback if the platforms of the present image refuse nodes that those of the former one admit.
-    fn rollback(&self) -> Option<PlacementRemedy> {
+    fn rollback(&self) -> Option<Advice<'a>> {
         let service = self.service;
         self.refused().find(|judged| judged.refusals.contains(&Refusal::Platform))?;
         let (world, facts) = (self.input.world, Facts::default());
@@ -164,16 +206,19 @@ impl<'a> RemedySearch<'a> {
         };
         let nodes = names(self.refused().filter(fits))?;
         let image = clean(&short(&target.places.image));
-        Some(PlacementRemedy {
-            action: RemedyAction::Rollback,
-            text: format!("roll back to {image}: it is built for the platform of {nodes}"),
-            command: format!("pinnace rollback {}", quoted(&service.name)),
-        })
+        Some(
+            PlacementRemedy {
+                action: RemedyAction::Rollback,
+                text: format!("roll back to {image}: it is built for the platform of {nodes}"),
+                command: format!("pinnace rollback {}", quoted(&service.name)),
+            }
+            .on(self.refused().filter(fits)),
+        )
     }
 
     /// Proposes the engine's own rollback if the last update changed the placement, and nothing refused some node before.
     /// A plan of pinnace does not restore constraints and reservations.
-    fn last_update(&self) -> Option<PlacementRemedy> {
+    fn last_update(&self) -> Option<Advice<'a>> {
         let service = self.service;
         let (rules, places) = (service.previous_placement.as_ref()?, service.previous.as_ref()?);
         let before = Service { constraints: rules.constraints.clone(), needs: rules.needs.clone(), ..service.clone() };
@@ -190,65 +235,83 @@ impl<'a> RemedySearch<'a> {
                 "undo the last update: it changed what the service needs, and before it nothing refused {nodes}{also}"
             ),
             format!("docker service update --rollback {}", quoted(&service.name)),
-        ))
+        ).on(self.refused().filter(fits)))
     }
 
-    fn other_image(&self) -> Option<PlacementRemedy> {
+    fn other_image(&self) -> Option<Advice<'a>> {
         let nodes: Vec<_> = self.refused_only(|refusal| *refusal == Refusal::Platform).collect();
         let mut platforms: Vec<String> = nodes.iter().map(|judged| judged.node.platform.to_string()).collect();
         platforms.sort();
         platforms.dedup();
-        let names = names(nodes.into_iter())?;
+        let names = names(nodes.iter().copied())?;
         let service = self.service;
         let group = GroupKey::of(service);
         let member = if group.kind == GroupKind::Service { String::new() } else { format!("{}=", member_of(service)) };
-        Some(PlacementRemedy {
-            action: RemedyAction::PinImage,
-            text: format!("pin an image that is built for {} ({names})", platforms.join(", ")),
-            command: format!("pinnace plan {} --pin {}", quoted(&group.to_string()), quoted(&format!("{member}IMAGE"))),
-        })
+        Some(
+            PlacementRemedy {
+                action: RemedyAction::PinImage,
+                text: format!("pin an image that is built for {} ({names})", platforms.join(", ")),
+                command: format!(
+                    "pinnace plan {} --pin {}",
+                    quoted(&group.to_string()),
+                    quoted(&format!("{member}IMAGE"))
+                ),
+            }
+            .on(nodes),
+        )
     }
 
-    /// Proposes the nodes that would fit if they took tasks; one that is down only if no other would.
-    fn active_nodes(&self) -> Vec<PlacementRemedy> {
-        let nodes: Vec<_> = self.refused_only(|refusal| *refusal == Refusal::Unavailable).collect();
-        let ready: Vec<_> = nodes.iter().filter(|judged| judged.node.state == NodeState::Ready).take(MOST).collect();
-        if ready.is_empty() {
-            let back = |names| format!("bring {names} back: nothing else refuses the task there");
-            return names(nodes.into_iter()).map(|names| other(back(names), String::new())).into_iter().collect();
+    /// Proposes the nodes that would fit if they took tasks; one that is down only if no other would, or it has the data.
+    fn active_nodes(&self) -> Vec<Advice<'a>> {
+        let nodes = self.refused_only(|refusal| *refusal == Refusal::Unavailable);
+        let (ready, mut down): (Vec<_>, Vec<_>) = nodes.partition(|judged| judged.node.state == NodeState::Ready);
+        if !ready.is_empty() || down.iter().any(|judged| self.last.has_data(judged.node)) {
+            down.retain(|judged| self.last.has_data(judged.node));
         }
         let mut found = Vec::new();
-        for judged in ready {
+        if let Some(names) = names(down.iter().copied()) {
+            let text = format!("bring {names} back: nothing else refuses the task there");
+            found.push(other(text, String::new()).on(down));
+        }
+        for judged in ready.into_iter().take(MOST) {
             let condition =
                 node_conditions(self.input.world, judged.node).into_iter().find(|one| one.since().is_some());
             let known = condition.map(|condition| condition.describe(self.input.world.heard.unwrap_or_default()));
             let why = known.unwrap_or_else(|| judged.node.standing().to_owned());
-            found.push(PlacementRemedy {
-                action: RemedyAction::ActivateNode(judged.node.id.clone()),
-                text: format!("activate {}: it is {why}, and nothing else refuses the task there", judged.name),
-                command: format!("docker node update --availability active {}", node_argument(judged)),
-            });
+            found.push(
+                PlacementRemedy {
+                    action: RemedyAction::ActivateNode(judged.node.id.clone()),
+                    text: format!("activate {}: it is {why}, and nothing else refuses the task there", judged.name),
+                    command: format!("docker node update --availability active {}", node_argument(judged)),
+                }
+                .on([judged]),
+            );
         }
         found
     }
 
-    fn constraints(&self) -> Vec<PlacementRemedy> {
+    fn constraints(&self) -> Vec<Advice<'a>> {
         let service = self.service;
         let name = quoted(&service.name);
         let impossible = impossible(service, &self.input.world.nodes);
-        let mut found: Vec<PlacementRemedy> = Vec::new();
+        let mut found: Vec<Advice<'a>> = Vec::new();
+        let replace = |old: &str, new: &str| {
+            format!("docker service update --constraint-rm {} --constraint-add {} {name}", quoted(old), quoted(new))
+        };
         for (constraint, spelling) in &impossible {
             let Some(spelling) = spelling else { continue };
-            found.push(other(
-                format!(
-                    "write `{spelling}` instead of `{constraint}`: the engine compares the text that a node reports"
-                ),
-                format!(
-                    "docker service update --constraint-rm {} --constraint-add {} {name}",
-                    quoted(constraint),
-                    quoted(spelling)
-                ),
-            ));
+            let text = format!(
+                "write `{spelling}` instead of `{constraint}`: the engine compares the text that a node reports"
+            );
+            found.push(other(text, replace(constraint, spelling)).anywhere());
+        }
+        for constraint in &service.constraints {
+            if let Some(node) = demanded_id(constraint).and_then(|id| self.last.rejoined.get(id))
+                && let Some(judged) = self.refused().find(|judged| judged.node.id == node.id)
+            {
+                let text = format!("name the new id of {} in the constraint: it has rejoined the swarm", node.hostname);
+                found.push(other(text, replace(constraint, &format!("node.id=={}", node.id))).on([judged]));
+            }
         }
         if !found.is_empty() {
             return found;
@@ -260,28 +323,44 @@ impl<'a> RemedySearch<'a> {
             });
             let labels: Vec<String> = labels.collect();
             let options: Vec<_> = labels.iter().map(|label| format!("--label-add {}", quoted(label))).collect();
-            found.push(other(
-                format!("if {} is meant for it, add the label {}", judged.name, labels.join(", ")),
-                format!("docker node update {} {}", options.join(" "), node_argument(judged)),
-            ));
+            let (labels, host) = (labels.join(", "), &judged.name);
+            let update = format!("docker node update {}", options.join(" "));
+            // A command that can be pasted must not guess where the data is.
+            if self.last.is_data_unlocated() && self.input.world.nodes.len() > 1 {
+                let text = format!("add the label {labels} to the node that has its data");
+                return vec![other(text, format!("{update} NODE")).anywhere()];
+            }
+            let text = if self.last.has_rejoined(judged.node) {
+                format!("add the label {labels} to {host}: it has rejoined the swarm, and lost its labels")
+            } else if self.last.contains(judged.node) {
+                format!("add the label {labels} to {host}, where the task ran last")
+            } else {
+                format!("if {host} is meant for it, add the label {labels}")
+            };
+            found.push(other(text, format!("{update} {}", node_argument(judged))).on([judged]));
             return found;
         }
         for (constraint, _) in &impossible {
-            found.push(other(
-                format!("no node satisfies {constraint}: correct it, or bring the node that it means back"),
-                String::new(),
-            ));
+            found.push(
+                other(
+                    format!("no node satisfies {constraint}: correct it, or bring the node that it means back"),
+                    String::new(),
+                )
+                .anywhere(),
+            );
         }
         if found.is_empty() && self.input.world.candidates(service).is_empty() {
             let all = service.constraints.join(" and ");
-            found.push(other(format!("no node satisfies {all} at once: correct or remove one"), String::new()));
+            found.push(
+                other(format!("no node satisfies {all} at once: correct or remove one"), String::new()).anywhere(),
+            );
         }
         found
     }
 
     /// Proposes the node with the smallest shortage, and names who reserves most of what is short there. If no node is
     /// large enough, nothing can be freed.
-    fn resources(&self) -> Option<PlacementRemedy> {
+    fn resources(&self) -> Option<Advice<'a>> {
         let only = || self.refused_only(|refusal| matches!(refusal, Refusal::Resources(_)));
         let large = only().find(|judged| self.is_large(judged));
         let judged = large.or_else(|| only().next())?;
@@ -314,11 +393,11 @@ impl<'a> RemedySearch<'a> {
         } else {
             format!("{lower}: no node that it may use is large enough, even without other tasks")
         };
-        Some(other(text, command))
+        Some(other(text, command).on([judged]))
     }
 
     /// Proposes to free the ports that other services have, else to do without the service's own second use of them.
-    fn ports(&self) -> Option<PlacementRemedy> {
+    fn ports(&self) -> Option<Advice<'a>> {
         let own = &self.service.id;
         let only = || self.refused_only(|refusal| matches!(refusal, Refusal::HostModePort(_)));
         let users = |judged: &JudgedNode<'_>| -> Vec<(String, &ServiceId)> {
@@ -331,7 +410,7 @@ impl<'a> RemedySearch<'a> {
                 let user = self.input.world.services.get(id).map_or(id.as_str(), |user| &user.name);
                 format!("free port {port} on {}: {user} uses it", judged.name)
             });
-            return Some(other(free.collect::<Vec<_>>().join("; "), String::new()));
+            return Some(other(free.collect::<Vec<_>>().join("; "), String::new()).on([judged]));
         }
         let is_leaving = |judged: &&JudgedNode<'_>| self.input.loads.tasks(judged.node, self.service) == 0;
         let judged = only().find(is_leaving).or_else(|| only().next())?;
@@ -345,28 +424,31 @@ impl<'a> RemedySearch<'a> {
         } else {
             format!("run fewer tasks: each node has port {port} only once")
         };
-        Some(other(text, String::new()))
+        Some(other(text, String::new()).on(is_leaving(&judged).then_some(judged)))
     }
 
-    fn maximum(&self) -> Option<PlacementRemedy> {
+    fn maximum(&self) -> Option<Advice<'a>> {
         self.refused_only(|refusal| matches!(refusal, Refusal::MaxPerNode(_))).next()?;
         let (service, most) = (self.service, self.service.needs.max_per_node);
         let tasks = if most == 1 { "1 task" } else { &format!("{most} tasks") };
         let add = if self.takes_new_nodes() { "add a node, or " } else { "" };
-        Some(other(
-            format!("{add}raise its maximum of {tasks} per node"),
-            format!("docker service update --replicas-max-per-node {} {}", most + 1, quoted(&service.name)),
-        ))
+        Some(
+            other(
+                format!("{add}raise its maximum of {tasks} per node"),
+                format!("docker service update --replicas-max-per-node {} {}", most + 1, quoted(&service.name)),
+            )
+            .anywhere(),
+        )
     }
 
-    fn plugins(&self) -> Option<PlacementRemedy> {
+    fn plugins(&self) -> Option<Advice<'a>> {
         let judged = self.refused_only(|refusal| matches!(refusal, Refusal::Plugin(_))).next()?;
         let missing = judged.refusals.iter().filter_map(|refusal| match refusal {
             Refusal::Plugin((kind, name)) => Some(format!("{} plugin {name}", kind.to_lowercase())),
             _ => None,
         });
         let missing: Vec<_> = missing.collect();
-        Some(other(format!("install the {} on {}", missing.join(" and the "), judged.name), String::new()))
+        Some(other(format!("install the {} on {}", missing.join(" and the "), judged.name), String::new()).on([judged]))
     }
 
     /// Returns the node that is easiest to make fit. One that a constraint excludes by its name, role or platform is never
@@ -396,7 +478,7 @@ impl<'a> RemedySearch<'a> {
     }
 
     /// Names everything that refuses a node.
-    fn obstacles(&self, judged: &JudgedNode<'_>) -> PlacementRemedy {
+    fn obstacles(&self, judged: &'a JudgedNode<'a>) -> Advice<'a> {
         let describe = |refusal: &Refusal| match refusal {
             Refusal::Unavailable => format!("{refusal} ({})", judged.node.standing()),
             Refusal::Resources(_) if !self.is_large(judged) => {
@@ -416,7 +498,9 @@ impl<'a> RemedySearch<'a> {
             _ => refusal.to_string(),
         };
         let reasons: Vec<String> = judged.refusals.iter().map(describe).collect();
-        other(format!("{} is the nearest: {}", judged.name, reasons.join("; ")), String::new())
+        let role =
+            if self.last.has_data(judged.node) { "ran the task last, and refuses it now" } else { "is the nearest" };
+        other(format!("{} {role}: {}", judged.name, reasons.join("; ")), String::new()).on([judged])
     }
 }
 

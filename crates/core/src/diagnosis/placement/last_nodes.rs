@@ -1,0 +1,223 @@
+//! The nodes on which waiting tasks ran last, which is where their local data is.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use super::{JudgedNode, PlacementInput};
+use crate::journal::ExternalEventKind;
+use crate::swarm::id::NodeId;
+use crate::swarm::world::World;
+use crate::swarm::{Node, NodeState, Task, TaskState, share_slot, tasks_by_slot};
+use crate::text::name_list::join_names;
+use crate::text::sanitize::clean;
+
+/// The time after the creation of a service within which its first tasks are made.
+const FIRST: Duration = Duration::from_secs(1);
+const NAMED: usize = 3;
+
+pub(super) struct LastNodes<'a> {
+    input: &'a PlacementInput<'a>,
+    /// The ids that they have now.
+    ids: BTreeSet<NodeId>,
+    /// Those that joined the swarm anew, by their former ids.
+    pub(super) rejoined: BTreeMap<NodeId, &'a Node>,
+}
+
+impl<'a> LastNodes<'a> {
+    pub(super) fn find(input: &'a PlacementInput<'a>) -> Self {
+        let (world, service) = (input.world, input.service);
+        let mut former: Vec<NodeId> = Vec::new();
+        for tasks in tasks_by_slot(service, world.tasks(&service.id)) {
+            let Some(last) = tasks.into_iter().find(|task| has_run(task)) else { continue };
+            // A global service that no node may run has no waiting task.
+            if input.waiting.is_empty() || input.waiting.iter().any(|task| share_slot(service, task, last)) {
+                former.extend(last.node.clone());
+            }
+        }
+        if former.is_empty() {
+            // The engine forgets the tasks of a node that is gone, but the constraints may still point to it.
+            former.extend(service.constraints.iter().map(String::as_str).filter_map(demanded_id).map(NodeId::from));
+            if let [only] = world.candidates(service).as_slice() {
+                former.push(only.id.clone());
+            }
+            former.retain(|id| successor(world, id).is_some());
+        }
+        let (mut ids, mut rejoined) = (BTreeSet::new(), BTreeMap::new());
+        for id in former {
+            if let Some(node) = successor(world, &id) {
+                ids.insert(node.id.clone());
+                rejoined.insert(id, node);
+            } else {
+                ids.insert(id);
+            }
+        }
+        Self { input, ids, rejoined }
+    }
+
+    pub(super) fn contains(&self, node: &Node) -> bool {
+        self.ids.contains(&node.id)
+    }
+
+    pub(super) fn has_rejoined(&self, node: &Node) -> bool {
+        self.rejoined.values().any(|other| other.id == node.id)
+    }
+
+    pub(super) fn has_data(&self, node: &Node) -> bool {
+        self.contains(node) && self.is_data_at_stake()
+    }
+
+    /// Returns whether there is local data, and no node of the swarm is known to have it.
+    pub(super) fn is_data_unlocated(&self) -> bool {
+        self.is_data_at_stake() && !self.ids.iter().any(|id| self.input.world.nodes.contains_key(id))
+    }
+
+    fn is_data_at_stake(&self) -> bool {
+        let PlacementInput { service, waiting, .. } = self.input;
+        let is_first =
+            |task: &&Task| task.created.zip(service.created).is_some_and(|(task, service)| task.since(service) < FIRST);
+        let never_ran = self.ids.is_empty() && !waiting.is_empty() && waiting.iter().all(is_first);
+        !never_ran && !service.needs.local_data.is_empty()
+    }
+
+    /// Says what a start on one of these nodes means for the local data; without any, the task may start anywhere.
+    pub(super) fn describe_data(&self, nodes: &[&JudgedNode<'_>]) -> Option<String> {
+        if !self.is_data_at_stake() {
+            return None;
+        }
+        let PlacementInput { world, service, .. } = self.input;
+        let data = clean(&service.needs.local_data.join(", "));
+        // A machine that rejoined may have been installed anew.
+        let is = if self.rejoined.is_empty() { "is" } else { "is likely" };
+        if !nodes.is_empty() && nodes.iter().all(|judged| self.contains(judged.node)) {
+            return Some(format!("Its data ({data}) {is} there"));
+        }
+        let hosts: Vec<&str> =
+            self.ids.iter().map(|id| hostname(world, id).unwrap_or("a node that was removed")).collect();
+        let place = if hosts.is_empty() {
+            format!("It is not known which node has its data ({data})")
+        } else {
+            format!("Its data ({data}) {is} on {}", clean(&join_names(&hosts, NAMED)))
+        };
+        Some(format!("{place}: on any other node it would start without the data"))
+    }
+}
+
+fn has_run(task: &Task) -> bool {
+    match task.state {
+        TaskState::Running | TaskState::Complete => true,
+        // The engine rejects a running task when its node loses a label.
+        TaskState::Rejected => task.error.contains("no longer meets constraints"),
+        TaskState::Failed => !task.error.contains("starting container failed"),
+        _ => task.state.is_over() && (task.exit_code.is_some() || task.container.is_some()),
+    }
+}
+
+/// Returns the host name of a node; that of a removed one is known only if this machine saw an event of it.
+fn hostname<'w>(world: &'w World, node: &NodeId) -> Option<&'w str> {
+    if let Some(node) = world.nodes.get(node) {
+        return Some(&node.hostname);
+    }
+    world.events().iter().rev().find_map(|event| match &event.what {
+        ExternalEventKind::Node { id, name, .. } if id == node => Some(name.as_str()),
+        _ => None,
+    })
+}
+
+/// Returns the only ready node with the host name of one that is down or removed.
+fn successor<'w>(world: &'w World, id: &NodeId) -> Option<&'w Node> {
+    if world.nodes.get(id).is_some_and(|node| node.state != NodeState::Down) {
+        return None;
+    }
+    let name = hostname(world, id)?;
+    let mut namesakes = world.nodes.values().filter(|node| node.hostname == name && node.state == NodeState::Ready);
+    let first = namesakes.next()?;
+    namesakes.next().is_none().then_some(first)
+}
+
+/// Returns the id in a constraint `node.id==ID`.
+pub(super) fn demanded_id(constraint: &str) -> Option<&str> {
+    let (key, id) = constraint.split_once("==")?;
+    key.trim().eq_ignore_ascii_case("node.id").then_some(id.trim())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::diagnose;
+    use super::*;
+    use crate::journal::ExternalEvent;
+    use crate::sample;
+    use crate::swarm::Availability;
+    use crate::swarm::world::Observation;
+
+    const LABEL: &str = "node.labels.db==yes";
+    const WITHOUT: &str = "on any other node it would start without the data";
+
+    /// Returns the remedies, each with its command, for a service with a volume whose task ran on `b`, if that is still known.
+    fn advice(constraint: &str, nodes: Vec<Node>, has_history: bool) -> Vec<String> {
+        let mut service = sample::service("db", "r/db:1");
+        service.constraints = vec![constraint.to_owned()];
+        service.needs.local_data = vec!["keys".to_owned()];
+        let mut tasks = vec![Task { node: None, ..sample::task("waits", &service, "a", TaskState::Pending, 5) }];
+        if has_history {
+            let error = "assigned node no longer meets constraints".into();
+            tasks.push(Task {
+                desired: TaskState::Shutdown,
+                error,
+                ..sample::task("ran", &service, "b", TaskState::Rejected, 9)
+            });
+        }
+        let what =
+            ExternalEventKind::Node { id: "b-id".into(), name: "b".into(), condition: "down".into(), revision: None };
+        let event = ExternalEvent { at: sample::NOW, engine_at: None, is_seen_time: true, by: String::new(), what };
+        let mut world = World::default();
+        world.apply(Observation::Events(vec![event]), sample::NOW);
+        world.apply(Observation::Nodes(nodes), sample::NOW);
+        world.apply(Observation::Services(vec![service.clone()]), sample::NOW);
+        world.apply(Observation::Tasks { service: service.id.clone(), tasks }, sample::NOW);
+        diagnose(&world, &service).remedies.iter().map(|one| format!("{} | {}", one.text, one.command)).collect()
+    }
+
+    fn down() -> Node {
+        Node { state: NodeState::Down, labels: [("db".to_owned(), "yes".to_owned())].into(), ..sample::node("b") }
+    }
+
+    #[test]
+    fn a_lost_label_goes_back_to_the_node_with_the_data() {
+        let nodes = vec![sample::node("a"), sample::node("b")];
+        let found = advice(LABEL, nodes.clone(), true);
+        assert!(found[0].ends_with("Its data (keys) is there | docker node update --label-add db=yes b"), "{found:?}");
+        let found = advice(LABEL, nodes, false);
+        assert!(found[0].contains(WITHOUT) && found[0].ends_with("db=yes NODE"), "{found:?}");
+    }
+
+    #[test]
+    fn another_node_comes_second_and_with_a_warning() {
+        let drained = |name| Node { availability: Availability::Drain, ..sample::node(name) };
+        for (constraint, nodes, first) in [
+            (LABEL, vec![sample::node("a"), down()], "bring b back"),
+            ("node.role==manager", vec![drained("a"), down()], "bring b back"),
+            ("node.role==manager", vec![drained("a"), drained("b")], "activate b"),
+            (LABEL, vec![sample::node("a"), drained("b")], "b ran the task last"),
+        ] {
+            let found = advice(constraint, nodes, true);
+            assert!(found[0].starts_with(first) && found[0].contains("is there"), "{found:?}");
+            assert!(found[1].contains(&format!("is on b: {WITHOUT}")), "{found:?}");
+        }
+    }
+
+    #[test]
+    fn a_node_that_rejoined_is_known_by_its_name() {
+        for (constraint, old, has_history, command) in [
+            (LABEL, Some(down()), true, "--label-add db=yes new-id"),
+            (LABEL, Some(down()), false, "--label-add db=yes new-id"),
+            (LABEL, None, true, "--label-add db=yes b"),
+            ("node.id==b-id", Some(down()), true, "--constraint-add node.id==new-id db"),
+            ("node.id==b-id", None, false, "--constraint-add node.id==new-id db"),
+        ] {
+            let mut nodes = vec![sample::node("a"), Node { id: "new-id".into(), ..sample::node("b") }];
+            nodes.extend(old);
+            let found = advice(constraint, nodes, has_history);
+            assert!(found.len() == 1 && found[0].contains("rejoined") && found[0].ends_with(command), "{found:?}");
+        }
+    }
+}
