@@ -82,7 +82,8 @@ pub async fn read_timeline(
 ) -> Result<(), Failure> {
     let entries = timeline(world, scope);
     let unread = entries.iter().filter_map(TimelineEntry::change).filter(|change| change.record.is_none());
-    let missing = unread.map(|change| FactQuery::Record(change.slot.change.clone())).collect();
+    let records = unread.map(|change| FactQuery::Record(change.slot.change.clone()));
+    let missing = records.chain((!world.knows_service_events()).then_some(FactQuery::EngineEvents)).collect();
     session.cluster.learn(&missing, world, &mut Facts::default()).await?;
     let (cluster, swarm) = (&session.cluster, world.engine.swarm.clone());
     let now = cluster.docker.clock().now();

@@ -4,6 +4,7 @@ mod cut_off_leader;
 mod health_checks;
 mod image_search;
 mod logs;
+mod remembered_events;
 mod service_states;
 mod simulated;
 mod ssh;

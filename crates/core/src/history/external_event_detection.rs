@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use serde_json::Value;
 
+use super::remembered_events;
 use super::service_update::{ServiceUpdate, TOLERANCE};
 use crate::image::registry::FactQuery;
 use crate::journal::{
@@ -54,6 +55,7 @@ pub(crate) fn search_events(world: &World, known: &[ExternalEvent], now: Time) -
         }
     }
     found.extend(world.former_services().iter().flat_map(|former| of_former(world, &known, former)));
+    found.extend(remembered_events::untold(world, &known, &found));
     found.sort_by_key(|event| event.at);
     found.retain(|event| !known.has(event));
     EventSearch { events: found, queries }

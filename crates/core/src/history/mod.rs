@@ -17,6 +17,7 @@ mod newest_deploy;
 mod node_condition;
 mod pins_in_force;
 pub mod recording;
+mod remembered_events;
 pub mod returned;
 mod revision;
 mod revision_list;

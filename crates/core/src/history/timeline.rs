@@ -221,6 +221,7 @@ impl<'a> TimelineEntry<'a> {
                     ServiceAction::Created if image.is_empty() => format!("{}its first image is not known", of(member)),
                     ServiceAction::Created => format!("{}with {}", of(member), without_digest(image)),
                     ServiceAction::Edited => format!("{}{earlier}{}", of(member), describe_edits(edits)),
+                    ServiceAction::Removed if image.is_empty() => format!("{}its image is not known", of(member)),
                     ServiceAction::Removed => format!("{}{earlier}its image was {}", of(member), without_digest(image)),
                 },
                 ExternalEventKind::EngineRolledBack { member, to, .. } => {

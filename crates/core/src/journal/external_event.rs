@@ -297,7 +297,7 @@ impl ExternalEvent {
         }
     }
 
-    fn is_removal(&self) -> bool {
+    pub(crate) fn is_removal(&self) -> bool {
         matches!(self.what, ExternalEventKind::Service { action: ServiceAction::Removed, .. })
     }
 
@@ -333,6 +333,15 @@ impl<'a> KnownEvents<'a> {
     /// Returns the newest known event about an aspect of a service, by its id.
     pub(crate) fn newest(&self, aspect: EventAspect, service: &str) -> Option<&'a ExternalEvent> {
         self.newest.get(&(aspect, service)).copied()
+    }
+
+    pub(crate) fn all(&self) -> &'a [ExternalEvent] {
+        self.all
+    }
+
+    /// Returns whether an event of that time is too old to be held, so that it would be found again and again.
+    pub(crate) fn would_drop(&self, at: Time) -> bool {
+        self.all.iter().nth_back(MOST - 1).is_some_and(|oldest| at <= oldest.at)
     }
 
     /// Returns when an earlier service of the same name was removed last, by this machine's clock.

@@ -129,10 +129,14 @@ impl Docker {
     pub async fn events(&self, since: Option<i64>) -> Result<EventStream, DockerError> {
         let filter = filters(&[("scope", &["swarm"]), ("type", &["service", "node", "config"])]);
         let since = since.map(|since| format!("&since={since}")).unwrap_or_default();
+        self.open_events(&format!("{filter}{since}"), LongRequest::Following).await
+    }
+
+    pub(super) async fn open_events(&self, query: &str, kind: LongRequest) -> Result<EventStream, DockerError> {
         let what = "following events";
-        let path = format!("/events?{filter}{since}");
+        let path = format!("/events?{query}");
         let open = async {
-            let turn = self.http().long_turn(LongRequest::Following).await;
+            let turn = self.http().long_turn(kind).await;
             Ok((self.get_stream(what, &path).await?, turn))
         };
         let (body, turn) =

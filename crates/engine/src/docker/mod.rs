@@ -30,6 +30,7 @@ mod pull_job;
 mod read;
 mod restore;
 mod rollback_pace;
+mod service_events;
 mod service_lists;
 mod service_update;
 mod spec_fields;

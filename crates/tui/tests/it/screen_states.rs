@@ -273,7 +273,8 @@ fn query_answer(condition: Condition, cluster: ClusterId, want: FactQuery) -> Op
         | FactQuery::Journal
         | FactQuery::ExternalDeploys(_)
         | FactQuery::Database(_)
-        | FactQuery::Network(_) => return None,
+        | FactQuery::Network(_)
+        | FactQuery::EngineEvents => return None,
     };
     Some(Msg::QueryAnswered { cluster, learned })
 }

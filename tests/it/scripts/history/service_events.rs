@@ -149,3 +149,33 @@ async fn the_timeline_reads_the_changes_that_may_have_edited_a_service() {
     desk.press("v");
     desk.wait("the edit", 10, |text| text.contains("a: maybe earlier: 1 replica → 0 replicas")).await;
 }
+
+#[tokio::test(start_paused = true)]
+async fn removals_and_scalings_that_nobody_watched_are_told_once() {
+    let swarm = swarm();
+    let operator = swarm.at("node-1");
+    operator.run(&["scale", "db-proxy=4", "--settle", "0"]).await.exit(0);
+    for count in [0, 2] {
+        tokio::time::sleep(Duration::from_secs(30)).await;
+        scale(&swarm, "db-proxy", count);
+    }
+    tokio::time::sleep(Duration::from_secs(30)).await;
+    swarm.sim.with(|world| {
+        world.remove_service("shop_b").unwrap();
+    });
+    tokio::time::sleep(Duration::from_secs(30)).await;
+    let mut desk = Desk::open(&swarm.at("node-2"), (120, 40));
+    desk.wait("the first screen", 10, |text| text.contains("db-proxy")).await;
+    desk.press("v");
+    desk.wait("the removal", 10, |text| text.contains("b: its image is not known")).await;
+    desk.hang_up().await;
+    let all = [
+        row("scaled", "db-proxy: 4 replicas → 0 replicas"),
+        row("scaled", "db-proxy: maybe earlier: 0 replicas → 2 replicas"),
+        row("removed", "b: its image is not known"),
+    ];
+    assert_eq!(events(&operator).await, all);
+    assert_eq!(events(&operator).await, all, "the local log has them now");
+    let report = operator.run(&["report"]).await.out;
+    assert!(report.contains("b: its image is not known"), "{report}");
+}

@@ -33,6 +33,8 @@ pub enum FactQuery {
     ExternalDeploys(GroupKey),
     /// The name of a network, by its id.
     Network(String),
+    /// The recent events of services that the engine remembers.
+    EngineEvents,
     /// What a database says about itself.
     Database(crate::swarm::databases::DatabaseQuery),
     /// The operator's credentials for a registry, by its host.
@@ -74,6 +76,7 @@ impl FactQuery {
                 | Self::Journal
                 | Self::ExternalDeploys(_)
                 | Self::Network(_)
+                | Self::EngineEvents
                 | Self::Database(_)
         )
     }

@@ -377,7 +377,8 @@ impl Facts {
                 | FactQuery::Record(_)
                 | FactQuery::Journal
                 | FactQuery::ExternalDeploys(_)
-                | FactQuery::Network(_)) => {
+                | FactQuery::Network(_)
+                | FactQuery::EngineEvents) => {
                     self.swarm.insert(want, Fact::Pending);
                 }
             }
@@ -425,7 +426,8 @@ impl Facts {
             | FactQuery::Record(_)
             | FactQuery::Journal
             | FactQuery::ExternalDeploys(_)
-            | FactQuery::Network(_) => match self.swarm.get(want) {
+            | FactQuery::Network(_)
+            | FactQuery::EngineEvents => match self.swarm.get(want) {
                 Some(Fact::Failed { at, .. }) => now.since(*at) >= PAUSE,
                 Some(_) => false,
                 None => true,

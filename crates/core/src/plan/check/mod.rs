@@ -206,7 +206,8 @@ pub(crate) fn is_answered(want: &FactQuery, facts: &Facts) -> bool {
         | FactQuery::Record(_)
         | FactQuery::Journal
         | FactQuery::ExternalDeploys(_)
-        | FactQuery::Network(_) => false,
+        | FactQuery::Network(_)
+        | FactQuery::EngineEvents => false,
     }
 }
 

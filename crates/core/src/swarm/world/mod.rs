@@ -11,6 +11,7 @@ mod histories;
 mod observation;
 mod other_edits;
 mod seen_crashes;
+mod service_events;
 mod services;
 mod task_memory;
 
@@ -43,6 +44,7 @@ pub(crate) use former_services::NodeEdit;
 pub(crate) use former_services::{FormerService, Removal};
 pub use observation::Observation;
 pub use other_edits::OtherEdit;
+pub use service_events::{ServiceEvent, ServiceEventKind};
 pub(crate) use task_memory::TaskMemory;
 
 /// The state of one cluster as last observed. Its only writer is [`World::apply`].
@@ -86,6 +88,7 @@ pub struct World {
     services_read: bool,
     /// The names of networks by id, as far as they were asked for; `None` for one that is gone.
     networks: BTreeMap<String, Option<String>>,
+    service_events: service_events::ServiceEvents,
     /// Set while a service came, went or moved to another group since the groups were made.
     groups_are_old: bool,
     /// The time up to which services were assessed only because it passes, and the last of them.
@@ -118,6 +121,7 @@ impl World {
             Observation::Events(fresh) => add_events(self.events.get_or_insert_default(), fresh),
             Observation::Unwatched(times) => self.unwatched = times,
             Observation::Network { id, name } => drop(self.networks.insert(id, name)),
+            Observation::ServiceEvents(events) => self.service_events.learn(events),
             seen @ Observation::Nodes(_) if self.knows(&seen) => {}
             Observation::Nodes(nodes) => {
                 self.note_node_edits(&nodes, now);

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::{ApiList, CallHealth, ConnectionState, EngineInfo, World};
+use super::{ApiList, CallHealth, ConnectionState, EngineInfo, ServiceEvent, World};
 use crate::journal::{ChangeSlot, ExternalDeploy, ExternalEvent, UnreadableRecord, UnwatchedTime};
 use crate::plan::ChangeRecord;
 use crate::swarm::id::{ChangeId, NodeId, ServiceId};
@@ -28,6 +28,8 @@ pub enum Observation {
         /// Its name; `None` if the network no longer exists.
         name: Option<String>,
     },
+    /// The events of services that the engine remembers, the oldest first; none if it does not tell.
+    ServiceEvents(Vec<ServiceEvent>),
     /// What the database of a group said about itself.
     Database(GroupKey, std::sync::Arc<crate::swarm::databases::DatabaseReport>),
     /// The complete list of nodes.

@@ -5,7 +5,7 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 use std::time::Duration;
 
-use super::{ApiList, Removal, World};
+use super::{ApiList, Removal, ServiceEventKind, World};
 use crate::swarm::id::ServiceId;
 use crate::swarm::{GroupKey, Health, HealthState, SETTLED, Service, Task, TaskState, member_of};
 use crate::time::Time;
@@ -78,6 +78,7 @@ impl World {
         }
         let (former, next) = (std::mem::replace(old, service), &*old);
         if next.is_edited_since(&former) {
+            self.service_events.note_edit(&former, next, now);
             self.former.note_edit(former, next, now);
         }
         Some(id)
@@ -97,6 +98,9 @@ impl World {
     fn drop_service(&mut self, id: &ServiceId, removal: Option<Removal>, now: Time) {
         self.groups_are_old = true;
         if let Some(former) = self.services.remove(id) {
+            if removal.is_some() {
+                self.service_events.note(&former, ServiceEventKind::Removed, now);
+            }
             self.former.note_end(former, removal, now);
         }
         self.tasks.remove(id);

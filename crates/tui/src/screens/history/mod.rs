@@ -400,7 +400,8 @@ impl Screen for HistoryState {
         let near = items.iter().skip_while(is_above).take(usize::from(model.size.height));
         let unread = near.filter_map(|item| item.entry.change()).filter(|change| change.record.is_none());
         let records = unread.map(|change| FactQuery::Record(change.slot.change.clone()));
-        records.chain(model.clusters[self.cluster].recorder.queries().iter().cloned()).collect()
+        let authors = model.clusters[self.cluster].recorder.queries().iter().cloned();
+        records.chain(authors).chain([FactQuery::EngineEvents]).collect()
     }
 
     fn line(&self, what: FooterInputPurpose) -> Option<&str> {

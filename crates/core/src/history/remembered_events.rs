@@ -1,0 +1,90 @@
+//! Removals and scalings that nobody watched, and that only the engine's own events still show.
+
+use std::collections::BTreeMap;
+
+use super::service_update::{ServiceUpdate, TOLERANCE};
+use crate::journal::{ExternalEvent, ExternalEventKind, KnownEvents, ServiceAction};
+use crate::swarm::id::ServiceId;
+use crate::swarm::world::{ServiceEvent, ServiceEventKind, World};
+use crate::swarm::{GroupKey, GroupKind, REPLICAS, SpecDifference, member_of};
+
+/// Returns those that no change explains, and that are neither `known` nor were `found` in the state of the swarm.
+pub(super) fn untold(world: &World, known: &KnownEvents<'_>, found: &[ExternalEvent]) -> Vec<ExternalEvent> {
+    let remembered = world.remembered_events();
+    let mut by_service: BTreeMap<&ServiceId, Vec<&ExternalEvent>> =
+        remembered.iter().map(|event| (&event.service, Vec::new())).collect();
+    for event in known.all().iter().chain(found) {
+        if let Some(service) = event.service()
+            && let Some(told) = by_service.get_mut(service.id)
+        {
+            told.push(event);
+        }
+    }
+    let mut events = Vec::new();
+    for (nth, event) in remembered.iter().enumerate() {
+        let (service, told) = (world.services.get(&event.service), &by_service[&event.service]);
+        let (action, edits) = match event.kind {
+            ServiceEventKind::Removed if service.is_none() && !told.iter().copied().any(ExternalEvent::is_removal) => {
+                (ServiceAction::Removed, Vec::new())
+            }
+            ServiceEventKind::Scaled { from, to } => {
+                let edit = SpecDifference { before: Some(from), after: Some(to), ..SpecDifference::of(REPLICAS) };
+                let again = remembered[nth + 1..]
+                    .iter()
+                    .find(|later| (&later.service, &later.kind) == (&event.service, &event.kind));
+                // The service itself tells more of its last update.
+                let is_last =
+                    again.is_none() && service.is_some_and(|service| service.previous_differs.contains(&edit));
+                if is_last || told.iter().any(|told| has_edit(told, &edit) && is_same_time(told, event, again)) {
+                    continue;
+                }
+                (ServiceAction::Edited, vec![edit])
+            }
+            _ => continue,
+        };
+        let (group, member) = if let Some(service) = service {
+            (GroupKey::of(service), member_of(service))
+        } else if let Some(service) = told.last().and_then(|told| told.service()) {
+            (service.group.clone(), service.member.to_owned())
+        } else {
+            likely_place(world, &event.name)
+        };
+        let what = ExternalEventKind::Service {
+            group,
+            service_id: event.service.clone(),
+            service: event.name.clone(),
+            member,
+            action,
+            image: String::new(),
+            edits,
+            revision: None,
+        };
+        let event = ExternalEvent { at: event.at, engine_at: None, is_seen_time: false, by: String::new(), what };
+        let is_ours = ServiceUpdate::of(&event)
+            .is_some_and(|update| update.is_explained(world, TOLERANCE) || update.may_be_pruned(world));
+        if !is_ours && !known.would_drop(event.at) {
+            events.push(event);
+        }
+    }
+    events
+}
+
+fn has_edit(event: &ExternalEvent, edit: &SpecDifference) -> bool {
+    matches!(&event.what, ExternalEventKind::Service { edits, .. } | ExternalEventKind::Deployed { edits, .. } if edits.contains(edit))
+}
+
+/// An edit that was found without its time is the last such edit before then.
+fn is_same_time(told: &ExternalEvent, event: &ServiceEvent, again: Option<&ServiceEvent>) -> bool {
+    event.is_near(told.at) || (told.is_seen_time && event.at <= told.at && again.is_none_or(|again| told.at < again.at))
+}
+
+/// Returns the group and the member of a removed service by its name, since its labels are gone.
+fn likely_place(world: &World, name: &str) -> (GroupKey, String) {
+    for (at, _) in name.rmatch_indices('_') {
+        let stack = GroupKey { kind: GroupKind::Stack, name: name[..at].to_owned() };
+        if !world.member_ids(&stack).is_empty() || world.history(&stack).newest_first().next().is_some() {
+            return (stack, name[at + 1..].to_owned());
+        }
+    }
+    (GroupKey { kind: GroupKind::Service, name: name.to_owned() }, name.to_owned())
+}

@@ -1,0 +1,87 @@
+//! The events of services that a manager still has in its memory.
+
+use std::time::Duration;
+
+use super::client::{Docker, filters};
+use super::events::Event;
+use super::http_client::LongRequest;
+use pinnace_core::swarm::world::{ServiceEvent, ServiceEventKind};
+use pinnace_core::time::SwarmTime;
+
+/// An engine whose clock is behind sends what it has at once, and then keeps the stream open.
+const PATIENCE: Duration = Duration::from_secs(2);
+/// The engine keeps 256 events, and one can change both the image and the replicas.
+const MOST: usize = 512;
+
+impl Docker {
+    /// Returns the events until now, the oldest first, as far as the engine tells them in time.
+    pub(crate) async fn service_events(&self) -> Vec<ServiceEvent> {
+        let offset = self.clock_offset();
+        let until = offset.to_swarm(self.clock().now()).millis();
+        let filter = filters(&[("scope", &["swarm"]), ("type", &["service"])]);
+        let query = format!("{filter}&since=1&until={}.{:03}000000", until / 1000, until % 1000);
+        let mut found = Vec::new();
+        let read = async {
+            // Over SSH, the observer and a log may hold all turns for streams without an end.
+            let Ok(mut stream) = self.open_events(&query, LongRequest::Slow).await else { return };
+            while found.len() < MOST
+                && let Some(Ok(event)) = stream.next().await
+            {
+                let at = offset.to_local(SwarmTime::from_millis(event.time_nano / 1_000_000));
+                for kind in kinds(&event) {
+                    found.push(ServiceEvent { service: event.id.as_str().into(), name: event.name.clone(), at, kind });
+                }
+            }
+        };
+        let _ = tokio::time::timeout(PATIENCE, read).await;
+        found
+    }
+}
+
+fn kinds(event: &Event) -> Vec<ServiceEventKind> {
+    if event.kind != "service" || event.name.is_empty() || is_own_job(&event.name) {
+        return Vec::new();
+    }
+    if event.action == "remove" {
+        return vec![ServiceEventKind::Removed];
+    }
+    let text = |key: &str| event.attributes.get(key).cloned();
+    let number = |key: &str| text(key)?.parse::<u64>().ok();
+    let mut kinds = Vec::new();
+    if let Some((from, to)) = text("image.old").zip(text("image.new")) {
+        kinds.push(ServiceEventKind::Image { from, to });
+    }
+    if let Some((from, to)) = number("replicas.old").zip(number("replicas.new")) {
+        kinds.push(ServiceEventKind::Scaled { from, to });
+    }
+    kinds
+}
+
+/// Events have no labels, so a job is known by the UUID in its name.
+fn is_own_job(name: &str) -> bool {
+    let id = name.strip_prefix("pinnace-").and_then(|rest| rest.trim_start_matches("ask-").get(..32));
+    id.is_some_and(|id| id.bytes().all(|byte| byte.is_ascii_hexdigit() || byte == b'-'))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::docker::events::read;
+    use crate::docker::fake_engine::capture;
+
+    #[test]
+    fn the_events_of_a_real_engine_are_understood() {
+        let text = capture("EVENTS-samples-one-per-shape.jsonl");
+        let found: Vec<_> = text.lines().flat_map(|line| kinds(&read(line.as_bytes()).unwrap())).collect();
+        assert_eq!(found.iter().filter(|kind| **kind == ServiceEventKind::Removed).count(), 1);
+        assert!(found.contains(&ServiceEventKind::Scaled { from: 2, to: 3 }));
+        assert!(matches!(&found[0], ServiceEventKind::Image { to, .. } if to.ends_with("probe:v2")));
+    }
+
+    #[test]
+    fn only_the_jobs_of_pinnace_are_left_out() {
+        assert!(is_own_job("pinnace-01a2b00c-8928-77bf-8969-6e76ebb0c6ef-probe"));
+        assert!(is_own_job("pinnace-ask-01a2b00c892877bf89696e76ebb0c6ef"));
+        assert!(!is_own_job("pinnace-recorder"));
+    }
+}
