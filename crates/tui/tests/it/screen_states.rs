@@ -267,6 +267,7 @@ fn query_answer(condition: Condition, cluster: ClusterId, want: FactQuery) -> Op
         | FactQuery::Signature(_)
         | FactQuery::Comparison(_)
         | FactQuery::Checkup(_)
+        | FactQuery::Postmortem { .. }
         | FactQuery::Public(_)
         | FactQuery::Tasks(_)
         | FactQuery::Record(_)

@@ -675,12 +675,9 @@ fn details(model: &Model, fleet: &FleetState) -> TextDialog {
         lines.extend(wrong.filter(|wrong| wrong.waits).map(|wrong| format!("pending  {}", wrong.text)));
         let crashes = model.world().health(&id).and_then(|health| health.crashes.as_ref());
         lines.extend(crashes.map(|crashes| format!("crashes  {}", clean(&crashes.describe_all()))));
+        let diagnosis = service.and_then(|service| diagnose(model.world(), &model.cluster().facts, service));
         lines.extend(
-            row.service
-                .iter()
-                .filter_map(|id| diagnose(model.world(), &model.cluster().facts, model.world().services.get(id)?))
-                .flat_map(|found| found.lines())
-                .map(|(label, text)| format!("{label:<8} {text}")),
+            diagnosis.unwrap_or_default().lines().into_iter().map(|(label, text)| format!("{label:<7}  {text}")),
         );
         if let Some(changed) = model.world().health(&id).and_then(|health| health.changed.as_ref()) {
             let at = changed.at.map_or(String::new(), |at| format!("   replaced {}", when(at)));

@@ -18,6 +18,8 @@ use crate::scenario::{self, night, send};
 fn named() -> Vec<One> {
     let names = |names: &[&str]| names.iter().map(|name| (*name).to_owned()).collect();
     let names = SpecNames {
+        aliases: Default::default(),
+        hosts: Default::default(),
         command: pinnace_core::swarm::CommandSigns::default(),
         safety_labels: [].into(),
         ports: names(&["8080:80/tcp"]),
