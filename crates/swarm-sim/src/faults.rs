@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use super::world::model::{Nanos, SECOND};
+use super::world::model::{Nanos, NodeDefect, SECOND};
 use super::world::{ApiError, DelayedWrite, World, edit_service};
 
 /// A fault, or the end of one.
@@ -61,10 +61,11 @@ pub enum Fault {
         host: String,
     },
     /// A node loses its link (`down`), hangs (`frozen`), recovers from both (`up`), or becomes `active`, `pause` or `drain`.
+    /// Until it is `repaired`, its tasks crash (`crashing`), or its disk has no room for new ones (`full`).
     Node {
         /// Name or id of the node.
         name: String,
-        /// One of `down`, `frozen`, `up`, `active`, `pause`, `drain`.
+        /// One of `down`, `frozen`, `up`, `active`, `pause`, `drain`, `crashing`, `full`, `repaired`.
         to: String,
     },
     /// Election of another manager as leader.
@@ -304,6 +305,9 @@ pub(crate) fn set_node(world: &mut World, name: &str, to: &str) -> Result<(), Ap
         "down" => world.set_link(name, false),
         "frozen" => world.freeze(name, true),
         "up" => world.freeze(name, false),
+        "crashing" => world.set_defect(name, Some(NodeDefect::Crashing)),
+        "full" => world.set_defect(name, Some(NodeDefect::DiskFull)),
+        "repaired" => world.set_defect(name, None),
         _ => {
             let node = world.find_node(name)?;
             let (version, id) = (node.index, node.id.to_string());

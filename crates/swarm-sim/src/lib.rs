@@ -34,13 +34,13 @@ pub use demo::{DemoCluster, HUB, demo_world};
 pub use engine_api::answer_as_engine;
 pub use faults::{Fault, Faults, Misbehaviour, PlannedFault, plan_fault};
 pub use http::{HttpRequest, ResponseResult, full_body, respond};
-pub use scenario::{Scenario, outside};
+pub use scenario::{Scenario, merge_spec, outside};
 pub use serve::{ServerKind, connect, listen_tcp, listen_unix};
 pub use synthetic::{WorldSize, world as synthetic_world};
 pub use world::images::{Behaviour, Manifest, OCI_INDEX, OCI_MANIFEST, Recipe, digest, reference};
 pub use world::model::{Config, Nanos, Node, RolloutPhase, Service};
 pub use world::time::parse as parse_time;
-pub use world::{ConfigOrSecret, Engine, Patroni, ServiceUpdate, Spec, World, edit_service};
+pub use world::{ConfigOrSecret, Dependency, Engine, LogStyle, Patroni, ServiceUpdate, Spec, World, edit_service};
 
 /// A world with a running clock and its faults.
 #[derive(Debug)]

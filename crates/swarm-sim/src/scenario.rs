@@ -38,6 +38,21 @@
 //! kind = "daemon-gone"
 //! ```
 //!
+//! # Services that use each other
+//!
+//! A task crashes unless the address in its variable leads to a task that serves. One with the behaviour `answers:0` does not,
+//! nor one whose variable `PORT` names another port.
+//!
+//! ```toml
+//! [[service]]
+//! name = "shop_api"
+//! image = "10.0.0.1:5000/shop/api:2.8.0"
+//! stack = "shop"
+//! networks = ["shop_default"]
+//! env = ["REDIS_URL=redis://redis:6379/0"]
+//! uses = { variable = "REDIS_URL", logs = "node" } # or "plain", "python", "json"
+//! ```
+//!
 //! # Databases
 //!
 //! A service with the variable `PATRONI_SCOPE` is a member of a Patroni cluster. pgEdge's control plane has a database for each
@@ -69,7 +84,7 @@
 //! ref = "10.0.0.1:5000/shop/api:2.8.0"
 //! at = "10m ago"
 //!
-//! # A change by an operator: a service's `image` (`pinned`: with its digest) or `label`, a node's `availability`.
+//! # A change by an operator: a service's `image` (`pinned`: with its digest), `label` or `spec`, a node's `availability`.
 //! [[change]]
 //! at = "5m ago"
 //! service = "shop_web"
@@ -140,6 +155,7 @@ use super::world::model::{Nanos, SECOND};
 use super::world::{Engine, World};
 use expand::IncludeReader;
 use images::{DocumentText, ImageText, RegistryText, RemovedManifestText, SeesText, TagText};
+pub use services::merge_spec;
 pub(crate) use services::pinned;
 use services::{ChangeText, ServiceText};
 use step_times::{MomentText, SpanText, StepTime};

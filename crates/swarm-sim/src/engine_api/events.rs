@@ -83,6 +83,7 @@ pub(super) fn follow(sim: &Arc<Sim>, call: &EngineCall) -> Result<Response<Body>
                 number = world.log().newest();
                 (fresh, faults.cuts != cuts || until.is_some_and(|until| world.now() >= until))
             });
+            let rest = until.map(|until| held.clock.until(until));
             drop(held);
             for line in lines {
                 if send.send(Ok(Bytes::from(line))).is_err() {
@@ -96,6 +97,7 @@ pub(super) fn follow(sim: &Arc<Sim>, call: &EngineCall) -> Result<Response<Body>
                 biased;
                 changed = moved.changed() => if changed.is_err() { return },
                 () = send.closed() => return,
+                () = tokio::time::sleep(rest.unwrap_or_default()), if rest.is_some() => {}
             }
         }
     });

@@ -11,7 +11,7 @@ use super::step_times::MomentText;
 use super::wrong;
 use crate::faults::set_node;
 use crate::world::images::reference;
-use crate::world::{World, edit_service};
+use crate::world::{ApiError, Dependency, ServiceUpdate, World, edit_service};
 
 #[derive(Clone, Debug, Default, Deserialize)]
 #[serde(deny_unknown_fields, default)]
@@ -33,12 +33,24 @@ pub(super) struct ServiceText {
     labels: BTreeMap<String, String>,
     /// Copies the service's labels to its containers.
     container_labels: bool,
+    /// Overlay networks, which are created if they are missing. In a stack, the service's short name is its alias there.
+    networks: Vec<String>,
+    env: Vec<String>,
+    uses: Option<Dependency>,
     /// Further members of the spec, merged over it.
     spec: Option<Value>,
 }
 
 impl ServiceText {
     pub(super) fn create(&self, world: &mut World) -> Result<(), String> {
+        for network in &self.networks {
+            if world.find_network(network).is_none() {
+                world.add_network(network, "overlay");
+            }
+        }
+        if let Some(dependency) = &self.uses {
+            world.dependencies.insert(self.name.clone(), dependency.clone());
+        }
         let (spec, auth) = self.spec(world).map_err(|why| wrong(format!("service {}: {why}", self.name)))?;
         let made = world.create_service(&spec, auth);
         made.map(drop).map_err(|refusal| wrong(format!("service {}: {}", self.name, refusal.message)))
@@ -65,6 +77,14 @@ impl ServiceText {
             "TaskTemplate": { "ContainerSpec": { "Image": image } } });
         if self.container_labels {
             spec["TaskTemplate"]["ContainerSpec"]["Labels"] = json!(labels);
+        }
+        if !self.env.is_empty() {
+            spec["TaskTemplate"]["ContainerSpec"]["Env"] = json!(self.env);
+        }
+        if !self.networks.is_empty() {
+            let alias = self.stack.as_ref().and_then(|stack| self.name.strip_prefix(stack)?.strip_prefix('_'));
+            spec["TaskTemplate"]["Networks"] =
+                self.networks.iter().map(|name| json!({ "Target": name, "Aliases": alias.as_slice() })).collect();
         }
         let mut constraints = self.constraints.clone();
         if let Some(name) = &self.on_node {
@@ -100,6 +120,17 @@ pub(super) fn lay(under: &mut Value, over: &Value) {
     }
 }
 
+/// Merges members into a service's spec, as another client would.
+///
+/// # Errors
+/// Returns the refusal if the service does not exist or cannot have that spec.
+pub fn merge_spec(world: &mut World, service: &str, over: &Value) -> Result<(), ApiError> {
+    let found = world.find_service(service)?;
+    let (mut spec, version) = (found.spec.value.clone(), found.index);
+    lay(&mut spec, over);
+    world.update_service(service, ServiceUpdate { version, spec, ..ServiceUpdate::default() })
+}
+
 /// A change that an operator made to a service or a node.
 #[derive(Clone, Debug, Default, Deserialize)]
 #[serde(deny_unknown_fields, default)]
@@ -113,8 +144,10 @@ pub(super) struct ChangeText {
     pinned: bool,
     /// A label to set on the service, `key=value`.
     label: Option<String>,
+    /// Members to merge into the service's spec, instead of `image` and `label`.
+    spec: Option<Value>,
     node: Option<String>,
-    /// Availability (`active`, `pause`, `drain`), or the state of the node's link (`down`, `up`).
+    /// Availability (`active`, `pause`, `drain`), or another state that the fault `node` knows.
     availability: Option<String>,
 }
 
@@ -126,16 +159,23 @@ impl ChangeText {
 
     pub(super) fn make(&self, world: &mut World) -> Result<(), String> {
         let bad = |why: &str| wrong(format!("change {}: {why}", self.subject()));
-        let done = match (&self.service, &self.node, &self.availability) {
-            (Some(service), None, None) if self.image.is_some() || self.label.is_some() => {
+        let done = match (&self.service, &self.node, &self.availability, &self.spec) {
+            (Some(service), None, None, None) if self.image.is_some() || self.label.is_some() => {
                 let image = match &self.image {
                     Some(image) if self.pinned => Some(pinned(world, image).map_err(|why| bad(&why))?),
                     image => image.clone(),
                 };
                 edit_service(world, service, image.as_deref(), self.label.as_deref())
             }
-            (None, Some(node), Some(to)) if self.image.is_none() && self.label.is_none() => set_node(world, node, to),
-            _ => return Err(bad("either a `service` with `image` or `label`, or a `node` with `availability`")),
+            (Some(service), None, None, Some(spec)) if self.image.is_none() && self.label.is_none() => {
+                merge_spec(world, service, spec)
+            }
+            (None, Some(node), Some(to), None) if self.image.is_none() && self.label.is_none() => {
+                set_node(world, node, to)
+            }
+            _ => {
+                return Err(bad("either a `service` with `image`, `label` or `spec`, or a `node` with `availability`"));
+            }
         };
         done.map_err(|refusal| bad(&refusal.message))
     }

@@ -1,7 +1,7 @@
 //! The node agent: how a node accepts, prepares, starts, watches and stops its tasks.
 
 use super::images::Behaviour;
-use super::model::{Container, Id, MILLI, Nanos, NodeState, SECOND, Task, TaskState};
+use super::model::{Container, Id, MILLI, Nanos, NodeDefect, NodeState, SECOND, Task, TaskState};
 use super::{Timer, World};
 
 /// The time from the stop order until a container that obeys at once is reported as stopped.
@@ -61,7 +61,7 @@ impl World {
             }),
             TaskState::Running => match self.behaviour(task) {
                 Behaviour::Exit { after, .. } => Some(after),
-                _ => None,
+                _ => self.out_of_memory_after(task),
             },
             _ => None,
         }
@@ -93,8 +93,12 @@ impl World {
         let Some(task) = self.tasks.get(id) else { return };
         let binds = task.spec.container_list("Mounts").iter().filter(|mount| mount["Type"] == "bind");
         let mut sources = binds.filter_map(|mount| mount["Source"].as_str());
-        let missing = sources.find(|source| source.starts_with("/nosuch")).map(str::to_owned);
+        let missing = sources.find(|source| self.is_missing(source)).map(str::to_owned);
+        let is_full = self.defect_under(task) == Some(NodeDefect::DiskFull);
         let rejected = match (self.pull(id), missing) {
+            (Ok(_), None) if is_full => {
+                Some(format!("mkdir /var/lib/docker/overlay2/{}-init: no space left on device", self.dice.container()))
+            }
             (Ok(_), None) if self.interrupted_starts > 0 => {
                 self.interrupted_starts -= 1;
                 Some("failed to read config content: Canceled: context canceled".to_owned())
@@ -107,6 +111,7 @@ impl World {
                 Some(if self.engine.minor < 44 { "No command specified" } else { "no command specified" }.to_owned())
             }
             (Ok(digest), None) => {
+                self.create_volumes(id);
                 let container = Container { id: self.dice.container(), pid: 0, exit: 0 };
                 if let Some(task) = self.tasks.get_mut(id) {
                     task.runs = Some(digest);
@@ -152,7 +157,7 @@ impl World {
         } else if behaviour == Behaviour::NoProgram {
             Some((no_program("/behave", self.engine.minor), 127))
         } else {
-            None
+            self.volume_error(task).map(|error| (error, 128))
         };
         if let Some((why, code)) = why {
             if let Some(task) = self.tasks.get_mut(id) {
@@ -209,7 +214,11 @@ impl World {
 
     fn ended(&mut self, id: &Id) {
         let Some(task) = self.tasks.get(id) else { return };
-        let Behaviour::Exit { code, .. } = self.behaviour(task) else { return };
+        let code = match self.behaviour(task) {
+            Behaviour::Exit { code, .. } => code,
+            Behaviour::Memory { .. } => 137,
+            _ => return,
+        };
         self.exits(id, code);
         if code == 0 {
             self.set_state(id, TaskState::Complete, "finished", "");
@@ -236,7 +245,7 @@ impl World {
         self.set_state(id, TaskState::Shutdown, "shutdown", "");
     }
 
-    fn exits(&mut self, id: &Id, code: i64) {
+    pub(super) fn exits(&mut self, id: &Id, code: i64) {
         if let Some(task) = self.tasks.get_mut(id)
             && let Some(container) = &mut task.container
         {

@@ -69,6 +69,7 @@ impl World {
             }
             _ => lines.push(line(began, 1, "ready to serve".to_owned())),
         }
+        lines.extend(task.last_words.lines().map(|text| line(ended, 2, text.to_owned())));
         lines.extend(self.patroni_line(task, ended).map(|(at, text)| line(at, 2, text)));
         lines.sort_by_key(|line| line.at);
         lines

@@ -9,6 +9,8 @@
 mod agent;
 mod configs;
 pub mod control_plane;
+mod crashes;
+mod dependencies;
 mod events;
 mod global;
 mod id;
@@ -16,6 +18,7 @@ pub mod images;
 mod jobs;
 mod logs;
 pub mod model;
+mod mounts;
 mod nodes;
 mod patroni;
 mod probes;
@@ -38,6 +41,7 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet, BinaryHeap, HashMap, VecDeque};
 
 pub use configs::ConfigOrSecret;
+pub use dependencies::{Dependency, LogStyle};
 pub use events::{Event, EventLog};
 pub use id::Rng;
 use images::Registries;
@@ -112,6 +116,7 @@ enum Timer {
     Reconcile(Id),
     Schedule,
     Step(Id, u32),
+    LastTry(Id),
     Delay(Id, u64),
     Worker(Id, u64, usize),
     Monitored(Id, u64),
@@ -146,6 +151,10 @@ pub struct World {
     pub interrupted_starts: u32,
     /// The number of tasks for which a network has addresses, by its name; other networks have enough.
     pub addresses: BTreeMap<String, usize>,
+    /// What services use, by the name of the client.
+    pub dependencies: BTreeMap<String, Dependency>,
+    /// Paths that no node has, beside those that begin with `/nosuch`.
+    pub missing_paths: BTreeSet<String>,
     /// The control plane of pgEdge, if one runs.
     pub control_plane: Option<control_plane::ControlPlane>,
     /// The Patroni clusters by scope.
@@ -165,6 +174,7 @@ pub struct World {
     networks: BTreeMap<Id, Network>,
     timers: BinaryHeap<Reverse<(Nanos, u64, Timer)>>,
     planted: u64,
+    allocated_vips: u32,
     notes: VecDeque<PendingEvent>,
     waiting: BTreeSet<Id>,
     schedules: bool,
@@ -251,6 +261,7 @@ impl World {
             Timer::Reconcile(id) => self.reconcile(&id),
             Timer::Schedule => self.schedule(),
             Timer::Step(id, step) => self.node_steps(&id, step),
+            Timer::LastTry(id) => self.last_try(&id),
             Timer::Delay(id, number) => self.delay_is_over(&id, number),
             Timer::Worker(id, number, worker) => self.worker_waited(&id, number, worker),
             Timer::Monitored(id, number) => self.monitored(&id, number),
@@ -267,6 +278,7 @@ impl World {
             match note {
                 PendingEvent::Task(id) => {
                     self.patroni_sees(&id);
+                    self.clients_see(&id);
                     self.task_changed(&id);
                 }
                 PendingEvent::Service(id) => self.plant(2 * MILLI, Timer::Reconcile(id)),

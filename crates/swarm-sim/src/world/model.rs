@@ -137,6 +137,10 @@ pub struct Task {
     pub planned: Option<(TaskState, TaskState)>,
     /// What its command printed, if the simulator runs that itself.
     pub output: Option<String>,
+    /// Set once its program has reached what it needs, and accepts connections.
+    pub is_listening: bool,
+    /// What it logged when its surroundings made it crash.
+    pub last_words: String,
 }
 
 impl Task {
@@ -292,6 +296,18 @@ pub struct Node {
     pub images: BTreeMap<String, Arc<str>>,
     /// Tasks on it that have not ended.
     pub tasks: BTreeSet<Id>,
+    /// The options of its local volumes, by name.
+    pub volumes: BTreeMap<String, Value>,
+    pub defect: Option<NodeDefect>,
+}
+
+/// What is wrong with a node that the managers take for ready.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum NodeDefect {
+    /// Every task crashes on it.
+    Crashing,
+    /// It rejects new tasks.
+    DiskFull,
 }
 
 #[derive(Clone, Debug)]

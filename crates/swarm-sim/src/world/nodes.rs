@@ -50,6 +50,8 @@ impl World {
             link: true,
             is_frozen: false,
             flips: 0,
+            volumes: BTreeMap::new(),
+            defect: None,
             images: BTreeMap::new(),
             tasks: BTreeSet::new(),
         };

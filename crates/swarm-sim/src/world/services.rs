@@ -102,7 +102,13 @@ impl World {
             .into_iter()
             .filter(|_| virtual_ip)
             .map(|network| {
-                let address = if overlay(&network) { "10.0.1.2/24".to_owned() } else { String::new() };
+                let nth = self.allocated_vips;
+                self.allocated_vips += 1;
+                let address = if overlay(&network) {
+                    format!("10.0.{}.{}/24", 1 + nth / 250, 2 + nth % 250)
+                } else {
+                    String::new()
+                };
                 (network, address)
             })
             .collect();

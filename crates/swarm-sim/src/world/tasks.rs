@@ -74,6 +74,8 @@ impl World {
             step: 0,
             planned: None,
             output: None,
+            is_listening: false,
+            last_words: String::new(),
         };
         self.tasks.insert(Id::clone(&id), task);
         self.slots.entry(Id::clone(service)).or_default().entry(slot.clone()).or_default().push(Id::clone(&id));

@@ -19,8 +19,14 @@ pub enum Behaviour {
     HealthyAfter(Nanos),
     /// Runs and is healthy, and as a replica of Patroni never streams.
     NoStream,
-    /// Runs and is healthy, and answers a probe with this status; with 0, not at all.
+    /// Runs and is healthy, and answers a probe with this status; with 0, it answers neither probes nor its clients.
     Answers(u16),
+    /// Runs until it exceeds its memory limit, if it has one.
+    Memory {
+        mebibytes: u64,
+        /// Mebibytes that it leaks in a second.
+        growth: u64,
+    },
     /// Cannot be pulled: its registry lacks a layer.
     NoLayer,
     /// Ignores the stop signal; only SIGKILL stops it.
@@ -35,7 +41,7 @@ pub enum Behaviour {
 }
 
 impl Behaviour {
-    /// Parses `sleep[:CODE]`, `exit:CODE`, `exit-after:SECONDS:CODE`, `oneshot`, `unhealthy`,
+    /// Parses `sleep[:CODE]`, `exit:CODE`, `exit-after:SECONDS:CODE`, `oneshot`, `memory:MIB[:MIB_PER_SECOND]`, `unhealthy`,
     /// `healthy-after:SECONDS`, `no-stream`, `answers:STATUS`, `no-layer`, `stubborn`, `chatty[:SECONDS]`, `long-lines:BYTES`, `no-program`.
     pub fn of(text: &str) -> Option<Self> {
         let mut words = text.split(':');
@@ -52,6 +58,10 @@ impl Behaviour {
             "oneshot" => Self::Exit { after: SECOND / 10, code: 0 },
             "unhealthy" => Self::Unhealthy,
             "healthy-after" => Self::HealthyAfter(nanos(number()??)?),
+            "memory" => Self::Memory {
+                mebibytes: words.next()?.parse().ok()?,
+                growth: words.next().unwrap_or("0").parse().ok()?,
+            },
             "no-stream" => Self::NoStream,
             "no-layer" => Self::NoLayer,
             "answers" => Self::Answers(text.split_once(':')?.1.parse().ok()?),

@@ -1,0 +1,29 @@
+//! The endpoints `/containers/{id}/json` and `/volumes/{name}`, which know only the node that answers.
+
+use serde_json::json;
+
+use super::info::own;
+use super::{EngineCall, HandlerResult};
+use crate::world::{ApiError, World};
+
+pub(super) fn container(world: &World, call: &EngineCall, id: &str) -> HandlerResult {
+    let node = own(world, call).map(|node| &node.id);
+    for task in world.tasks().filter(|task| task.node.as_ref() == node) {
+        if let Some(container) = task.container.as_ref().filter(|container| container.id == id) {
+            let state = json!({ "Status": if task.is_alive() { "running" } else { "exited" },
+                "Running": task.is_alive(), "OOMKilled": world.was_oom_killed(task), "ExitCode": container.exit });
+            let config = json!({ "Image": task.spec.image, "Env": task.spec.container_list("Env"),
+                "Healthcheck": task.spec.container("Healthcheck") });
+            return Ok((200, json!({ "Id": id, "State": state, "Config": config }).to_string()));
+        }
+    }
+    Err(ApiError::new(404, format!("No such container: {id}")))
+}
+
+pub(super) fn volume(world: &World, call: &EngineCall, name: &str) -> HandlerResult {
+    let options = own(world, call).and_then(|node| node.volumes.get(name));
+    let options = options.ok_or_else(|| ApiError::new(404, format!("get {name}: no such volume")))?;
+    let volume = json!({ "Driver": "local", "Mountpoint": format!("/var/lib/docker/volumes/{name}/_data"),
+        "Name": name, "Options": options, "Scope": "local" });
+    Ok((200, volume.to_string()))
+}

@@ -1,0 +1,84 @@
+//! Crashes that come from a task's surroundings: a service that it uses, its node, its memory limit.
+
+use super::images::Behaviour;
+use super::model::{Id, Nanos, NodeDefect, SECOND, Task, TaskState};
+use super::{ApiError, Timer, World};
+
+/// How long a program retries. It outlasts the gap of an update, but not the default delay of a restart.
+const PATIENCE: Nanos = 2 * SECOND;
+
+impl World {
+    pub(crate) fn set_defect(&mut self, name: &str, defect: Option<NodeDefect>) -> Result<(), ApiError> {
+        let node = self.find_node(name)?;
+        let (id, tasks) = (Id::clone(&node.id), node.tasks.clone());
+        if let Some(node) = self.nodes.get_mut(&id) {
+            node.defect = defect;
+        }
+        for task in tasks {
+            self.try_to_serve(task);
+        }
+        Ok(())
+    }
+
+    pub(super) fn defect_under(&self, task: &Task) -> Option<NodeDefect> {
+        self.nodes.get(task.node.as_ref()?)?.defect
+    }
+
+    /// Returns what a task logs if its surroundings do not let it run.
+    fn obstacle(&self, task: &Task) -> Option<String> {
+        if self.defect_under(task) == Some(NodeDefect::Crashing) {
+            return Some("FATAL open /tmp/app.lock: input/output error".to_owned());
+        }
+        self.connection_error(task)
+    }
+
+    /// Lets a task that started or ended, and all tasks that use a service, notice their surroundings.
+    pub(super) fn clients_see(&mut self, id: &Id) {
+        if self.tasks.get(id).is_none_or(|task| task.state < TaskState::Running) {
+            return;
+        }
+        let mut tasks = vec![Id::clone(id)];
+        for client in self.dependencies.keys().filter_map(|name| self.find_service(name).ok()) {
+            tasks.extend(self.tasks_of(&client.id).map(|task| Id::clone(&task.id)));
+        }
+        for task in tasks {
+            self.try_to_serve(task);
+        }
+    }
+
+    fn try_to_serve(&mut self, id: Id) {
+        let Some(task) = self.tasks.get(&id).filter(|task| task.state == TaskState::Running) else { return };
+        if self.obstacle(task).is_some() {
+            self.plant(PATIENCE, Timer::LastTry(id));
+        } else if let Some(task) = self.tasks.get_mut(&id) {
+            task.is_listening = true;
+        }
+    }
+
+    pub(super) fn last_try(&mut self, id: &Id) {
+        let Some(task) = self.tasks.get(id).filter(|task| task.state == TaskState::Running) else { return };
+        let is_linked = task.node.as_ref().and_then(|node| self.nodes.get(node)).is_some_and(|node| node.link);
+        if !is_linked || !task.is_wanted() {
+            return;
+        }
+        let obstacle = self.obstacle(task);
+        let Some(task) = self.tasks.get_mut(id) else { return };
+        task.is_listening = obstacle.is_none();
+        if let Some(words) = obstacle {
+            task.last_words = words;
+            self.exits(id, 1);
+            self.set_state(id, TaskState::Failed, "started", "task: non-zero exit (1)");
+        }
+    }
+
+    /// Returns the time from a task's start until it exceeds its memory limit.
+    pub(super) fn out_of_memory_after(&self, task: &Task) -> Option<Nanos> {
+        let Behaviour::Memory { mebibytes, growth } = self.behaviour(task) else { return None };
+        let limit = task.spec.value.pointer("/TaskTemplate/Resources/Limits/MemoryBytes")?.as_u64()? >> 20;
+        if mebibytes >= limit { Some(SECOND) } else { ((limit - mebibytes) * SECOND).checked_div(growth) }
+    }
+
+    pub(crate) fn was_oom_killed(&self, task: &Task) -> bool {
+        task.err == "task: non-zero exit (137)" && self.out_of_memory_after(task).is_some()
+    }
+}

@@ -1,0 +1,105 @@
+//! Services that use another one: whether a task reaches it, and what the task logs if not.
+
+use serde::Deserialize;
+use serde_json::json;
+
+use super::World;
+use super::images::Behaviour;
+use super::model::{Service, Task, TaskState};
+use super::spec::{Spec, list};
+
+/// What the program of a service cannot run without.
+#[derive(Clone, Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Dependency {
+    /// The variable with the address: `HOST:PORT`, or a URL with both.
+    pub variable: String,
+    #[serde(default)]
+    pub logs: LogStyle,
+}
+
+/// How a program reports that it cannot connect.
+#[derive(Clone, Copy, Debug, Default, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum LogStyle {
+    /// A line with the variable's whole value.
+    #[default]
+    Plain,
+    /// The error, then a stack trace. A refusal names only the virtual IP.
+    Node,
+    /// A stack trace, then the error.
+    Python,
+    /// Go's error in a JSON line, and one more line after it.
+    Json,
+}
+
+fn variable<'a>(spec: &'a Spec, name: &str) -> Option<&'a str> {
+    spec.container_list("Env").iter().find_map(|entry| entry.as_str()?.strip_prefix(name)?.strip_prefix('='))
+}
+
+impl World {
+    /// Returns what a task logs because it cannot reach the service that it uses; `None` if it can, or uses none.
+    pub(super) fn connection_error(&self, task: &Task) -> Option<String> {
+        let dependency = self.dependencies.get(&task.spec.name)?;
+        let url = variable(&task.spec, &dependency.variable)?;
+        let (host, port) = url.rsplit("://").next()?.rsplit('@').next()?.split('/').next()?.split_once(':')?;
+        let mut refused_at = None;
+        if let Some((service, address)) = self.resolve(task, host) {
+            for server in self.tasks_of(&service.id).filter(|server| server.state == TaskState::Running) {
+                let has_port = variable(&server.spec, "PORT").is_none_or(|own| own == port);
+                if server.is_listening && has_port && self.behaviour(server) != Behaviour::Answers(0) {
+                    return None;
+                }
+                refused_at = Some(address);
+            }
+        }
+        Some(dependency.logs.error(url, host, port, refused_at))
+    }
+
+    /// Returns the service with this name or alias in a network of the task, and its address there.
+    fn resolve<'a>(&'a self, task: &Task, host: &'a str) -> Option<(&'a Service, &'a str)> {
+        let own = list(&task.spec.value["TaskTemplate"]["Networks"]);
+        for service in self.services.values() {
+            for network in list(&service.spec.value["TaskTemplate"]["Networks"]) {
+                let is_named = service.spec.name == host || list(&network["Aliases"]).iter().any(|alias| alias == host);
+                if is_named && own.iter().any(|own| own["Target"] == network["Target"]) {
+                    let vip = service.vips.iter().find(|(id, _)| network["Target"] == *id);
+                    return Some((service, vip.map_or(host, |(_, address)| address.trim_end_matches("/24"))));
+                }
+            }
+        }
+        None
+    }
+}
+
+impl LogStyle {
+    /// Without `refused_at`, the name did not resolve.
+    fn error(self, url: &str, host: &str, port: &str, refused_at: Option<&str>) -> String {
+        let error = match (self, refused_at) {
+            (Self::Plain, Some(_)) => "Connection refused".to_owned(),
+            (Self::Plain, None) => "Name does not resolve".to_owned(),
+            (Self::Node, Some(address)) => format!("connect ECONNREFUSED {address}:{port}"),
+            (Self::Node, None) => format!("getaddrinfo ENOTFOUND {host}"),
+            (Self::Python, Some(_)) => format!("Error 111 connecting to {host}:{port}. Connection refused."),
+            (Self::Python, None) => format!("Error -2 connecting to {host}:{port}. Name or service not known."),
+            (Self::Json, Some(address)) => format!("dial tcp {address}:{port}: connect: connection refused"),
+            (Self::Json, None) => format!("dial tcp: lookup {host} on 127.0.0.11:53: no such host"),
+        };
+        match self {
+            Self::Plain => format!("FATAL cannot reach {url}: {error}\nshutting down"),
+            Self::Node => format!(
+                "Error: {error}\n    at Socket.onError (/app/lib/client.js:88:17)\n    \
+                 at emitErrorNT (node:internal/streams/destroy:169:8)\n\nNode.js v22.11.0"
+            ),
+            Self::Python => format!(
+                "Traceback (most recent call last):\n  File \"/app/client.py\", line 41, in connect\n    \
+                 raise ConnectionError(self._error_message(e))\nConnectionError: {error}"
+            ),
+            Self::Json => format!(
+                "{}\n{}",
+                json!({ "level": "error", "caller": "app/main.go:57", "msg": "cannot connect", "error": error }),
+                json!({ "level": "info", "caller": "app/main.go:92", "msg": "shutting down" })
+            ),
+        }
+    }
+}
