@@ -120,12 +120,15 @@ mod tests {
     use crate::demo_world;
     use crate::world::model::{RolloutPhase, SECOND, TaskState};
 
-    /// Returns the services with too few running tasks and those with a paused update.
+    /// Returns the services with too few running tasks, a paused update, or a crash just now.
     fn trouble(world: &World) -> Vec<String> {
         let short = |service: &&crate::world::model::Service| {
             let (running, desired, _) = world.counts(service);
             let stands = service.update.as_ref().is_some_and(|update| update.phase == RolloutPhase::Paused);
-            running < desired || stands
+            let crashes = world
+                .tasks_of(&service.id)
+                .any(|task| task.state == TaskState::Failed && world.now() - task.since < 10 * SECOND);
+            running < desired || stands || crashes
         };
         world.services().filter(short).map(|service| service.spec.name.clone()).collect()
     }

@@ -53,16 +53,17 @@ mod tests {
         let clusters = demo_world(1_795_000_000 * SECOND).unwrap();
         let (prod, edge) = (&clusters[0].world, &clusters[1].world);
         assert_eq!(prod.nodes().count() + edge.nodes().count(), 7);
-        assert_eq!(prod.services().count() + edge.services().count(), 44);
-        let short: Vec<&str> = prod
+        assert_eq!(prod.services().count() + edge.services().count(), 47);
+        let mut short: Vec<&str> = prod
             .services()
             .filter(|service| {
                 let (running, desired, _) = prod.counts(service);
-                running < desired
+                running < desired || prod.tasks_of(&service.id).any(|task| !task.last_words.is_empty())
             })
             .map(|service| service.spec.name.as_str())
             .collect();
-        assert_eq!(short, ["shop_migrate", "postgres-storefront-n2-9ptayhma"]);
+        short.sort_unstable();
+        assert_eq!(short, ["postgres-storefront-n2-9ptayhma", "shop_migrate", "support_api", "support_worker"]);
         let bad = prod.find_service("postgres-storefront-n2-9ptayhma").unwrap();
         assert!(prod.tasks_of(&bad.id).any(|task| task.err == "task: non-zero exit (1)"));
         let board = edge.find_service("metrics_board").unwrap();

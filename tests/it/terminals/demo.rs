@@ -8,6 +8,9 @@ use rustix::process::Signal;
 use crate::support::terminal::{Reader, SMUDGE, Terminal};
 
 const SOON: Duration = Duration::from_secs(20);
+/// The services that need attention: one of `storefront`, and the clients of the Redis of `support`.
+pub const ON_ARRIVAL: &str = "3 of 31";
+const WITHOUT_STOREFRONT: &str = "2 of 31";
 
 /// Starts the demo in a terminal, with its own folders.
 fn demo(size: (u16, u16)) -> (Terminal, tempfile::TempDir) {
@@ -30,7 +33,7 @@ pub fn demo_in(size: (u16, u16), variables: &[(&str, &str)]) -> (Terminal, tempf
 fn what_is_wrong_on_arrival_goes_back_by_two_keys() {
     let (mut terminal, folder) = demo((120, 40));
     terminal.wait("what is wrong, with its error", SOON, |text| {
-        text.contains("1 of 28 services needs attention")
+        text.contains(&format!("{ON_ARRIVAL} services need attention"))
             && text.contains(", exit 1")
             && text.contains("R roll back to")
     });
@@ -38,7 +41,7 @@ fn what_is_wrong_on_arrival_goes_back_by_two_keys() {
     terminal.wait("the plan back", SOON, |text| text.contains("rollback  ") && text.contains("up to date"));
     terminal.choose("apply");
     terminal.wait("the end of the change", 3 * SOON, |text| text.contains("Done."));
-    terminal.wait("all healthy", SOON, |text| text.contains("28 services healthy"));
+    terminal.wait("a healthy storefront", SOON, |text| text.contains(WITHOUT_STOREFRONT));
     terminal.press("\u{3}");
     assert_eq!(terminal.end(SOON), 0);
     terminal.assert_given_back();
@@ -49,7 +52,7 @@ fn what_is_wrong_on_arrival_goes_back_by_two_keys() {
 #[test]
 fn the_terminal_reports_the_mouse_only_while_it_is_on() {
     let (mut terminal, _folder) = demo((120, 40));
-    let is_painted = |text: &str| text.contains("1 of 28 services needs attention");
+    let is_painted = |text: &str| text.contains(&format!("{ON_ARRIVAL} services need attention"));
     terminal.wait("the fleet", SOON, is_painted);
     assert!(!terminal.written().contains("\u{1b}[?1000h"));
     terminal.press("M");
@@ -99,13 +102,13 @@ fn undo_from_the_history(reader: &mut Reader) {
 fn there_and_back(size: (u16, u16), undo: fn(&mut Reader)) {
     let (terminal, _folder) = demo(size);
     let mut reader = Reader::new(terminal);
-    let wrong = |text: &str| text.contains("1 of 28") && text.contains(", exit 1");
+    let wrong = |text: &str| text.contains(ON_ARRIVAL) && text.contains(", exit 1");
     reader.terminal.wait("what is wrong, with its error", SOON, wrong);
     reader.choose("roll back to");
     reader.terminal.wait("the plan", SOON, |text| text.contains("up to date"));
     reader.choose("apply");
     reader.terminal.wait("the end of the change", 3 * SOON, |text| text.contains("Done."));
-    reader.terminal.wait("all healthy", SOON, |text| text.contains("28 services healthy"));
+    reader.terminal.wait("a healthy storefront", SOON, |text| text.contains(WITHOUT_STOREFRONT));
     // The footer is complete once the control plane has answered; a small one then has no room for the history.
     reader.terminal.wait("the offer to make it last", SOON, |text| text.contains("V make it last"));
     undo(&mut reader);
@@ -118,7 +121,7 @@ fn there_and_back(size: (u16, u16), undo: fn(&mut Reader)) {
     reader.choose("apply");
     reader
         .terminal
-        .wait("what was wrong before", 3 * SOON, |text| text.contains("1 of 28") && text.contains("exit (1)"));
+        .wait("what was wrong before", 3 * SOON, |text| text.contains(ON_ARRIVAL) && text.contains("exit (1)"));
     assert!(reader.pressed.len() <= 12, "{:?}", reader.pressed);
 }
 

@@ -6,12 +6,12 @@ use std::time::{Duration, Instant};
 use rustix::process::Signal;
 
 use crate::support::terminal::Terminal;
-use crate::terminals::demo::demo_in;
+use crate::terminals::demo::{ON_ARRIVAL, demo_in};
 
 const SOON: Duration = Duration::from_secs(20);
 
 fn is_shown(text: &str) -> bool {
-    text.contains("1 of 28") && text.contains("keys")
+    text.contains(ON_ARRIVAL) && text.contains("keys")
 }
 
 #[test]

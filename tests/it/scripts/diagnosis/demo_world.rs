@@ -3,6 +3,7 @@
 use pinnace_engine::version_manifest::VersionManifestLoader;
 use swarm_sim::{HUB as REGISTRY, demo_world};
 
+use crate::scripts::keys::Desk;
 use crate::scripts::*;
 
 /// Returns the demo's first cluster with an operator.
@@ -51,6 +52,17 @@ async fn there_is_something_to_remark_in_the_demo_and_not_too_much() {
     for (args, wanted) in all {
         assert_eq!(codes(&operator, args).await, *wanted, "{args:?}");
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_first_screen_names_the_service_that_breaks_two_others_and_its_rollback_mends_them() {
+    let (swarm, operator) = demo();
+    let clients = swarm.specs(&["support_api", "support_worker"]).await;
+    let mut desk = Desk::open(&operator, (120, 40));
+    desk.wait("the root", 10, |text| text.contains("likely why api, worker fail")).await;
+    operator.run(&["rollback", "support", "--ack"]).await.exit(0);
+    desk.wait("only the storefront in trouble", 300, |text| text.contains("1 of 31 services needs attention")).await;
+    assert_eq!(swarm.specs(&["support_api", "support_worker"]).await, clients);
 }
 
 #[tokio::test(start_paused = true)]
