@@ -2,6 +2,7 @@
 //! connections that a hook can cut, and days of waiting take no real time.
 
 mod careful;
+mod causes;
 mod changes;
 mod clusters;
 mod cost;

@@ -136,6 +136,8 @@ pub(super) const ALL: &[Case] = &[
         at: At::Plan,
         ..CASE
     },
+    Case { code: "likely-cause", ..BROKEN_ROOT },
+    Case { code: "other-cause", group: "kiosk", ..BROKEN_ROOT },
     Case { code: "no-way-back", weight: "info", group: "lone", at: At::Back, fine: "", ..CASE },
     Case {
         code: "roles-unknown",
@@ -182,3 +184,25 @@ pub(super) const ALL: &[Case] = &[
         ..CASE
     },
 ];
+
+/// A client that had a good deploy crashes, because the service that it uses no longer serves.
+const BROKEN_ROOT: Case = Case {
+    weight: "warning",
+    group: "desk",
+    world: "[[image]]\nref = 'r.example:5000/store:1.0.0'\n\
+            [[image]]\nref = 'r.example:5000/store:1.0.1'\nbehaviour = 'answers:0'\n\
+            [[service]]\nname = 'desk_store'\nstack = 'desk'\nimage = 'r.example:5000/store:1.0.0'\n\
+            pinned = true\nnetworks = ['desk']\n\
+            [[service]]\nimage = 'r.example:5000/shop/web:1.31.0'\npinned = true\nnetworks = ['desk']\n\
+            env = ['STORE=desk_store:80']\nuses.variable = 'STORE'\n\
+            each = [{ name = 'desk_api', stack = 'desk' }, { name = 'kiosk' }]\n",
+    before: &[
+        "meddle kiosk r.example:5000/shop/web:1.32.0",
+        "wait 600",
+        "meddle desk_store r.example:5000/store:1.0.1",
+        "wait 30",
+    ],
+    at: At::Back,
+    fine: "",
+    ..CASE
+};

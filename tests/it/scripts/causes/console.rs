@@ -1,0 +1,97 @@
+//! The cause in the console: rows, footer and keys.
+
+use super::*;
+use crate::scripts::keys::Desk;
+
+async fn open(incident: &Incident, words: &str) -> (Operator, Desk) {
+    let operator = incident.swarm.at("node-1");
+    let mut desk = Desk::open(&operator, (160, 50));
+    desk.wait(words, 10, |text| text.contains(words)).await;
+    (operator, desk)
+}
+
+fn filter(desk: &mut Desk, text: &str) {
+    desk.press("/");
+    desk.type_in(text);
+    desk.press("enter");
+}
+
+async fn wait_for_footer(desk: &mut Desk, words: &str) {
+    desk.wait(words, 10, |text| text.lines().last().is_some_and(|footer| footer.contains(words))).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_root_stands_above_its_victims_and_names_them() {
+    let incident = Incident::deaf_redis().await;
+    incident.swarm.sim.with(|world| world.remove_service(WEB)).unwrap();
+    let (_operator, desk) = open(&incident, "likely why api, worker fail").await;
+    let text = desk.text();
+    let first = text.lines().find(|line| [" redis  ", " api  ", " worker  "].iter().any(|name| line.contains(name)));
+    assert!(first.is_some_and(|row| row.contains(" redis  ")), "{text}");
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_victim_and_its_stack_offer_the_way_back_of_the_root() {
+    for (shown, keys) in [(API, "G"), ("shop_", "g g")] {
+        let incident = Incident::deaf_redis().await;
+        let clients = incident.swarm.specs(&[API, WORKER]).await;
+        let (_operator, mut desk) = open(&incident, "likely why").await;
+        filter(&mut desk, shown);
+        desk.press(keys);
+        wait_for_footer(&mut desk, "R roll back redis").await;
+        desk.press("R");
+        desk.wait("the plan", 10, |text| text.contains("up to date") && text.contains("acknowledge")).await;
+        desk.press("w a");
+        desk.wait("the outcome", 120, |text| text.contains("Done.")).await;
+        assert_eq!(incident.swarm.tasks(&[REDIS]).await[0].2, incident.swarm.image("redis:1.0.0").1);
+        assert_eq!(incident.swarm.specs(&[API, WORKER]).await, clients);
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_victim_shows_its_last_words_and_offers_to_start_a_root_that_was_scaled_to_zero() {
+    let mut incident = Incident::of(SHOP);
+    incident.scale(REDIS, 0);
+    pass(30).await;
+    let (_operator, mut desk) = open(&incident, "likely why").await;
+    filter(&mut desk, API);
+    desk.press("G");
+    desk.wait("the last words", 10, |text| text.contains("ENOTFOUND")).await;
+    wait_for_footer(&mut desk, "R start redis").await;
+    desk.press("R");
+    desk.wait("the plan", 10, |text| text.contains("up to date")).await;
+    desk.press("w a");
+    desk.wait("the outcome", 120, |text| text.contains("Done.")).await;
+    assert_eq!(incident.swarm.tasks(&[REDIS]).await.len(), 1);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_suspect_node_can_be_paused_or_drained_from_its_row_and_from_its_victim() {
+    let incident = Incident::on_node_3("crashing").await;
+    for is_on_victim in [true, false] {
+        let (_operator, mut desk) = open(&incident, "tasks fail").await;
+        if is_on_victim {
+            filter(&mut desk, "shop_agent");
+        }
+        // A node that needs attention is the first of its list.
+        desk.press(if is_on_victim { "G o" } else { "tab g g o" });
+        let text = desk.text();
+        assert!(text.lines().any(|line| line.contains('┌') && line.contains("node-3")), "{text}");
+        assert!(text.contains("pause") && text.contains("drain"), "{text}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn nothing_advises_moving_tasks_onto_a_suspect_node() {
+    let mut incident = Incident::on_node_3("drain").await;
+    incident.scale("blog_site", 6);
+    pass(30).await;
+    incident.set_node_3("active");
+    pass(600).await;
+    let (_operator, mut desk) = open(&incident, "node-3").await;
+    desk.press("tab");
+    desk.wait("the advice, while the node is well", 30, |text| text.contains("unevenly")).await;
+    incident.set_node_3("crashing");
+    desk.wait("a suspect node, and no advice", 90, |text| text.contains("tasks fail") && !text.contains("unevenly"))
+        .await;
+}

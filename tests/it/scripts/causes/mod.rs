@@ -1,0 +1,112 @@
+//! What pinnace names as the cause of an incident that began before it was started.
+
+mod console;
+mod injection;
+mod last_words;
+mod property;
+mod verbs;
+
+use std::fmt::Write as _;
+
+use serde_json::json;
+use swarm_sim::merge_spec;
+
+use super::*;
+
+const SHOP: &str = include_str!("world.toml");
+
+const REDIS: &str = "shop_redis";
+const API: &str = "shop_api";
+const WORKER: &str = "shop_worker";
+const WEB: &str = "front_web";
+
+// The tags that every repository has.
+const GOOD: &str = "1.0.1";
+const ALSO_GOOD: &str = "1.0.2";
+const DEAF: &str = "1.0.7";
+const CRASHING: &str = "1.0.8";
+const LEAKING: &str = "1.0.9";
+
+/// A swarm, and the story of what other clients did to it.
+struct Incident {
+    swarm: Swarm,
+    began: Instant,
+    story: String,
+}
+
+impl Incident {
+    fn of(world: &str) -> Self {
+        Self { swarm: Swarm::of(world), began: Instant::now(), story: String::new() }
+    }
+
+    /// After good deploys of two of its victims, Redis gets an image that runs and does not serve.
+    async fn deaf_redis() -> Self {
+        let mut incident = Self::of(SHOP);
+        incident.deploy(API, GOOD);
+        incident.deploy(WEB, GOOD);
+        pass(600).await;
+        incident.deploy(REDIS, DEAF);
+        pass(30).await;
+        incident
+    }
+
+    async fn on_node_3(defect: &str) -> Self {
+        let mut incident = Self::of(SHOP);
+        incident.set_node_3(defect);
+        pass(40).await;
+        incident
+    }
+
+    fn note(&mut self, what: &str) {
+        writeln!(self.story, "{:>6} s  {what}", self.began.elapsed().as_secs()).unwrap();
+    }
+
+    fn edit(&mut self, service: &str, over: &Value) {
+        self.note(&format!("{service} gets {over}"));
+        self.swarm.sim.with(|world| merge_spec(world, service, over)).unwrap();
+    }
+
+    fn edit_task(&mut self, service: &str, over: &Value) {
+        self.edit(service, &json!({ "TaskTemplate": over }));
+    }
+
+    fn edit_container(&mut self, service: &str, over: &Value) {
+        self.edit_task(service, &json!({ "ContainerSpec": over }));
+    }
+
+    fn deploy(&mut self, service: &str, tag: &str) {
+        let named = self.swarm.sim.with(|world| world.find_service(service).unwrap().spec.named.clone()).unwrap();
+        let (_, image) = self.swarm.image(&format!("{}:{tag}", named.repository));
+        self.edit_container(service, &json!({ "Image": image }));
+    }
+
+    fn scale(&mut self, service: &str, replicas: u64) {
+        self.edit(service, &json!({ "Mode": { "Replicated": { "Replicas": replicas } } }));
+    }
+
+    fn set_node_3(&mut self, to: &str) {
+        self.note(&format!("node-3: {to}"));
+        self.swarm.fault(Fault::Node { name: "node-3".into(), to: to.into() });
+    }
+}
+
+async fn pass(seconds: u64) {
+    tokio::time::sleep(Duration::from_secs(seconds)).await;
+}
+
+/// Returns the diagnosis of a service in the JSON of `why` or `status`.
+fn diagnosis_in(said: &Said, name: &str) -> Value {
+    let view = said.json();
+    let service = view["services"].as_array().into_iter().flatten().find(|service| service["name"] == name);
+    service.map_or(Value::Null, |service| service["diagnosis"].clone())
+}
+
+/// Returns the diagnosis of a service with which something is wrong.
+async fn diagnosis(operator: &Operator, service: &str) -> Value {
+    diagnosis_in(&operator.run(&["why", service, "--json"]).await.exit(1), service)
+}
+
+/// Returns kind and subject of the first suspect.
+fn first_suspect(diagnosis: &Value) -> [&str; 2] {
+    ["kind", "subject"].map(|key| diagnosis["suspects"][0][key].as_str().unwrap_or_default())
+}
