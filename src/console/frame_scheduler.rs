@@ -1,4 +1,4 @@
-//! The schedule of frames: news are drawn at intervals, and the answer to a key at once.
+//! The schedule of frames: news are drawn at intervals, and the first list and the answer to a key at once.
 
 use std::collections::VecDeque;
 use std::time::{Duration, Instant};
@@ -18,18 +18,31 @@ pub(super) struct FrameScheduler {
     pub(super) answers_key: bool,
     /// The times of the last frames, the oldest first; at most `AT_ONCE`.
     last: VecDeque<Instant>,
+    has_list: bool,
 }
 
 impl FrameScheduler {
     /// Returns the schedule of a console that has drawn nothing yet.
     pub(super) fn new() -> Self {
-        Self { dirty: true, answers_key: false, last: VecDeque::new() }
+        Self { dirty: true, answers_key: false, last: VecDeque::new(), has_list: false }
+    }
+
+    /// Notes whether there is a list of services to show.
+    ///
+    /// The frames before the list do not count: the smaller answers that overtake it would use up those that need no
+    /// interval.
+    pub(super) fn note_list(&mut self, has_list: bool) {
+        if has_list && !self.has_list {
+            // The newest stays, as it tells how soon the terminal will be ready.
+            self.last.drain(..self.last.len().saturating_sub(1));
+        }
+        self.has_list = has_list;
     }
 
     /// Returns the time until the next frame may be drawn; [`Duration::MAX`] if nothing changed.
     ///
-    /// A few frames may follow each other at once, so that data which arrives piece by piece after the first frame,
-    /// as the first lists do, appears without delay. Over any longer time the interval between frames is kept, except
+    /// A few frames may follow each other at once, so that data which arrives piece by piece after the first list,
+    /// as the first tasks do, appears without delay. Over any longer time the interval between frames is kept, except
     /// for keys: nobody presses many, and a held key would stutter.
     pub(super) fn wait(&self, is_ready: bool) -> Duration {
         match (self.dirty, is_ready) {
@@ -78,5 +91,22 @@ mod tests {
         };
         assert!((0..30).all(|_| drawn(true)));
         assert!(!(0..30).any(|_| drawn(false)), "frames of news keep their interval");
+    }
+
+    #[test]
+    fn the_first_list_does_not_wait_for_the_frames_before_it() {
+        // Frames in the future do not age while the test runs.
+        let used_up = VecDeque::from([Instant::now() + Duration::from_secs(1000); AT_ONCE]);
+        let mut frames = FrameScheduler { last: used_up.clone(), ..FrameScheduler::new() };
+        frames.note_list(false);
+        assert!(!frames.is_due(true));
+
+        frames.note_list(true);
+        assert!(frames.is_due(true));
+        assert!(!frames.is_due(false), "the terminal has not taken the last frame");
+
+        frames.last = used_up;
+        frames.note_list(true);
+        assert!(!frames.is_due(true), "later lists keep the interval");
     }
 }

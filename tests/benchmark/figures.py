@@ -5,7 +5,8 @@ import statistics
 import sys
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-OPTIONS = argparse.Namespace(program="", turns=7)
+OPTIONS = argparse.Namespace(program="", baseline=None, turns=7)
+MISSED = "MISSED"
 
 
 def say(text):
@@ -39,6 +40,11 @@ def row(what, ours, rival="", ratio=None, limit=""):
     cells = [what, ours, rival, "" if ratio is None else f"{number(ratio)} ×", limit]
     say("  " + " | ".join(filter(None, cells)))
     return cells
+
+
+def verdict(limit, is_kept):
+    """Words a limit for the last cell of a row; one that is missed fails the run."""
+    return f"{limit}: {'kept' if is_kept else MISSED}"
 
 
 def by_turns(sides, turns=None):

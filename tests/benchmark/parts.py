@@ -16,12 +16,13 @@ from concurrent.futures import ThreadPoolExecutor
 from datetime import datetime
 from urllib.parse import quote
 
-from benchmark.figures import OPTIONS, ROOT, by_turns, count_of, duration, number, percentile, ratio_of, row, say, volume
+from benchmark.figures import OPTIONS, ROOT, by_turns, count_of, duration, number, percentile, ratio_of, row, say, verdict, volume
 from benchmark.programs import COMPLETE, SCREEN, Console, Echo, OtherConsole, environment, run
 from benchmark.swarms import Engine, Proxy, simulated, world
 
 SIZES = [10, 100, 1000, 5000]
 KEYS = 200
+FIRST_SCREEN = 0.6  # of the time of `docker service ls`
 SETTLE = "2"  # seconds that both programs watch an updated service: Docker's command line does so for the monitor period
 
 
@@ -31,15 +32,19 @@ def first_screen(path):
 
 
 def measure_start(name, path):
-    """The first screen, beside the list of Docker's command line, and the bare list."""
+    """The first screen, beside the list of Docker's command line, and the bare list. The slowest start is judged: a median
+    would hide a delay that depends on which answer comes first."""
     times = by_turns({
         "pinnace": lambda: first_screen(path),
         "docker": lambda: run("docker", "service", "ls", path=path)[0],
         "curl": lambda: run("curl", "-sf", "--unix-socket", path, "http://docker/services?status=true")[0],
     })
     medians = {side: duration(statistics.median(taken)) for side, taken in times.items()}
+    slowest = max(times["pinnace"]) / statistics.median(times["docker"])
+    limits = [f"`curl` of the list {medians['curl']}: {number(ratio_of(times['pinnace'], times['curl']))} ×",
+              verdict(f"slowest start {number(slowest)} ×, at most {FIRST_SCREEN} ×", slowest <= FIRST_SCREEN)]
     return row(f"Start to first screen, {name}", medians["pinnace"], f"`docker service ls` {medians['docker']}",
-               ratio_of(times["pinnace"], times["docker"]), f"`curl` of the list {medians['curl']}: {number(ratio_of(times['pinnace'], times['curl']))} ×")
+               ratio_of(times["pinnace"], times["docker"]), "; ".join(limits))
 
 
 def measure_traffic(name, path):

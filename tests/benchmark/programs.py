@@ -70,10 +70,10 @@ class Console:
 
     CHOSEN = selection_color()
 
-    def __init__(self, path, screen=SCREEN, options=()):
+    def __init__(self, path, screen=SCREEN, options=(), program=None):
         self.folder = tempfile.TemporaryDirectory()
         self.unread, self.bytes, self.row, self.is_down = b"", 0, None, False
-        self.pid, self.terminal, self.begun = start_in_terminal([OPTIONS.program, *options], environment(path, XDG_STATE_HOME=self.folder.name), screen)
+        self.pid, self.terminal, self.begun = start_in_terminal([program or OPTIONS.program, *options], environment(path, XDG_STATE_HOME=self.folder.name), screen)
         self.arrived = self.begun  # the time at which the last bytes were read
 
     def __enter__(self):

@@ -17,14 +17,14 @@ TASKS = 10  # of each service
 FAILS = 'image = "r.example:5000/app:broken"\nspec = { TaskTemplate = { RestartPolicy = { Condition = "any", MaxAttempts = 2 } } }\n'
 
 
-def world(services, failing=0, more=""):
-    """A scenario of stacks with ten services each, on ten nodes. `failing` is how many of each three services fail."""
-    nodes = "".join(f'[[node]]\nname = "node-{at}"\nmanager = {str(at < 4).lower()}\n' for at in range(1, 11))
+def world(services, failing=0, more="", nodes=10):
+    """A scenario of stacks with ten services each. `failing` is how many of each three services fail."""
+    hosts = "".join(f'[[node]]\nname = "node-{at}"\nmanager = {str(at < 4).lower()}\n' for at in range(1, nodes + 1))
     images = "".join(f'[[image]]\nref = "r.example:5000/app:{tag}"\nbehaviour = "{does}"\n'
                      for tag, does in (("1.0.0", "sleep"), ("QQQQQ", "sleep"), ("broken", "exit:1"), ("late", "exit-after:6:1")))
     stacks = "".join(f'[[service]]\nname = "s{at // 10}_x{at}"\nstack = "s{at // 10}"\nreplicas = {TASKS}\n'
                      + (FAILS if at % 3 < failing else 'image = "r.example:5000/app:1.0.0"\n') for at in range(services))
-    return f'{nodes}[[registry]]\nname = "r.example:5000"\n{images}{stacks}{more}'
+    return f'{hosts}[[registry]]\nname = "r.example:5000"\n{images}{stacks}{more}'
 
 
 @contextlib.contextmanager

@@ -1,0 +1,76 @@
+"""Short parts that hold the console to its limits in large swarms."""
+import functools
+import itertools
+import statistics
+
+from benchmark import figures
+from benchmark.figures import OPTIONS, count_of, duration, percentile, row, verdict
+from benchmark.parts import KEYS, measure_start, median_and_p99
+from benchmark.programs import COMPLETE, Console
+from benchmark.swarms import Proxy, simulated, world
+
+REFRESH = 1 / 60  # seconds between two pictures of a display
+NOISE = 1.1  # the ratio up to which two programs count as equally fast
+WATCHED = 15  # seconds
+
+
+def starts() -> list[list[str]]:
+    """The first screen of swarms whose nodes are listed long before their services."""
+    rows = []
+    for nodes, failing, kind in ((10, 0, "healthy"), (100, 0, "healthy"), (100, 3, "failing")):
+        with simulated(world(1000, failing, nodes=nodes)) as (path, _):
+            rows.append(measure_start(f"1,000 {kind} services on {nodes} nodes", path))
+    return rows
+
+
+def key_times(program: str, path: str) -> list[float]:
+    times = []
+    with Console(path, program=program) as console:
+        console.wait(COMPLETE)
+        console.rest(3)
+        for _ in range(KEYS):
+            times.append(console.move()[0])
+            console.rest(0.01)
+    return times
+
+
+def measure_keys(name: str, path: str) -> list[str]:
+    sides = {"ours": functools.partial(key_times, OPTIONS.program, path)}
+    if OPTIONS.baseline:
+        sides["baseline"] = functools.partial(key_times, OPTIONS.baseline, path)
+    times = {side: list(itertools.chain(*turns)) for side, turns in figures.by_turns(sides).items()}
+    limit, is_kept = f"p99 at most {duration(REFRESH)}", percentile(times["ours"], 0.99) <= REFRESH
+    rival, ratio = "", None
+    if OPTIONS.baseline:
+        rival = f"the baseline {median_and_p99(times['baseline'], duration)}"
+        ratio = statistics.median(times["ours"]) / statistics.median(times["baseline"])
+        limit, is_kept = f"{limit}, median at most {NOISE} ×", is_kept and ratio <= NOISE
+    return row(f"Key to painted frame in all turns, {name}", median_and_p99(times["ours"], duration), rival, ratio, verdict(limit, is_kept))
+
+
+def keys() -> list[list[str]]:
+    """Keys that move the selection, beside those of an older binary."""
+    rows = []
+    for services, failing, kind in ((1000, 0, "healthy"), (5000, 3, "failing")):
+        with simulated(world(services, failing)) as (path, _):
+            rows.append(measure_keys(f"{services:,} {kind} services", path))
+    return rows
+
+
+def count_log_calls(services: int) -> int:
+    with simulated(world(services, 3)) as (path, _):
+        proxy = Proxy.of_engine(path)
+        with Console(proxy.path) as console:
+            console.wait(COMPLETE)
+            console.rest(WATCHED)
+        return sum("/logs" in request for request in proxy.requests)
+
+
+def log_calls() -> list[list[str]]:
+    """The calls for the last words of failing services, beside those in a swarm that just fills the screen."""
+    few, rows = count_log_calls(100), []
+    for services in (1000, 5000):
+        many = count_log_calls(services)
+        rows.append(row(f"Logs read in the first {WATCHED} s, {services:,} failing services", count_of(many, "call"),
+                        f"100 failing services {count_of(few, 'call')}", limit=verdict("some, and no more", 0 < many <= few)))
+    return rows
