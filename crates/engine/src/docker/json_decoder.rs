@@ -562,7 +562,8 @@ mod tests {
 
     #[test]
     fn names_are_read_and_values_are_not() {
-        let names = spec_names(&json!({
+        let names = spec_names(
+            &json!({
             "EndpointSpec": {"Ports": [
                 {"PublishMode": "ingress", "PublishedPort": 8080, "TargetPort": 80, "Protocol": "tcp"},
                 {"PublishMode": "host", "PublishedPort": 5432, "TargetPort": 5432},
@@ -576,7 +577,9 @@ mod tests {
                     "Mounts": [
                         {"Type": "volume", "Source": "pgdata", "Target": "/data"},
                         {"Type": "bind", "Source": "/etc/tls", "Target": "/tls", "ReadOnly": true},
-                        {"Type": "tmpfs", "Target": "/tmp"}]}}}));
+                        {"Type": "tmpfs", "Target": "/tmp"}]}}}),
+            "",
+        );
         let listed = |names: &pinnace_core::swarm::NameList| names.iter().collect::<Vec<_>>().join(" ");
         assert_eq!(listed(&names.ports), "8080:80/tcp 5432:5432/tcp (host) auto:53/udp");
         assert_eq!(listed(&names.mounts), "pgdata:/data /etc/tls:/tls:ro tmpfs:/tmp");
@@ -586,6 +589,6 @@ mod tests {
             ("nginx.conf".into(), "PASSWORD DEBUG EMPTY".into())
         );
         assert!(!format!("{names:?}").contains("hunter2"));
-        assert_eq!(spec_names(&Value::Null), SpecNames::default());
+        assert_eq!(spec_names(&Value::Null, ""), SpecNames::default());
     }
 }

@@ -116,7 +116,7 @@ impl Cause {
                 incident.deploy("shop_files", ALSO_GOOD);
             }
             Self::LowerLimit => {
-                incident.edit_task(client, &json!({ "Resources": { "Limits": { "MemoryBytes": 64 << 20 } } }))
+                incident.edit_task(client, &json!({ "Resources": { "Limits": { "MemoryBytes": 64 << 20 } } }));
             }
             Self::BindDeployed => incident.edit_container(client, &bind("/nosuch/data")),
             Self::BindVanished => sim.with(|world| {
@@ -142,7 +142,7 @@ impl Cause {
                 }
             }
             Self::Constraint => {
-                incident.edit_task(client, &json!({ "Placement": { "Constraints": ["node.labels.zone==mars"] } }))
+                incident.edit_task(client, &json!({ "Placement": { "Constraints": ["node.labels.zone==mars"] } }));
             }
         }
     }

@@ -85,7 +85,7 @@ impl<'a> Chain<'a> {
                 let remedy = blames_deploy(&suspects).then_some(RootRemedy::RollBack);
                 match suspects.into_iter().next() {
                     Some(Suspect { cause: Cause::Service(root), weight }) if weight > Weight::Faint => {
-                        further.push(root)
+                        further.push(root);
                     }
                     _ if is_mutual && !has_own_cause => {}
                     _ => {
@@ -94,6 +94,9 @@ impl<'a> Chain<'a> {
                         found.push(UsedService { event: Event::Fails, at, remedy, ..own });
                     }
                 }
+            } else if world.state(&service.id) == HealthState::Finished {
+                let at = world.health(&service.id).and_then(|health| health.since);
+                found.extend((link == Link::LastWords).then_some(UsedService { event: Event::Fails, at, ..own }));
             } else {
                 found.push(running(world, service, own));
                 if link != Link::Network {

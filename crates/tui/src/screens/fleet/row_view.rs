@@ -259,7 +259,7 @@ fn service(row: &ServiceRow, model: &Model, theme: &Theme, columns: &FleetColumn
             lines.extend(row.membership.as_ref().map(|member| below(membership(member, model))));
         }
         (1, Some(cause @ (RecentServiceChange::Cause(_) | RecentServiceChange::Root(_))), _) => {
-            lines.push(below(happened(row, cause, model, room_below)))
+            lines.push(below(happened(row, cause, model, room_below)));
         }
         (1, Some(changed), Some(wrong)) => {
             let was = format!(" · {}", was(changed, model));

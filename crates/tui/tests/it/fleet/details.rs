@@ -3,6 +3,7 @@
 use pinnace_core::change::{ChangeEventKind, StepPhase};
 use pinnace_core::image::registry::FactQuery;
 use pinnace_core::journal::{ChangeState, Direction, StepState};
+use pinnace_core::swarm::host_names::HostNames;
 use pinnace_core::swarm::world::Observation;
 use pinnace_core::swarm::{SpecNames, TaskState, UpdateState};
 use pinnace_core::time::Time;
@@ -18,8 +19,8 @@ use crate::scenario::{self, night, send};
 fn named() -> Vec<One> {
     let names = |names: &[&str]| names.iter().map(|name| (*name).to_owned()).collect();
     let names = SpecNames {
-        aliases: Default::default(),
-        hosts: Default::default(),
+        aliases: HostNames::default(),
+        hosts: HostNames::default(),
         command: pinnace_core::swarm::CommandSigns::default(),
         safety_labels: [].into(),
         ports: names(&["8080:80/tcp"]),
