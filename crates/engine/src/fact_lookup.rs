@@ -216,7 +216,7 @@ impl Cluster {
                 let found = Box::pin(self.compare(query, Default::default())).await;
                 learned(FactUpdate::Comparison(query.clone(), found, self.docker.clock().now()))
             }
-            FactQuery::Postmortem { service, task } => {
+            FactQuery::Postmortem { service, task, .. } => {
                 let found =
                     Box::pin(self.docker.postmortem(task, crate::logs::last_lines(&self.docker, task, LAST_LINES)))
                         .await;

@@ -101,7 +101,9 @@ pub async fn run(cli: &CliContext, target: &str, json: bool) -> Result<Exit, Fai
                 headline(&session.out, &world, service, diagnosis.as_ref());
                 diagnoses::print(&session, &diagnosis.as_ref().map(Diagnosis::lines).unwrap_or_default());
             }
-            diagnoses::print(&session, check);
+            for (label, text) in check {
+                session.out.line(&format!("  {label:<7} {text}"));
+            }
             text(&session.out, service, &placement);
         }
         views.push(PendingService { diagnosis, ..view(service, &placement, check) });

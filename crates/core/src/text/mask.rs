@@ -14,7 +14,7 @@ pub(crate) struct Mask<'a> {
 
 impl<'a> Mask<'a> {
     /// Hides the values of the variables (`NAME=value`), and the passwords in them and in the task's command.
-    pub fn new(variables: &'a [String], command: &[String]) -> Self {
+    pub(crate) fn new(variables: &'a [String], command: &[String]) -> Self {
         let variables: Vec<(&str, &str)> = variables.iter().filter_map(|entry| entry.split_once('=')).collect();
         let mut mask = Self { variables: variables.clone(), hidden: Vec::new() };
         mask.take_passwords(command);
@@ -29,7 +29,7 @@ impl<'a> Mask<'a> {
     }
 
     /// Returns words without their passwords, which are hidden in other texts from now on.
-    pub fn take_passwords(&mut self, words: &[String]) -> Vec<String> {
+    pub(crate) fn take_passwords(&mut self, words: &[String]) -> Vec<String> {
         replace_passwords(words, &mut |password| {
             let variable = self.variables.iter().find(|(_, value)| *value == password);
             let shown = variable.map_or_else(|| MASK.to_owned(), |(name, _)| format!("${name}"));
@@ -41,7 +41,7 @@ impl<'a> Mask<'a> {
     }
 
     /// Returns a text as one clean line, without what is hidden.
-    pub fn apply(&self, text: &str) -> String {
+    pub(crate) fn apply(&self, text: &str) -> String {
         let mut hidden: Vec<_> = self.hidden.iter().filter(|(value, _)| value.len() >= HIDDEN).collect();
         hidden.sort_by_key(|(value, _)| std::cmp::Reverse(value.len()));
         let text = hidden.into_iter().fold(text.to_owned(), |text, (value, shown)| text.replace(value, shown));

@@ -49,7 +49,7 @@ struct Case {
     world: &'static str,
     versions: From,
     /// Steps before the check, one verb each. `meddle SERVICE IMAGE` is a change by another client, `wait SECONDS`
-    /// lets time pass, `down HOST` makes a registry unreachable.
+    /// lets time pass, `remove SERVICE` removes one, `down HOST` makes a registry unreachable.
     before: &'static [&'static str],
     /// The pins that cause the finding; `{REF}` is replaced by the digest of that image.
     pins: &'static str,
@@ -97,6 +97,7 @@ impl Set {
         let words: Vec<&str> = step.split(' ').collect();
         match words.as_slice() {
             ["wait", seconds] => tokio::time::sleep(Duration::from_secs(seconds.parse().unwrap())).await,
+            ["remove", service] => self.swarm.sim.with(|world| world.remove_service(service)).unwrap(),
             ["meddle", service, image] => {
                 let fault = Fault::Meddle {
                     service: (*service).to_owned(),

@@ -65,7 +65,8 @@ fn open<'a>(
             now.since(read) >= RENEWED && (found.task != task.id || !task.state.is_over() || found.last_words.is_err())
         });
         if is_old || trouble.postmortem().is_none() {
-            wants.insert(FactQuery::Postmortem { service: service.id.clone(), task: task.id.clone() });
+            let after = world.postmortem(&service.id).map(|(_, read)| read);
+            wants.insert(FactQuery::Postmortem { service: service.id.clone(), task: task.id.clone(), after });
         }
         wants.extend((!world.knows_service_events()).then_some(FactQuery::EngineEvents));
         let mut chain = Chain::default();

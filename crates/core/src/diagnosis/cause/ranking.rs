@@ -3,16 +3,20 @@
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
+use std::time::Duration;
 
 use super::chain::{Chain, blames_deploy, named_by};
-use super::suspect::{Cause, Suspect, Weight};
+use super::suspect::{Cause, Link, Suspect, UsedService, Weight};
 use super::trouble::Trouble;
 use crate::swarm::Service;
 use crate::swarm::id::{NodeId, ServiceId};
+use crate::swarm::postmortem::Topic;
 use crate::swarm::world::{Causes, Root, RootRemedy, World};
 
 /// The most services that are compared.
 const COMPARED: usize = 100;
+/// The time within which one fault of a node shows in its services.
+const TOGETHER: Duration = Duration::from_secs(120);
 
 pub fn causes(world: &World) -> &Arc<Causes> {
     world.causes_or(|| {
@@ -103,7 +107,9 @@ fn shared_nodes(world: &World, ranked: &[(Vec<Suspect<'_>>, Trouble<'_>)]) -> BT
         let repeats = trouble.failures.iter().filter(|task| task.series() == newest.series()).count() > 1;
         let works_elsewhere = good.len() >= bad.len() && survivors.iter().any(|task| task.since < newest.since);
         let is_explained = suspects.iter().any(|one| match one.cause {
-            Cause::Disk { .. } | Cause::RestartsUsedUp(_) => false,
+            Cause::Disk { .. } | Cause::RestartsUsedUp(_) | Cause::Service(UsedService { link: Link::Network, .. }) => {
+                false
+            }
             Cause::FirstDeploy => good.is_empty() && newest.exited_with_error(),
             Cause::Deploy(..) if !good.is_empty() => one.weight > Weight::WorksElsewhere,
             _ => one.weight > if works_elsewhere { Weight::WorksElsewhere } else { Weight::LastDeploy },
@@ -122,7 +128,8 @@ fn shared_nodes(world: &World, ranked: &[(Vec<Suspect<'_>>, Trouble<'_>)]) -> BT
         }
     }
     confined.retain(|id, troubles| {
-        let has_unrelated = troubles.iter().any(|other| are_unrelated(troubles[0], other));
+        let has_unrelated =
+            troubles.iter().any(|other| are_unrelated(troubles[0], other) && fail_alike(troubles[0], other));
         let stands_out = world.nodes.len() > 1 && has_unrelated && 2 * troubles.len() > unexplained;
         (proven.contains(id) || stands_out) && world.nodes.contains_key(*id)
     });
@@ -140,4 +147,15 @@ fn are_unrelated(one: &Trouble<'_>, other: &Trouble<'_>) -> bool {
         && !shares_release
         && !uses(one.service, other.service)
         && !uses(other.service, one.service)
+}
+
+/// In a small swarm, two services that are broken in their own ways often share a node by chance.
+fn fail_alike(one: &Trouble<'_>, other: &Trouble<'_>) -> bool {
+    let (own, its) = (one.failures[0], other.failures[0]);
+    let is_of_surroundings = |trouble: &Trouble<'_>| {
+        matches!(trouble.topic(), Topic::Peer | Topic::Disk) || !trouble.failures[0].exited_with_error()
+    };
+    let apart = one.began.since(other.began).max(other.began.since(one.began));
+    let began_together = !one.is_start_forgotten && !other.is_start_forgotten && apart <= TOGETHER;
+    began_together || own.error == its.error || (is_of_surroundings(one) && is_of_surroundings(other))
 }

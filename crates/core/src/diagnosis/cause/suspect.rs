@@ -106,7 +106,7 @@ pub(super) enum Event<'a> {
 }
 
 impl Event<'_> {
-    pub fn is_outage(&self) -> bool {
+    pub(super) fn is_outage(&self) -> bool {
         matches!(self, Self::Fails | Self::ScaledToZero | Self::Removed | Self::Absent)
     }
 }

@@ -27,7 +27,7 @@ pub(super) struct Deploy<'a> {
 
 impl<'a> Deploy<'a> {
     /// Any later write overwrites the previous spec. Then tasks may still show the deploy, or the engine's events.
-    pub fn last(world: &'a World, service: &'a Service) -> Option<Self> {
+    pub(super) fn last(world: &'a World, service: &'a Service) -> Option<Self> {
         if service.has_new_revision() {
             let edits = service.previous_differs.iter().filter(|part| part.replaces_tasks()).cloned().collect();
             return Some(Self::new(service.last_update()?, &service.previous.as_ref()?.image, service.image(), edits));
@@ -78,7 +78,7 @@ pub(super) struct Trouble<'a> {
 
 impl<'a> Trouble<'a> {
     /// `None` for a service that is well, and had no failure lately.
-    pub fn of(world: &'a World, service: &'a Service) -> Option<Self> {
+    pub(super) fn of(world: &'a World, service: &'a Service) -> Option<Self> {
         let health = world.health(&service.id)?;
         let (tasks, now) = (world.tasks(&service.id), world.heard?);
         let is_wrong = health.state.is_trouble();
@@ -124,12 +124,12 @@ impl<'a> Trouble<'a> {
         })
     }
 
-    pub fn is_after(&self, event: Time) -> bool {
+    pub(super) fn is_after(&self, event: Time) -> bool {
         event.since(self.began) <= SLACK
     }
 
     /// Returns the task whose log may say why: the one that ended last, else one that does not become healthy or stays down.
-    pub fn witness(&self) -> Option<&'a Task> {
+    pub(super) fn witness(&self) -> Option<&'a Task> {
         let newest = self.failures.first().copied();
         // Only the connected engine can say whether it killed a container for its memory.
         let is_near = |task: &&Task| task.exit_code == Some(137) && task.node.as_ref() == Some(&self.world.engine.node);
@@ -142,23 +142,24 @@ impl<'a> Trouble<'a> {
     }
 
     /// Returns the postmortem of a task of this trouble. That of an earlier trouble would mislead.
-    pub fn postmortem(&self) -> Option<&'a Postmortem> {
+    pub(super) fn postmortem(&self) -> Option<&'a Postmortem> {
         let ((found, read), witness) = (self.world.postmortem(&self.service.id)?, self.witness()?);
         let is_of_revision =
             self.deploy.as_ref().zip(found.created).is_none_or(|(deploy, created)| deploy.at.since(created) <= SLACK);
-        (found.task == witness.id || (read >= self.began && is_of_revision)).then_some(found)
+        let is_of_series = self.failures.iter().any(|task| task.id == found.task);
+        (found.task == witness.id || is_of_series || (read >= self.began && is_of_revision)).then_some(found)
     }
 
-    pub fn last_words(&self) -> Option<&'a LastWords> {
+    pub(super) fn last_words(&self) -> Option<&'a LastWords> {
         self.postmortem()?.last_words.as_ref().ok()?.as_ref()
     }
 
-    pub fn topic(&self) -> Topic {
+    pub(super) fn topic(&self) -> Topic {
         self.last_words().map_or(Topic::NoError, |words| words.topic)
     }
 
     /// Returns the tasks with the failing revision that have clearly outlived the newest failure.
-    pub fn survivors(&self) -> Vec<&'a Task> {
+    pub(super) fn survivors(&self) -> Vec<&'a Task> {
         let Some(failed) = self.failures.first().filter(|task| self.service.is_revision_of(task)) else {
             return Vec::new();
         };
@@ -172,7 +173,7 @@ impl<'a> Trouble<'a> {
     }
 
     /// Returns whether the revision before its deploy was failing when that came.
-    pub fn failed_before_deploy(&self) -> bool {
+    pub(super) fn failed_before_deploy(&self) -> bool {
         let Some(deploy) = &self.deploy else { return false };
         let crashed = self.world.tasks(&self.service.id).iter().filter(|task| has_crashed(self.service, task));
         let shortly = Duration::from_secs(20) + self.service.restart_delay;

@@ -60,9 +60,11 @@ pub(super) fn hosts(world: &World, tasks: &[&Task]) -> String {
 
 pub(super) fn mend_root(name: &str, remedy: Option<RootRemedy>) -> NextStep {
     match remedy {
-        Some(RootRemedy::RollBack) => step("roll that back", "pinnace rollback", name),
-        Some(RootRemedy::Start(count)) => step("start it again", "pinnace scale", &format!("{name}={count}")),
-        None => step("read its log", "pinnace logs", name),
+        Some(RootRemedy::RollBack) => step(format!("roll {name} back"), "pinnace rollback", name),
+        Some(RootRemedy::Start(count)) => {
+            step(format!("start {name} again"), "pinnace scale", &format!("{name}={count}"))
+        }
+        None => step("read the log", "pinnace logs", name),
     }
 }
 
@@ -79,13 +81,15 @@ pub(super) fn spare_node(node: &Node) -> NextStep {
 }
 
 impl Deploy<'_> {
-    fn describe(&self) -> String {
-        let mut parts =
-            Vec::from_iter(self.images.map(|(from, to)| apart(from, to)).map(|(from, to)| format!("{from} → {to}")));
-        if !self.edits.is_empty() {
-            parts.push(describe_edits(&self.edits));
+    /// Returns the words after "changed" or "deploy"; `lead` stands before edits that came without another image.
+    fn describe(&self, lead: &str) -> String {
+        let edits = describe_edits(&self.edits);
+        match self.images.map(|(from, to)| apart(from, to)) {
+            Some((from, to)) if self.edits.is_empty() => format!(" from {from} to {to}"),
+            Some((from, to)) => format!(" from {from} to {to}, with {edits}"),
+            None if self.edits.is_empty() => String::new(),
+            None => format!("{lead} {edits}"),
         }
-        if parts.is_empty() { String::new() } else { format!(" ({})", parts.join(", ")) }
     }
 }
 
@@ -195,25 +199,27 @@ impl Trouble<'_> {
     fn own_deploy(&self, deploy: &Deploy<'_>, record: DeployRecord) -> Worded {
         let name = &self.service.name;
         let (what, next) = if self.is_taken_back {
-            ("the revision that was replaced", mend_root(name, None))
+            ("the undone update", mend_root(name, None))
         } else if self.service.rollback().is_some() {
             ("its rollback", step("choose another revision", "pinnace history", name))
         } else {
             ("its own deploy", step("roll it back", "pinnace rollback", name))
         };
-        Worded::new(SuspectKind::Deploy, name, format!("{what}{}", deploy.describe()), next).because(match record {
-            DeployRecord::FailedAtOnce => "The trouble began with it.".to_owned(),
-            DeployRecord::Wears(life) => format!("Since then, tasks end after about {}.", span(life)),
-            DeployRecord::RanWell(time) => format!("But it ran for {} before the trouble began.", span(time)),
-            DeployRecord::FailedBefore => "But tasks failed before it too.".to_owned(),
-            DeployRecord::Forgotten => format!("It came {}.", self.before_the_trouble(deploy.at)),
-        })
+        Worded::new(SuspectKind::Deploy, name, format!("{what}{}", deploy.describe(", which changed")), next).because(
+            match record {
+                DeployRecord::FailedAtOnce => "The trouble began with it.".to_owned(),
+                DeployRecord::Wears(life) => format!("Since then, tasks end after about {}.", span(life)),
+                DeployRecord::RanWell(time) => format!("But it ran for {} before the trouble began.", span(time)),
+                DeployRecord::FailedBefore => "But tasks failed before it too.".to_owned(),
+                DeployRecord::Forgotten => format!("It came {}.", self.before_the_trouble(deploy.at)),
+            },
+        )
     }
 
     fn used_service(&self, used: &UsedService<'_>) -> Worded {
         let (name, own) = (used.name, &self.service.name);
         let text = match &used.event {
-            Event::Changed(deploy) => format!("{name} changed{}", deploy.describe()),
+            Event::Changed(deploy) => format!("{name} changed{}", deploy.describe(" its")),
             Event::Restarted => format!("{name} restarted"),
             Event::Fails => format!("{name} is down"),
             Event::ScaledToZero => format!("{name} was scaled to 0"),
@@ -290,9 +296,7 @@ impl Trouble<'_> {
                 Worded::new(SuspectKind::Image, image, format!("{host} does not answer this machine"), look)
             }
             Fact::Failed { why, .. } => Worded::new(SuspectKind::Image, image, why.sentence(&host, "such image"), look),
-            Fact::Pending => {
-                Worded::new(SuspectKind::Image, image, format!("the pull failed; asking {host} …"), look).certain(true)
-            }
+            Fact::Pending => Worded::new(SuspectKind::Image, image, format!("asking {host} …"), look).certain(true),
             Fact::Unknown => Worded::new(SuspectKind::Image, image, "the pull failed", look).certain(true),
         }
     }

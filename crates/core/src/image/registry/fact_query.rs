@@ -47,6 +47,8 @@ pub enum FactQuery {
     Postmortem {
         service: ServiceId,
         task: String,
+        /// When the one before was read, which makes a renewal another query.
+        after: Option<Time>,
     },
     /// The digests of the image that a task runs on the connected node, by the task's id.
     Build(String),

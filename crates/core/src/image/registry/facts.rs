@@ -102,8 +102,8 @@ pub struct Facts {
     comparisons: BTreeMap<ComparisonQuery, (Option<Comparison>, Option<Time>)>,
     /// The health checks of tasks, kept like the comparisons.
     checkups: BTreeMap<String, (Option<Checkup>, Option<Time>)>,
-    /// When the postmortem of each service was asked for last.
-    postmortems: BTreeMap<ServiceId, Time>,
+    /// When the postmortem of each service was asked for last, and after which one.
+    postmortems: BTreeMap<ServiceId, (Time, Option<Time>)>,
     control_plane: Option<ControlPlaneSettings>,
     contracts: Arc<Contracts>,
     bases: Arc<BTreeMap<String, String>>,
@@ -237,7 +237,7 @@ impl Facts {
 
     /// Counts the postmortems that were asked for in the last seconds.
     pub(crate) fn recent_postmortems(&self, now: Time) -> usize {
-        self.postmortems.values().filter(|asked| now.since(**asked) < PAUSE).count()
+        self.postmortems.values().filter(|(asked, _)| now.since(*asked) < PAUSE).count()
     }
 
     pub fn checkup(&self, task: &str) -> Option<&Checkup> {
@@ -364,10 +364,7 @@ impl Facts {
                 FactQuery::Build(task) => drop(self.builds.insert(task, Fact::Pending)),
                 FactQuery::Login(host) => drop(self.logins.insert(host, Fact::Pending)),
                 FactQuery::Comparison(query) => self.comparisons.entry(query).or_default().1 = None,
-                FactQuery::Postmortem { service, .. } => {
-                    self.postmortems.retain(|_, asked| now.since(*asked) < PAUSE);
-                    self.postmortems.insert(service, now);
-                }
+                FactQuery::Postmortem { service, after, .. } => drop(self.postmortems.insert(service, (now, after))),
                 FactQuery::Checkup(task) => self.checkups.entry(task).or_default().1 = None,
                 FactQuery::Database(query) => drop(self.databases.insert(query, None)),
                 want @ (FactQuery::Secret { .. } | FactQuery::Local(_) | FactQuery::Public(_)) => {
@@ -412,8 +409,8 @@ impl Facts {
             FactQuery::Comparison(query) => {
                 self.comparisons.get(query).is_none_or(|(_, at)| at.is_some_and(|at| now.since(at) >= PAUSE))
             }
-            FactQuery::Postmortem { service, .. } => {
-                self.postmortems.get(service).is_none_or(|at| now.since(*at) >= PAUSE)
+            FactQuery::Postmortem { service, after, .. } => {
+                self.postmortems.get(service).is_none_or(|(_, asked)| asked != after)
             }
             FactQuery::Checkup(task) => {
                 self.checkups.get(task).is_none_or(|(_, at)| at.is_some_and(|at| now.since(at) >= PAUSE))

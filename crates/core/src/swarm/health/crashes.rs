@@ -267,7 +267,10 @@ pub(super) fn last_crashes<'t>(service: &Service, tasks: &[&'t Task]) -> Vec<&'t
 pub(super) fn has_outlived(service: &Service, task: &Task, crashes: &[&Task], now: Time) -> bool {
     // The first of several may have run for hours before the trouble began.
     let repeated = crashes.iter().take(crashes.len().saturating_sub(1).max(1));
-    let longest = repeated.map(|crash| run_time(service, crash)).max().unwrap_or_default();
+    let gaps = crashes
+        .windows(2)
+        .filter_map(|pair| Some(pair[0].since?.since(pair[1].since?).saturating_sub(service.restart_delay)));
+    let longest = repeated.map(|crash| run_time(service, crash)).chain(gaps).max().unwrap_or_default();
     task.state == TaskState::Running && task.since.is_none_or(|since| now.since(since) >= RECOVERED.max(longest * 2))
 }
 

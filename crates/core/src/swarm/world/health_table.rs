@@ -155,7 +155,15 @@ impl World {
     fn judge(&mut self, id: &ServiceId, now: Time) -> Option<GroupKey> {
         let service = self.services.get(id)?;
         let tasks = self.tasks.get(id).map_or(&[][..], |known| &known.tasks);
-        let mut health = assess(service, tasks, &self.nodes, now, self.health.stuck.unwrap_or(STUCK));
+        let stuck = self.health.stuck.unwrap_or(STUCK);
+        let mut health = assess(service, tasks, &self.nodes, now, stuck);
+        // Only a new list shows that a task has outlived the crashes before it: an idle console reads one a minute.
+        if self.health.failing.contains(id)
+            && health.state == HealthState::Ok
+            && let Some(known) = self.tasks.get(id)
+        {
+            health = assess(service, tasks, &self.nodes, known.listed_at, stuck);
+        }
         if let (Some(crashes), Some(count)) = (&mut health.crashes, self.crashes.last_hour(id, now)) {
             crashes.last_hour = count;
         }

@@ -143,7 +143,7 @@ impl World {
             Observation::Running { of, mut tasks } => {
                 self.correct_times(&mut tasks);
                 self.memory.remember(&tasks, now);
-                touched = Some(self.apply_running(of.as_deref(), tasks));
+                touched = Some(self.apply_running(of.as_deref(), tasks, now));
             }
             Observation::Tasks { service, tasks } => {
                 touched = Some(Vec::from_iter(self.apply_history(service, tasks, now)));

@@ -134,6 +134,8 @@ pub(super) struct ServiceTasks {
     pub(super) tasks: Vec<Task>,
     /// The time at which the whole task history was applied last; `None` if it was never read.
     pub(super) history_at: Option<Time>,
+    /// The time at which the running tasks were listed last.
+    pub(super) listed_at: Time,
 }
 
 impl ServiceTasks {
@@ -168,12 +170,12 @@ impl World {
             self.health.remove(&service);
         }
         tasks.shrink_to_fit();
-        self.tasks.insert(service.clone(), ServiceTasks { tasks, history_at: Some(now) });
+        self.tasks.insert(service.clone(), ServiceTasks { tasks, history_at: Some(now), listed_at: now });
         Some(service)
     }
 
     /// Applies the running tasks of these services, or of all; returns the ids of those whose tasks changed.
-    pub(super) fn apply_running(&mut self, of: Option<&[ServiceId]>, tasks: Vec<Task>) -> Vec<ServiceId> {
+    pub(super) fn apply_running(&mut self, of: Option<&[ServiceId]>, tasks: Vec<Task>, now: Time) -> Vec<ServiceId> {
         let mut by_service: BTreeMap<ServiceId, Vec<Task>> = BTreeMap::new();
         for task in tasks {
             by_service.entry(task.service.clone()).or_default().push(task);
@@ -182,7 +184,9 @@ impl World {
         let mut touched = Vec::new();
         for id in of {
             let fresh = by_service.remove(&id).unwrap_or_default();
-            if replace_running(&mut self.tasks.entry(id.clone()).or_default().tasks, fresh) {
+            let known = self.tasks.entry(id.clone()).or_default();
+            known.listed_at = now;
+            if replace_running(&mut known.tasks, fresh) {
                 touched.push(id);
             }
         }

@@ -419,7 +419,7 @@ fn happened(row: &ServiceRow, changed: &RecentServiceChange, model: &Model, room
             vec![(StyleRole::Waiting, end(&returned.describe(|at| ago_in_words(model, at)), room))]
         }
         RecentServiceChange::Cause(text) | RecentServiceChange::Root(text) => {
-            vec![(StyleRole::Waiting, text.replace('→', symbols::arrow(ascii(model))))]
+            vec![(StyleRole::Waiting, end(text, room))]
         }
         RecentServiceChange::Unfinished(text) => vec![(StyleRole::Waiting, text.clone())],
         RecentServiceChange::EngineRolledBack { message, at } => {

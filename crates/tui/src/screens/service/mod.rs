@@ -339,12 +339,15 @@ fn details(model: &Model, screen: &ServiceState) -> Option<TextDialog> {
 const RECORDS: usize = 20;
 
 /// The width of the label of a fact with the blanks around it, in cells.
-const LABEL: usize = 12;
+const LABEL: usize = 13;
 
-/// Breaks a fact into lines. Only the scheduler's reasons and a health check take several: their end says as much as their beginning.
+/// Breaks a fact into lines. Only reasons and errors take several: their end says as much as their beginning.
 pub(crate) fn lines_of(fact: &SummaryLine, room: usize) -> Vec<StyledText> {
-    let cells =
-        if ["pending", "check", "output"].contains(&fact.label) { room.saturating_sub(LABEL) } else { usize::MAX };
+    let cells = if ["pending", "check", "output", "last words", "cause", "next", "error"].contains(&fact.label) {
+        room.saturating_sub(LABEL)
+    } else {
+        usize::MAX
+    };
     wrapped_parts(&fact.parts, cells)
 }
 

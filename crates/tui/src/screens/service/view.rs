@@ -108,7 +108,7 @@ fn fact_lines(fact: &SummaryLine, theme: &Theme, room: usize) -> Vec<Line<'stati
     let lines = lines_of(fact, room).into_iter().enumerate();
     let line = |(at, parts): (usize, StyledText)| {
         let mut pen = LineBuilder::new(theme, room);
-        pen.gap(1).column(StyleRole::Dim, if at == 0 { fact.label } else { "" }, 10);
+        pen.gap(1).column(StyleRole::Dim, if at == 0 { fact.label } else { "" }, 11);
         for (role, text) in &parts {
             pen.put(*role, text);
         }

@@ -137,7 +137,12 @@ pub(super) const ALL: &[Case] = &[
         ..CASE
     },
     Case { code: "likely-cause", ..BROKEN_ROOT },
-    Case { code: "other-cause", group: "kiosk", ..BROKEN_ROOT },
+    Case {
+        code: "other-cause",
+        group: "kiosk",
+        before: &["meddle kiosk r.example:5000/shop/web:1.32.0", "wait 600", "remove desk_store", "wait 10"],
+        ..BROKEN_ROOT
+    },
     Case { code: "no-way-back", weight: "info", group: "lone", at: At::Back, fine: "", ..CASE },
     Case {
         code: "roles-unknown",

@@ -129,7 +129,10 @@ impl Planner<'_> {
         };
         let (mut ways, mut without, mut rolled_back) = (Targets::new(), Vec::new(), Vec::new());
         for service in services.iter().filter(fails) {
-            if !is_alone && self.is_whole_stack(scope) && self.leaves_victim(service, dead_ends) {
+            if self.is_whole_stack(scope) && self.leaves_victim(service, dead_ends) {
+                if is_alone {
+                    return ways;
+                }
                 continue;
             }
             match self.search(service) {

@@ -249,10 +249,21 @@ pub(crate) fn add_service(
     let Some(service) = model.world().services.get(id) else { return };
     let note = if group.name == service.name { "" } else { &clean(&group.name) };
     page.title(&clean(&service.name), note);
-    for line in service_facts::facts(model.cluster(), service, group, model) {
+    let facts = service_facts::facts(model.cluster(), service, group, model);
+    let has = |label| facts.iter().any(|line| line.label == label);
+    let is_plain_exit = model
+        .world()
+        .health(&service.id)
+        .and_then(|health| health.error.as_ref())
+        .is_some_and(|error| error.text.starts_with("task: non-zero exit"));
+    for line in &facts {
         match line.label {
+            // The suspects and the crashes say as much.
+            "before" | "rollout" if has("cause") && has("crashes") => {}
+            "error" if is_plain_exit && has("crashes") => {}
             "image" => add_image(page, service.image()),
-            "group" => {}
+            // The screen of the service has the other suspects.
+            "group" | "or" => {}
             label => page.fact(label, &line.parts),
         }
     }

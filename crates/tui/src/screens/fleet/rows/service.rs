@@ -55,7 +55,8 @@ pub(crate) fn row(view: &FleetRowsInput<'_>, group: &GroupKey, pins: Option<&Pin
 
 /// Puts the last words before the figures, and the first suspect in the place of a change that is not to blame.
 fn add_diagnosis(view: &FleetRowsInput<'_>, service: &Service, row: &mut ServiceRow) {
-    if !row.state.is_trouble() && !causes(view.world).roots.contains_key(&service.id) {
+    let has_failures = row.state.is_trouble() && view.world.knows_history(&service.id);
+    if !has_failures && !causes(view.world).roots.contains_key(&service.id) {
         return;
     }
     let Some(found) = diagnose(view.world, view.facts, service) else { return };
