@@ -34,7 +34,7 @@ fn what_is_wrong_on_arrival_goes_back_by_two_keys() {
     let (mut terminal, folder) = demo((120, 40));
     terminal.wait("what is wrong, with its error", SOON, |text| {
         text.contains(&format!("{ON_ARRIVAL} services need attention"))
-            && text.contains(", exit 1")
+            && text.contains("giving up with code 1")
             && text.contains("R roll back to")
     });
     terminal.press("R");
@@ -70,7 +70,7 @@ fn the_terminal_reports_the_mouse_only_while_it_is_on() {
 fn no_key_waits_for_the_next_one_because_of_a_resize() {
     let (mut terminal, _folder) = demo((120, 40));
     let is_help = |text: &str| text.contains("all other commands");
-    terminal.wait("the first screen", SOON, |text| text.contains(", exit 1"));
+    terminal.wait("the first screen", SOON, |text| text.contains("giving up with code 1"));
     for at in 0..60_u16 {
         terminal.resize((110 + at % 2, 40));
         terminal.press("?");
@@ -102,7 +102,7 @@ fn undo_from_the_history(reader: &mut Reader) {
 fn there_and_back(size: (u16, u16), undo: fn(&mut Reader)) {
     let (terminal, _folder) = demo(size);
     let mut reader = Reader::new(terminal);
-    let wrong = |text: &str| text.contains(ON_ARRIVAL) && text.contains(", exit 1");
+    let wrong = |text: &str| text.contains(ON_ARRIVAL) && text.contains("giving up with code 1");
     reader.terminal.wait("what is wrong, with its error", SOON, wrong);
     reader.choose("roll back to");
     reader.terminal.wait("the plan", SOON, |text| text.contains("up to date"));
@@ -161,14 +161,17 @@ fn is_whole(text: &str, (width, height): (u16, u16)) -> bool {
 }
 
 fn is_whole_list(text: &str, size: (u16, u16)) -> bool {
-    is_whole(text, size) && text.contains(" SERVICES ") && text.contains(", exit 1") && text.ends_with("? keys")
+    is_whole(text, size)
+        && text.contains(" SERVICES ")
+        && text.contains("giving up with code 1")
+        && text.ends_with("? keys")
 }
 
 #[test]
 fn a_window_that_is_dragged_while_keys_are_pressed_ends_with_the_right_screen() {
     for last in [(120, 40), (80, 24), (200, 60)] {
         let (mut terminal, _folder) = demo((120, 40));
-        terminal.wait("the first screen", SOON, |text| text.contains(", exit 1"));
+        terminal.wait("the first screen", SOON, |text| text.contains("giving up with code 1"));
         // These keys are harmless on every screen: an escape and the next key may arrive as one.
         storm(&mut terminal, &["j", "h", "k", "\x1b", "?", "j", "\x1b", "G", "D", "\x1b", "T", "\x1b", "gg"]);
         terminal.resize_and_smudge(last);

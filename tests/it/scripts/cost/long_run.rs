@@ -38,7 +38,8 @@ async fn a_console_that_is_open_for_hours_neither_grows_nor_goes_stale() {
         assert!(hour == 0 || sizes[sizes.len() - 1] < sizes[0] * 11 / 10, "the state grows: {sizes:?}");
     }
     let mut fresh = Desk::open(&swarm.at("node-2"), (120, 60));
-    fresh.idle(60).await;
+    // A message is dated when its console takes it, so both have to keep running.
+    tokio::join!(fresh.idle(60), desk.idle(60));
     desk.idle(1).await;
     assert_eq!(desk.services(), fresh.services());
 }

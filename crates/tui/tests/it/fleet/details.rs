@@ -105,7 +105,7 @@ fn a_paused_rollout_is_named_in_the_list_and_on_the_screen_whatever_the_state() 
         let lines = lines_of(&state);
         assert!(lines.iter().any(|line| line.contains(row) && line.contains("  paused")), "{lines:#?}");
         press(&mut state, "enter");
-        assert!(text(&state).contains("rollout   update paused"), "{}", text(&state));
+        assert!(text(&state).contains("rollout    update paused"), "{}", text(&state));
     }
 }
 
