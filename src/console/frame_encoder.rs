@@ -1,6 +1,7 @@
 //! The encoding of frames in few bytes: over a slow connection, most bytes of a cursor move would be styles and positions.
 //!
-//! - A style is set before the text that shows it: blanks show neither the colour of text nor bold.
+//! - A style is set before the text that shows it: blanks show neither the colour of text nor bold,
+//!   and a blank that changes in nothing else is not written.
 //! - Texts of one style are written one after another, wherever they stand, if that takes fewer bytes.
 //! - The cursor skips unchanged cells by their number or by the column alone; a few of them are written again, if that is
 //!   shorter.
@@ -121,7 +122,7 @@ impl CellRun {
     /// Adds the next cell, if the style of the run draws it.
     fn add(&mut self, cell: &Cell) -> bool {
         let style = CellStyle { text: cell.fg, ground: cell.bg, modifiers: cell.modifier };
-        let is_blank = cell.symbol() == " " && !cell.modifier.intersects(ON_BLANKS);
+        let is_blank = is_blank(cell);
         let fits = match (self.is_blank, is_blank) {
             _ if self.text.is_empty() => true,
             (_, true) => self.style.ground == cell.bg && !self.style.modifiers.intersects(ON_BLANKS),
@@ -137,6 +138,11 @@ impl CellRun {
         }
         fits
     }
+}
+
+/// Returns whether a cell shows only its background.
+fn is_blank(cell: &Cell) -> bool {
+    cell.symbol() == " " && !cell.modifier.intersects(ON_BLANKS)
 }
 
 /// Returns the number of cells that a cell's text takes.
@@ -188,6 +194,9 @@ impl FrameEncoder {
     fn runs<'a>(&mut self, changed: impl Iterator<Item = (u16, u16, &'a Cell)>) -> Vec<CellRun> {
         let mut runs: Vec<CellRun> = Vec::new();
         for (column, row, cell) in changed {
+            if is_blank(cell) && self.shown(row, column).is_some_and(|old| is_blank(old) && old.bg == cell.bg) {
+                continue;
+            }
             let last = runs.last_mut().filter(|run| run.row == row && run.end <= column);
             if !last.is_some_and(|run| self.fill(run, column) && run.add(cell)) {
                 let mut run = CellRun::new(row, column);
@@ -197,6 +206,10 @@ impl FrameEncoder {
             self.remember(row.into(), column.into(), cell);
         }
         runs
+    }
+
+    fn shown(&self, row: u16, column: u16) -> Option<&Cell> {
+        self.screen.get(usize::from(row))?.get(usize::from(column))?.as_ref()
     }
 
     fn remember(&mut self, row: usize, column: usize, cell: &Cell) {
@@ -222,10 +235,8 @@ impl FrameEncoder {
             return false;
         }
         let mut filled = run.clone();
-        let is_filled = (run.end..column).all(|column| {
-            let cell = self.screen.get(usize::from(run.row)).and_then(|line| line.get(usize::from(column))?.as_ref());
-            cell.is_some_and(|cell| cell.symbol().is_ascii() && filled.add(cell))
-        });
+        let is_filled = (run.end..column)
+            .all(|column| self.shown(run.row, column).is_some_and(|cell| cell.symbol().is_ascii() && filled.add(cell)));
         if is_filled {
             *run = filled;
         }

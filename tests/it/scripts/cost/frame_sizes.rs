@@ -52,11 +52,8 @@ impl TwoScreens {
 
 /// Moves the cursor over the demo's fleet; returns the bytes that each key costs, with those of the answers that come
 /// after it, sorted.
-async fn sizes(size: (u16, u16), without: &[&str]) -> Vec<usize> {
-    let (swarm, operator) = demo();
-    for name in without {
-        swarm.sim.with(|world| world.remove_service(name)).unwrap();
-    }
+async fn sizes(size: (u16, u16)) -> Vec<usize> {
+    let (_swarm, operator) = demo();
     let mut desk = Desk::open(&operator, size);
     desk.wait("the first screen", 10, |text| text.contains("R roll back to")).await;
     desk.idle(5).await;
@@ -85,10 +82,8 @@ async fn sizes(size: (u16, u16), without: &[&str]) -> Vec<usize> {
 async fn a_cursor_move_costs_little() {
     let mut all = Vec::new();
     for size in [(200, 60), (120, 40), (80, 24)] {
-        // The median depends on the share of rows in trouble: its limit is for a list with one.
-        let usual = sizes(size, &["support_api", "support_worker", "support_redis"]).await;
-        let most = sizes(size, &[]).await.into_iter().chain(usual.iter().copied()).max().unwrap();
-        all.push((size, usual[usual.len() / 2], most, usual));
+        let sizes = sizes(size).await;
+        all.push((size, sizes[sizes.len() / 2], sizes[sizes.len() - 1], sizes));
     }
     for ((size, median, most, _), limits) in all.iter().zip([[1000, 2000], [1000, 2000], [700, 1000]]) {
         assert!(*median < limits[0] && *most < limits[1], "{size:?}: median {median}, most {most}\n{all:?}");
