@@ -27,6 +27,8 @@ pub struct CrashSeries {
     pub error: String,
     /// The memory limit of each task in bytes; `None` for none.
     pub memory_limit: Option<u64>,
+    /// Set if the newest error, or the container of one of these tasks, says that memory ran out.
+    pub is_out_of_memory: bool,
     /// The health check, as far as it can explain the newest end.
     pub health_check: HealthCheck,
     /// The crashes in the last hour, whatever image and template the tasks had.
@@ -60,7 +62,7 @@ impl CrashSeries {
     pub fn brief(&self) -> String {
         let cause = match self.error.as_str() {
             error if is_about_health(error) => ", health check failed".to_owned(),
-            error if error.contains("OOM") => ", out of memory".to_owned(),
+            _ if self.is_out_of_memory => ", out of memory".to_owned(),
             _ if self.may_be_unhealthy() => ", exit 0: health check?".to_owned(),
             _ => self.exit(),
         };
@@ -106,7 +108,7 @@ impl CrashSeries {
             return Some("its health check may have stopped it".to_owned());
         }
         let limit = self.memory_limit.map_or("no memory limit".to_owned(), |limit| format!("limit {}", memory(limit)));
-        if self.error.contains("OOM") {
+        if self.is_out_of_memory {
             return Some(format!("out of memory ({limit})"));
         }
         self.exits.contains(&137).then(|| format!("killed; out of memory possible ({limit})"))
@@ -205,6 +207,7 @@ impl HealthInput<'_> {
             exits,
             error: newest.error.to_string(),
             memory_limit: self.service.memory_limit,
+            is_out_of_memory: newest.error.contains("OOM"),
             health_check: self.service.health_check.at_end_of(newest),
             last_hour: CrashCount { count, is_complete: false },
         })
@@ -443,6 +446,7 @@ mod tests {
                 exits: [exit].into(),
                 error: error.to_owned(),
                 memory_limit: None,
+                is_out_of_memory: error.contains("OOM"),
                 last_hour: CrashCount::default(),
             };
             assert_eq!(crashes.brief(), expected);

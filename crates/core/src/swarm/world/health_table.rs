@@ -167,6 +167,11 @@ impl World {
         if let (Some(crashes), Some(count)) = (&mut health.crashes, self.crashes.last_hour(id, now)) {
             crashes.last_hour = count;
         }
+        if let (Some(crashes), Some((found, _))) = (&mut health.crashes, self.postmortem(id)) {
+            let is_current = tasks.iter().any(|task| task.id == found.task && service.is_revision_of(task));
+            crashes.is_out_of_memory |=
+                is_current && found.was_out_of_memory == Some(true) && crashes.exits == [137].into();
+        }
         // A console may read a new hold before the slot that names it.
         let is_old = || service.updated.is_none_or(|at| now.since(at) >= SETTLED);
         if (health.state == HealthState::HeldLong || (health.state == HealthState::Held && is_old()))

@@ -110,7 +110,7 @@ impl World {
         match seen {
             Observation::Database(group, report) => touched = Some(self.take_report(group, report)),
             Observation::Postmortem(service, found) => {
-                groups.extend(self.services.get(&service).map(GroupKey::of));
+                touched = Some(vec![service.clone()]);
                 self.causes.postmortems.insert(service, (found, now));
             }
             Observation::Link(link) => self.link = link,
