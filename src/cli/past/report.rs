@@ -1,9 +1,10 @@
 //! `pinnace report`: a handover in Markdown.
 
+use pinnace_core::diagnosis::cause::witness;
 use pinnace_core::diagnosis::handover::{Handover, Period, troubled};
 use pinnace_core::swarm::logs::parse_since;
 use pinnace_core::swarm::world::World;
-use pinnace_core::swarm::{GroupKey, Service, TaskState, selector};
+use pinnace_core::swarm::{GroupKey, Service, selector};
 use pinnace_engine::logs::last_lines;
 
 use super::history::read_timeline;
@@ -48,10 +49,11 @@ pub async fn run(cli: &CliContext, args: &ReportArgs) -> Result<Exit, Failure> {
     Ok(Exit::Done)
 }
 
-/// Reads the last lines of the task that failed last, else of the newest one that started.
+/// Reads the last lines of the task that has the last words, else of the newest one that started.
 async fn last_of(session: &Session, world: &World, service: &Service) -> Vec<String> {
     let started = world.tasks(&service.id).iter().filter(|task| task.container.is_some());
-    let Some(task) = started.max_by_key(|task| (task.state == TaskState::Failed, task.created)) else {
+    let witness = witness(world, service).filter(|task| task.container.is_some());
+    let Some(task) = witness.or_else(|| started.max_by_key(|task| task.created)) else {
         return vec!["(no task has started)".to_owned()];
     };
     match last_lines(&session.cluster.docker, &task.id, LINES).await {

@@ -13,7 +13,7 @@ use super::docker_rollback::DockerRollback;
 use super::revision::{Revision, RunVerdict};
 use super::revisions::{has_own_trouble, is_failing, last_good, revisions};
 use super::rollback_target::RollbackTarget;
-use crate::diagnosis::cause::causes;
+use crate::diagnosis::cause::breaks_others;
 use crate::history::candidates::replaced_targets;
 use crate::history::external_event_detection::external_deploy;
 use crate::history::service_steps::{CandidateSource, undone, unit_of};
@@ -23,7 +23,7 @@ use crate::image::{ImageRef, digest_of, is_named, same};
 use crate::journal::{ChangeEntry, StepState, short_id};
 use crate::plan::{PlanKind, Restore, Step};
 use crate::swarm::id::ChangeId;
-use crate::swarm::world::{RootRemedy, World};
+use crate::swarm::world::World;
 use crate::swarm::{EditableFields, GroupKey, Service, has_crashed};
 use crate::time::Time;
 
@@ -112,8 +112,7 @@ fn is_same_build(world: &World, facts: &Facts, group: &GroupKey, one: &str, othe
 pub fn way_back(world: &World, facts: &Facts, group: &GroupKey, service: &Service) -> TargetSearch {
     let by_image = image_way_back(world, facts, group, service);
     // A service that looks healthy has failed all the same if its deploy broke those that use it.
-    let breaks_others =
-        causes(world).roots.get(&service.id).is_some_and(|root| root.remedy == Some(RootRemedy::RollBack));
+    let breaks_others = breaks_others(world, service);
     if matches!(by_image, TargetSearch::Needs(_))
         || !(breaks_others || world.is_unsettled(service))
         || is_mended_by_docker(world, group, service)

@@ -31,6 +31,8 @@ pub enum LogStyle {
     Python,
     /// Go's error in a JSON line, and one more line after it.
     Json,
+    /// An error that names neither the service nor a connection.
+    Vague,
 }
 
 fn variable<'a>(spec: &'a Spec, name: &str) -> Option<&'a str> {
@@ -84,8 +86,10 @@ impl LogStyle {
             (Self::Python, None) => format!("Error -2 connecting to {host}:{port}. Name or service not known."),
             (Self::Json, Some(address)) => format!("dial tcp {address}:{port}: connect: connection refused"),
             (Self::Json, None) => format!("dial tcp: lookup {host} on 127.0.0.11:53: no such host"),
+            (Self::Vague, _) => "Cannot read properties of null (reading 'get')".to_owned(),
         };
         match self {
+            Self::Vague => format!("TypeError: {error}"),
             Self::Plain => format!("FATAL cannot reach {url}: {error}\nshutting down"),
             Self::Node => format!(
                 "Error: {error}\n    at Socket.onError (/app/lib/client.js:88:17)\n    \

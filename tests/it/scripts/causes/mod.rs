@@ -4,6 +4,7 @@ mod console;
 mod injection;
 mod last_words;
 mod property;
+mod ranking;
 mod verbs;
 
 use std::fmt::Write as _;

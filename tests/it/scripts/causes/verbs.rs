@@ -96,6 +96,8 @@ async fn memory_is_certain_only_where_the_container_can_be_read() {
         let found = diagnosis(&incident.swarm.at(node), "shop_files").await;
         assert_eq!(first_suspect(&found)[0], "memory", "{found:#}");
         assert_eq!(found["suspects"][0]["is_certain"], is_certain, "{found:#}");
+        let said = incident.swarm.at(node).run(&["status", "shop_files"]).await;
+        assert_eq!(said.has("possible"), !is_certain, "{said:?}");
     }
 }
 
@@ -115,4 +117,22 @@ async fn a_failed_change_says_what_its_task_said_last() {
     let said = swarm.at("node-1").run(&["apply", "shop", "--pin", &pin, "--ack"]).await.exit(1);
     let words = "giving up with code 3";
     assert!(said.has(words) || said.err.contains(words), "{said:?}");
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_innocent_image_stays_unmarked_after_its_needless_rollback() {
+    let mut incident = Incident::of(SHOP);
+    incident.deploy(API, GOOD);
+    pass(600).await;
+    incident.deploy(REDIS, DEAF);
+    pass(10).await;
+    let operator = incident.swarm.at("node-1");
+    operator.run(&["rollback", API, "--ack", "--on-failure", "continue"]).await;
+    assert!(incident.swarm.spec(API).await.to_string().contains("api:1.0.0"));
+    operator.run(&["rollback", REDIS, "--ack"]).await.exit(0);
+    pass(60).await;
+    let pin = format!("api={HUB}/api:{GOOD}");
+    let plan = operator.run(&["plan", "shop", "--pin", &pin, "--json"]).await.json();
+    assert_eq!(each(&plan["units"], "service"), [API], "{plan:#}");
+    assert!(!plan["findings"].to_string().contains("failed"), "{plan:#}");
 }

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use super::own_causes;
 use super::suspect::{Cause, Event, Link, Suspect, UsedService, Weight};
-use super::trouble::{Deploy, RECENT, SLACK, Trouble};
+use super::trouble::{AT_ONCE, Deploy, RECENT, SLACK, Trouble, VERY_RECENT};
 use crate::swarm::host_names::HostName;
 use crate::swarm::postmortem::Topic;
 use crate::swarm::world::{RootRemedy, ServiceEventKind, World};
@@ -268,6 +268,15 @@ fn weigh(trouble: &Trouble<'_>, used: &UsedService<'_>, names_one: bool) -> Opti
     Some(match used.event {
         // Its own deploy may have brought a wrong name.
         Event::Absent => Weight::Coincides,
+        // Many programs do not say what they have lost.
+        _ if is_off_topic && fits && used.link == Link::Spec && !names_one && !is_refuted => {
+            match trouble.began.since(used.at?) {
+                _ if used.event.is_outage() => Weight::Plausible,
+                apart if apart <= AT_ONCE && !trouble.is_start_forgotten => Weight::Plausible,
+                apart if apart <= VERY_RECENT => Weight::Faint,
+                _ => Weight::Remote,
+            }
+        }
         _ if is_off_topic || is_refuted => return (fits || used.event.is_outage()).then_some(Weight::Remote),
         _ if used.link == Link::Network => return fits.then_some(Weight::Plausible),
         _ if used.event.is_outage() && is_named && (fits || used.through.is_empty()) => Weight::Named,

@@ -12,7 +12,7 @@ mod trouble;
 mod words;
 
 pub use queries::{queries, watch_queries};
-pub(crate) use ranking::is_innocent;
+pub(crate) use ranking::{breaks_others, is_innocent};
 pub use ranking::{causes, is_suspect_node, root_to_mend};
 pub use symptom::{Symptom, short_error};
 
@@ -21,7 +21,7 @@ use self::trouble::Trouble;
 use crate::image::registry::Facts;
 use crate::swarm::id::ServiceId;
 use crate::swarm::world::World;
-use crate::swarm::{HealthState, Node, Service};
+use crate::swarm::{HealthState, Node, Service, Task};
 use crate::text::name_list::{counted, join_names};
 use crate::wire::v1::{Diagnosis, SuspectKind};
 
@@ -78,6 +78,11 @@ pub fn diagnose_node(world: &World, facts: &Facts, node: &Node) -> Option<Diagno
         victims: names(world, victims),
         ..found
     })
+}
+
+/// Returns the task whose log may say why a service is in trouble.
+pub fn witness<'a>(world: &'a World, service: &'a Service) -> Option<&'a Task> {
+    Trouble::of(world, service)?.witness()
 }
 
 /// Says that a service is the root of these: `likely why api, worker fail`.

@@ -3,13 +3,10 @@
 use std::time::Duration;
 
 use super::suspect::{Cause, DeployRecord, Suspect, Weight};
-use super::trouble::{RECENT, Trouble};
+use super::trouble::{AT_ONCE, RECENT, Trouble, VERY_RECENT};
 use crate::swarm::postmortem::Topic;
 use crate::swarm::{HealthState, Task, TaskState};
 use crate::time::Time;
-
-/// The time after a deploy within which a failure came with it.
-const AT_ONCE: Duration = Duration::from_secs(25);
 
 pub(super) fn find<'a>(trouble: &Trouble<'a>) -> Vec<Suspect<'a>> {
     let Trouble { world, service, health, .. } = *trouble;
@@ -85,14 +82,20 @@ fn deploy<'a>(trouble: &Trouble<'a>, lacks_memory: bool) -> Option<Suspect<'a>> 
     let is_named = trouble.last_words().is_some_and(|words| edited.any(|name| words.variables.contains(name)));
     let leaks = lacks_memory && !deploy.edits.iter().any(|edit| edit.path.contains("/Resources"));
     let weight = match record {
-        DeployRecord::RanWell(_) | DeployRecord::Forgotten if !is_recent => Weight::Remote,
+        DeployRecord::RanWell(_) | DeployRecord::PassedMonitor | DeployRecord::Forgotten if !is_recent => {
+            Weight::Remote
+        }
         DeployRecord::RanWell(_) if leaks && trouble.failures.len() == 1 => Weight::BehindTheProof,
         DeployRecord::RanWell(_) => Weight::Faint,
         DeployRecord::FailedBefore => Weight::LastDeploy,
         _ if leaks => Weight::BehindTheProof,
         DeployRecord::FailedAtOnce if is_named => Weight::NamedEdit,
-        DeployRecord::Forgotten if is_named => Weight::BeganWithIt,
+        DeployRecord::PassedMonitor | DeployRecord::Forgotten if is_named => Weight::BeganWithIt,
+        DeployRecord::PassedMonitor if trouble.began.since(deploy.at) <= VERY_RECENT => Weight::Faint,
+        DeployRecord::PassedMonitor => Weight::Remote,
         DeployRecord::Forgotten => Weight::LastDeploy,
+        // So few tasks may have lived equally long by chance.
+        DeployRecord::Wears(_) if trouble.health.gave_up.is_some() => Weight::Plausible,
         DeployRecord::FailedAtOnce | DeployRecord::Wears(_) => Weight::BeganWithIt,
     };
     Some(Suspect { weight, cause: Cause::Deploy(deploy, record) })
@@ -119,5 +122,11 @@ fn record(trouble: &Trouble<'_>, deployed: Time) -> DeployRecord {
     {
         return DeployRecord::Wears(*shortest);
     }
-    if trouble.is_start_forgotten { DeployRecord::Forgotten } else { DeployRecord::RanWell(quiet) }
+    if !trouble.is_start_forgotten {
+        DeployRecord::RanWell(quiet)
+    } else if trouble.passed_monitor() {
+        DeployRecord::PassedMonitor
+    } else {
+        DeployRecord::Forgotten
+    }
 }

@@ -41,6 +41,11 @@ pub fn is_suspect_node(world: &World, node: &NodeId) -> bool {
     causes(world).nodes.contains_key(node)
 }
 
+/// Returns whether others likely fail for the last deploy of a service.
+pub(crate) fn breaks_others(world: &World, service: &Service) -> bool {
+    causes(world).roots.get(&service.id).is_some_and(|root| root.remedy == Some(RootRemedy::RollBack))
+}
+
 /// Returns all suspects, the best first.
 pub(super) fn rank<'a>(trouble: &Trouble<'a>) -> Vec<Suspect<'a>> {
     let mut suspects = Chain::default().suspects(trouble);

@@ -70,6 +70,8 @@ pub(super) enum DeployRecord {
     /// Each of its tasks ends after about this time.
     Wears(Duration),
     RanWell(Duration),
+    /// Its first failure is forgotten, but the engine saw a task live longer than any does now.
+    PassedMonitor,
     FailedBefore,
     Forgotten,
 }

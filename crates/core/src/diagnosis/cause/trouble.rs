@@ -6,13 +6,20 @@ use std::time::Duration;
 use crate::image::same;
 use crate::swarm::postmortem::{LastWords, Postmortem, Topic};
 use crate::swarm::world::{ServiceEventKind, World};
-use crate::swarm::{Health, HealthState, SETTLED, Service, SpecDifference, Task, TaskState, has_crashed};
+use crate::swarm::{
+    FailureAction, Health, HealthState, NodeState, SETTLED, Service, SpecDifference, Task, TaskState, UpdateState,
+    has_crashed,
+};
 use crate::time::Time;
 
 /// By how much the times of one event differ between a service, its tasks and their nodes.
 pub(super) const SLACK: Duration = Duration::from_secs(3);
 /// For how long an event stays a suspect if the engine has forgotten the first failure.
 pub(super) const RECENT: Duration = Duration::from_secs(3600);
+/// The same for a suspect of which only the time speaks.
+pub(super) const VERY_RECENT: Duration = Duration::from_secs(900);
+/// The time after an event within which a failure came with it.
+pub(super) const AT_ONCE: Duration = Duration::from_secs(25);
 /// The time before the newest failure in which others belong to it.
 const SERIES: Duration = Duration::from_secs(600);
 
@@ -169,7 +176,23 @@ impl<'a> Trouble<'a> {
             task.state == TaskState::Running && !task.is_stopping() && self.service.is_revision_of(task)
         });
         tasks.retain(|task| task.since.is_some_and(|since| now.since(since) >= needed));
+        // A task keeps its last state when its node goes down.
+        tasks.retain(|task| {
+            let node = task.node.as_ref().and_then(|id| self.world.nodes.get(id));
+            node.is_none_or(|node| node.state != NodeState::Down)
+        });
         tasks
+    }
+
+    /// Returns whether the engine completed the deploy, which it would not have if tasks had failed as soon as they do now.
+    pub(super) fn passed_monitor(&self) -> bool {
+        let (service, policy) = (self.service, &self.service.policy);
+        let is_completed = service.update.as_ref().is_some_and(|update| update.state == UpdateState::Completed);
+        let is_watched = policy.on_failure != FailureAction::Continue && policy.max_failure_ratio == 0.0;
+        let longest = self.failures.iter().map(|task| task.lifetime().saturating_sub(service.restart_delay)).max();
+        // A busy node reports a crash late.
+        let is_quick = longest.is_some_and(|run| run + Duration::from_secs(1) < policy.monitor);
+        service.has_new_revision() && is_completed && is_watched && is_quick
     }
 
     /// Returns whether the revision before its deploy was failing when that came.

@@ -210,6 +210,7 @@ impl Trouble<'_> {
                 DeployRecord::FailedAtOnce => "The trouble began with it.".to_owned(),
                 DeployRecord::Wears(life) => format!("Since then, tasks end after about {}.", span(life)),
                 DeployRecord::RanWell(time) => format!("But it ran for {} before the trouble began.", span(time)),
+                DeployRecord::PassedMonitor => "But Docker completed it without a failure.".to_owned(),
                 DeployRecord::FailedBefore => "But tasks failed before it too.".to_owned(),
                 DeployRecord::Forgotten => format!("It came {}.", self.before_the_trouble(deploy.at)),
             },

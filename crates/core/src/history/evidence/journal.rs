@@ -31,6 +31,18 @@ impl Clues<'_> {
         }
     }
 
+    /// Drops the failures that had a better suspect when a rollback replaced the image all the same.
+    pub(super) fn excuse_replaced(&mut self) {
+        let Self { world, group, service, image, .. } = *self;
+        for entry in world.history(group).newest_first() {
+            let Some(plan) = entry.record.as_ref().map(|record| &record.plan) else { continue };
+            let Some(placed) = plan.image_step(&service.id) else { continue };
+            if same(image, &placed.image.from.image) && plan.finds(Code::OtherCause, &service.name) {
+                return self.failures.retain(|at| at.is_none() || *at > entry.slot.written);
+            }
+        }
+    }
+
     pub(super) fn add_journal_of_revision(&mut self, revision: &Revision) {
         let Self { world, group, service, image, .. } = *self;
         let history = world.history(group);

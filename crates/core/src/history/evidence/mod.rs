@@ -151,6 +151,7 @@ pub fn evidence(world: &World, group: &GroupKey, service: &Service, image: &str)
     if same(image, service.image()) {
         clues.excuse_failures();
     }
+    clues.excuse_replaced();
     clues.add_journal_of_image();
     if clues.is_empty() && runs_in_sibling(world, group, service, image) {
         return Evidence { verdict: RunVerdict::Ran, in_sibling: true, ..clues.weigh() };
@@ -172,6 +173,7 @@ pub(super) fn of_revision(
     if revision.source == CandidateSource::Now {
         clues.excuse_failures();
     }
+    clues.excuse_replaced();
     if clues.is_empty() && revision.source != CandidateSource::Now {
         match world.memory().was_well(&service.id, &revision.text, image) {
             Some(true) => clues.runs.push(ProvenRun::seen(None)),

@@ -228,6 +228,7 @@ fn a_bad_deploy_comes_before_the_node_that_is_down_as_well() {
     let state = console(120, 40, fixture::seen(vec![web], six_nodes(), Vec::new()));
     let text = text(&state);
     assert!(text.contains("crash-loop") && !text.contains("node-down"), "{text}");
+    assert!(!text.contains("works on") && !text.contains("the node mgr-1"), "{text}");
     let problem = text.lines().find(|line| line.contains("exit 1")).unwrap();
     assert!(problem.contains("wrk-2 is down"), "{text}");
     let task = text.lines().find(|line| line.contains("2 ? not known")).unwrap_or_else(|| panic!("{text}"));

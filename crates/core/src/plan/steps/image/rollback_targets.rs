@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use super::dead_ends::{DeadEnd, DeadEndCause};
 use super::other_causes::COPY_IS_GONE;
+use crate::diagnosis::cause::breaks_others;
 use crate::history::{
     NewestDeploy, RollbackTarget, RunVerdict, TargetSearch, has_own_trouble, image_way_back, is_mended_by_docker,
     journal_way, last_resort, revisions, way_back, were_deployed_together,
@@ -110,7 +111,7 @@ impl Planner<'_> {
         let services = self.in_scope(scope);
         let is_alone = services.len() == 1;
         let roots: Vec<_> =
-            services.iter().filter(|service| self.breaks_others(service)).map(|root| root.id.clone()).collect();
+            services.iter().filter(|service| breaks_others(self.world, service)).map(|root| root.id.clone()).collect();
         let fails = |service: &&Service| {
             if roots.contains(&service.id) {
                 return true;

@@ -1,7 +1,7 @@
 //! What the diagnosis means for a rollback: a stack's takes the root instead of its victims.
 
 use super::dead_ends::{DeadEnd, DeadEndCause};
-use crate::diagnosis::cause::{self, blame, causes, diagnose, is_innocent, root_to_mend};
+use crate::diagnosis::cause::{self, blame, breaks_others, causes, diagnose, is_innocent, root_to_mend};
 use crate::image::registry::FactQuery;
 use crate::plan::Scope;
 use crate::plan::finding::{Code, Finding, Severity};
@@ -23,10 +23,6 @@ impl Planner<'_> {
             asked.extend(victims.filter_map(|id| world.services.get(id)));
         }
         self.wants.extend(cause::queries(world, self.facts, asked).into_iter().filter(FactQuery::is_for_cluster));
-    }
-
-    pub(super) fn breaks_others(&self, service: &Service) -> bool {
-        causes(self.world).roots.get(&service.id).is_some_and(|root| root.remedy == Some(RootRemedy::RollBack))
     }
 
     /// Returns whether the rollback of a stack leaves a service alone because another one is to blame.
@@ -55,7 +51,7 @@ impl Planner<'_> {
     pub(super) fn check_cause(&mut self, scope: &Scope, service: &Service) {
         if let Some(finding) = self.other_cause(service, Severity::Warning) {
             self.findings.push(finding);
-        } else if self.breaks_others(service)
+        } else if breaks_others(self.world, service)
             && let Some(diagnosis) = diagnose(self.world, self.facts, service)
         {
             let is_healthy = !self.world.state(&service.id).is_trouble();

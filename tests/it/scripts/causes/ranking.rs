@@ -1,0 +1,71 @@
+//! Which suspect comes first where the signs are weak, or point two ways.
+
+use swarm_sim::LogStyle;
+
+use super::injection::Cause;
+use super::*;
+
+/// The worker had a good deploy a minute ago, and says nothing useful when it loses Redis.
+async fn vague_worker() -> Incident {
+    let mut incident = Incident::of(SHOP);
+    incident.swarm.sim.with(|world| world.dependencies.get_mut(WORKER).unwrap().logs = LogStyle::Vague);
+    incident.deploy(WORKER, GOOD);
+    pass(60).await;
+    incident
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_used_service_is_suspected_although_the_error_does_not_name_it() {
+    for cause in [Cause::RootImage, Cause::RootCrashes, Cause::RootScaledToZero, Cause::RootRemoved] {
+        let mut incident = vague_worker().await;
+        cause.inject(&mut incident, WORKER).await;
+        // The engine has the first failure, and then no longer.
+        for seconds in [15, 200] {
+            pass(seconds).await;
+            let found = diagnosis(&incident.swarm.at("node-1"), WORKER).await;
+            assert_eq!(first_suspect(&found), ["service", REDIS], "{cause:?} after {seconds} s: {found:#}");
+        }
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_restart_of_a_used_service_does_not_excuse_a_deploy_that_failed_at_once() {
+    for on_failure in ["pause", "continue"] {
+        let mut incident = Incident::of(SHOP);
+        incident.edit(API, &json!({ "UpdateConfig": { "Parallelism": 1, "FailureAction": on_failure } }));
+        incident.deploy(API, CRASHING);
+        pass(60).await;
+        incident.edit_task(REDIS, &json!({ "ForceUpdate": 1 }));
+        pass(120).await;
+        let found = diagnosis(&incident.swarm.at("node-1"), API).await;
+        assert_eq!(first_suspect(&found), ["deploy", API], "{on_failure}: {found:#}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn used_up_restarts_come_before_a_deploy_that_ran_for_a_while() {
+    let mut incident = Incident::of(SHOP);
+    Cause::RestartsUsedUp.prepare(&mut incident, API);
+    pass(3600).await;
+    incident.deploy(API, GOOD);
+    pass(30).await;
+    Cause::RestartsUsedUp.inject(&mut incident, API).await;
+    pass(60).await;
+    let found = diagnosis(&incident.swarm.at("node-1"), API).await;
+    assert_eq!([0, 1].map(|nth| &found["suspects"][nth]["kind"]), ["restarts", "deploy"], "{found:#}");
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_node_is_suspected_long_after_two_services_began_to_fail_there() {
+    let mut incident = Incident::of(SHOP);
+    incident.swarm.sim.with(|world| world.remove_service("shop_agent")).unwrap();
+    incident.edit_task("blog_site", &json!({ "Placement": { "Constraints": ["node.hostname==node-3"] } }));
+    pass(7200).await;
+    incident.deploy("shop_files", GOOD);
+    pass(60).await;
+    incident.deploy("shop_docs", GOOD);
+    incident.set_node_3("crashing");
+    pass(300).await;
+    let found = diagnosis(&incident.swarm.at("node-1"), "shop_files").await;
+    assert_eq!(first_suspect(&found), ["node", "node-3"], "{found:#}");
+}
