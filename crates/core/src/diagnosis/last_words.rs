@@ -280,9 +280,25 @@ mod tests {
     }
 
     #[test]
+    fn a_password_is_hidden_in_the_middle_of_a_line() {
+        for (line, password) in [
+            ("ERROR 401, sent Authorization: *** again", "Bearer abc.def"),
+            ("ERROR request failed; authorization=***", "Token dXNlcg=="),
+            ("ERROR cannot open app:***@tcp(mysql:3306)/db", "s3c/r@t"),
+            ("ERROR cannot open app:***@db:5432", "s3cret"),
+            ("ERROR expired: ***", "eyJhbGc.eyJzdWI.c2ln"),
+            ("ERROR no such image r.io/app:1@sha256:12ab", ""),
+        ] {
+            assert_eq!(last_words(&line.replace("***", password), &[]).text, line);
+        }
+    }
+
+    #[test]
     fn only_a_name_of_the_swarm_counts_as_unresolved() {
         let hosts = |log| last_words(log, &["A=http://cache:1", "B=https://pay.example"]).unresolved;
         assert_eq!(hosts("socket.gaierror: Name or service not known")[0].1, "cache");
+        let script = ["wget http://$ip:1/ http://${other}:2/".to_owned()];
+        assert!(LastWords::find(&["wget: bad address '1:2:3'"], &[], &script).unwrap().unresolved.is_empty());
         assert!(hosts("error: lookup pay.example: no such host").is_empty());
     }
 }

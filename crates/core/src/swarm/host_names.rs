@@ -32,7 +32,7 @@ pub(crate) struct HostWord<'a> {
     pub is_address: bool,
 }
 
-/// Iterates over the words of a text, except for the schemes, logins and paths of URLs.
+/// Iterates over the words of a text, except for a shell's variables, and the schemes, logins and paths of URLs.
 pub(crate) fn host_words(text: &str) -> impl Iterator<Item = HostWord<'_>> {
     let is_inner = |byte: &u8| byte.is_ascii_alphanumeric() || matches!(byte, b'-' | b'_' | b'.');
     let mut end = 0;
@@ -44,7 +44,8 @@ pub(crate) fn host_words(text: &str) -> impl Iterator<Item = HostWord<'_>> {
             let is_authority = before.ends_with("//");
             let is_login = after.starts_with('@')
                 || (is_authority && after.split(['/', ' ', ',']).next().is_some_and(|rest| rest.contains('@')));
-            if is_login || after.starts_with("://") || (before.ends_with('/') && !is_authority) {
+            let is_variable = before.ends_with('$') || before.ends_with("${");
+            if is_login || is_variable || after.starts_with("://") || (before.ends_with('/') && !is_authority) {
                 continue;
             }
             let has_port = after.strip_prefix(':').is_some_and(|port| port.starts_with(|c: char| c.is_ascii_digit()));

@@ -39,10 +39,16 @@ static PATTERNS: LazyLock<Option<Patterns>> = LazyLock::new(|| {
         format!(r"(?s)^{NAME}(?:=|:\s*)(.+)"),
         format!(r"(?s)^(?:--header=|-H)[[:punct:]]?{NAME}:\s*(.+)"),
         r"(?s)^(?:-[uU]|--(?:proxy-)?user=)[^:]*:(.+)".to_owned(),
+        // The scheme must not be taken for the password.
+        r#"(?i-u:authorization)\\?["']?\s*[=:]\s*([[:word:]-]+ +[^\s&;"']+)"#.to_owned(),
         format!(r#"(?:^|[^[:word:]./:@-]){NAME}\\?["']?\s*[=:]\s*(\\?"[^"]*"|'[^']*'|[^\s&;"']+)"#),
         r"://[^\s:/]*:(\S+)@".to_owned(),
         r"(?:https?|rediss?|nats)://([^\s:/@]+)@".to_owned(),
         r"^[[:word:]]+[:/]([^\s/]\S*)@".to_owned(),
+        // A login without a scheme before an address, as Go's MySQL driver has it.
+        r"[[:word:]]:([^\s/]\S*)@(?:(?:tcp[46]?|unix)\(|[[:word:].-]+:[0-9]+\b)".to_owned(),
+        // A JSON web token.
+        r"\b(eyJ[[:word:]-]+\.[[:word:]-]+\.[[:word:]-]*)".to_owned(),
         r#"\b(?:AUTH|Bearer|Basic|^auth)\s+([^"'\\\r\n]+)"#.to_owned(),
         r"(?i-u:auth)=?\([^,)]*,\s*([^)]+)".to_owned(),
     ];
