@@ -54,5 +54,5 @@ async fn a_crowded_list_keeps_the_exit_code() {
     };
     desk.wait("crashes in the rows themselves", 60, |text| rows(text).len() >= 10).await;
     let text = desk.text();
-    assert!(rows(&text).iter().all(|row| row.contains("exit 1")), "{text}");
+    assert!(rows(&text).iter().all(|row| row.contains("exit 1") && !row.contains('…')), "{text}");
 }
