@@ -265,7 +265,7 @@ fn perform(state: &mut State, intent: Intent, effects: &mut Vec<Effect>) {
         }
         Intent::PickNodeAction(ids) => {
             let nodes: Vec<_> = ids.iter().filter_map(|id| state.model.world().nodes.get(id)).collect();
-            let (list, title) = node_actions::list(&nodes);
+            let (list, title) = node_actions::list(state.model.world(), &nodes);
             state.set_dialog(Some(Dialog::NodeActions(list, title)));
         }
     }

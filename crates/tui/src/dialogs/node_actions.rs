@@ -1,6 +1,8 @@
 //! The list of what can be done with nodes; the picked action opens its plan.
 
+use pinnace_core::diagnosis::cause::is_suspect_node;
 use pinnace_core::plan::{NodeAction, removal_obstacle};
+use pinnace_core::swarm::world::World;
 use pinnace_core::swarm::{Availability, Node};
 use pinnace_core::text::sanitize::clean;
 
@@ -9,8 +11,8 @@ use crate::widgets::line_input::LineInput;
 use crate::wrap::middle;
 
 /// Returns the list of actions on these nodes, and its title. The cursor is on the action that makes it take tasks
-/// again, else on the first that changes something.
-pub(crate) fn list(nodes: &[&Node]) -> (PickerState, String) {
+/// again, else on the pause that a diagnosis advises, else on the first that changes something.
+pub(crate) fn list(world: &World, nodes: &[&Node]) -> (PickerState, String) {
     let item = |action: NodeAction| PickerItem {
         pick: PickerChoice::Nodes(nodes.iter().map(|node| node.id.clone()).collect(), action),
         name: action.label().to_owned(),
@@ -20,8 +22,12 @@ pub(crate) fn list(nodes: &[&Node]) -> (PickerState, String) {
     };
     let items: Vec<PickerItem> = NodeAction::ALL.into_iter().map(item).collect();
     let is_active = nodes.iter().all(|node| node.availability == Availability::Active);
-    let activates = |item: &PickerItem| matches!(item.pick, PickerChoice::Nodes(_, NodeAction::Activate));
-    let at = items.iter().position(|item| item.why_not.is_none() && (is_active || activates(item))).unwrap_or(0);
+    let are_suspects = nodes.iter().all(|node| is_suspect_node(world, &node.id));
+    let advised = if is_active { are_suspects.then_some(NodeAction::Pause) } else { Some(NodeAction::Activate) };
+    let is_advised = |item: &PickerItem| {
+        advised.is_none_or(|advised| matches!(item.pick, PickerChoice::Nodes(_, action) if action == advised))
+    };
+    let at = items.iter().position(|item| item.why_not.is_none() && is_advised(item)).unwrap_or(0);
     let title = match nodes {
         [node] => format!("node {}", clean(&node.hostname)),
         many => {

@@ -1,6 +1,7 @@
 //! What pinnace names as the cause of an incident that began before it was started.
 
 mod console;
+mod hints;
 mod injection;
 mod last_words;
 mod property;

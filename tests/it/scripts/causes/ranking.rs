@@ -69,3 +69,16 @@ async fn a_node_is_suspected_long_after_two_services_began_to_fail_there() {
     let found = diagnosis(&incident.swarm.at("node-1"), "shop_files").await;
     assert_eq!(first_suspect(&found), ["node", "node-3"], "{found:#}");
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_later_change_of_a_used_service_is_not_blamed_for_what_may_never_have_worked() {
+    let broken = format!(
+        "{SHOP}\n[[service]]\nlike = 'shop'\nname = 'shop_new'\nimage = '{HUB}/app:{CRASHING}'\nenv = ['CACHE_HOST=redis']\n"
+    );
+    let mut incident = Incident::of(&broken.replace("settled = \"2d\"", "settled = \"2m\""));
+    incident.edit_container(REDIS, &json!({ "Env": ["LOG_LEVEL=debug"] }));
+    pass(90).await;
+    let found = diagnosis(&incident.swarm.at("node-1"), "shop_new").await;
+    let kinds = [0, 1, 2].map(|nth| &found["suspects"][nth]["kind"]);
+    assert_eq!(kinds, ["unknown", "service", "deploy"], "{found:#}");
+}

@@ -39,7 +39,9 @@ impl<'a> Chain<'a> {
             used.sort_by_key(|one| Reverse((one.event.is_outage(), one.remedy.is_some(), one.at)));
             for mut one in used {
                 let Some(weight) = weigh(trouble, &one, names_one) else { continue };
-                if !one.event.is_outage() && one.at.is_some_and(|at| !trouble.is_after(at)) {
+                let came_later = !one.event.is_outage() && one.at.is_some_and(|at| !trouble.is_after(at));
+                // So little does not make it a root, and a healthy service that is none has no rollback.
+                if came_later || (weight <= Weight::Faint && !one.event.is_outage()) {
                     one.remedy = None;
                 }
                 found.push(Suspect { weight, cause: Cause::Service(one) });
@@ -273,7 +275,7 @@ fn weigh(trouble: &Trouble<'_>, used: &UsedService<'_>, names_one: bool) -> Opti
             match trouble.began.since(used.at?) {
                 _ if used.event.is_outage() => Weight::Plausible,
                 apart if apart <= AT_ONCE && !trouble.is_start_forgotten => Weight::Plausible,
-                apart if apart <= VERY_RECENT => Weight::Faint,
+                apart if apart <= VERY_RECENT && !trouble.may_never_have_worked() => Weight::Faint,
                 _ => Weight::Remote,
             }
         }

@@ -71,10 +71,15 @@ fn resource<'a>(trouble: &Trouble<'a>, task: &'a Task) -> Option<Suspect<'a>> {
 }
 
 fn deploy<'a>(trouble: &Trouble<'a>, lacks_memory: bool) -> Option<Suspect<'a>> {
+    if trouble.is_replaced && !trouble.is_taken_back {
+        return Some(Suspect { weight: Weight::LastDeploy, cause: Cause::EarlierRevision(trouble.deploy.clone()?) });
+    }
     let Some(deploy) = trouble.deploy.clone().filter(|deploy| trouble.is_after(deploy.at)) else {
-        let is_new =
+        let is_known =
             !trouble.failures.is_empty() && record(trouble, trouble.service.created?) == DeployRecord::FailedAtOnce;
-        return is_new.then_some(Suspect { weight: Weight::LastDeploy, cause: Cause::FirstDeploy });
+        let weight = if is_known { Weight::LastDeploy } else { Weight::Remote };
+        let is_possible = is_known || (!trouble.failures.is_empty() && trouble.may_never_have_worked());
+        return is_possible.then_some(Suspect { weight, cause: Cause::FirstDeploy { is_known } });
     };
     let record = if trouble.failed_before_deploy() { DeployRecord::FailedBefore } else { record(trouble, deploy.at) };
     let is_recent = trouble.began.since(deploy.at) <= RECENT;

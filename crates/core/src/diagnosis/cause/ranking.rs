@@ -103,7 +103,7 @@ fn add_nodes<'a>(suspects: &mut Vec<Suspect<'a>>, trouble: &Trouble<'a>, causes:
 fn shared_nodes(world: &World, ranked: &[(Vec<Suspect<'_>>, Trouble<'_>)]) -> BTreeMap<NodeId, Vec<ServiceId>> {
     let mut confined: BTreeMap<&NodeId, Vec<&Trouble<'_>>> = BTreeMap::new();
     let (mut proven, mut unexplained) = (BTreeSet::new(), 0);
-    for (suspects, trouble) in ranked.iter().filter(|(_, trouble)| !trouble.is_taken_back) {
+    for (suspects, trouble) in ranked.iter().filter(|(_, trouble)| !trouble.is_replaced) {
         let survivors = trouble.survivors();
         let bad: BTreeSet<&NodeId> = trouble.failures.iter().filter_map(|task| task.node.as_ref()).collect();
         let good: BTreeSet<&NodeId> = survivors.iter().filter_map(|task| task.node.as_ref()).collect();
@@ -115,7 +115,7 @@ fn shared_nodes(world: &World, ranked: &[(Vec<Suspect<'_>>, Trouble<'_>)]) -> BT
             Cause::Disk { .. } | Cause::RestartsUsedUp(_) | Cause::Service(UsedService { link: Link::Network, .. }) => {
                 false
             }
-            Cause::FirstDeploy => good.is_empty() && newest.exited_with_error(),
+            Cause::FirstDeploy { is_known: true } => good.is_empty() && newest.exited_with_error(),
             Cause::Deploy(..) if !good.is_empty() => one.weight > Weight::WorksElsewhere,
             _ => one.weight > if works_elsewhere { Weight::WorksElsewhere } else { Weight::LastDeploy },
         });

@@ -42,8 +42,12 @@ pub(super) struct Suspect<'a> {
 
 pub(super) enum Cause<'a> {
     Deploy(Deploy<'a>, DeployRecord),
-    /// It has failed since it was created.
-    FirstDeploy,
+    /// It is known to have failed since it was created, or may have.
+    FirstDeploy {
+        is_known: bool,
+    },
+    /// The revision that this deploy replaced.
+    EarlierRevision(Deploy<'a>),
     Service(UsedService<'a>),
     /// Failures have this node in common.
     Node(&'a Node),

@@ -175,7 +175,7 @@ fn on_node(world: &World, node: Option<&NodeId>, error: String) -> String {
 /// Describes a trouble, also one that is over.
 pub(super) fn of_trouble(trouble: &Trouble<'_>) -> String {
     let Trouble { world, service, health, .. } = *trouble;
-    if !trouble.is_taken_back
+    if !trouble.is_replaced
         && let Some(symptom) = Symptom::of(world, service, health)
     {
         return symptom.text;
@@ -188,7 +188,7 @@ pub(super) fn of_trouble(trouble: &Trouble<'_>) -> String {
     } else {
         on_node(world, task.node.as_ref(), short_error(&task.error, &task.image))
     };
-    let lead = if health.has_recovered() { "recovered; " } else { "" };
-    let when = if trouble.is_taken_back { "with another revision" } else { "lately" };
+    let lead = if health.has_recovered() || (trouble.is_replaced && trouble.is_over()) { "recovered; " } else { "" };
+    let when = if trouble.is_replaced { "with another revision" } else { "lately" };
     format!("{lead}{} failed {when}: {end}", counted(trouble.failures.len(), "task"))
 }

@@ -79,7 +79,9 @@ pub(super) struct Trouble<'a> {
     /// Set if it may have begun before: the engine keeps five tasks of a slot.
     pub is_start_forgotten: bool,
     pub deploy: Option<Deploy<'a>>,
-    /// Set if the failures are those of an update that the service no longer has.
+    /// Set if the failures are those of a revision that the service no longer has.
+    pub is_replaced: bool,
+    /// Set if it is known to have returned to the revision before that one.
     pub is_taken_back: bool,
 }
 
@@ -106,8 +108,11 @@ impl<'a> Trouble<'a> {
             is_meant && task.since.is_some_and(|at| last.since(at) < SERIES && !(is_wrong && Some(at) < health.since))
         });
         let first = failures.last().copied();
+        let own = tasks.iter().filter(|task| service.is_revision_of(task)).min_by_key(|task| task.created);
+        let is_taken_back = replaced.is_some() && (service.rollback().is_some() || own?.created < first?.created);
         let deploy = match replaced {
-            Some(_) => Deploy::between(tasks.iter().find(|task| service.is_revision_of(task))?, first?),
+            Some(_) if is_taken_back => Deploy::between(own?, first?),
+            Some(_) => Deploy::between(first?, own?),
             None => Deploy::last(world, service),
         };
         let (began, is_start_forgotten) = if is_wrong {
@@ -127,8 +132,20 @@ impl<'a> Trouble<'a> {
             began,
             is_start_forgotten,
             deploy,
-            is_taken_back: replaced.is_some(),
+            is_replaced: replaced.is_some(),
+            is_taken_back,
         })
+    }
+
+    /// Returns whether its cause is a thing of the past. That of an undone update would strike again.
+    pub(super) fn is_over(&self) -> bool {
+        self.health.state == HealthState::Ok && !self.is_taken_back
+    }
+
+    /// Returns whether the service is new, and the engine has forgotten whether it ever worked.
+    pub(super) fn may_never_have_worked(&self) -> bool {
+        let is_new = self.service.created.is_some_and(|created| self.began.since(created) <= RECENT);
+        is_new && self.is_start_forgotten && self.deploy.is_none()
     }
 
     pub(super) fn is_after(&self, event: Time) -> bool {

@@ -99,11 +99,17 @@ impl Trouble<'_> {
         let mut alike = self.failures.clone();
         alike.retain(|task| task.error == self.failures[0].error);
         let on = hosts(self.world, &alike);
+        let (is, does, has) = if self.is_over() { ("was", "did", "had") } else { ("is", "does", "has") };
         match *cause {
             Cause::Deploy(ref deploy, record) => self.own_deploy(deploy, record),
-            Cause::FirstDeploy => {
-                Worded::new(SuspectKind::Deploy, name, "its own spec or image", mend_root(name, None))
-                    .because("It began to fail as soon as it was created.")
+            Cause::FirstDeploy { is_known } => {
+                Worded::new(SuspectKind::Deploy, name, "its own spec or image", mend_root(name, None)).because(
+                    if is_known { "It began to fail as soon as it was created." } else { "It may never have worked." },
+                )
+            }
+            Cause::EarlierRevision(ref deploy) => {
+                Worded::new(SuspectKind::Deploy, name, "its earlier revision", mend_root(name, None))
+                    .because(format!("That was replaced by an update{}.", deploy.describe(" of its")))
             }
             Cause::Service(ref used) => self.used_service(used),
             Cause::Node(node) => self.shared_node(node),
@@ -116,33 +122,16 @@ impl Trouble<'_> {
                 };
                 Worded::new(SuspectKind::Node, host, format!("{host} is {}", node.standing()), next).certain(true)
             }
-            Cause::Memory { is_certain } => {
-                let (limit, next) = match self.service.memory_limit {
-                    Some(limit) => (
-                        format!("limit {}", memory(limit)),
-                        step("raise the limit", "docker service update --limit-memory SIZE", name),
-                    ),
-                    None => (
-                        "no limit".to_owned(),
-                        advice(format!("look at the program's own limit, and at what else uses memory on {on}")),
-                    ),
-                };
-                Worded::new(SuspectKind::Memory, name, format!("it ran out of memory ({limit})"), next)
-                    .certain(is_certain)
-                    .because(if is_certain {
-                        "The kernel killed its container for that.".to_owned()
-                    } else {
-                        format!("`dmesg` on {on} shows whether the kernel killed it.")
-                    })
-            }
+            Cause::Memory { is_certain } => self.lack_of_memory(is_certain, &on),
             Cause::Disk { is_certain } => {
                 let next = advice(format!("free space on {on}; `docker system df` there shows what takes it"));
-                Worded::new(SuspectKind::Disk, &on, format!("a disk of {on} is full"), next).certain(is_certain)
+                Worded::new(SuspectKind::Disk, &on, format!("a disk of {on} {is} full"), next).certain(is_certain)
             }
             Cause::BindSource(path) => {
                 let next =
                     advice(format!("mount or restore {path} on {on}; with a new folder it starts without its data"));
-                Worded::new(SuspectKind::BindSource, path, format!("{path} does not exist on {on}"), next).certain(true)
+                Worded::new(SuspectKind::BindSource, path, format!("{path} {does} not exist on {on}"), next)
+                    .certain(true)
             }
             Cause::Volume(volume) => {
                 let node = self.postmortem().and_then(|found| self.world.nodes.get(found.node.as_ref()?));
@@ -150,14 +139,17 @@ impl Trouble<'_> {
                 let how = format!(
                     "scale it to 0, save any data in the volume, and remove the volume on {on} before you start it again"
                 );
-                let text = format!("{on} has the volume {} with other options", volume.name);
-                Worded::new(SuspectKind::VolumeOptions, &volume.name, text, step(how, "docker volume rm", &volume.name))
+                let text = format!("{on} {has} the volume {} with other options", volume.name);
+                // The containers of tasks that never started outlast them, and hold the volume.
+                let filter = quoted(&format!("volume={}", volume.name));
+                let command = format!("docker ps -aqf {filter} | xargs -r docker rm; docker volume rm");
+                Worded::new(SuspectKind::VolumeOptions, &volume.name, text, step(how, &command, &volume.name))
                     .certain(volume.is_certain)
                     .because("A node keeps a volume as it first made it.")
             }
             Cause::Port => {
                 let next = advice(format!("stop what has the port; `ss -lntup` on {on} names it"));
-                Worded::new(SuspectKind::Port, &on, format!("a port that it publishes is taken on {on}"), next)
+                Worded::new(SuspectKind::Port, &on, format!("a port that it publishes {is} taken on {on}"), next)
                     .certain(true)
             }
             Cause::Image => self.image(facts, &on),
@@ -194,6 +186,27 @@ impl Trouble<'_> {
         let failure = if self.is_start_forgotten { "oldest failure that Docker still has" } else { "trouble began" };
         let time = self.began.since(at);
         format!("{} before the {failure}", if time.as_secs() == 0 { "just".to_owned() } else { span(time) })
+    }
+
+    fn lack_of_memory(&self, is_certain: bool, on: &str) -> Worded {
+        let name = &self.service.name;
+        let (limit, next) = match self.service.memory_limit {
+            Some(limit) => (
+                format!(" (limit {})", memory(limit)),
+                step("raise the limit", "docker service update --limit-memory SIZE", name),
+            ),
+            None => (
+                " (no limit)".to_owned(),
+                advice(format!("look at the program's own limit, and at what else uses memory on {on}")),
+            ),
+        };
+        // Another revision may have had another limit.
+        let text = format!("it ran out of memory{}", if self.is_replaced { "" } else { &limit });
+        Worded::new(SuspectKind::Memory, name, text, next).certain(is_certain).because(if is_certain {
+            "The kernel killed its container for that.".to_owned()
+        } else {
+            format!("`dmesg` on {on} shows whether the kernel killed it.")
+        })
     }
 
     fn own_deploy(&self, deploy: &Deploy<'_>, record: DeployRecord) -> Worded {
@@ -258,7 +271,7 @@ impl Trouble<'_> {
         let others = causes(world).nodes.get(&node.id).into_iter().flatten().filter(|id| **id != self.service.id);
         let others: Vec<&String> = others.filter_map(|id| Some(&world.services.get(id)?.name)).collect();
         if !others.is_empty() {
-            reasons.push(format!("Tasks of {} fail there too.", join_names(&others, 3)));
+            reasons.push(format!("Tasks of {} failed there too.", join_names(&others, 3)));
         }
         Worded::new(SuspectKind::Node, host, format!("the node {host}"), spare_node(node)).because(reasons.join(" "))
     }
@@ -267,9 +280,12 @@ impl Trouble<'_> {
     fn image(&self, facts: &Facts, on: &str) -> Worded {
         let image = self.failures.first().map_or(self.service.image(), |task| &task.image);
         let (name, host) = (&self.service.name, ImageRef::parse(image).map(|image| image.host).unwrap_or_default());
-        let send = |text: &str| step(text, "pinnace redeploy --send-credentials", name);
+        // Without a digest there is no build to keep.
+        let newest = if image.contains('@') { "" } else { " --newest" };
+        let send = |text: &str| step(text, &format!("pinnace redeploy{newest} --send-credentials"), name);
         let look = advice(format!("on {on}, check the engine's log, the disk, and the connection to {host}"));
         match facts.image(image) {
+            _ if self.is_over() => Worded::new(SuspectKind::Image, image, "the pull failed", look).certain(true),
             Fact::Known { .. } if facts.exists(&FactQuery::Public(image.to_owned())).known() == Some(&false) => {
                 let text = format!("{host} requires a login, and the service has no credentials that work");
                 Worded::new(SuspectKind::Login, &host, text, send("give it yours"))
