@@ -14,7 +14,7 @@ use crate::swarm::id::{NodeId, ServiceId};
 use crate::swarm::world::World;
 use crate::swarm::{
     GroupKey, HealthState, Node, NodeLoads, NodeState, OwnTasks, ROLE, Service, ServiceMode, Task, TaskState,
-    UpdateState, is_postgres, member_of,
+    UpdateState, is_postgres, member_of, share_slot,
 };
 use crate::time::{Time, age};
 
@@ -65,7 +65,7 @@ impl<'a> DrainForecast<'a> {
         if is_last && fate == TaskFate::Moves {
             why = format!("stop ≤ {} + pull unless cached + start", age(service.stop_grace));
         }
-        let was_failing = keeps_failing(self.world, service);
+        let was_failing = keeps_failing(self.world, service) || is_next_try(self.world, service, task);
         if was_failing && fate == TaskFate::Moves {
             "the change does not wait for its successor".clone_into(&mut why);
         }
@@ -211,6 +211,16 @@ fn keeps_failing(world: &World, service: &Service) -> bool {
     let Some(health) = world.health(&service.id) else { return false };
     let is_loop = health.crashes.as_ref().is_some_and(|crashes| crashes.count > 1);
     is_loop || health.state.is_loop() || health.state == HealthState::Failing
+}
+
+/// Returns whether a task waits for the restart delay after a failure. The engine replaces it only after that delay, even on a
+/// drained node.
+fn is_next_try(world: &World, service: &Service, task: &Task) -> bool {
+    let earlier = world
+        .tasks(&service.id)
+        .iter()
+        .filter(|other| share_slot(service, other, task) && other.created < task.created);
+    task.desired == TaskState::Ready && earlier.max_by_key(|other| other.created).is_some_and(Task::failed)
 }
 
 /// Returns the queries for the task histories without which a forecast would be wrong: of jobs, whose tasks are in no

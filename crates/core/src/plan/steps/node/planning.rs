@@ -508,7 +508,7 @@ mod tests {
     use crate::swarm::world::{Observation, World};
     use crate::swarm::{
         Availability, COMPONENT, DATABASE, DB_NODE, Node, NodeState, Resources, RestartLimit, Role, Service,
-        ServiceMode, Task, TaskState,
+        ServiceMode, Task, TaskState, UpdateState, UpdateStatus,
     };
     use crate::time::Time;
     use NodeAction::{Demote, Promote};
@@ -624,6 +624,19 @@ mod tests {
         for code in [Code::TaskLost, Code::TaskStranded, Code::ReturnsChanged] {
             assert!(codes.iter().any(|(_, known)| *known == code.name()), "{codes:?}");
         }
+    }
+
+    #[test]
+    fn nobody_waits_for_the_successor_of_a_next_try_in_a_paused_rollout() {
+        let update =
+            UpdateStatus { state: UpdateState::Paused, message: String::new(), started: None, completed: None };
+        let web = service("web", 2, |one| one.update = Some(update));
+        let mut world = world(&[(web.clone(), &["a", "a"])]);
+        crash_loop(&mut world, &web, true);
+        edit(&mut world, &web, |tasks| tasks.retain(|task| !["crash-40", "crash-20"].contains(&task.id.as_str())));
+        let plan = planned(&world, &["a"], NodeAction::Drain).plan;
+        let failing = plan.steps[0].forecast().iter().filter(|task| task.was_failing);
+        assert_eq!(failing.map(|task| task.task.as_str()).collect::<Vec<_>>(), ["next"]);
     }
 
     /// Lets the only task of a service fail again and again; the next one runs, or still waits for its start.
@@ -902,8 +915,6 @@ mod tests {
         }
         assert_ne!(plan.id, removed(&|node| node.availability = Availability::Drain).id, "it was edited meanwhile");
     }
-
-    use crate::swarm::{UpdateState, UpdateStatus};
 
     /// Lets an update replace the only task of a service on node `a`: the one before stops, and the next one waits for that, so that
     /// no list of running tasks has either.

@@ -80,7 +80,7 @@ pub struct TaskForecast {
     /// Set if no other task of a healthy service runs on a node that stays.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_last: bool,
-    /// Set if its service failed again and again before the drain: nobody waits for its successor.
+    /// Set if its service failed again and again before the drain, or it is the next try after a failure: nobody waits for its successor.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub was_failing: bool,
     /// The place in a database: `db node n1, primary`; empty for other tasks.
