@@ -128,7 +128,7 @@ async fn an_innocent_image_stays_unmarked_after_its_needless_rollback() {
     pass(10).await;
     let operator = incident.swarm.at("node-1");
     operator.run(&["rollback", API, "--ack", "--on-failure", "continue"]).await;
-    assert!(incident.swarm.spec(API).await.to_string().contains("api:1.0.0"));
+    assert!(incident.swarm.spec(API).await.contains("api:1.0.0"));
     operator.run(&["rollback", REDIS, "--ack"]).await.exit(0);
     pass(60).await;
     let pin = format!("api={HUB}/api:{GOOD}");
