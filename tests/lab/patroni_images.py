@@ -9,7 +9,8 @@ import sys
 
 sys.dont_write_bytecode = True
 
-from debian_images import cached, layer_of, pack, put_image, run, unpack
+import debian_images
+from debian_images import layer_of, pack, put_image, run, unpack
 from registry import registry
 
 HERE = pathlib.Path(__file__).resolve().parent
@@ -18,7 +19,7 @@ PATRONI_4 = "patroni==4.1.5"
 POSTGRES = 999
 # Without it a server starts, answers queries and passes its health check, and can never stream.
 RECEIVER = "usr/lib/postgresql/*/lib/libpqwalreceiver.so"
-BUILDS = ["v1", "v2", "no-stream", "no-start"]
+BUILDS = ["v1", "v2", "no-stream", "no-start", "dies-promoted"]
 
 
 def make_system(work: pathlib.Path, into: pathlib.Path) -> None:
@@ -40,8 +41,13 @@ def make_patroni_4(work: pathlib.Path, into: pathlib.Path) -> None:
     pack(work, into / "layer.tar")
 
 
+def cached(name: str) -> pathlib.Path:
+    """Returns the folder of a layer, which is made at its first use."""
+    return debian_images.cached(name, {"postgres": make_system, "patroni-4": make_patroni_4}[name])
+
+
 def top_layer(build: str) -> bytes:
-    system = cached("postgres", make_system)
+    system = cached("postgres")
     files = {"build": build.encode(), "member.sh": (HERE / "postgres/member.sh").read_bytes(), "writer.py": (HERE / "postgres/writer.py").read_bytes()}
     if build != "no-stream":
         files[json.loads((system / "receiver.json").read_text())] = (system / "receiver.so").read_bytes()
@@ -57,11 +63,11 @@ def push(repository: str, build: str, patroni_4: bool = False) -> str:
     with open(pathlib.Path(os.environ["PINNACE_LAB"], "postgres.lock"), "w") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
         if not to.digest(repository, build):
-            folders = [cached("postgres", make_system)] + ([cached("patroni-4", make_patroni_4)] if patroni_4 else [])
+            folders = [cached("postgres")] + ([cached("patroni-4")] if patroni_4 else [])
             settings = {"Env": ["PATH=/usr/bin", "LANG=C.UTF-8", "PYTHONPATH=/opt/patroni"], "User": "postgres", "Cmd": ["/member.sh"]}
             put_image(to, repository, build, folders, top_layer(build), settings)
     return f"{to.host}/{repository}:{build}"
 
 
 if __name__ == "__main__":
-    cached("postgres", make_system)
+    cached("postgres")

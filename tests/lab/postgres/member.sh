@@ -28,4 +28,13 @@ postgresql:
   authentication: {superuser: {username: postgres}, replication: {username: replicator}}
 tags: {nofailover: ${NOFAILOVER:-false}}
 YML
+if [ "$(cat /build)" = dies-promoted ]; then
+    # Its server is killed whenever it has been a primary for five seconds.
+    data=/var/lib/postgresql/data/pgdata
+    while sleep 1; do
+        if [ -e $data/postmaster.pid ] && [ ! -e $data/standby.signal ] && sleep 5 && [ ! -e $data/standby.signal ]; then
+            kill -QUIT "$(head -1 $data/postmaster.pid)" || true
+        fi
+    done &
+fi
 exec python3 -m patroni /tmp/patroni.yml
