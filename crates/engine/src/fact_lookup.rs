@@ -60,10 +60,12 @@ impl Cluster {
         facts: &mut Facts,
     ) -> Result<PlanDraft, DockerError> {
         let mut draft = plan(goal, options, world, facts, self.docker.clock().now());
-        for _ in 0..ROUNDS {
-            if draft.wants.is_empty() {
-                break;
-            }
+        let (mut rounds, mut records) = (0, BTreeSet::new());
+        while rounds < ROUNDS && !draft.wants.is_empty() {
+            // A plan goes back through the journal one record at a time, however long that is.
+            let known = records.len();
+            records.extend(draft.wants.iter().filter(|want| matches!(want, FactQuery::Record(_))).cloned());
+            rounds += usize::from(records.len() == known);
             self.learn(&draft.wants, world, facts).await?;
             draft = plan(goal, options, world, facts, self.docker.clock().now());
         }
