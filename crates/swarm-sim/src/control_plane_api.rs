@@ -1,5 +1,5 @@
 //! The HTTP API of pgEdge's control plane, with its traps: an update replaces the whole spec, reading one drops secrets and
-//! rounds `memory`, a version before 0.10 ignores images, and cancelling is a GET.
+//! rounds `memory`, a version before 0.10 ignores images, one before 0.11 loses omitted secrets, and cancelling is a GET.
 
 use serde_json::{Value, json};
 
@@ -89,7 +89,7 @@ fn updated(world: &World, stored: &Value, mut spec: Value) -> Answer {
     if spec["database_name"] != stored["database_name"] || list(&spec["nodes"]).is_empty() {
         return invalid("database_name and nodes are required, and the name cannot change");
     }
-    if plane.version.starts_with("v0.9") {
+    if !plane.is_at_least([0, 10]) {
         strip(&mut spec, &|key| key == "image");
     }
     let keep = |new: &mut Value, old: &Value, key: &str| {
@@ -103,6 +103,15 @@ fn updated(world: &World, stored: &Value, mut spec: Value) -> Answer {
         for new in spec.get_mut(of).and_then(Value::as_array_mut).into_iter().flatten() {
             let old = list(&stored[of]).iter().find(|old| old[name] == new[name]);
             keep(new, old.unwrap_or(&Value::Null), key);
+        }
+    }
+    if plane.is_at_least([0, 11]) {
+        if spec["spock_version"] != stored["spock_version"] {
+            return invalid("spock_version: the major version cannot change");
+        }
+        for new in spec.get_mut("services").and_then(Value::as_array_mut).into_iter().flatten() {
+            let old = list(&stored["services"]).iter().find(|old| old["service_id"] == new["service_id"]);
+            keep_secrets(&mut new["config"], old.map_or(&Value::Null, |old| &old["config"]));
         }
     }
     for node in list(&spec["nodes"]) {
@@ -123,6 +132,32 @@ fn updated(world: &World, stored: &Value, mut spec: Value) -> Answer {
         }
     }
     Ok(spec)
+}
+
+fn is_secret(key: &str) -> bool {
+    ["password", "secret", "token", "api_key"].iter().any(|word| key.contains(word))
+}
+
+/// Gives a config the stored secrets that it omits or leaves empty. Entries of lists are matched by name, else by position.
+fn keep_secrets(new: &mut Value, old: &Value) {
+    match new {
+        Value::Object(new) => {
+            for (key, old) in old.as_object().into_iter().flatten() {
+                if is_secret(key) && key != "init_token" && new.get(key).is_none_or(|value| value == "") {
+                    new.insert(key.clone(), old.clone());
+                } else if let Some(new) = new.get_mut(key) {
+                    keep_secrets(new, old);
+                }
+            }
+        }
+        Value::Array(new) => {
+            for (at, new) in new.iter_mut().enumerate() {
+                let named = list(old).iter().find(|old| old["name"].is_string() && old["name"] == new["name"]);
+                keep_secrets(new, named.unwrap_or(&old[at]));
+            }
+        }
+        _ => {}
+    }
 }
 
 /// Removes keys at any depth.
@@ -148,7 +183,7 @@ fn upgrades(world: &World, spec: &Value) -> Vec<Value> {
 fn database(world: &mut World, id: &str, with_upgrades: bool) -> Value {
     let stored = world.database(id).cloned().unwrap_or_default();
     let (mut spec, now, services) = (stored.spec, rfc3339(world.now()), world.database_services(id));
-    strip(&mut spec, &|key| ["password", "secret", "token", "api_key"].iter().any(|word| key.contains(word)));
+    strip(&mut spec, &is_secret);
     if let Some(gibibytes) = spec["memory"].as_str().and_then(|size| size.strip_suffix("GiB")?.parse::<f64>().ok()) {
         spec["memory"] = format!("{:.1} GB", gibibytes * 1.073_741_824).into();
     }
@@ -164,8 +199,11 @@ fn database(world: &mut World, id: &str, with_upgrades: bool) -> Value {
         Some(instance)
     };
     let instances: Vec<Value> = services.iter().filter_map(instance).collect();
+    let follows = world.control_plane.as_ref().is_some_and(|plane| plane.is_at_least([0, 11]));
+    let is_ill = follows && stored.state == "available" && instances.iter().any(|one| one["state"] != "available");
+    let state = if is_ill { "degraded" } else { stored.state };
     let mut database =
-        json!({ "id": id, "state": stored.state, "created_at": now, "updated_at": now, "instances": instances });
+        json!({ "id": id, "state": state, "created_at": now, "updated_at": now, "instances": instances });
     if with_upgrades {
         database["available_upgrades"] = upgrades(world, &spec).into();
     }

@@ -381,8 +381,17 @@ fn requests(
     requests
 }
 
-/// The control plane refuses a version that its manifest lacks, even with a pinned image.
+/// The control plane refuses another major of Spock, and a version that its manifest lacks, even with a pinned image.
 fn check_versions(managed: &ManagedDatabase, layout: &ImageLayout) -> Result<(), Problem> {
+    let mut tags = layout.nodes.keys().filter_map(|name| tag(layout.of_node(name).0?));
+    if let Some(other) = tags.find(|tag| tag.spock.major().to_string() != layout.spock_version) {
+        let why = format!(
+            "the control plane takes no Spock {} for a database with Spock {}",
+            other.spock.major(),
+            layout.spock_version
+        );
+        return Err(Problem::new(why, format!("choose an image with Spock {}", layout.spock_version)));
+    }
     let mut versions = layout.nodes.keys().map(|name| layout.of_node(name).1);
     let Some(missing) = versions.find(|version| !managed.versions.contains(*version)) else { return Ok(()) };
     let known = managed.versions.iter().cloned().collect::<Vec<_>>().join(", ");

@@ -4,7 +4,9 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
-use pinnace_core::swarm::databases::control_plane::{Answers, DatabaseSpec, Delegation, ManagedDatabase, is_open};
+use pinnace_core::swarm::databases::control_plane::{
+    Answers, DatabaseSpec, Delegation, ManagedDatabase, is_open, keeps_secrets,
+};
 use pinnace_core::swarm::id::ServiceId;
 use pinnace_core::text::sanitize::clean;
 use serde_json::{Value, json};
@@ -110,9 +112,10 @@ impl ControlPlane {
         let (url, body) = if let Some(image) = &request.upgrade {
             (format!("{url}/upgrade"), json!({ "image": image }))
         } else {
-            if !spec.losses().is_empty() {
+            let keeps_secrets = keeps_secrets(&self.get("version").await.map_err(NotAccepted::Refused)?);
+            if !spec.losses(keeps_secrets).is_empty() {
                 let file = request.spec_file.as_deref().ok_or_else(|| "the spec would lose secrets".to_owned());
-                file.and_then(|file| spec.complete(&read_spec(file)?)).map_err(NotAccepted::Refused)?;
+                file.and_then(|file| spec.complete(&read_spec(file)?, keeps_secrets)).map_err(NotAccepted::Refused)?;
             }
             (url, spec.request(&request.after))
         };

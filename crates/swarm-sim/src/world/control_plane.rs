@@ -1,6 +1,6 @@
 //! pgEdge's control plane: the specs that it stores, and the tasks that bring the services to them, one after another.
 //!
-//! It follows the source of v0.10.0-rc.1 (`github.com/pgEdge/control-plane`); the real one was not run.
+//! It follows the source of v0.10.0-rc.1 and the changelogs up to 1.0 (`github.com/pgEdge/control-plane`); the real one was not run.
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -24,6 +24,13 @@ pub struct ControlPlane {
     pub spec: BTreeMap<String, Value>,
     #[serde(skip)]
     pub databases: BTreeMap<String, Database>,
+}
+
+impl ControlPlane {
+    pub fn is_at_least(&self, least: [u32; 2]) -> bool {
+        let numbers = self.version.trim_start_matches('v').split('.').map(|number| number.parse().unwrap_or(0));
+        numbers.take(2).ge(least)
+    }
 }
 
 /// A database of the control plane.

@@ -264,3 +264,47 @@ async fn killed_at_every_write() {
         );
     }
 }
+
+#[tokio::test(start_paused = true)]
+async fn from_0_11_on_it_keeps_the_secrets_by_itself() {
+    for version in ["v0.11.0", "v1.0.0"] {
+        let operator = operator(version, MCP);
+        let config = json!({ "api_key": "k", "pipelines": [{ "name": "a", "llm": { "token": "t" } }] });
+        edit_spec(&operator, |spec| (spec["locale"], spec["services"][0]["config"]) = (json!("C"), config.clone()));
+        apply(&operator, &["--pin", &image(OWN)]).await.exit(0);
+        let now = spec(&operator);
+        assert_eq!(
+            (&now["services"][0]["config"], &now["locale"], runs(&operator)),
+            (&config, &json!("C"), [OWN; 3].map(String::from))
+        );
+
+        edit_spec(&operator, |spec| spec["memory"] = json!("2GiB"));
+        says(&apply(&operator, &["--pin", &image(OTHER)]).await.exit(1), "does not give back the exact `memory`");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn another_major_of_spock_is_not_posted_even_if_allowed() {
+    let spock_6 = image("17.10-spock6.0.0-beta2-standard-1");
+    let operator = operator("v1.0.0", &format!("[[image]]\nref = '{spock_6}'\n"));
+    says(&apply(&operator, &["--pin", &spock_6, "--allow", "major-jump"]).await.exit(1), "takes no Spock 6");
+    assert!(operator.writes().is_empty());
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_state_of_a_database_follows_its_instances() {
+    let operator = operator("v1.0.0", "");
+    meddle(&operator.wire.swarm, INSTANCES[0], |spec| spec["Mode"]["Replicated"]["Replicas"] = json!(0));
+    pass(30).await;
+    assert_eq!(operator.run(&["status", "--json"]).await.json()["databases"][0]["state"], "degraded");
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_version_that_the_built_in_manifest_lacks_is_blamed_on_its_age() {
+    let operator = operator("v1.0.0", "");
+    let file = operator.home().join("pins.toml");
+    std::fs::write(&file, "postgres_version = '17.12'\nspock_version = '5'\nimage = 'manifest'\n").unwrap();
+    let said = operator.run(&["plan", "shop", "--pins", file.to_str().unwrap()]).await.exit(1);
+    assert!(said.has("the built-in manifest is of 2026-07-24") && said.has("under `[manifest]`"), "{said:?}");
+    assert!(!said.has("17.12-spock"), "{said:?}");
+}

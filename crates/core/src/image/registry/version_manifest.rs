@@ -12,6 +12,9 @@ use crate::image::tag::Version;
 use crate::image::{ImageRef, split_host};
 use crate::time::Time;
 
+/// Where pgEdge publishes its current manifest.
+const LIVE: &str = "https://downloads.pgedge.com/manifests/release/control-plane/version-manifest.json";
+
 /// The component whose images are keyed by PostgreSQL and Spock version.
 pub const POSTGRES: &str = "postgres";
 /// The prefix for images that name no registry, unless the configuration sets another one.
@@ -128,6 +131,14 @@ struct VersionEntryBody {
 }
 
 impl VersionManifest {
+    /// Returns what to do about a version that it lacks, if it is the built-in one: then its age is the likely reason.
+    pub(crate) fn hint_of_age(&self) -> Option<String> {
+        let date = self.at.filter(|_| self.origin == VersionManifestOrigin::BuiltIn)?.date(0);
+        Some(format!(
+            "the built-in manifest is of {date}, and knows no later release: set `url = \"{LIVE}\"` under `[manifest]` in the configuration"
+        ))
+    }
+
     /// Parses a manifest. Images that name no registry get the prefix `host` (`ghcr.io/pgedge`).
     ///
     /// # Errors

@@ -5,12 +5,12 @@ use std::ops::Range;
 
 use crate::image::ImageRef;
 use crate::image::registry::Facts;
-use crate::pins::{EffectiveImage, ImageOrigin, PinDoc, PinScope, effective};
+use crate::pins::{EffectiveImage, ImageOrigin, PinDoc, PinScope, asked, effective};
 use crate::plan::check::image_check_input::{ImageCheckInput, ImageCheckReason};
 use crate::plan::check::{about_image, about_reference, data_step, image_check_input};
 use crate::plan::finding::{Code, Finding, Severity};
 use crate::swarm::world::World;
-use crate::swarm::{GroupKey, Service};
+use crate::swarm::{GroupKey, Service, is_postgres};
 
 /// An image that a document sets for some services, or the reason why there is none.
 pub(super) struct PinnedImage<'a> {
@@ -82,6 +82,10 @@ impl PinnedImage<'_> {
         match (&self.effective.origin, &self.effective.problem) {
             (ImageOrigin::Manifest(_), Some(problem)) => {
                 let hint = "set a version that it has (`postgres_version`, `spock_version`), or name an image";
+                let has_version = |one: &&Service| !is_postgres(one) || asked(group, doc, one, world).is_some();
+                let manifest = facts.versions().known().filter(|_| self.services.iter().all(has_version));
+                let age = manifest.and_then(|manifest| manifest.hint_of_age());
+                let hint = age.map_or_else(|| hint.to_owned(), |age| format!("{age}; or {hint}"));
                 let finding = Finding::new(Severity::Error, Code::VersionUnknown, subject, problem);
                 found.push(finding.hint(hint).on(names()));
             }

@@ -188,7 +188,8 @@ fn beside_the_manifest(
     let entry = match manifest.postgres(&postgres, &spock) {
         Ok(entry) => entry,
         Err(why) if doc.postgres_version.is_some() => {
-            let hint = "the version manifest has no image to compare this pin with";
+            let hint = manifest.hint_of_age();
+            let hint = hint.unwrap_or_else(|| "the version manifest has no image to compare this pin with".to_owned());
             return Some(FindingWithoutSubject::new(Severity::Info, Code::VersionUnknown, why, hint));
         }
         Err(_) => return None,

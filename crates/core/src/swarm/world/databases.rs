@@ -150,7 +150,9 @@ impl World {
             let words = [role, &instance.state, &instance.version];
             let text = words.into_iter().filter(|word| !word.is_empty()).collect::<Vec<_>>().join(", ");
             let (role, source, at) = (role.to_owned(), "control plane", managed.at);
-            return Some(Membership { role, streams: None, lag: None, text, trouble: None, source, at });
+            let trouble = (managed.is_degraded() && instance.state != "available")
+                .then(|| format!("the control plane calls it {}, and its database degraded", instance.state));
+            return Some(Membership { role, streams: None, lag: None, text, trouble, source, at });
         }
         let survey = self.survey(&group)?;
         let is_replaced = self.tasks(&service.id).iter().any(|task| task.created > Some(survey.at));

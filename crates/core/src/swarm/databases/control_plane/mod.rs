@@ -1,6 +1,6 @@
 //! pgEdge's control plane: what it says about a database, and the changes that it is asked to make.
 //!
-//! Its API is that of `github.com/pgEdge/control-plane` at v0.10.0-rc.1. A spec holds passwords, so only its images and versions
+//! Its API is that of `github.com/pgEdge/control-plane` from v0.10.0-rc.1 to 1.0. A spec holds passwords, so only its images and versions
 //! are kept; the rest is a hash.
 
 mod layout;
@@ -35,7 +35,7 @@ pub struct ManagedDatabase {
     pub at: Time,
     /// The version of the control plane.
     pub version: String,
-    /// The result of the last operation: `available`, `modifying`, `failed`.
+    /// `available`, `modifying`, `failed` or `degraded`.
     pub state: String,
     pub instances: Vec<Instance>,
     pub layout: ImageLayout,
@@ -81,6 +81,16 @@ pub fn is_open(status: &Value) -> bool {
     matches!(status.as_str(), Some("pending" | "running" | "canceling"))
 }
 
+/// Returns whether the version of a control plane is this one or later.
+fn is_at_least(version: &str, least: [u64; 2]) -> bool {
+    Version::at_start(version.trim_start_matches('v')).is_some_and(|(version, _)| version.numbers() >= &least[..])
+}
+
+/// Returns whether a control plane keeps the secrets that an update omits, by its answer about its version.
+pub fn keeps_secrets(version: &Value) -> bool {
+    is_at_least(&text(&version["version"]), [0, 11])
+}
+
 impl ManagedDatabase {
     /// Reads the answers; `file` is the operator's complete spec, or why it cannot be read.
     ///
@@ -112,8 +122,8 @@ impl ManagedDatabase {
             rest: spec.rest(),
             versions: hosts.map(offered).reduce(|all, one| &all & &one).unwrap_or_default(),
             upgrades: entries(&database["available_upgrades"]).iter().map(|one| text(&one["image"])).collect(),
-            losses: spec.losses(),
-            completion: file.map(|file| spec.clone().complete(&file?)),
+            losses: spec.losses(keeps_secrets(version)),
+            completion: file.map(|file| spec.clone().complete(&file?, keeps_secrets(version))),
             layout,
         })
     }
@@ -125,8 +135,12 @@ impl ManagedDatabase {
 
     /// Returns whether it knows images in a spec. An older one accepts them, and ignores them.
     pub(crate) fn takes_images(&self) -> bool {
-        Version::at_start(self.version.trim_start_matches('v'))
-            .is_some_and(|(version, _)| version.numbers() >= &[0, 10][..])
+        is_at_least(&self.version, [0, 10])
+    }
+
+    /// Returns whether it says that the database is in ill health. Before 0.11, the state is only the result of the last operation.
+    pub(crate) fn is_degraded(&self) -> bool {
+        self.state == "degraded" && is_at_least(&self.version, [0, 11])
     }
 
     /// Describes what the control plane is doing to the database; `None` if nothing.

@@ -1,10 +1,12 @@
 //! The edit of a database's spec. An update replaces the whole spec, and deletes each db node and service that it leaves out. So
 //! what is posted is always the spec that was just read; a file only gives back what reading loses: the secrets in the `config` of
-//! services, and `memory`, which comes back rounded.
+//! services, which only 0.11 and later keep by themselves, and `memory`, which comes back rounded.
 
 use serde_json::{Value, json};
 
 use super::{ImageLayout, NodeLayout, entries, text};
+use crate::image::ImageRef;
+use crate::image::tag::PgEdgeTag;
 use crate::journal::sorted_hash;
 
 const OPTIONS: &str = "orchestrator_opts";
@@ -79,10 +81,18 @@ impl DatabaseSpec {
             };
             (text(&node["name"]), layout)
         };
+        // From 0.11 on, a spec with an image may leave its versions to the tag.
+        let version = |key: &str, of_tag: fn(PgEdgeTag) -> String| {
+            let tag = || PgEdgeTag::parse(ImageRef::parse(&image_in(spec)?).ok()?.tag.as_deref()?);
+            Some(text(&spec[key]))
+                .filter(|version| !version.is_empty())
+                .or_else(|| tag().map(of_tag))
+                .unwrap_or_default()
+        };
         ImageLayout {
             image: image_in(spec),
-            postgres_version: text(&spec[VERSION]),
-            spock_version: text(&spec["spock_version"]),
+            postgres_version: version(VERSION, |tag| tag.postgres.to_string()),
+            spock_version: version("spock_version", |tag| tag.spock.major().to_string()),
             nodes: entries(&spec["nodes"]).iter().map(node).collect(),
             services: entries(&spec["services"]).iter().map(|one| (text(&one["service_id"]), image_in(one))).collect(),
         }
@@ -127,8 +137,8 @@ impl DatabaseSpec {
     }
 
     /// Lists what posting the spec as it was read may lose.
-    pub fn losses(&self) -> Vec<String> {
-        let services = entries(&self.spec["services"]).iter();
+    pub fn losses(&self, keeps_secrets: bool) -> Vec<String> {
+        let services = entries(&self.spec["services"]).iter().filter(|_| !keeps_secrets);
         let secrets = services.map(|service| format!("the secrets of service {}", text(&service["service_id"])));
         let mut parts = entries(&self.spec["nodes"]).iter().chain(entries(&self.spec["services"])).chain([&self.spec]);
         secrets.chain(parts.any(|part| part["memory"].is_string()).then(|| "the exact `memory`".to_owned())).collect()
@@ -138,7 +148,7 @@ impl DatabaseSpec {
     ///
     /// # Errors
     /// If the file lacks a part of the spec, or describes another state of it.
-    pub fn complete(&mut self, file: &Value) -> Result<SpecCompletion, String> {
+    pub fn complete(&mut self, file: &Value, keeps_secrets: bool) -> Result<SpecCompletion, String> {
         if file.get("state").is_some() || file.get("database").is_some() {
             return Err("it is an answer of the control plane, which lacks the secrets too".to_owned());
         }
@@ -154,7 +164,7 @@ impl DatabaseSpec {
                 let given = entries(&file[list]).iter().find(|given| given[key] == part[key]);
                 let given = given.ok_or_else(|| format!("it lacks {name}"))?;
                 taken.extend(take_memory(part, given, &name)?);
-                if list == "services" {
+                if list == "services" && !keeps_secrets {
                     let secrets = take_config(part, given, &name)?.join(", ");
                     lacks_secrets |= secrets.is_empty();
                     taken.push(format!("{} of {name}", if secrets.is_empty() { "no secret" } else { &secrets }));
@@ -255,13 +265,24 @@ mod tests {
     }
 
     #[test]
+    fn versions_that_a_spec_leaves_out_are_those_of_its_tag() {
+        let image = json!({"swarm": {"image": "r.io/pg:17.12-spock6.0.0-beta2-standard-1"}});
+        let spec = json!({"spec": {"orchestrator_opts": image, "nodes": [{"name": "n1"}]}});
+        let layout = DatabaseSpec::of(&spec).unwrap().layout();
+        assert_eq!((layout.postgres_version.as_str(), layout.spock_version.as_str()), ("17.12", "6"));
+    }
+
+    #[test]
     fn a_file_gives_back_secrets_and_limits_and_nothing_else() {
         let mut file = read().spec;
         file["memory"] = json!("2GiB");
         file["port"] = json!(1);
         file["services"][0]["config"] = json!({"init_token": "t", "pipelines": [{"model": "m", "api_key": "k"}]});
         let mut spec = read();
-        assert_eq!(spec.complete(&file).unwrap().taken, ["`memory` of the database", "`api_key` of service rag"]);
+        assert_eq!(
+            spec.complete(&file, false).unwrap().taken,
+            ["`memory` of the database", "`api_key` of service rag"]
+        );
         assert_eq!(spec.spec["services"][0]["config"], json!({"pipelines": [{"model": "m", "api_key": "k"}]}));
         assert_eq!((&spec.spec["memory"], &spec.spec["port"]), (&json!("2GiB"), &Value::Null));
         for (pointer, value, why) in [
@@ -273,7 +294,7 @@ mod tests {
         ] {
             let mut file = file.clone();
             *file.pointer_mut(pointer).unwrap() = value;
-            assert!(read().complete(&file).unwrap_err().contains(why), "{pointer}");
+            assert!(read().complete(&file, false).unwrap_err().contains(why), "{pointer}");
         }
     }
 }
