@@ -860,8 +860,8 @@ pub struct NodeArgs {
     /// Host name of a node, or its id or the beginning of it; several nodes are changed one after another
     #[arg(value_name = "NODE", required = true)]
     pub nodes: Vec<String>,
-    /// Stop the primary of a database although no replica can take over; the reason of the change records it
-    #[arg(long, value_name = "CODE", value_parser = [Code::NoReplicaStreams.name()], help_heading = "Plan")]
+    /// Stop a member of a cluster in spite of this error; the reason of the change records it
+    #[arg(long, value_name = "CODE", value_delimiter = ',', value_parser = [Code::NoReplicaStreams, Code::ClusterNotWhole, Code::DcsDown].map(Code::name), help_heading = "Plan")]
     pub allow: Vec<String>,
     /// Print the plan, and do not apply it
     #[arg(long, help_heading = "Output")]

@@ -40,7 +40,9 @@ pub use synthetic::{WorldSize, world as synthetic_world};
 pub use world::images::{Behaviour, Manifest, OCI_INDEX, OCI_MANIFEST, Recipe, digest, reference};
 pub use world::model::{Config, Nanos, Node, RolloutPhase, Service};
 pub use world::time::parse as parse_time;
-pub use world::{ConfigOrSecret, Dependency, Engine, LogStyle, Patroni, ServiceUpdate, Spec, World, edit_service};
+pub use world::{
+    AfterCrash, ConfigOrSecret, Dependency, Engine, LogStyle, Patroni, ServiceUpdate, Spec, World, edit_service,
+};
 
 /// A world with a running clock and its faults.
 #[derive(Debug)]

@@ -12,7 +12,7 @@ use pinnace_core::image::ImageRef;
 use pinnace_core::image::registry::Facts;
 use pinnace_core::pins;
 use pinnace_core::plan::finding::{Code, Finding, Guess, Severity, gathered};
-use pinnace_core::plan::{Goal, PlanOptions, Scope, check, ignored_labels};
+use pinnace_core::plan::{Goal, PlanOptions, Scope, check, data_at_stake, ignored_labels};
 use pinnace_core::swarm::world::World;
 use pinnace_core::swarm::{GroupKey, selector};
 
@@ -58,6 +58,7 @@ pub(super) async fn findings(
     findings.extend(check::running_image_checks::check(group, &pins::read(&before), world, facts));
     findings.extend(check::running_image_checks::unchecked(group, world, facts));
     findings.extend(world.members(group).flat_map(|service| ignored_labels(service, Severity::Warning)));
+    findings.extend(world.members(group).flat_map(|service| data_at_stake(world, service)));
     if text != before {
         // An edit is also planned, for the findings about the services that it would change.
         let goal = Goal::Pins { group: group.clone(), text, set };

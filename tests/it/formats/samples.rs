@@ -27,6 +27,8 @@ const CANARY: &str = include_str!("../../journal/v3/canary.json");
 const HELD: &str = include_str!("../../journal/v3/held.json");
 const GATED: &str = include_str!("../../journal/v4/record.json");
 const ASKING: &str = include_str!("../../journal/v4/slot.json");
+const LABELLED: &str = include_str!("../../journal/v4/labelled.json");
+const STARTED: &str = include_str!("../../journal/v4/start.json");
 const LOG: &str = include_str!("../../journal/v1/log.jsonl");
 
 struct Config {
@@ -153,6 +155,22 @@ fn format_4_lists_gates_and_policy() {
     assert_eq!(slot.resumable_policy(&record).unwrap().on_failure, Some(OnFailure::Stop));
     assert_eq!((slot.v, slot.held_unit()), (4, Some(0)));
     assert_eq!(slot.labels.write(slot.v, &slot.group_hash, &slot.change), config(ASKING).labels);
+}
+
+#[test]
+fn format_4_has_the_gates_of_clusters() {
+    let read = |text| {
+        let written = config(text);
+        let record: ChangeRecord = serde_json::from_value(written.data.clone()).unwrap();
+        assert!(keeps(&written.data, &serde_json::to_value(&record).unwrap()) && !is_newer(&record));
+        record.plan
+    };
+    let labelled = read(LABELLED);
+    assert_eq!(
+        (labelled.steps[0].gates.len(), labelled.steps[0].labelled_members().next().unwrap().cluster.len()),
+        (2, 3)
+    );
+    assert!(read(STARTED).prelude(1).concat().contains("leads again"));
 }
 
 #[test]

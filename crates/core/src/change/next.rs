@@ -4,7 +4,7 @@ use super::policy::{ExecutionPolicy, OnFailure};
 use super::progress::Progress;
 use super::question::{OperatorCommand, Question};
 use crate::journal::{ChangeState, StepState};
-use crate::plan::{Inverse, Plan};
+use crate::plan::{Inverse, Plan, Step};
 
 /// The next step of a change; steps are given by their index in the plan.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -75,7 +75,7 @@ fn preferred<'a>(steps: &'a [usize], progress: &Progress) -> Option<&'a usize> {
 }
 
 fn is_member(plan: &Plan, at: usize) -> bool {
-    plan.steps.get(at).is_some_and(|step| step.member_rule().is_some())
+    plan.steps.get(at).is_some_and(Step::is_member)
 }
 
 /// Returns the step that the first open failure leads to; `None` if there is none, or the policy is to
@@ -89,7 +89,12 @@ fn failed(plan: &Plan, steps: &[usize], progress: &Progress, mode: ExecutionPoli
     let touched =
         |at: &usize| matches!(progress.state(*at), StepState::Failed | StepState::RollingBack | StepState::RolledBack);
     let mut failures = steps.iter().copied().filter(open).filter(touched);
-    let unit = failures.clone().find(|at| is_member(plan, *at)).or_else(|| failures.next())?;
+    // A build that fails as a primary fails in each member that has it, and all of those go back.
+    let members: Vec<usize> = failures.clone().filter(|at| is_member(plan, *at)).collect();
+    let left: Vec<usize> = members.iter().copied().filter(|at| progress.is_due_back(plan, *at)).collect();
+    let stuck = members.iter().find(|at| progress.not_back.contains(at));
+    let member = stuck.or(preferred(&left, progress)).or(left.first()).or(members.first());
+    let unit = member.copied().or_else(|| failures.next())?;
     let tried = progress.not_back.contains(&unit);
     // No policy takes an image to the next member of a database after one has failed.
     let is_database = is_member(plan, unit) || plan.steps[unit].via().is_some();

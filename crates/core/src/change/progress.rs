@@ -180,6 +180,14 @@ impl Progress {
         }
     }
 
+    /// Returns whether a step has failed, and an automatic rollback has yet to take it.
+    pub fn is_due_back(&self, plan: &Plan, at: usize) -> bool {
+        matches!(self.state(at), StepState::Failed | StepState::RollingBack)
+            && !self.not_back.contains(&at)
+            && !self.passed.contains(&at)
+            && !self.is_past_return(plan, at)
+    }
+
     /// Returns the steps whose newer server has run on data that the image before may not read.
     pub fn with_changed_data<'a>(&self, plan: &'a Plan) -> Vec<&'a Step> {
         let done = plan.image_updates().filter(|placed| {

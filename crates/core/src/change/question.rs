@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use crate::plan::Plan;
-use crate::swarm::id::ChangeId;
+use crate::swarm::id::{ChangeId, ServiceId};
 use crate::text::sanitize::clean;
 
 /// A question to the operator. A change waits for the answer, except for [`Self::Stuck`]. `unit` is the step's index in the plan.
@@ -60,7 +60,7 @@ impl Question {
     }
 }
 
-/// What a change halts for. An operator who continues has accepted it, and is not asked about it again.
+/// What a change halts for, or notes before a step. An operator who continues has accepted it, and is not asked about it again.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Concern {
@@ -70,6 +70,14 @@ pub enum Concern {
     AbsentHost(String),
     /// The step of this index stops a member although Patroni cannot be asked.
     WithoutPatroni(usize),
+    /// The step of this index starts a member although the last primary does not lead.
+    WithoutLeader(usize),
+    /// The step of this index restarts a member while its cluster is broken.
+    BrokenCluster(usize),
+    /// A primary whose server was seen to crash, until it is rolled back.
+    FailingPrimary(ServiceId),
+    /// A replica that replays its WAL later than it receives it.
+    DelayedReplica(ServiceId),
 }
 
 /// A question as the slot shows it to other clients.

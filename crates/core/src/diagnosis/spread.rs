@@ -4,8 +4,9 @@ use super::cause::is_suspect_node;
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::plan::{Goal, RedeployImage, Scope};
+use crate::swarm::exposure::Exposure;
 use crate::swarm::world::World;
-use crate::swarm::{Database, GroupKey, HealthState, Node, OwnTasks, Service, ServiceMode};
+use crate::swarm::{GroupKey, HealthState, Node, OwnTasks, Service, ServiceMode};
 use crate::text::name_list::{counted, join_names};
 use crate::text::sanitize::clean;
 
@@ -19,12 +20,9 @@ pub struct UnevenSpread {
 /// Returns whether the tasks of a service can move without harm, and the scheduler would spread them by node.
 fn can_move(world: &World, service: &Service) -> bool {
     matches!(service.mode, ServiceMode::Replicated(2..))
-        && service.storage.is_empty()
-        && service.needs.local_data.is_empty()
-        && service.needs.cluster_volumes.is_empty()
         && !service.needs.has_preferences
         && world.state(&service.id) == HealthState::Ok
-        && Database::of(service).is_none()
+        && Exposure::of(world, service).is_free_to_move()
 }
 
 fn failed_last_on(world: &World, service: &Service, node: &Node) -> bool {

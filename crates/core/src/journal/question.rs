@@ -1,4 +1,4 @@
-//! What a slot says about the open question of its change, and about the answers so far.
+//! What a slot says about the open question of its change, about the answers so far, and about the steps that gates refused.
 
 use std::collections::BTreeSet;
 
@@ -11,6 +11,7 @@ use crate::text::sanitize::clean;
 
 const QUESTION: &str = "pinnace.question";
 const ANSWERED: &str = "pinnace.answered";
+const REFUSED: &str = "pinnace.refused";
 
 #[derive(Serialize, Deserialize)]
 struct StoredQuestion {
@@ -47,6 +48,17 @@ impl SlotContent {
 
     pub fn answered(&self) -> BTreeSet<Concern> {
         self.json(ANSWERED).unwrap_or_default()
+    }
+
+    /// Returns whether a gate kept a step from beginning. Its letter is that of a rollback, but its image was never tried.
+    pub(crate) fn is_refused(&self, step: usize) -> bool {
+        self.json::<BTreeSet<usize>>(REFUSED).is_some_and(|steps| steps.contains(&step))
+    }
+
+    pub fn add_refused(&mut self, step: usize) {
+        let mut steps: BTreeSet<usize> = self.json(REFUSED).unwrap_or_default();
+        steps.insert(step);
+        self.set_json(REFUSED, Some(steps));
     }
 
     pub fn set_answered(&mut self, concerns: &BTreeSet<Concern>) {

@@ -9,13 +9,14 @@ use crate::swarm::Database;
 
 /// The errors that rest on a guess from names, or on a risk that only the operator can weigh. They may be allowed, on the
 /// record.
-pub const GUESSES: [Code; 6] = [
+pub const GUESSES: [Code; 7] = [
     Code::DatabaseReplicas,
     Code::DatabaseStartFirst,
     Code::MajorJump,
     Code::VersionMismatch,
     Code::ClusterNotWhole,
     Code::NoReplicaStreams,
+    Code::DcsDown,
 ];
 
 impl Planner<'_> {

@@ -4,19 +4,13 @@ use super::Step;
 use super::planner::Planner;
 use crate::image::ImageRef;
 use crate::plan::finding::{Code, Finding, Severity};
-use crate::swarm::databases::control_plane::ManagedDatabase;
+use crate::swarm::exposure::Exposure;
+use crate::swarm::safety_labels::READY_LABEL;
 use crate::swarm::{Database, GroupKind, HealthCheck, MemberRole, ROLE, Service};
 use crate::text::name_list::join_names;
 
 /// The most members that a finding names.
 const NAMED: usize = 4;
-
-/// Returns the role that the control plane gives a service, else that of its label.
-fn role_of(service: &Service, managed: Option<&ManagedDatabase>) -> MemberRole {
-    let instance = managed.and_then(|managed| managed.instance(service));
-    let role = MemberRole::named(instance.map(|instance| instance.role.as_str()));
-    if role == MemberRole::Unknown { MemberRole::of(service) } else { role }
-}
 
 impl<'a> Planner<'a> {
     /// Sorts the steps: the members of a database with known replicas first and the primary last; then the services that the
@@ -28,7 +22,7 @@ impl<'a> Planner<'a> {
         let Self { world, managed, .. } = *self;
         let role = |step: &Step| {
             let service = step.service().and_then(|of| world.services.get(of.id));
-            service.map_or(MemberRole::Unknown, |service| role_of(service, managed))
+            service.map_or(MemberRole::Unknown, |service| Exposure::of(world, service).role(managed))
         };
         if self.group.kind == GroupKind::Database {
             self.steps
@@ -51,7 +45,9 @@ impl<'a> Planner<'a> {
     fn databases(&self, is_chosen: impl Fn(&Step) -> bool) -> Vec<Vec<usize>> {
         let mut all: Vec<(Database<'a>, Vec<usize>)> = Vec::new();
         for (at, step) in self.steps.iter().enumerate().filter(|(_, step)| step.image().is_some() && is_chosen(step)) {
-            let Some(database) = self.service(step).and_then(Database::of) else { continue };
+            let Some(database) = self.service(step).and_then(Database::of).filter(|one| !one.is_sentinel()) else {
+                continue;
+            };
             match all.iter_mut().find(|(first, _)| first.is_peer_of(&database)) {
                 Some((_, places)) => places.push(at),
                 None => all.push((database, vec![at])),
@@ -66,7 +62,7 @@ impl<'a> Planner<'a> {
 
     /// Adds a finding if the plan restarts several members of a database.
     pub(crate) fn note_members(&mut self) {
-        let is_watched = |step: &Step| step.via().is_some() || step.members().next().is_some();
+        let is_watched = |step: &Step| step.via().is_some() || step.is_member();
         for places in self.databases(|step| step.action.is_active() && step.effect.restarts > 0 && !is_watched(step)) {
             let members: Vec<(&Step, &Service)> =
                 places.iter().map(|at| &self.steps[*at]).filter_map(|step| Some((step, self.service(step)?))).collect();
@@ -80,7 +76,9 @@ impl<'a> Planner<'a> {
 
     /// Reports instances of a pgEdge database of which any has no role.
     fn unknown_primary(&self, members: &[(&Step, &Service)]) -> Option<Finding> {
-        members.iter().find(|(_, service)| role_of(service, self.managed) == MemberRole::Unknown)?;
+        members
+            .iter()
+            .find(|(_, service)| Exposure::of(self.world, service).role(self.managed) == MemberRole::Unknown)?;
         let message = "the primary instance is not known";
         let hint = format!(
             "move the primary to the end (`shift-down`), or set the service label `{ROLE}` to `primary` or `replica`"
@@ -108,7 +106,9 @@ impl<'a> Planner<'a> {
         };
         let message = format!("they seem to be members of one database: {unknown}{health}");
         let label = if has_labels { String::new() } else { format!("; the label `{ROLE}=primary` puts one last") };
-        let hint = format!("pause after each (`--step`; the console does), and go on once it has caught up{label}");
+        let hint = format!(
+            "pause after each (`--step`; the console does) until it has caught up, or let `{READY_LABEL}` check that{label}"
+        );
         Some(Finding::new(Severity::Warning, Code::RolesUnknown, join_names(&names, NAMED), message).hint(hint))
     }
 

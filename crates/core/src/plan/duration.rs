@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use super::{Plan, Step};
 use crate::plan::check::planned_update::one_shot;
+use crate::swarm::databases::patroni::NEW_PRIMARY;
 use crate::swarm::world::World;
 use crate::swarm::{Service, UpdatePolicy};
 use crate::time::span;
@@ -41,7 +42,17 @@ pub(super) fn estimate(step: &Step, service: Option<&Service>, world: &World) ->
         .saturating_mul(batches)
         .saturating_add(policy.delay.saturating_mul(batches.saturating_sub(1)))
         .saturating_add(monitor)
-        .saturating_add(step.member_rule().map_or(Duration::ZERO, |rule| MEMBER * (1 + u32::from(rule.switches_over))))
+        .saturating_add(of_member(step))
+}
+
+/// Estimates what the gates of a cluster add to a restart.
+fn of_member(step: &Step) -> Duration {
+    match step.member_rule() {
+        Some(rule) if rule.switches_over && step.tries_build() => MEMBER * 2 + NEW_PRIMARY,
+        Some(rule) if rule.switches_over => MEMBER * 2,
+        _ if step.is_member() => MEMBER,
+        _ => Duration::ZERO,
+    }
 }
 
 impl Plan {

@@ -168,7 +168,7 @@ impl Plan {
     pub fn was_failing(&self, step: &Step) -> bool {
         let failed =
             step.image().is_some_and(|image| image.fared.failed) || self.finds(Code::AlreadyFailing, &step.name);
-        failed && self.kind == PlanKind::Pin && step.member_rule().is_none()
+        failed && self.kind == PlanKind::Pin && !step.is_member()
     }
 
     /// Returns whether it rolls a service back only because that was deployed with one that fails.

@@ -3,16 +3,17 @@
 use std::collections::BTreeSet;
 
 use super::planner::Planner;
-use super::{NodeAction, PlanKind, Step};
+use super::{PlanKind, Step};
 use crate::image::registry::FactQuery;
 use crate::plan::finding::{Code, Finding, Severity};
 use crate::swarm::databases::patroni::{
-    Doubt, Member, MemberRule, MemberService, PatroniCluster, PlannedRole, Situation, Source, Survey, Way, doubts,
+    Doubt, Member, MemberRule, MemberService, PatroniCluster, PlannedRole, Source, Survey, Way, doubts,
+    members_at_any_scale,
 };
-use crate::swarm::databases::{DatabaseQuery, DatabaseReport, Effort, Respondent};
+use crate::swarm::databases::{DatabaseQuery, DatabaseReport, Effort, Respondent, Situation};
 use crate::swarm::id::ServiceId;
 use crate::swarm::safety_labels::PATRONI_LABEL;
-use crate::swarm::{GroupKey, Service, member_of};
+use crate::swarm::{GroupKey, Service, ServiceMode, member_of};
 use crate::text::name_list::join_names;
 
 /// The most members that a finding names.
@@ -57,15 +58,9 @@ impl<'a> Planner<'a> {
 
     /// Gives the steps that stop members their rules, and puts them in order.
     pub(super) fn guard_members(&mut self) {
-        let mut stopped: Vec<(usize, &'a Service)> = Vec::new();
-        for (at, step) in self.steps.iter().enumerate() {
-            let stops_tasks = step.action.is_active() && step.effect.restarts + step.effect.ends > 0;
-            let is_drain =
-                step.node_action() == Some(NodeAction::Drain) || step.replicas().is_some_and(|count| count.to == 0);
-            if stops_tasks && step.via().is_none() && (step.image().is_some() || is_drain) {
-                stopped.extend(step.touched().into_iter().filter_map(|id| Some((at, self.world.services.get(id)?))));
-            }
-        }
+        let all = self.interruptions().into_iter();
+        let stopped = all.filter(|one| one.stops_member() && one.at_once > 0 && self.steps[one.at].via().is_none());
+        let stopped: Vec<(usize, &'a Service)> = stopped.map(|one| (one.at, one.service)).collect();
         let groups: BTreeSet<GroupKey> = stopped.iter().map(|(_, service)| GroupKey::of(service)).collect();
         for (at, service) in &stopped {
             self.findings.extend(doubt(service).map(|finding| finding.on([self.steps[*at].name.clone()])));
@@ -78,6 +73,11 @@ impl<'a> Planner<'a> {
                     Some(Stopped { at: *at, service: service.id.clone(), member: cluster.member(&service.id)? })
                 };
                 let members: Vec<Stopped<'_>> = stopped.iter().filter_map(find).collect();
+                if cluster.is_citus {
+                    let names = members.iter().map(|one| (one.member.title.clone(), self.steps[one.at].name.clone()));
+                    self.findings.extend(names.map(|(member, step)| citus(member).on([step])).collect::<Vec<_>>());
+                    continue;
+                }
                 let services: Vec<_> =
                     services.iter().filter(|one| cluster.member(&one.id).is_some()).cloned().collect();
                 self.guard_cluster(survey, cluster, &services, members);
@@ -103,7 +103,11 @@ impl<'a> Planner<'a> {
             .all(|one| self.world.health(&one.id).is_some_and(|health| health.running == 0 || health.state.is_loop()));
         let silence = if cluster.has_answered || is_down { None } else { survey.silence.as_ref() };
         let is_drain = self.stops_for_good();
-        members.sort_by_key(|one| PlannedRole::of(cluster, one.member));
+        let is_stopped = |one: &MemberService| {
+            one.is_certain && self.world.services.get(&one.id).is_some_and(|one| one.mode == ServiceMode::Replicated(0))
+        };
+        let at_zero = members_at_any_scale(self.world.members(self.group)).into_iter().filter(is_stopped).count();
+        members.sort_by_key(|one| place(self.kind, PlannedRole::of(cluster, one.member)));
         for (nth, one) in members.iter().enumerate() {
             let role = PlannedRole::of(cluster, one.member);
             // A member without replicas is none any more.
@@ -113,6 +117,8 @@ impl<'a> Planner<'a> {
             let services: Vec<MemberService> = services.iter().filter(|one| !is_gone(Some(&one.id))).cloned().collect();
             let mut cluster = cluster.clone();
             cluster.members.retain(|member| !is_gone(member.service.as_ref()));
+            let stopped = if self.kind == PlanKind::Scale { at_zero + nth } else { 0 };
+            cluster.forget_stopped(stopped);
             let mut rule = MemberRule {
                 service: one.service.clone(),
                 role,
@@ -122,13 +128,16 @@ impl<'a> Planner<'a> {
                 is_blind: silence.is_some(),
                 allows_not_whole: false,
                 allows_no_replica: false,
+                allows_no_dcs: false,
+                stopped,
             };
-            if cluster.has_answered || cluster.is_paused || services.len() == 1 {
+            if cluster.has_answered || cluster.is_paused || cluster.is_failsafe || services.len() == 1 {
                 let before: Vec<ServiceId> = members[..nth].iter().map(|earlier| earlier.service.clone()).collect();
                 self.foresee(&cluster, one, &mut rule, &before);
             }
             rule.allows_no_replica = self.options.allow.contains(Code::NoReplicaStreams.name());
             rule.allows_not_whole = self.options.allow.contains(Code::ClusterNotWhole.name());
+            rule.allows_no_dcs = self.options.allow.contains(Code::DcsDown.name());
             let step = &mut self.steps[one.at];
             if let Some(pace) = step.image_mut().and_then(|image| image.pace.as_mut()) {
                 pace.together = false;
@@ -138,7 +147,12 @@ impl<'a> Planner<'a> {
         let has_primary = members.iter().any(|one| PlannedRole::of(cluster, one.member) >= PlannedRole::Unknown);
         if !members.is_empty() && (!is_drain || has_primary) {
             let names: Vec<&str> = members.iter().map(|one| one.member.title.as_str()).collect();
-            self.findings.push(self.rule_in_words(survey, silence, join_names(&names, NAMED)));
+            self.findings.push(self.rule_in_words(
+                survey,
+                silence,
+                join_names(&names, NAMED),
+                members.len() == services.len(),
+            ));
         }
     }
 
@@ -183,7 +197,7 @@ impl<'a> Planner<'a> {
         });
     }
 
-    fn rule_in_words(&self, survey: &Survey, silence: Option<&String>, subject: String) -> Finding {
+    fn rule_in_words(&self, survey: &Survey, silence: Option<&String>, subject: String, is_all: bool) -> Finding {
         if let Some(why) = silence {
             let instead = if self.stops_for_good() {
                 "no switchover can be made"
@@ -200,9 +214,10 @@ impl<'a> Planner<'a> {
             PlanKind::Nodes => {
                 "the primary is switched over to a replica that streams; if that fails, nothing is drained"
             }
+            PlanKind::Scale if is_all => "the primary stops last, and the journal keeps which member that is",
             PlanKind::Scale => "replicas stop first, and the primary is switched over to one that stays and streams",
             PlanKind::Rollback => {
-                "each must stream before the next, the primary last; if one does not, the change asks"
+                "a primary that fails goes first, one that works last; each must stream before the next, or the change asks"
             }
             _ => {
                 "each must stream before the next, the primary last; one that does not is rolled back, and the change ends"
@@ -218,12 +233,22 @@ impl<'a> Planner<'a> {
 
     /// Lets the members change places with each other, whatever order the operator chose; all other steps keep theirs.
     fn order_members(&mut self) {
-        let is_member = |step: &Step| step.node().is_none() && step.members().next().is_some();
-        let places: Vec<usize> = (0..self.steps.len()).filter(|at| is_member(&self.steps[*at])).collect();
-        let mut members: Vec<Step> = places.iter().map(|at| self.steps[*at].clone()).collect();
-        members.sort_by_key(|step| step.members().next().map(|rule| rule.role));
-        places.into_iter().zip(members).for_each(|(at, step)| self.steps[at] = step);
+        let kind = self.kind;
+        self.sort_among(|step: &Step| Some(place(kind, step.members().next().filter(|_| step.node().is_none())?.role)));
     }
+}
+
+/// Returns the place of a member in the order of a plan. The one with the newest rows stops last, also if it takes no writes.
+fn place(kind: PlanKind, role: PlannedRole) -> PlannedRole {
+    if kind == PlanKind::Scale && role == PlannedRole::LastPrimary { PlannedRole::Primary } else { role }
+}
+
+fn citus(subject: String) -> Finding {
+    let message =
+        "it seems to be a Citus cluster, which is not supported: members stop without a look at roles or replication";
+    let hint =
+        "take replicas first, switch over with `patronictl switchover --group N`, and pause after each (`--step`)";
+    Finding::new(Severity::Warning, Code::RolesUnknown, subject, message).hint(hint)
 }
 
 fn doubt(service: &Service) -> Option<Finding> {
@@ -233,6 +258,7 @@ fn doubt(service: &Service) -> Option<Finding> {
             let finding = Finding::new(Severity::Warning, Code::PatroniLabel, member_of(service), message);
             finding.hint("it takes `off`, or any of `port=N,tls,user=NAME,secret=NAME`; until then it counts as empty")
         }
+        Doubt::Citus => citus(member_of(service)),
         Doubt::SeveralTasks => {
             let message =
                 "its tasks are members of a Patroni cluster, and are replaced without a look at roles or replication";

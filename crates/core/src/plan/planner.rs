@@ -260,6 +260,9 @@ impl<'a> Planner<'a> {
         self.mark_one_way_updates();
         self.take_care();
         self.guard_members();
+        self.start_members();
+        self.guard_labelled_members();
+        self.weigh_stakes();
         self.busy();
         let concurrent = self.concurrent_changes();
         self.check_steps();

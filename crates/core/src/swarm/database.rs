@@ -1,7 +1,7 @@
 //! The one answer to "is this service a database?", and to whether two of its tasks would share a data directory: two
 //! servers on one directory destroy it.
 
-use super::{GroupKey, ROLE, Service, is_postgres, member_of};
+use super::{Clustering, GroupKey, ROLE, Service, is_postgres, member_of};
 use crate::image::ImageRef;
 use crate::image::product::Product;
 use crate::text::problem::Problem;
@@ -36,6 +36,10 @@ pub enum TaskPair {
 
 /// Folders that hold no data of a database server, whatever its image.
 const NO_DATA: [&str; 7] = ["/etc", "/run", "/var/run", "/tmp", "/var/log", "/dev", "/docker-entrypoint-initdb.d"];
+/// The last part of other such folders.
+const BESIDE_DATA: [&str; 7] = ["backup", "backups", "dump", "dumps", "certs", "ssl", "tls"];
+/// The products that often serve as a cache.
+const CACHES: [&str; 3] = ["Redis", "Valkey", "KeyDB"];
 
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Database<'a> {
@@ -110,19 +114,39 @@ impl<'a> Database<'a> {
         if self.is_certain() {
             return Some(format!("it is a PostgreSQL instance of db node {}", clean(&member_of(self.service))));
         }
+        let found = self.data_mounts().find(|mount| mount.is_shared_by(tasks))?;
+        Some(format!("it keeps a database in {} (`{}`)", clean(&found.target), clean(&found.source)))
+    }
+
+    /// Returns the mounts that may hold its data.
+    pub(super) fn data_mounts(self) -> impl Iterator<Item = &'a WritableMount> {
         let mounts = &self.service.storage;
         // Beside a known data directory, other mounts hold backups, archives or certificates.
         let has_known = mounts.iter().any(|mount| product_in(mount).is_some());
         let is_in = |mount: &WritableMount, folder: &str| {
             mount.target.strip_prefix(folder).is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
         };
-        let holds_data = |mount: &&WritableMount| match product_in(mount) {
-            None if has_known => false,
-            None => self.is_server && !NO_DATA.iter().any(|folder| is_in(mount, folder)),
-            Some(_) => true,
+        let is_beside = move |mount: &WritableMount| {
+            let last = mount.target.trim_end_matches('/').rsplit('/').next().unwrap_or_default();
+            BESIDE_DATA.contains(&last) || NO_DATA.iter().any(|folder| is_in(mount, folder))
         };
-        let found = mounts.iter().filter(holds_data).find(|mount| mount.is_shared_by(tasks))?;
-        Some(format!("it keeps a database in {} (`{}`)", clean(&found.target), clean(&found.source)))
+        mounts
+            .iter()
+            .filter(move |mount| product_in(mount).is_some() || (!has_known && self.is_server && !is_beside(mount)))
+    }
+
+    /// Returns whether its tasks run a server with data. With a command of its own, the image of one may run a client.
+    pub(super) fn serves_data(&self) -> bool {
+        let is_client = self.service.names.command.starts_other_program && !self.is_labelled();
+        self.is_server && !is_client && !self.is_sentinel()
+    }
+
+    pub(super) fn may_be_cache(&self) -> bool {
+        CACHES.iter().any(|name| self.is(name))
+    }
+
+    pub(crate) fn is_sentinel(&self) -> bool {
+        self.service.names.command.clustering == Some(Clustering::Sentinel)
     }
 
     pub(crate) fn is_labelled(&self) -> bool {

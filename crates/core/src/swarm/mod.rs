@@ -6,6 +6,7 @@ mod api_enums;
 mod database;
 pub mod databases;
 mod editable_fields;
+pub(crate) mod exposure;
 mod group;
 mod health;
 pub mod host_names;
@@ -49,7 +50,7 @@ pub use placement::{
 pub(crate) use placement::{admits, admitted_platforms, compared_value, impossible};
 pub use servers::HealthCheck;
 pub use spec_difference::SpecDifference;
-pub use spec_names::{CommandSigns, NameList, SpecNames};
+pub use spec_names::{Clustering, CommandSigns, NameList, SpecNames};
 pub use spec_parts::{
     ComparedSpecs, Fingerprint, MOUNTS, OuterParts, PORTS, PartKey, PartReference, PartsHash, SpecContent, SpecCopy,
     SpecPart, TEMPLATE, TemplateParts, is_bookkeeping,

@@ -1,14 +1,23 @@
 //! The labels by which a service asks for care. A slip in one must not switch its guard off in silence.
 
+use std::collections::BTreeMap;
+
 use strsim::osa_distance;
 
-use super::{ROLE, Service};
+use super::{ROLE, Service, ServiceMode};
 use crate::text::problem::Problem;
 
 /// The label that holds a service's probe.
 pub(crate) const PROBE_LABEL: &str = "pinnace.probe";
 /// The label that says how Patroni is reached, or that the service is no member.
 pub const PATRONI_LABEL: &str = "pinnace.patroni";
+/// The label whose command exits with 0 if a member is in its cluster and has caught up.
+pub const READY_LABEL: &str = "pinnace.ready";
+/// The label whose command runs before a member stops.
+pub const STEP_DOWN_LABEL: &str = "pinnace.step-down";
+/// The label that says that a service's data may go, and its only value.
+pub(crate) const DATA_LABEL: &str = "pinnace.data";
+pub(crate) const DISPOSABLE: &str = "disposable";
 
 fn letters(key: &str) -> impl Iterator<Item = char> {
     key.chars().filter(|c| c.is_alphanumeric()).map(|c| c.to_ascii_lowercase())
@@ -18,7 +27,9 @@ fn letters(key: &str) -> impl Iterator<Item = char> {
 pub fn resembled(key: &str) -> Option<&'static str> {
     let key: String = letters(key).collect();
     // Two slips in a word as short as `role` make another word.
-    for (label, slips) in [(ROLE, 1), (PROBE_LABEL, 2), (PATRONI_LABEL, 2)] {
+    let known =
+        [(ROLE, 1), (PROBE_LABEL, 2), (PATRONI_LABEL, 2), (READY_LABEL, 1), (STEP_DOWN_LABEL, 2), (DATA_LABEL, 1)];
+    for (label, slips) in known {
         let known: String = letters(label).collect();
         if key.contains(&known) || (key.len().abs_diff(known.len()) <= slips && osa_distance(&key, &known) <= slips) {
             return Some(label);
@@ -27,16 +38,33 @@ pub fn resembled(key: &str) -> Option<&'static str> {
     None
 }
 
+type Labels = BTreeMap<String, String>;
+
+/// Returns the value of a safety label. It also counts on the container, and in another case or with other separators, if all of
+/// those agree.
+pub fn value_of<'a>(label: &str, of_service: &'a Labels, of_container: &'a Labels) -> Option<&'a str> {
+    of_service.get(label).map(String::as_str).or_else(|| {
+        let all = of_service.iter().chain(of_container);
+        let mut values = all.filter(|(key, _)| letters(key).eq(letters(label))).map(|(_, value)| value.as_str());
+        let first = values.next()?;
+        values.all(|value| value == first).then_some(first)
+    })
+}
+
 impl Service {
-    /// Returns the value of a safety label. It also counts on the container, and in another case or with other separators,
-    /// if all of those agree.
     pub(crate) fn safety_label(&self, label: &str) -> Option<&str> {
-        self.label(label).or_else(|| {
-            let all = self.labels.iter().chain(&self.names.safety_labels);
-            let mut values = all.filter(|(key, _)| letters(key).eq(letters(label))).map(|(_, value)| value.as_str());
-            let first = values.next()?;
-            values.all(|value| value == first).then_some(first)
-        })
+        value_of(label, &self.labels, &self.names.safety_labels)
+    }
+
+    /// Returns whether its operator says that its data may go.
+    pub(crate) fn is_disposable(&self) -> bool {
+        self.safety_label(DATA_LABEL).is_some_and(|value| value.trim().eq_ignore_ascii_case(DISPOSABLE))
+    }
+
+    /// Returns the command in one of its labels. Only a service with one task can be asked as a member.
+    pub(crate) fn member_command(&self, label: &str) -> Option<&str> {
+        let command = self.safety_label(label)?.trim();
+        (!command.is_empty() && matches!(self.mode, ServiceMode::Replicated(0 | 1))).then_some(command)
     }
 }
 
@@ -58,6 +86,21 @@ pub(crate) fn mistakes(service: &Service) -> Vec<Problem> {
                 Problem::new(format!("the {kind} `{key}` is ignored"), format!("did you mean `{label}`?"))
             });
         }
+    }
+    if service.safety_label(DATA_LABEL).is_some() && !service.is_disposable() {
+        let why = format!("`{DATA_LABEL}` is ignored: its value is not known");
+        found.push(Problem::new(why, format!("write `{DISPOSABLE}` if the data may go")));
+    }
+    for label in [READY_LABEL, STEP_DOWN_LABEL] {
+        let Some(command) = service.safety_label(label).filter(|_| service.member_command(label).is_none()) else {
+            continue;
+        };
+        found.push(if command.trim().is_empty() {
+            Problem::new(format!("`{label}` is ignored: it is empty"), "give it a command")
+        } else {
+            let why = format!("`{label}` is ignored: a member has one task, and Docker chooses the order of several");
+            Problem::new(why, "give each member a replicated service of its own")
+        });
     }
     found
 }

@@ -44,6 +44,8 @@ pub struct SpecNames {
     /// The secrets and configs as the engine identifies them.
     pub references: Vec<SecretReference>,
     pub command: CommandSigns,
+    /// Set if `PGDATA` names a folder that is in no bind mount and no named volume.
+    pub is_pgdata_unmounted: bool,
     /// The names and addresses that it answers to in its networks.
     pub aliases: HostNames,
     /// The hosts that its variables and arguments may name.
@@ -60,6 +62,20 @@ pub struct CommandSigns {
     pub starts_patroni: bool,
     /// Set if the health check asks a path of Patroni's at its usual port; other programs have both.
     pub asks_patroni: bool,
+    /// Set if the command starts something else than a known database server, such as a client or a script.
+    pub starts_other_program: bool,
+    pub clustering: Option<Clustering>,
+}
+
+/// The part in a cluster that a command gives its server.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Clustering {
+    /// A Redis that copies another one, or is a node of a Redis Cluster.
+    Replicates,
+    /// Redis Sentinel, which votes and keeps no data.
+    Sentinel,
+    /// A member of the MongoDB replica set of this name.
+    ReplicaSet(String),
 }
 
 #[cfg(test)]

@@ -52,7 +52,8 @@ def look(order: Json) -> Json:
     scopes = set()
     for reply in sorted(replies, key=lambda reply: reply.get("patroni", {}).get("role") not in PRIMARY):
         scope = reply.get("patroni", {}).get("patroni", {}).get("scope")
-        if scope is not None and scope not in scopes:
+        # Without the DCS, these paths do not answer.
+        if scope is not None and scope not in scopes and not reply["patroni"].get("failsafe_mode_is_active"):
             try:
                 cluster, config, history = (get(reply["url"] + path) for path in ("/cluster", "/config", "/history"))
             except (OSError, ValueError):
@@ -92,13 +93,13 @@ def login(order: Json) -> Dict[str, str]:
 
 def position(state: Json) -> int:
     xlog = state.get("xlog", {})
-    replayed = xlog.get("replayed_location") or 0
-    return int(xlog.get("location") or min(replayed, xlog.get("received_location", replayed) or 0))
+    return int(xlog.get("location") or xlog.get("replayed_location") or 0)
 
 
-def obstacle(leader: Json, candidate: Json) -> Optional[str]:
+def obstacle(leader: Json, candidate: Json, is_failing: bool) -> Optional[str]:
     primary = ask(leader).get("patroni", {})
-    if primary.get("role") not in PRIMARY or primary.get("state") != "running":
+    # After a crash, the leader only reads until its next round.
+    if (primary.get("role") not in PRIMARY and not is_failing) or primary.get("state") != "running":
         return f"{leader['name']} is not the primary"
     if not any((one.get("application_name"), one.get("state")) == (candidate["name"], "streaming") for one in primary.get("replication", [])):
         return f"{candidate['name']} does not stream"
@@ -112,7 +113,12 @@ def obstacle(leader: Json, candidate: Json) -> Optional[str]:
 def switch_over(order: Json) -> Json:
     leader, candidate, headers = order["leader"], order["candidate"], login(order)
     url = ask(leader).get("url")
-    why = obstacle(leader, candidate)
+    why = obstacle(leader, candidate, order["failing"])
+    # A server that crashes again and again has its replicas only for moments.
+    until = time.monotonic() + 5
+    while why and order["failing"] and time.monotonic() < until:
+        time.sleep(0.2)
+        why = obstacle(leader, candidate, True)
     if time.time() > order["until"]:
         why = "the order has expired by this node's clock"
     if why or not url:

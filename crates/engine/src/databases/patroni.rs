@@ -217,10 +217,12 @@ impl<'a> Patroni<'a> {
     }
 
     /// Asks for a switchover between two members, each given with Patroni's name for it. The helper checks the candidate again.
+    /// A leader that `is_failing` need not take writes.
     pub(crate) async fn switch_over(
         &self,
         leader: &(ServiceId, String),
         candidate: &(ServiceId, String),
+        is_failing: bool,
     ) -> Switchover {
         let asked = async {
             let live = self.live().await.map_err(|fault| fault.why())?;
@@ -229,8 +231,9 @@ impl<'a> Patroni<'a> {
             let named = |(id, name): &(ServiceId, String)| json!({ "name": name, "urls": group.iter().find(|one| one.0.id == *id).map(|one| live.urls(one)).unwrap_or_default() });
             let access = &group.iter().copied().find(is_leader).ok_or("the primary's task has ended")?.0.access;
             let until = self.docker.engine_seconds() + EXPIRY.as_secs().cast_signed();
-            let order =
-                json!({ "leader": named(leader), "candidate": named(candidate), "until": until, "user": access.user });
+            let order = json!({
+                "leader": named(leader), "candidate": named(candidate), "until": until, "user": access.user, "failing": is_failing,
+            });
             let (answer, _) =
                 self.run(&live, &group, order, access.secret.as_ref(), Effort::Ask).await?.ok_or("no job may run")?;
             Switchover::deserialize(answer).map_err(|error| error.to_string())

@@ -31,9 +31,9 @@ pub(crate) struct Container {
     pub hostname: String,
     /// Its networks with their addresses, without the ingress network.
     pub addresses: Vec<(String, String)>,
-    id: String,
+    pub(super) id: String,
     /// The task's template, which has the values of its variables.
-    template: Value,
+    pub(super) template: Value,
     /// The ports that its node publishes for it alone.
     ports: Value,
 }
@@ -107,7 +107,7 @@ impl Container {
 
     /// Returns the spec of a job with this container's image, user, networks and placement, on its node: there the image is
     /// cached, which needs no credentials. It has no mounts, and its command replaces the entrypoint.
-    fn job_spec(&self, job: &Job, secrets: &[Value]) -> Value {
+    pub(super) fn job_spec(&self, job: &Job, secrets: &[Value]) -> Value {
         let (own, labels) = (&self.template["ContainerSpec"], json!({ JOB: job.change }));
         let variables = job.variables.iter().filter_map(|name| Some(format!("{name}={}", self.setting(name)?)));
         let (image, user) = job
@@ -153,12 +153,23 @@ impl Docker {
 
     /// Runs a command in a container of the connected engine, and returns its output.
     pub(crate) async fn exec(&self, container: &Container, command: &[String]) -> Result<String, DockerError> {
+        Ok(self.exec_with(container, command, &[]).await?.1)
+    }
+
+    /// The same with further variables; also returns the id of the exec.
+    pub(super) async fn exec_with(
+        &self,
+        container: &Container,
+        command: &[String],
+        variables: &[String],
+    ) -> Result<(String, String), DockerError> {
         let (what, limits) = ("running a command in a container", EngineCallLimits::seconds(PATIENCE.as_secs()));
-        let order = json!({ "Cmd": command, "AttachStdout": true, "AttachStderr": true });
+        let order = json!({ "Cmd": command, "Env": variables, "AttachStdout": true, "AttachStderr": true });
         let made =
             self.post_to_engine(what, &format!("/containers/{}/exec", encoded(&container.id)), &order, limits).await?;
         let made: Value = serde_json::from_slice(&made).map_err(|error| DockerError::bad(what, error))?;
-        let path = format!("/exec/{}/start", encoded(&text(&made["Id"])));
+        let id = text(&made["Id"]);
+        let path = format!("/exec/{}/start", encoded(&id));
         let mut frames = self.post_to_engine(what, &path, &json!({ "Detach": false, "Tty": false }), limits).await?;
         let mut output = Vec::new();
         while frames.len() >= 8 {
@@ -166,15 +177,25 @@ impl Docker {
             let length = usize::try_from(frames.get_u32()).unwrap_or(usize::MAX);
             output.extend(frames.split_to(length.min(frames.len())));
         }
-        Ok(String::from_utf8_lossy(&output).into_owned())
+        Ok((id, String::from_utf8_lossy(&output).into_owned()))
     }
 
-    /// Runs a job to its end, and returns its output. It is removed whatever happens, also if the caller stops waiting.
+    /// Runs a job to its end, and returns its output.
     pub(crate) async fn run_job(&self, beside: &Container, job: Job) -> Result<String, DockerError> {
-        let (docker, beside) = (self.clone(), beside.clone());
+        let (docker, beside, name) = (self.clone(), beside.clone(), job.name.clone());
+        self.removing_job(name, async move { docker.follow_job(&beside, &job).await }).await
+    }
+
+    /// Does the work of a job, and removes the job whatever happens, also if the caller stops waiting.
+    pub(super) async fn removing_job<T: Send + 'static>(
+        &self,
+        name: String,
+        work: impl Future<Output = Result<T, DockerError>> + Send + 'static,
+    ) -> Result<T, DockerError> {
+        let docker = self.clone();
         let running = tokio::spawn(async move {
-            let output = tokio::time::timeout(PATIENCE, docker.follow_job(&beside, &job)).await;
-            let removed = docker.remove_job(&job.name).await;
+            let output = tokio::time::timeout(PATIENCE, work).await;
+            let removed = docker.remove_job(&name).await;
             output
                 .unwrap_or_else(|_| Err(DockerError::timeout("running a job", PATIENCE)))
                 .and_then(|output| removed.map(|()| output))
@@ -182,8 +203,21 @@ impl Docker {
         running.await.map_err(|error| DockerError::bad("running a job", error))?
     }
 
+    /// Waits for the end of a job's task, and returns the task.
+    pub(super) async fn end_of_job(&self, job: &ServiceId) -> Result<Value, DockerError> {
+        let path = format!("/tasks?{}", filters(&[("service", &[job.as_str()])]));
+        loop {
+            let tasks: Value = self.get("running a job", &path).await?;
+            let has_ended =
+                |task: &&Value| matches!(task["Status"]["State"].as_str(), Some("complete" | "failed" | "rejected"));
+            match entries(&tasks).iter().find(has_ended) {
+                Some(task) => return Ok(task.clone()),
+                None => tokio::time::sleep(LOOK).await,
+            }
+        }
+    }
+
     async fn follow_job(&self, beside: &Container, job: &Job) -> Result<String, DockerError> {
-        let what = "running a job";
         let mut secrets = Vec::new();
         if let Some(name) = &job.secret {
             let secret: Value = self.get("looking for a secret", &format!("/secrets/{}", encoded(name))).await?;
@@ -191,16 +225,7 @@ impl Docker {
             secrets.push(json!({ "SecretID": secret["ID"], "SecretName": name, "File": file }));
         }
         let made = self.create_job(&beside.job_spec(job, &secrets), job.login.as_ref()).await?;
-        let path = format!("/tasks?{}", filters(&[("service", &[made.as_str()])]));
-        let task = loop {
-            let tasks: Value = self.get(what, &path).await?;
-            let has_ended =
-                |task: &&Value| matches!(task["Status"]["State"].as_str(), Some("complete" | "failed" | "rejected"));
-            match entries(&tasks).iter().find(has_ended) {
-                Some(task) => break task.clone(),
-                None => tokio::time::sleep(LOOK).await,
-            }
-        };
+        let task = self.end_of_job(&made).await?;
         if task["Status"]["State"] != "complete" {
             return Ok(clean(&text(&task["Status"]["Err"])));
         }

@@ -7,6 +7,7 @@
 //! Displayed texts (names, labels, messages, errors) are cleaned here. Ids and image texts are kept exactly, as they
 //! are compared and sent back: clean an image text before it is shown.
 
+mod command_signs;
 mod placement_inputs;
 mod task_decoder;
 
@@ -24,9 +25,9 @@ use pinnace_core::swarm::host_names::HostNames;
 use pinnace_core::swarm::safety_labels::resembled;
 use pinnace_core::swarm::secret_reference::{SecretKind, SecretReference};
 use pinnace_core::swarm::{
-    Availability, CommandSigns, ComparedSpecs, FailureAction, HealthCheck, Node, NodeState, OuterParts, PORTS,
-    PlacementRules, REPLICAS, RestartCondition, Role, RollbackPolicy, Service, ServiceMode, SpecContent,
-    SpecDifference, SpecNames, TemplateParts, UpdatePolicy, UpdateState, UpdateStatus, WritableMount, is_bookkeeping,
+    Availability, ComparedSpecs, FailureAction, HealthCheck, Node, NodeState, OuterParts, PORTS, PlacementRules,
+    REPLICAS, RestartCondition, Role, RollbackPolicy, Service, ServiceMode, SpecContent, SpecDifference, SpecNames,
+    TemplateParts, UpdatePolicy, UpdateState, UpdateStatus, WritableMount, is_bookkeeping,
 };
 use pinnace_core::text::sanitize::clean;
 use pinnace_core::time::{ClockOffset, Time};
@@ -241,6 +242,12 @@ pub(super) fn content(spec: &mut Value) -> SpecContent {
     SpecContent { template: Arc::new(template), text, outer }
 }
 
+/// Returns whether a folder is surely outside of all writable mounts: a relative path or a template may be anywhere.
+fn is_unmounted(spec: &Value, folder: &str) -> bool {
+    let holds_it = |mount: &Value| std::path::Path::new(folder).starts_with(text(mount, "/Target"));
+    folder.starts_with('/') && !folder.contains("{{") && !writable(spec).any(holds_it)
+}
+
 fn storage(spec: &Value) -> Vec<WritableMount> {
     writable(spec)
         .map(|mount| WritableMount { source: text(mount, "/Source"), target: text(mount, "/Target") })
@@ -373,25 +380,12 @@ fn spec_names(spec: &Value, endpoint: &str) -> SpecNames {
         configs: container("/Configs").map(|config| text(config, "/ConfigName")).collect(),
         environment: container("/Env").filter_map(variable).collect(),
         references: secrets.chain(configs).collect(),
-        command: command_signs(spec),
+        command: command_signs::read(spec),
+        is_pgdata_unmounted: container("/Env")
+            .filter_map(|entry| entry.as_str()?.strip_prefix("PGDATA="))
+            .next_back()
+            .is_some_and(|folder| is_unmounted(spec, folder)),
         safety_labels,
-    }
-}
-
-fn command_signs(spec: &Value) -> CommandSigns {
-    let container = member(spec, "/TaskTemplate/ContainerSpec").unwrap_or(&Value::Null);
-    let words = |path| list(container, path).iter().filter_map(Value::as_str).flat_map(str::split_whitespace);
-    let mut files =
-        words("/Command").chain(words("/Args")).map(|word| word.rsplit('/').next().unwrap_or(word)).peekable();
-    let program = files.peek().map(|program| clean(program)).unwrap_or_default();
-    let is_local_port = |word: &str| ["localhost:8008", "127.0.0.1:8008"].iter().any(|port| word.contains(port));
-    let asks_it = |word: &str| {
-        is_local_port(word) && ["/health", "/liveness", "/readiness", "/patroni"].iter().any(|path| word.contains(path))
-    };
-    CommandSigns {
-        starts_patroni: files.any(|file| file == "patroni"),
-        asks_patroni: words("/Healthcheck/Test").any(asks_it),
-        program,
     }
 }
 

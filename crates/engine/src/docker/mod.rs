@@ -24,6 +24,7 @@ mod json_decoder;
 mod json_list_splitter;
 mod logs;
 mod managers;
+mod member_commands;
 mod node_ports;
 mod node_update;
 mod pull_job;

@@ -27,9 +27,9 @@ pub(crate) fn json_or_refusal(answer: Option<(u16, Value)>) -> ResponseResult {
     Ok(respond(status, "application/json", full_body(body.to_string())))
 }
 
-/// Creates an exec. Only pinnace's helper can run, and only in a container of this engine.
+/// Creates an exec. It runs only in a container of this engine.
 pub(super) fn create_exec(world: &mut World, call: &EngineCall) -> Response<Body> {
-    let made = call.json().and_then(|order| world.create_exec(call.node.as_deref(), call.subject(), &order["Cmd"]));
+    let made = call.json().and_then(|order| world.create_exec(call.node.as_deref(), call.subject(), order));
     told(made.map(|id| (201, json!({ "Id": id }).to_string())))
 }
 
@@ -38,4 +38,9 @@ pub(super) fn start_exec(world: &mut World, call: &EngineCall) -> Response<Body>
         Some(output) => respond(200, "application/vnd.docker.multiplexed-stream", full_body(frame(1, &output))),
         None => error(&ApiError::new(404, "No such exec instance")),
     }
+}
+
+pub(super) fn inspect_exec(world: &World, call: &EngineCall) -> Response<Body> {
+    let code = world.exit_of_exec(call.subject()).ok_or_else(|| ApiError::new(404, "No such exec instance"));
+    told(code.map(|code| (200, json!({ "Running": false, "ExitCode": code }).to_string())))
 }

@@ -196,6 +196,7 @@ async fn route(sim: &Arc<Sim>, call: EngineCall) -> Result<Response<Body>, ApiEr
             told(Ok((200, image)))
         }
         ("POST", ["containers", _, "exec"]) => sim.with(|world| beside::create_exec(world, &call)),
+        ("GET", ["exec", _, "json"]) => sim.with(|world| beside::inspect_exec(world, &call)),
         ("POST", ["exec", _, "start"]) => sim.with(|world| beside::start_exec(world, &call)),
         ("GET", ["networks"]) => told(Ok((200, sim.with(|world| info::networks(world))))),
         ("GET", ["networks", name]) => told(sim.with(|world| info::network(world, name))),

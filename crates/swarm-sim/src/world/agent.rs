@@ -133,9 +133,8 @@ impl World {
 
     fn start(&mut self, id: &Id) {
         let now = self.now;
-        let order = self.tasks.get(id).and_then(|task| super::patroni::order_in(task.spec.container("Command")?));
-        let probed = self.tasks.get(id).and_then(|task| self.run_probe(task.spec.container("Command")?));
-        let output = order.map(|order| self.run_helper(&order)).or(probed);
+        let spec = self.tasks.get(id).map(|task| task.spec.clone());
+        let output = spec.and_then(|spec| self.run_command(spec.container("Command")?, spec.container_list("Env")));
         if let Some(task) = self.tasks.get_mut(id) {
             task.output = output;
             task.started = Some(now);

@@ -39,7 +39,7 @@ impl World {
         let ended = if task.is_alive() { self.now } else { task.since };
         let line = |at: Nanos, stream: u8, text: String| LogLine { at, stream, text, is_partial: false };
         let mut lines = vec![line(began, 1, format!("starting {} (slot {slot})", task.spec.image))];
-        lines.extend(task.output.iter().flat_map(|text| text.lines()).map(|text| line(began, 1, text.to_owned())));
+        lines.extend(task.output.iter().flat_map(|(text, _)| text.lines()).map(|text| line(began, 1, text.to_owned())));
         match self.behaviour(task) {
             Behaviour::Exit { code, .. } if task.state == TaskState::Failed => {
                 lines.push(line(ended, 2, format!("fatal: giving up with code {code}")));

@@ -7,6 +7,7 @@
 //! unusual intermediate states of a rollout.
 
 mod agent;
+mod commands;
 mod configs;
 pub mod control_plane;
 mod crashes;
@@ -47,11 +48,10 @@ pub use id::Rng;
 use images::Registries;
 pub use logs::LogLine;
 use model::{Config, Id, MILLI, Nanos, Network, Node, Service, Task, TaskSlot};
-pub use patroni::Patroni;
+pub use patroni::{AfterCrash, Patroni};
 pub use pull::{PullError, PullOverride};
 use restart::{RestartCount, RestartDelay};
 use rollout::Rollout;
-use serde_json::Value;
 pub use services::{RegistryAuthFrom, ServiceUpdate};
 pub use services_change::{DelayedWrite, edit_service};
 pub use spec::{ServiceMode, Spec, list};
@@ -159,8 +159,9 @@ pub struct World {
     pub control_plane: Option<control_plane::ControlPlane>,
     /// The Patroni clusters by scope.
     patroni: BTreeMap<String, Patroni>,
-    /// The orders of the execs that were not started yet.
-    execs: BTreeMap<String, Value>,
+    execs: BTreeMap<String, commands::Exec>,
+    /// The services that were told to step down, in that order.
+    pub stepped_down: Vec<String>,
     pub swarm: Id,
     now: Nanos,
     index: u64,

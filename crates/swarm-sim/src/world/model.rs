@@ -135,8 +135,8 @@ pub struct Task {
     pub step: u32,
     /// The observed and desired state for which the next step on the node was scheduled.
     pub planned: Option<(TaskState, TaskState)>,
-    /// What its command printed, if the simulator runs that itself.
-    pub output: Option<String>,
+    /// What its command printed, and its exit code, if the simulator runs that itself.
+    pub output: Option<(String, i64)>,
     /// Set once its program has reached what it needs, and accepts connections.
     pub is_listening: bool,
     /// What it logged when its surroundings made it crash.

@@ -1,16 +1,44 @@
-//! Patroni clusters. A service is a member by its variable `PATRONI_SCOPE`; `SIM_NOFAILOVER`, `SIM_PORT` and `SIM_PASSWORD` stand
-//! for its configuration. Like the real one, it promotes a replica that does not stream, and rows are lost then.
+//! Patroni clusters. A service is a member by its variable `PATRONI_SCOPE`; `SIM_NOFAILOVER`, `SIM_PRIORITY`, `SIM_NOSTREAM`,
+//! `SIM_DELAYED`, `SIM_PORT` and `SIM_PASSWORD` stand for its configuration.
+//! Like the real one, it promotes a replica that does not stream, and rows are lost then.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::{Value, json};
 
+use super::World;
 use super::images::Behaviour;
 use super::model::{Id, MILLI, Nanos, SECOND, Task, TaskState};
-use super::{ApiError, World};
 
 /// The time from the start of a replica until it streams.
 const CONNECTS: Nanos = 3 * SECOND;
+/// The same for a delayed one, which first replays what it has.
+const DELAY: Nanos = 300 * SECOND;
+/// The time for which a stopped member is still listed.
+const TTL: Nanos = 30 * SECOND;
+/// One round of Patroni's loop.
+const ROUND: Nanos = 10 * SECOND;
+
+/// What becomes of a primary whose server has crashed.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum AfterCrash {
+    /// It is down for a round, only reads for the next, and so on.
+    #[default]
+    Reads,
+    StaysDown,
+    /// It takes writes again at once, and crashes every two seconds; no replica gets to stream.
+    Flaps,
+}
+
+/// The server of the member that holds the lock.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Server {
+    Writes,
+    /// It takes writes, and has started at this time after a crash.
+    Restarted(Nanos),
+    Reads,
+    Down,
+}
 
 /// The state of a cluster. Members are named by their services.
 #[derive(Clone, Debug, Default)]
@@ -22,6 +50,15 @@ pub struct Patroni {
     pub losses: u64,
     pub is_paused: bool,
     pub is_synchronous: bool,
+    /// Set while the DCS is down in failsafe mode.
+    pub is_failsafe: bool,
+    pub after_crash: AfterCrash,
+    /// The members that stream slower than the primary writes.
+    pub lagging: BTreeSet<String>,
+    /// When the leader was promoted.
+    promoted: Nanos,
+    /// The members that have run, each with the time since when it does not.
+    known: BTreeMap<String, Option<Nanos>>,
     /// The members that can never stream again.
     pub diverged: BTreeSet<String>,
     /// The member that led last, and its task.
@@ -55,7 +92,9 @@ impl World {
         else {
             return;
         };
+        let now = self.now;
         let cluster = self.patroni(&of);
+        cluster.promoted = now;
         (cluster.leader, cluster.led) = (Some(service.to_owned()), Some((service.to_owned(), id)));
     }
 
@@ -68,7 +107,8 @@ impl World {
     }
 
     fn can_stream(&self, task: &Task, cluster: &Patroni) -> bool {
-        self.now >= task.since + CONNECTS
+        self.now >= task.since + if variable(task, "SIM_DELAYED").is_some() { DELAY } else { CONNECTS }
+            && variable(task, "SIM_NOSTREAM").is_none()
             && self.behaviour(task) != Behaviour::NoStream
             && !cluster.diverged.contains(&task.spec.name)
     }
@@ -77,19 +117,35 @@ impl World {
         cluster.leader.as_ref().is_some_and(|leader| *leader != task.spec.name) && self.can_stream(task, cluster)
     }
 
+    fn server(&self, members: &[&Task], cluster: &Patroni) -> Server {
+        let leader = members.iter().find(|task| cluster.leader.as_ref() == Some(&task.spec.name));
+        let Some(Behaviour::WorksFor(time)) = leader.map(|task| self.behaviour(task)) else { return Server::Writes };
+        match self.now.checked_sub(cluster.promoted + time) {
+            None => Server::Writes,
+            Some(since) if cluster.after_crash == AfterCrash::Flaps => {
+                Server::Restarted(self.now - since % (2 * SECOND))
+            }
+            Some(since) if cluster.after_crash == AfterCrash::Reads && since / ROUND % 2 == 1 => Server::Reads,
+            Some(_) => Server::Down,
+        }
+    }
+
     /// Elects a leader when a member's task has started or is stopped.
     pub(super) fn patroni_sees(&mut self, id: &Id) {
         let Some(of) = self.tasks.get(id).and_then(scope).map(str::to_owned) else { return };
         let mut cluster = self.patroni(&of).clone();
         let members = self.members(&of);
+        cluster.known.values_mut().for_each(|stopped| *stopped = stopped.or(Some(self.now)));
+        cluster.known.extend(members.iter().map(|task| (task.spec.name.clone(), None)));
         if members.iter().any(|task| cluster.leader.as_ref() == Some(&task.spec.name)) {
+            self.patroni.insert(of, cluster);
             return;
         }
         let led = |task: &Task| cluster.led.as_ref().is_none_or(|(name, _)| *name == task.spec.name);
         let able = members.into_iter().filter(|task| led(task) || variable(task, "SIM_NOFAILOVER").is_none());
         let best = able.min_by_key(|task| !(led(task) || self.streams(task, &cluster)));
         let has_all = best.is_none_or(|task| led(task) || self.streams(task, &cluster));
-        cluster.promote(best, has_all);
+        cluster.promote(best, has_all, self.now);
         self.patroni.insert(of, cluster);
     }
 
@@ -97,8 +153,12 @@ impl World {
     fn rest(&self, task: &Task, path: &str) -> Option<Value> {
         let (of, name) = (scope(task)?, &task.spec.name);
         let (cluster, members) = (self.patroni.get(of)?, self.members(of));
-        let streaming: Vec<&str> =
-            members.iter().filter(|one| self.streams(one, cluster)).map(|one| one.spec.name.as_str()).collect();
+        let server = self.server(&members, cluster);
+        let streaming: Vec<&str> = members
+            .iter()
+            .filter(|one| matches!(server, Server::Writes | Server::Reads) && self.streams(one, cluster))
+            .map(|one| one.spec.name.as_str())
+            .collect();
         let leads = |name: &String| cluster.leader.as_ref() == Some(name);
         let may_lead =
             |one: &&&Task| streaming.contains(&one.spec.name.as_str()) && variable(one, "SIM_NOFAILOVER").is_none();
@@ -114,23 +174,41 @@ impl World {
             } else {
                 "replica"
             };
-            json!({ "name": one.spec.name, "role": role, "state": "running", "lag": 0,
-                "tags": { "nofailover": variable(one, "SIM_NOFAILOVER").is_some() } })
+            let tags = json!({ "nofailover": variable(one, "SIM_NOFAILOVER").map(|_| true),
+                "nostream": variable(one, "SIM_NOSTREAM").map(|_| true), "failover_priority": variable(one, "SIM_PRIORITY") });
+            json!({ "name": one.spec.name, "role": role, "state": "running", "lag": 0, "tags": tags })
         };
+        let stopped = cluster.known.iter().filter(|(_, stopped)| stopped.is_some_and(|at| self.now < at + TTL));
+        let stopped = stopped.map(|(name, _)| json!({ "name": name, "role": "replica", "state": "stopped" }));
         let mut state = json!({ "state": "running", "role": "replica", "timeline": timeline, "pause": cluster.is_paused,
+            "failsafe_mode_is_active": cluster.is_failsafe,
             "patroni": { "version": "4.1.5", "scope": of, "name": name } });
         if leads(name) {
-            state["role"] = "primary".into();
-            state["xlog"] = json!({ "location": written });
+            let started = if let Server::Restarted(at) = server { at } else { task.since };
+            state["postmaster_start_time"] = super::time::rfc3339(started).replace('T', " ").into();
+            state["dcs_last_seen"] = (self.now / SECOND).into();
+            match server {
+                Server::Writes | Server::Restarted(_) => {
+                    (state["role"], state["xlog"]) = ("primary".into(), json!({ "location": written }));
+                }
+                Server::Reads => state["xlog"] = json!({ "replayed_location": written }),
+                Server::Down => state["state"] = "crashed".into(),
+            }
             state["replication"] =
                 streaming.iter().map(|name| json!({ "application_name": name, "state": "streaming" })).collect();
         } else {
-            let replayed = if streaming.contains(&name.as_str()) { written } else { written - 6000 };
-            state["xlog"] = json!({ "received_location": replayed, "replayed_location": replayed });
+            let received = match () {
+                () if cluster.lagging.contains(name) => written - 1000 - (self.now - task.since) / SECOND * 5,
+                () if streaming.contains(&name.as_str()) => written,
+                () => written - 6000,
+            };
+            let replayed = if variable(task, "SIM_DELAYED").is_some() { written - 6000 } else { received };
+            state["xlog"] = json!({ "received_location": received, "replayed_location": replayed });
             state["timeline"] = if cluster.diverged.contains(name) { 1 } else { timeline }.into();
         }
         Some(match path {
-            "/cluster" => json!({ "members": members.iter().map(entry).collect::<Vec<_>>() }),
+            "/cluster" | "/config" | "/history" if cluster.is_failsafe => Value::Null,
+            "/cluster" => json!({ "members": members.iter().map(entry).chain(stopped).collect::<Vec<_>>() }),
             "/config" => json!({ "synchronous_mode": cluster.is_synchronous }),
             "/history" => json!([[1, 100, "no recovery target specified"]]),
             _ => state,
@@ -163,25 +241,6 @@ impl World {
         self.member_at(member["urls"][0].as_str()?.split_once("://")?.1)
     }
 
-    /// Prepares a command in a container of a node, or of the leader; returns the id of the exec.
-    pub fn create_exec(&mut self, node: Option<&str>, container: &str, command: &Value) -> Result<String, ApiError> {
-        let here = node.map_or_else(|| self.nodes.values().find(|node| node.leader), |node| self.find_node(node).ok());
-        let is_it = |task: &Task| task.is_alive() && task.container.as_ref().is_some_and(|one| one.id == container);
-        let found = self.tasks.values().any(|task| is_it(task) && task.node.as_ref() == here.map(|node| &node.id));
-        let order = order_in(command)
-            .filter(|_| found)
-            .ok_or_else(|| ApiError::new(404, format!("No such container: {container}")))?;
-        let id = self.dice.container();
-        self.execs.insert(id.clone(), order);
-        Ok(id)
-    }
-
-    /// Runs an exec, once; returns its output.
-    pub fn start_exec(&mut self, id: &str) -> Option<String> {
-        let order = self.execs.remove(id)?;
-        Some(self.run_helper(&order))
-    }
-
     /// Does what pinnace's helper does with an order, and returns its output.
     pub(super) fn run_helper(&mut self, order: &Value) -> String {
         let answer = if order["leader"].is_object() {
@@ -211,10 +270,17 @@ impl World {
         let listed = self.rest(leader, "/cluster")?;
         let role =
             &listed["members"].as_array()?.iter().find(|one| one["name"] == candidate.spec.name.as_str())?["role"];
+        let server = self.server(&self.members(&of), cluster);
         Some(match () {
+            () if server == Server::Down || (server == Server::Reads && order["failing"] != true) => {
+                (0, "the leader is not the primary")
+            }
+            () if variable(&candidate, "SIM_DELAYED").is_some() => (0, "the candidate has not caught up"),
             () if order["until"].as_u64()? < self.now / SECOND => (0, "the order has expired by this node's clock"),
             () if cluster.leader.as_ref() != Some(&leader.spec.name) => (0, "the leader is not the primary"),
-            () if !self.streams(&candidate, cluster) => (0, "the candidate does not stream"),
+            () if !self.streams(&candidate, cluster) || matches!(server, Server::Restarted(_)) => {
+                (0, "the candidate does not stream")
+            }
             () if variable(leader, "SIM_PASSWORD").is_some() && order["password_file"].is_null() => {
                 (401, "no auth header received")
             }
@@ -225,7 +291,8 @@ impl World {
                 (412, "candidate name does not match with sync_standby")
             }
             () => {
-                self.patroni(&of).promote(Some(&candidate), true);
+                let now = self.now;
+                self.patroni(&of).promote(Some(&candidate), true, now);
                 (200, "Successfully switched over")
             }
         })
@@ -247,7 +314,8 @@ impl World {
 }
 
 impl Patroni {
-    fn promote(&mut self, task: Option<&Task>, has_all_rows: bool) {
+    fn promote(&mut self, task: Option<&Task>, has_all_rows: bool, now: Nanos) {
+        self.promoted = now;
         self.leader = task.map(|task| task.spec.name.clone());
         let Some(task) = task else { return };
         if let Some((former, _)) = self

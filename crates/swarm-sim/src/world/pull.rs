@@ -190,8 +190,8 @@ impl World {
         if task.spec.named.is_none() {
             return Behaviour::NoProgram;
         }
-        if task.output.is_some() {
-            return Behaviour::Exit { after: 200 * MILLI, code: 0 };
+        if let Some((_, code)) = task.output {
+            return Behaviour::Exit { after: 200 * MILLI, code };
         }
         let variables = task.spec.container_list("Env").iter();
         let mut own = variables.filter_map(|variable| variable.as_str()?.strip_prefix("SIM_BEHAVIOUR="));

@@ -127,6 +127,12 @@ impl One {
         self
     }
 
+    /// Gives it a volume on shared storage.
+    pub fn stores(mut self, target: &str) -> Self {
+        self.service.storage.push(pinnace_core::swarm::WritableMount { source: "data".into(), target: target.into() });
+        self
+    }
+
     /// Sets the memory that each later task reserves, in GiB.
     pub fn reserves(mut self, memory: u64) -> Self {
         self.service.needs.reserved.memory = memory << 30;
@@ -242,7 +248,11 @@ pub fn bad_night(well: usize) -> Vec<One> {
                 95,
                 "no suitable node (insufficient resources on 4 nodes; 2 nodes not available for new tasks)",
             ),
-        One::new("shop_db", "postgres:16-20260206", 1).stack("shop").reserves(4).up("wrk-1", 9 * DAY),
+        One::new("shop_db", "postgres:16-20260206", 1)
+            .stack("shop")
+            .stores("/var/lib/postgresql/data")
+            .reserves(4)
+            .up("wrk-1", 9 * DAY),
         One::new("shop_web", &pinned("reg.example.com:5000/shop/web:1.31.0", '9'), 5).stack("shop").with(|one| {
             for node in ["mgr-1", "mgr-2", "mgr-3", "wrk-1", "mgr-1"] {
                 let built = std::mem::replace(one, One::new("x", "x", 0)).up(node, 3 * 3600);

@@ -3,7 +3,7 @@
 use super::*;
 use crate::support::sample;
 
-fn killed_at(swarm: &Swarm, nth: usize, at: When) -> Operator {
+pub(super) fn killed_at(swarm: &Swarm, nth: usize, at: When) -> Operator {
     swarm.behind("node-1", move |call, when| if call.nth == Some(nth) && when == at { Act::Kill } else { Act::Pass })
 }
 

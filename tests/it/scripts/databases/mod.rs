@@ -1,8 +1,14 @@
-//! Databases that speak for themselves: Patroni clusters, and pgEdge's control plane. `changes/patroni.rs` has the real Patroni.
+//! Databases that speak for themselves: Patroni clusters, pgEdge's control plane and members with labels.
+//! `changes/patroni.rs` has the real Patroni.
 
+mod configurations;
 mod control_plane;
 mod kills;
+mod labelled;
+mod new_primary;
 mod rollouts;
+mod stakes;
+mod stop_and_start;
 mod watching;
 
 use std::fmt::Write as _;
@@ -50,11 +56,22 @@ pub(super) fn nodes_and_registry(nodes: usize) -> String {
     text
 }
 
+/// Returns the line of a scenario that gives a service a local volume.
+fn volume(target: &str) -> String {
+    format!("spec.TaskTemplate.ContainerSpec.Mounts = [{{ Type = 'volume', Source = 'data', Target = '{target}' }}]\n")
+}
+
 impl Stack {
     /// Starts the swarm, with this member as the primary.
     fn led_by(self, primary: usize) -> Swarm {
         let mut text = nodes_and_registry(4);
-        let odd = [("no-stream", "no-stream"), ("no-start", "exit:1"), ("slow", "healthy-after:15")];
+        let odd = [
+            ("no-stream", "no-stream"),
+            ("no-start", "exit:1"),
+            ("slow", "healthy-after:15"),
+            ("dies", "works-for:5"),
+            ("dies-late", "works-for:33"),
+        ];
         for (tag, behaviour) in [("1", "run"), ("2", "run")].into_iter().chain(odd) {
             let _ = writeln!(text, "[[image]]\nref = '{HUB}/patroni:{tag}'\nbehaviour = '{behaviour}'");
         }
@@ -71,6 +88,7 @@ impl Stack {
             }
             let variable = Some(self.variables[at]).filter(|one| !one.is_empty()).unwrap_or("A=b");
             let _ = writeln!(text, "spec.TaskTemplate.ContainerSpec.Env = ['PATRONI_SCOPE=db', '{variable}']");
+            text.push_str(&volume("/var/lib/postgresql/data"));
             if self.reach == Reach::Port {
                 text.push_str("spec.EndpointSpec.Ports = [{ Protocol = 'tcp', TargetPort = 8008, PublishedPort = 8008, PublishMode = 'host' }]\n");
             }

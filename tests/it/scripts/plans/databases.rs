@@ -228,7 +228,8 @@ fn members(roles: [&str; 3], more: &str) -> Swarm {
     let member = |(name, role): (&str, &str)| {
         let label = if role.is_empty() { String::new() } else { format!("labels = {{ 'pinnace.role' = '{role}' }}\n") };
         format!(
-            "[[service]]\nname = 'pg_{name}'\nstack = 'pg'\nimage = '{HUB}/postgres:16.3'\npinned = true\n{label}{more}"
+            "[[service]]\nname = 'pg_{name}'\nstack = 'pg'\nimage = '{HUB}/postgres:16.3'\npinned = true\non_node = 'node-1'\n\
+             spec.TaskTemplate.ContainerSpec.Mounts = [{{ Type = 'volume', Source = '{name}', Target = '/var/lib/postgresql/data' }}]\n{label}{more}"
         )
     };
     let members: String = ["a", "c", "d"].into_iter().zip(roles).map(member).collect();

@@ -23,6 +23,9 @@ fn shop() -> Swarm {
     for (name, image) in [("api", "api:1.6.0"), ("jobs", "api:1.6.0"), ("web", "web:stable"), ("db", "mysql:8.0.40")] {
         let _ =
             writeln!(text, "[[service]]\nname = 'shop_{name}'\nstack = 'shop'\nimage = '{HUB}/{image}'\npinned = true");
+        if name == "db" {
+            text.push_str("labels = { 'pinnace.data' = 'disposable' }\n");
+        }
     }
     Swarm::of(&text)
 }

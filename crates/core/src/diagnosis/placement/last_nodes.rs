@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use super::{JudgedNode, PlacementInput};
 use crate::journal::ExternalEventKind;
+use crate::swarm::exposure::Exposure;
 use crate::swarm::id::NodeId;
 use crate::swarm::world::World;
 use crate::swarm::{Node, NodeState, Task, TaskState, share_slot, tasks_by_slot};
@@ -72,11 +73,11 @@ impl<'a> LastNodes<'a> {
     }
 
     fn is_data_at_stake(&self) -> bool {
-        let PlacementInput { service, waiting, .. } = self.input;
+        let PlacementInput { world, service, waiting, .. } = self.input;
         let is_first =
             |task: &&Task| task.created.zip(service.created).is_some_and(|(task, service)| task.since(service) < FIRST);
         let never_ran = self.ids.is_empty() && !waiting.is_empty() && waiting.iter().all(is_first);
-        !never_ran && !service.needs.local_data.is_empty()
+        !never_ran && !Exposure::of(world, service).local_data().is_empty()
     }
 
     /// Says what a start on one of these nodes means for the local data; without any, the task may start anywhere.
@@ -85,7 +86,7 @@ impl<'a> LastNodes<'a> {
             return None;
         }
         let PlacementInput { world, service, .. } = self.input;
-        let data = clean(&service.needs.local_data.join(", "));
+        let data = clean(&Exposure::of(world, service).local_data().join(", "));
         // A machine that rejoined may have been installed anew.
         let is = if self.rejoined.is_empty() { "is" } else { "is likely" };
         if !nodes.is_empty() && nodes.iter().all(|judged| self.contains(judged.node)) {

@@ -127,7 +127,7 @@ fn journal_says(
         };
         match (entry.step_state(at), change) {
             (StepState::Done, _) if tasks > 0 => return Some((JournalVerdict::Ran, began)),
-            _ if plan.finds(Code::OtherEdit, &service.name) => {}
+            _ if plan.finds(Code::OtherEdit, &service.name) || entry.slot.labels.is_refused(at) => {}
             // Of a change that the operator took back or left in part, a step can have failed on its way back.
             (StepState::Failed | StepState::RolledBack, ChangeState::Failed) if is_last => {
                 if !lacked_since(world, service, text, began) {

@@ -68,7 +68,9 @@ impl RolledBack {
                         words.entry(from).or_insert(Some(Reversal::Ordered));
                     }
                 }
-                StepState::RolledBack if from != to && !plan.is_rollback() => {
+                StepState::RolledBack
+                    if from != to && !plan.is_rollback() && !entry.slot.labels.is_refused(placed.at) =>
+                {
                     // Unasked, the steps before the one that failed went back only because of it.
                     let failed =
                         plan.image_updates().filter(|other| entry.step_state(other.at) != StepState::Untouched).last();

@@ -3,7 +3,7 @@
 
 pub mod one_shot;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use crate::image::is_equivalent;
 use crate::plan::check::image_check_input::FindingWithoutSubject;
@@ -14,14 +14,10 @@ use crate::swarm::id::NodeId;
 use crate::swarm::world::World;
 use crate::swarm::{
     Availability, COMPONENT, EditableFields, FailureAction, GroupKey, GroupKind, Node, NodeLoads, NodeState,
-    RestartCondition, STACK_IMAGE, Service, ServiceMode, Task, TaskState, UpdateState, candidates, impossible,
+    RestartCondition, STACK_IMAGE, Service, ServiceMode, Task, UpdateState, candidates, impossible,
 };
-use crate::text::name_list::join_names;
 use crate::text::sanitize::quoted;
 use crate::time::Time;
-
-/// The most nodes that a finding names.
-const NAMED: usize = 3;
 
 /// An update whose circumstances are checked.
 pub(crate) struct PlannedUpdate<'a> {
@@ -48,7 +44,6 @@ pub(crate) fn check(update: &PlannedUpdate<'_>, world: &World, loads: &NodeLoads
         reruns(service, tasks),
         if restarts && !has_own_pace { one_shot::rolls_back(service, tasks) } else { None },
         if restarts { exits(service, world) } else { None },
-        if restarts { local_data(service, world) } else { None },
     ];
     let mut findings = Vec::new();
     for found in found.into_iter().flatten() {
@@ -140,32 +135,6 @@ pub fn nodes(service: &Service, candidates: &[&Node]) -> Option<FindingWithoutSu
     Some(FindingWithoutSubject::new(severity, Code::NodeNotReady, message, hint))
 }
 
-/// Reports local data that a restarted task may leave behind: another node accepts it, and has none of the service's tasks.
-fn local_data(service: &Service, world: &World) -> Option<FindingWithoutSubject> {
-    let data = &service.needs.local_data;
-    if data.is_empty() || !matches!(service.mode, ServiceMode::Replicated(1..)) {
-        return None;
-    }
-    let tasks = world.tasks(&service.id).iter().filter(|task| task.desired == TaskState::Running);
-    let present: BTreeSet<&NodeId> = tasks.filter_map(|task| task.node.as_ref()).collect();
-    let names = |is_meant: &dyn Fn(&&Node) -> bool| {
-        let mut names: Vec<&str> = world.nodes.values().filter(is_meant).map(|node| node.hostname.as_str()).collect();
-        names.sort_unstable();
-        join_names(&names, NAMED)
-    };
-    let accepting = world.candidates(service);
-    let is_other = |node: &&Node| {
-        node.takes_tasks() && !present.contains(&node.id) && accepting.iter().any(|other| other.id == node.id)
-    };
-    let (others, here) = (names(&is_other), names(&|node| present.contains(&node.id)));
-    if others.is_empty() || here.is_empty() {
-        return None;
-    }
-    let message = format!("it writes to {}, which stays on {here}; it may restart on {others}", data.join(", "));
-    let hint = "keep it on its node by a constraint, or make sure that this is shared storage";
-    Some(FindingWithoutSubject::new(Severity::Warning, Code::DataStays, message, hint))
-}
-
 pub(crate) fn rollout(service: &Service, tasks: &[Task], back: bool, now: Time) -> Option<FindingWithoutSubject> {
     let (what, hint) = match service.update.as_ref()?.state {
         _ if one_shot::is_paused_by_its_end(service, tasks) => return None,
@@ -244,6 +213,7 @@ pub(crate) fn owner(group: &GroupKey, service: &Service, target: &EditableFields
 mod tests {
     use super::*;
     use crate::sample;
+    use crate::swarm::TaskState;
     use crate::swarm::world::Observation;
 
     #[test]
@@ -297,28 +267,5 @@ mod tests {
             found.iter().any(|one| one.is(Code::KeepsExiting))
         };
         assert_eq!([found(0, &[20, 10]), found(0, &[10]), found(1, &[20, 10])], [true, false, false]);
-    }
-
-    #[test]
-    fn data_that_a_restarted_task_may_leave_behind_is_named_in_every_plan() {
-        let mut service = sample::service("db", "r/db:1");
-        service.needs.local_data = vec!["pgdata".to_owned()];
-        let found = |service: &Service, restarts: bool, back: bool| {
-            let mut world = World::default();
-            world.apply(Observation::Nodes(["a", "b"].map(sample::node).to_vec()), sample::NOW);
-            world.apply(Observation::Services(vec![service.clone()]), sample::NOW);
-            let task = sample::task("t", service, "a", TaskState::Running, 900);
-            world.apply(Observation::Tasks { service: service.id.clone(), tasks: vec![task] }, sample::NOW);
-            let (order, target) = (ReplacementOrder::StopFirst, &service.places);
-            let update = PlannedUpdate { service, target, order, back, restarts, has_own_pace: false };
-            let found = check(&update, &world, &world.loads());
-            found.into_iter().find(|one| one.is(Code::DataStays)).map(|one| (one.severity, one.message))
-        };
-        let message = "it writes to pgdata, which stays on a; it may restart on b".to_owned();
-        assert_eq!(found(&service, true, false), Some((Severity::Warning, message.clone())));
-        assert_eq!(found(&service, true, true), Some((Severity::Info, message)), "a rollback needs no acknowledgement");
-        assert_eq!(found(&service, false, false), None, "no task restarts");
-        service.constraints = vec!["node.hostname==a".to_owned()];
-        assert_eq!(found(&service, true, false), None, "it can only run there");
     }
 }

@@ -414,15 +414,15 @@ codes! {
     RolesUnknown = "roles-unknown", "warning in a stack; info for a pgEdge database":
         "Several members of a database restart one after another. pinnace does not know which one is the primary, or whether a replica has caught up.";
         "the primary instance is not known";
-        "Put the primary last in the plan (`shift-down`, `--order`) and pause after each step (`--step`), or label its service `pinnace.role=primary` once, the others `replica`.";
+        "Put the primary last in the plan (`shift-down`, `--order`) and pause after each step (`--step`), or label its service `pinnace.role=primary` once, the others `replica`. With the label `pinnace.ready`, pinnace checks each member itself.";
         "the Docker Engine does not know the roles of a database's instances";
     MemberOrder = "member-order", "info":
-        "The rule for members of a Patroni cluster. Roles are read again before each step, so the order may change.";
+        "The rule for members of a Patroni cluster, or of one with the labels `pinnace.ready` and `pinnace.step-down`. The members are asked again before each step, so the order may change.";
         "each must stream before the next, the primary last; one that does not is rolled back, and the change ends. Patroni is asked by exec or a short job";
         "Nothing. `--stuck` sets how long a member may take.";
         "CloudNativePG's rolling update";
-    ClusterNotWhole = "cluster-not-whole", "error that can be allowed":
-        "A Patroni cluster has no primary, or a replica does not stream. Restarting a member that works would weaken it further.";
+    ClusterNotWhole = "cluster-not-whole", "error that can be allowed; info where only the member's own command can decide":
+        "A Patroni cluster has no primary, a replica does not stream, or a member with the label `pinnace.ready` is down. Stopping a member that works would weaken it further.";
         "the cluster is not whole (pg-3: replica, does not stream, lag 6.5 MB)";
         "Mend it first, or roll back. `--partial` updates only the broken members; `--allow cluster-not-whole` updates them first, and then the others.";
         "observed with Patroni 3.0.2: members that were stopped while another one was down lost acknowledged rows";
@@ -436,8 +436,8 @@ codes! {
         "Patroni is paused, and would leave PostgreSQL stopped after the restart";
         "Run `patronictl resume` in a member, then plan again.";
         "Patroni's documentation, Pause/Resume mode for the cluster";
-    WritesStop = "writes-stop", "warning":
-        "No other member can take writes while this one restarts: it is the only one, the others are `nofailover`, or strict synchronous mode needs both.";
+    WritesStop = "writes-stop", "warning; without Patroni, info in a rollback and for a pgEdge instance":
+        "No other member can take writes while this one restarts: it is the only one, the others are `nofailover`, strict synchronous mode needs both, or it is a primary whose role nothing hands over.";
         "it is the only member: writes stop until it is back";
         "Choose a quiet time.";
         "Patroni's documentation, Replication modes";
@@ -452,10 +452,25 @@ codes! {
         "Write `off`, or any of `port=N,tls,user=NAME,secret=NAME`.";
         "pinnace's databases";
     EtcdMajority = "etcd-majority", "warning":
-        "A drain stops so many members of an etcd that the rest has no majority. Patroni then demotes its primary, unless it is in failsafe mode.";
+        "A plan stops or restarts so many members of an etcd that the rest has no majority. Patroni then demotes its primary, unless it is in failsafe mode.";
         "1 of 3 members of this etcd would run: no majority, and Patroni demotes a primary without it";
-        "Bring its other members back first, or drain fewer nodes.";
+        "Bring its other members back first, or stop fewer of them.";
         "etcd's documentation, Failure modes";
+    MajorityLost = "majority-lost", "warning":
+        "The same as `etcd-majority` for a MongoDB replica set or Redis Sentinel, which pinnace knows by the options in their commands.";
+        "1 of 3 members of this replica set would run: no majority, and it takes no writes without one";
+        "Bring its other members back first, or stop fewer of them.";
+        "MongoDB's manual, Replica Set Elections; Redis's documentation, High availability with Redis Sentinel";
+    DcsDown = "dcs-down", "error that can be allowed":
+        "Patroni is in failsafe mode, because it cannot reach its DCS. The primary then takes writes only while every member answers it.";
+        "Patroni cannot reach its DCS, and is in failsafe mode: if any member stops, all writes end";
+        "Mend the DCS first. `--allow dcs-down` stops the member all the same.";
+        "Patroni's documentation, DCS Failsafe Mode";
+    StaleStart = "stale-start", "warning":
+        "A member of a stopped Patroni cluster starts, and may not be the one that led last. Patroni promotes the first member that starts, and the rows that it lacks are lost.";
+        "pg-2 led last, and does not start: pg-1 may be promoted without the newest rows";
+        "Start the member that led last with it, or before it. If that is not known, `pg_controldata` on each member's data shows the latest checkpoint.";
+        "observed with Patroni 3.0.2: a replica that started first was promoted, and acknowledged rows were lost";
     ControlPlaneBusy = "control-plane-busy", "warning; error if the change goes through it":
         "pgEdge's control plane is at work on this database. It replaces the specs of its services, and takes no other update meanwhile.";
         "the control plane is modifying the database (task: update)";
@@ -481,8 +496,8 @@ codes! {
         "it replaces 1 task, so none would wait";
         "Plan without a canary. A probe is still asked, after the update.";
         "Docker Engine 28.5, measured";
-    LabelIgnored = "label-ignored", "warning; info for a rollback":
-        "A label looks like `pinnace.probe`, `pinnace.patroni` or `pinnace.role`, but is misspelled, contradicts another, or names no known role.";
+    LabelIgnored = "label-ignored", "warning; info for a rollback, a stop or a drain":
+        "A label looks like one of pinnace's, but is misspelled, contradicts another, or has a value that is not known. The commands of a member also need a service with one task.";
         "the label `pinnace.prob` is ignored";
         "Correct the label. In a stack file, it belongs under `deploy.labels`.";
         "pinnace's rollouts";
@@ -546,10 +561,15 @@ codes! {
         "its successor runs 2.9 instead of 2.8: its rollout is paused";
         "Roll the service back first (`R`), or wait for the end of its rollout.";
         "observed on Docker Engine 28.5.2: drains spread the image of a paused rollout";
-    DataStays = "data-stays", "warning":
-        "A task that moves to another node writes to binds or local volumes. They stay on the node, and its successor starts with what the other node has, such as an empty volume.";
+    DataEnds = "data-ends", "warning":
+        "A database has no mount for its data, so the data ends with its task. The other members of a cluster may copy the empty one. A lone Redis, Valkey or KeyDB counts as a cache, and is spared.";
+        "it seems to be a database without a mount for its data: the data ends with its task";
+        "Save the data, and give the service a volume. If the data may go, set the service label `pinnace.data=disposable`.";
+        "observed with PostgreSQL 15, and with Redis 7.0 under Sentinel";
+    DataStays = "data-stays", "warning; info for a stop, and for a rollback that risks no running database":
+        "A task that may restart or start on another node writes to binds or local volumes. They stay on the node, and its successor starts with what the other node has, such as an empty volume.";
         "writes to pgdata, which stays on mgr-3";
-        "Make sure that the data is shared storage or replicated, or keep the service on its node by a constraint.";
+        "Make sure that the data is shared storage or replicated, or keep the service on its node by a constraint. If the data may go, set the service label `pinnace.data=disposable`.";
         "observed on Docker Engine 28.5.2: a local volume is created empty on the other node, without a warning";
     ManagerMajority = "manager-majority", "error if the majority would be lost, otherwise warning or info":
         "A majority of the managers has to be reachable, or the swarm accepts no changes.";

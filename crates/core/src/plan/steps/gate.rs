@@ -5,10 +5,11 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use super::Step;
+use super::{Step, StepAction};
 use crate::change::{Probe, ProbeAnswer};
-use crate::swarm::databases::patroni::MemberRule;
-use crate::swarm::id::NodeId;
+use crate::swarm::databases::labelled::LabelledMember;
+use crate::swarm::databases::patroni::{MemberRule, MemberService, NEW_PRIMARY};
+use crate::swarm::id::{NodeId, ServiceId};
 use crate::text::name_list::join_names;
 use crate::text::sanitize::clean;
 use crate::time::span;
@@ -20,6 +21,14 @@ pub enum PlannedGate {
     Pull(Pull),
     /// One for each member of a Patroni cluster that the step stops.
     Patroni(MemberRule),
+    /// The start of a member of a stopped Patroni cluster waits until the one that led last leads again.
+    Leader {
+        leader: MemberService,
+    },
+    /// The command in the label `pinnace.ready`, for each member that the step stops. No plan holds a command.
+    Ready(LabelledMember),
+    /// The same for `pinnace.step-down`.
+    StepDown(LabelledMember),
     Probe(Probe),
     Canary(Canary),
 }
@@ -49,8 +58,20 @@ impl PlannedGate {
         match self {
             Self::Patroni(rule) if rule.switches_over => {
                 let name = rule.cluster.iter().find(|one| one.id == rule.service).map(|one| clean(&one.member));
-                Some(format!("switch the primary over from {}; writes pause for seconds", name.unwrap_or_default()))
+                let watch = if step.tries_build() {
+                    format!("; watch the new one for {}", span(NEW_PRIMARY))
+                } else {
+                    String::new()
+                };
+                Some(format!(
+                    "switch the primary over from {}; writes pause for seconds{watch}",
+                    name.unwrap_or_default()
+                ))
             }
+            Self::Leader { leader } => Some(format!(
+                "wait until {} leads again; Patroni is asked by exec or a short job",
+                clean(&leader.member)
+            )),
             Self::Probe(probe) if step.canary().is_none() => {
                 Some(format!("probe {probe} of each new task, after the update"))
             }
@@ -63,7 +84,7 @@ impl PlannedGate {
                 };
                 Some(format!("canary: {tasks} of {} tasks first{probe}; {then}", step.effect.restarts))
             }
-            Self::Pull(_) | Self::Patroni(_) | Self::Probe(_) => None,
+            Self::Pull(_) | Self::Patroni(_) | Self::Ready(_) | Self::StepDown(_) | Self::Probe(_) => None,
         }
     }
 }
@@ -73,10 +94,12 @@ impl Step {
     pub(crate) fn add_gates(&mut self, gates: impl IntoIterator<Item = PlannedGate>) {
         self.gates.extend(gates);
         self.gates.sort_by_key(|gate| match gate {
-            PlannedGate::Pull(_) => 0,
-            PlannedGate::Patroni(_) => 1,
-            PlannedGate::Canary(_) => 3,
-            PlannedGate::Probe(_) => 2,
+            PlannedGate::Pull(_) | PlannedGate::Leader { .. } => 0,
+            PlannedGate::Ready(_) => 1,
+            PlannedGate::Patroni(_) => 2,
+            PlannedGate::StepDown(_) => 3,
+            PlannedGate::Probe(_) => 4,
+            PlannedGate::Canary(_) => 5,
         });
     }
 
@@ -86,6 +109,30 @@ impl Step {
 
     pub fn members(&self) -> impl Iterator<Item = &MemberRule> {
         self.gates.iter().filter_map(|gate| if let PlannedGate::Patroni(rule) = gate { Some(rule) } else { None })
+    }
+
+    /// Returns the members with the label `pinnace.ready` that it stops.
+    pub fn labelled_members(&self) -> impl Iterator<Item = &LabelledMember> {
+        self.gates.iter().filter_map(|gate| if let PlannedGate::Ready(rule) = gate { Some(rule) } else { None })
+    }
+
+    /// Returns whether it restarts a member of a cluster, which a gate then waits for.
+    pub fn is_member(&self) -> bool {
+        self.image().is_some() && (self.members().next().is_some() || self.labelled_members().next().is_some())
+    }
+
+    /// Returns whether it gives its service a build that is not known to work as a primary.
+    pub fn tries_build(&self) -> bool {
+        self.action == StepAction::Update && self.image().is_some_and(|image| !image.keeps_image())
+    }
+
+    /// Returns whether a gate looks after the cluster of a service that it stops.
+    pub(crate) fn guards(&self, service: &ServiceId) -> bool {
+        self.gates.iter().any(|gate| match gate {
+            PlannedGate::Patroni(rule) => rule.service == *service,
+            PlannedGate::Ready(rule) | PlannedGate::StepDown(rule) => rule.service == *service,
+            _ => false,
+        })
     }
 
     pub fn probe(&self) -> Option<&Probe> {
@@ -103,11 +150,15 @@ pub enum GateWait {
         open: Vec<String>,
         all: usize,
     },
-    /// What a Patroni cluster lacks, as its report says.
+    /// What a cluster lacks, as its members say.
     Cluster(String),
     Switchover {
         from: String,
         to: String,
+    },
+    NewPrimary {
+        member: String,
+        time: Duration,
     },
     /// `is_undecided` is set if the old tasks give the same answer.
     Probe {
@@ -140,6 +191,7 @@ impl fmt::Display for GateWait {
             }
             Self::Cluster(lack) => out.write_str(lack),
             Self::Switchover { from, to } => write!(out, "switchover from {from} to {to}"),
+            Self::NewPrimary { member, time } => write!(out, "watching the new primary {member} for {}", span(*time)),
             Self::Probe { probe, answer, .. } => write!(out, "probe {probe} of a new task: {answer}"),
             Self::ProbeNotAsked { error } => write!(out, "the probe cannot be asked: {error}"),
             Self::OldServer { host } => {

@@ -348,6 +348,9 @@ impl Step {
         match self.described().inverse() {
             // Each restart of a database is a risk of its own.
             Inverse::Restore if self.role().is_some() => Inverse::OnOrder("the member passed its gate"),
+            Inverse::Restore if self.is_member() => {
+                Inverse::OnOrder("each restart of a member is a risk to its cluster")
+            }
             Inverse::Restore if self.via().is_some() => Inverse::OnOrder("the control plane has finished it"),
             inverse => inverse,
         }

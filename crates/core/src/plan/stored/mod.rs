@@ -175,6 +175,7 @@ pub(super) fn identity(step: &Step) -> Value {
     }
     for rule in step.members() {
         all.push(json!([rule.service, rule.is_blind, rule.allows_not_whole, rule.allows_no_replica]));
+        all.extend(rule.allows_no_dcs.then(|| json!("allows-no-dcs")));
     }
     all.extend(step.via().map(|request| json!([request.after, request.rest, request.upgrade, request.spec_file])));
     all.extend(format_3::binding_care(step));

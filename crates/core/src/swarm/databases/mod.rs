@@ -1,12 +1,16 @@
-//! What databases say about themselves, beyond their tasks: Patroni about a stack, and pgEdge's control plane about its databases.
+//! What databases say about themselves, beyond their tasks: Patroni about a stack, pgEdge's control plane about its databases, and
+//! any other cluster by a command in a label.
 
 pub mod control_plane;
+pub mod labelled;
 pub mod patroni;
+mod situation;
 
 use serde_json::Value;
 
 use self::control_plane::ManagedDatabase;
 use self::patroni::{MemberService, Survey};
+pub use self::situation::Situation;
 use crate::swarm::GroupKey;
 use crate::swarm::id::ServiceId;
 

@@ -1,45 +1,57 @@
-//! The warning about a plan that takes the majority of an etcd whose members are services.
+//! Clusters that work only while most of their members run.
 
-use std::collections::BTreeMap;
-
-use crate::plan::finding::{Code, Finding, Severity};
 use crate::swarm::world::World;
-use crate::swarm::{Database, GroupKey, GroupKind, Service, Task, TaskState};
-use crate::text::name_list::join_names;
+use crate::swarm::{Clustering, Database, GroupKey, GroupKind, Service};
 
-/// The most services that a finding names.
-const NAMED: usize = 5;
-
-pub(crate) fn findings(world: &World, leaving: &dyn Fn(&Task) -> bool) -> Vec<Finding> {
-    let is_etcd = |service: &&Service| {
-        let runs_it =
-            service.names.command.program == "etcd" || Database::of(service).is_some_and(|one| one.is("etcd"));
-        runs_it && !service.mode.is_job()
-    };
-    // The members are those of one stack, or those without any.
-    let mut clusters: BTreeMap<Option<GroupKey>, Vec<&Service>> = BTreeMap::new();
-    for service in world.services.values().filter(is_etcd) {
-        let stack = Some(GroupKey::of(service)).filter(|group| group.kind != GroupKind::Service);
-        clusters.entry(stack).or_default().push(service);
-    }
-    clusters.values().filter_map(|services| lost_majority(world, services, leaving)).collect()
+/// What a service votes in.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Ballot {
+    Etcd,
+    Sentinel,
+    /// The MongoDB replica set of this name.
+    ReplicaSet(String),
 }
 
-fn lost_majority(world: &World, services: &[&Service], leaving: &dyn Fn(&Task) -> bool) -> Option<Finding> {
-    let healths = || services.iter().filter_map(|service| world.health(&service.id));
-    let members: u64 = healths().map(|one| one.desired).sum();
-    let running: u64 = healths().map(|one| one.running).sum();
-    let stops = |task: &&Task| task.state == TaskState::Running && task.desired == TaskState::Running && leaving(task);
-    let stopped = services.iter().flat_map(|service| world.tasks(&service.id)).filter(stops).count() as u64;
-    let left = running.saturating_sub(stopped);
-    if running <= members / 2 || left > members / 2 {
-        return None;
+impl Ballot {
+    pub(crate) fn of(service: &Service) -> Option<Self> {
+        let command = &service.names.command;
+        let is_etcd = || Database::of(service).is_some_and(|one| one.is("etcd") && one.serves_data());
+        match &command.clustering {
+            _ if service.mode.is_job() => None,
+            Some(Clustering::Sentinel) => Some(Self::Sentinel),
+            Some(Clustering::ReplicaSet(name)) => Some(Self::ReplicaSet(name.clone())),
+            _ => (command.program == "etcd" || is_etcd()).then_some(Self::Etcd),
+        }
     }
-    let mut names: Vec<&str> = services.iter().map(|service| service.name.as_str()).collect();
-    names.sort_unstable();
-    let message = format!(
-        "{left} of {members} members of this etcd would run: no majority, and Patroni demotes a primary without it"
-    );
-    let hint = "bring its other members back first, or stop fewer of them";
-    Some(Finding::new(Severity::Warning, Code::EtcdMajority, join_names(&names, NAMED), message).hint(hint))
+}
+
+/// The services that vote together: those of one stack, or those without any.
+pub(crate) struct Voters<'a> {
+    pub ballot: Ballot,
+    pub services: Vec<&'a Service>,
+    /// A service at 0 replicas is still a member to the others.
+    pub members: u64,
+    pub running: u64,
+}
+
+impl<'a> Voters<'a> {
+    pub(crate) fn of(world: &'a World, service: &Service) -> Option<Self> {
+        let ballot = Ballot::of(service)?;
+        let stack = |service: &Service| Some(GroupKey::of(service)).filter(|group| group.kind != GroupKind::Service);
+        let own = stack(service);
+        let votes = |other: &&Service| Ballot::of(other).as_ref() == Some(&ballot) && stack(other) == own;
+        let services: Vec<&Service> = world.services.values().filter(votes).collect();
+        let healths = || services.iter().filter_map(|service| world.health(&service.id));
+        let (members, running) =
+            (healths().map(|one| one.desired.max(1)).sum(), healths().map(|one| one.running).sum());
+        Some(Self { ballot, services, members, running })
+    }
+
+    pub(crate) fn has_majority(&self, running: u64) -> bool {
+        running > self.members / 2
+    }
+
+    pub(crate) fn includes(&self, service: &Service) -> bool {
+        self.services.iter().any(|one| one.id == service.id)
+    }
 }

@@ -159,11 +159,12 @@ impl World {
         let (cluster, member) = survey.find(&service.id).filter(|_| !is_replaced)?;
         let is_logged = member.logged.is_some() && member.streams.is_none();
         let paused = if cluster.is_paused { ", Patroni paused" } else { "" };
+        let citus = if cluster.is_citus { ", Citus (not supported)" } else { "" };
         Some(Membership {
             role: member.role().to_owned(),
             streams: member.streams,
             lag: member.lag,
-            text: format!("{}{paused}", member.describe()),
+            text: format!("{}{paused}{citus}", member.describe()),
             trouble: cluster.trouble(member),
             source: if is_logged { Source::Log } else { survey.source }.label(),
             at: member.logged.filter(|_| is_logged).unwrap_or(survey.at),

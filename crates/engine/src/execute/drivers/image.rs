@@ -20,6 +20,7 @@ use pinnace_core::plan::{
     CredentialOrigin, ImageStep, Pace, PaceChoice, PaceMeans, StepAction, assess_canary, assess_image,
 };
 use pinnace_core::swarm::id::ServiceId;
+use pinnace_core::swarm::safety_labels::READY_LABEL;
 use pinnace_core::swarm::{PLACEMENT, Service, ServiceMode, SpecCopy, TaskState, candidates, nodes_by_id};
 use pinnace_core::text::name_list::plural;
 use pinnace_core::text::problem::Problem;
@@ -187,7 +188,8 @@ fn checked(step: &ImageStep, watch: &Watch<'_>, tasks: usize, proof: &Proof) -> 
         Some(_) => "the probe decided nothing".to_owned(),
         None => "no probe".to_owned(),
     };
-    format!("{tasks} {} {up}; {health}, {probe}", plural(tasks, "task"))
+    let ready = if proof.is_ready { format!(", `{READY_LABEL}` passed") } else { String::new() };
+    format!("{tasks} {} {up}; {health}, {probe}{ready}", plural(tasks, "task"))
 }
 
 /// Reads the copy of the revision that a step restores.

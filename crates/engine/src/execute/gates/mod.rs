@@ -3,9 +3,13 @@
 //! A gate is made anew for the time before a step and for each watch. What has to outlast that, or its process, is in the slot.
 
 mod canary;
+mod leader;
 mod patroni;
+mod peers;
 mod probe;
 mod pull;
+mod ready;
+mod step_down;
 mod two_servers;
 
 use std::time::Duration;
@@ -72,6 +76,9 @@ fn gate(planned: &PlannedGate) -> Box<dyn Gate> {
     match planned.clone() {
         PlannedGate::Pull(_) => Box::new(pull::PullGate),
         PlannedGate::Patroni(rule) => Box::new(patroni::PatroniGate::new(rule)),
+        PlannedGate::Leader { leader } => Box::new(leader::LeaderGate(leader)),
+        PlannedGate::Ready(rule) => Box::new(ready::ReadyGate::new(rule)),
+        PlannedGate::StepDown(rule) => Box::new(step_down::StepDownGate(rule)),
         PlannedGate::Probe(probe) => Box::new(probe::ProbeGate::new(probe)),
         PlannedGate::Canary(canary) => Box::new(canary::CanaryGate::new(canary)),
     }
@@ -94,6 +101,8 @@ pub(super) struct Proof {
     /// Set if a gate passed although it could not judge them: only an operator releases a canary then.
     is_undecided: bool,
     pub is_probed: bool,
+    /// Set if the command in `pinnace.ready` passes.
+    pub is_ready: bool,
 }
 
 /// The gates of one step.

@@ -17,8 +17,11 @@ pub enum Behaviour {
     Unhealthy,
     /// Runs; its health check passes after the given time.
     HealthyAfter(Nanos),
-    /// Runs and is healthy, and as a replica of Patroni never streams.
+    /// Runs and is healthy, and never streams as a replica of Patroni, or joins another cluster.
     NoStream,
+    /// Runs and is healthy. As Patroni's primary its server crashes so long after the promotion; any other cluster it leaves so
+    /// long after its start.
+    WorksFor(Nanos),
     /// Runs and is healthy, and answers a probe with this status; with 0, it answers neither probes nor its clients.
     Answers(u16),
     /// Runs until it exceeds its memory limit, if it has one.
@@ -42,7 +45,7 @@ pub enum Behaviour {
 
 impl Behaviour {
     /// Parses `sleep[:CODE]`, `exit:CODE`, `exit-after:SECONDS:CODE`, `oneshot`, `memory:MIB[:MIB_PER_SECOND]`, `unhealthy`,
-    /// `healthy-after:SECONDS`, `no-stream`, `answers:STATUS`, `no-layer`, `stubborn`, `chatty[:SECONDS]`, `long-lines:BYTES`, `no-program`.
+    /// `healthy-after:SECONDS`, `no-stream`, `works-for:SECONDS`, `answers:STATUS`, `no-layer`, `stubborn`, `chatty[:SECONDS]`, `long-lines:BYTES`, `no-program`.
     pub fn of(text: &str) -> Option<Self> {
         let mut words = text.split(':');
         let kind = words.next()?;
@@ -63,6 +66,7 @@ impl Behaviour {
                 growth: words.next().unwrap_or("0").parse().ok()?,
             },
             "no-stream" => Self::NoStream,
+            "works-for" => Self::WorksFor(nanos(number()??)?),
             "no-layer" => Self::NoLayer,
             "answers" => Self::Answers(text.split_once(':')?.1.parse().ok()?),
             "stubborn" => Self::Stubborn,

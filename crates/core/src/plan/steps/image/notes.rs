@@ -70,7 +70,8 @@ impl Planner<'_> {
         let end = if effect.restarts > 0 { one_shot::forecast(subject, tasks, effect.restarts) } else { None };
         let stops_all = effect.stays == 0 && batches(&subject.policy, effect.restarts) == 1 && !starts_first;
         // The cluster of a member goes on serving; a finding says if it cannot.
-        let serves_alone = step.role().is_none() && end.is_none() && !service.mode.is_job() && !self.runs_none(service);
+        let has_others = step.role().is_some() || step.labelled_members().any(|rule| rule.others().next().is_some());
+        let serves_alone = !has_others && end.is_none() && !service.mode.is_job() && !self.runs_none(service);
         if self.options.rollback.all_at_once
             && let Some(pace) = image.pace
         {

@@ -10,6 +10,7 @@ use super::task_forecast::{OtherInstances, TaskFate, TaskForecast};
 use crate::image::registry::FactQuery;
 use crate::plan::check::listed;
 use crate::plan::steps::image::planning::matches_target;
+use crate::swarm::exposure::Exposure;
 use crate::swarm::id::{NodeId, ServiceId};
 use crate::swarm::world::World;
 use crate::swarm::{
@@ -83,7 +84,7 @@ impl<'a> DrainForecast<'a> {
             was_failing,
             member: if is_postgres(service) { database_member(service) } else { String::new() },
             other_instances: (is_postgres(service) && fate != TaskFate::Stays).then(|| self.other_instances(service)),
-            leaves: if has_successor { service.needs.local_data.clone() } else { Vec::new() },
+            leaves: if has_successor { Exposure::of(self.world, service).local_data().to_vec() } else { Vec::new() },
         }
     }
 

@@ -1,7 +1,6 @@
 //! The step that sets the availability or the role of a node, or removes it.
 
 pub(crate) mod drain_forecast;
-pub(crate) mod etcd_majority;
 pub mod judge;
 pub(crate) mod manager_votes;
 pub(crate) mod planning;

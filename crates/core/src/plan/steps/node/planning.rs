@@ -102,9 +102,6 @@ impl<'a> Planner<'a> {
             open.iter().filter(|(_, action)| *action == NodeAction::Drain).map(|(node, _)| node.id.clone()).collect();
         if !leaving.is_empty() {
             self.wants.extend(queries(self.world, &leaving));
-            self.findings.extend(super::etcd_majority::findings(self.world, &|task| {
-                task.node.iter().any(|node| leaving.contains(node))
-            }));
         }
         // No node may take the tasks of another one that is drained before it.
         let pauses =
@@ -210,11 +207,6 @@ impl Planner<'_> {
                 let hint =
                     "if its rollout is paused or failed, roll the service back first (`R`); else wait for its end";
                 self.findings.push(about(Code::ReturnsChanged, message, hint));
-            }
-            if !task.leaves.is_empty() && matches!(task.fate, TaskFate::Moves | TaskFate::MayStrand) {
-                let message = format!("it writes to {}: that stays on {}", task.leaves.join(", "), node.hostname);
-                let hint = "make sure that it is shared storage, or that the service can do without it elsewhere";
-                self.findings.push(about(Code::DataStays, message, hint));
             }
         }
     }

@@ -54,10 +54,6 @@ impl<'a> Planner<'a> {
             let to = NewNumber { value: Some(count.into()), count, action: StepAction::Update, reason };
             self.set_replicas(service, now, to, &mut loads);
         }
-        let stopped: Vec<&Step> =
-            self.steps.iter().filter(|step| step.replicas().is_some_and(|replicas| replicas.to == 0)).collect();
-        let stops = |task: &Task| stopped.iter().any(|step| step.is_on(&task.service));
-        self.findings.extend(crate::plan::steps::node::etcd_majority::findings(self.world, &stops));
     }
 
     /// Returns whether a change set numbers of replicas; adds a look-up if its record is not read yet.

@@ -1,18 +1,21 @@
-//! The reading of Patroni's REST answers and log lines (3.0 to 4.1).
+//! The reading of Patroni's REST answers (3.0 to 4.1).
 //!
 //! Roles and replication come from each member's own `/patroni`. `/cluster` is stale right after a switchover, and shows a
 //! detached replica as running without lag, so it only gives names, tags and the holder of the lock.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
 
 use serde::Deserialize;
 use serde_json::Value;
 
-use super::{Member, MemberService, MemberState, PatroniCluster, Source, Survey};
+use super::{LogLine, Member, MemberService, MemberState, PatroniCluster, Source, Survey};
 use crate::swarm::databases::entries;
 use crate::swarm::id::NodeId;
 use crate::text::sanitize::clean;
 use crate::time::Time;
+
+const JUST_STARTED: Duration = Duration::from_secs(15);
 
 /// What one member answered to `/patroni`; one of each scope also has `/cluster`, `/config` and `/history`.
 #[derive(Clone, Debug, Default, Deserialize)]
@@ -45,39 +48,27 @@ impl Reply {
 
     /// A replica that never connected has replayed its own WAL, and received none.
     fn position(&self) -> Option<u64> {
-        let xlog = &self.patroni["xlog"];
-        let received = xlog["received_location"].as_u64().unwrap_or(u64::MAX);
-        xlog["location"].as_u64().or_else(|| Some(self.replayed()?.min(received)))
+        let received = self.received().unwrap_or(u64::MAX);
+        self.patroni["xlog"]["location"].as_u64().or_else(|| Some(self.replayed()?.min(received)))
+    }
+
+    fn received(&self) -> Option<u64> {
+        self.patroni["xlog"]["received_location"].as_u64()
+    }
+
+    /// Returns for how long its server had run at Patroni's last round, by the member's own clock.
+    fn uptime(&self) -> Option<Duration> {
+        let started = Time::parse(self.patroni["postmaster_start_time"].as_str()?)?;
+        Some(Time(self.patroni["dcs_last_seen"].as_i64()?.saturating_mul(1000)).since(started))
+    }
+
+    /// Returns the id that the copies of one database share.
+    fn system(&self) -> Option<&str> {
+        self.patroni["database_system_identifier"].as_str()
     }
 
     fn replayed(&self) -> Option<u64> {
         self.patroni["xlog"]["replayed_location"].as_u64()
-    }
-}
-
-/// A line in which Patroni says who leads.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct LogLine {
-    at: Time,
-    task: Option<String>,
-    /// Whether the member holds the lock; `None` if nobody does.
-    leads: Option<bool>,
-    is_paused: bool,
-}
-
-impl LogLine {
-    /// Reads a line of a task's log; `None` for any other.
-    pub fn read(text: &str, at: Time, task: Option<String>) -> Option<Self> {
-        let (_, message) = text.split_once("INFO")?;
-        let owner = message.split_once("Lock owner: ").and_then(|(_, rest)| rest.split_once("; I am "));
-        let leads = match owner {
-            Some(("None", _)) => None,
-            Some((owner, own)) => Some(owner == own.trim_end()),
-            None if message.contains("leader with the lock") || message.contains("promoted self to") => Some(true),
-            None if message.contains("a secondary") && message.contains("following") => Some(false),
-            None => return None,
-        };
-        Some(Self { at, task, leads, is_paused: message.contains("PAUSE: ") })
     }
 }
 
@@ -145,7 +136,26 @@ pub fn survey(seen: &[Seen], source: Source, silence: Option<String>, at: Time) 
             scopes.entry(best.map_or("", |(_, scope)| scope)).or_default().push(one);
         }
     }
-    Survey { at, source, silence, clusters: scopes.values().map(|peers| cluster(peers)).collect() }
+    Survey { at, source, silence, clusters: scopes.values().flat_map(|peers| groups(peers)).collect() }
+}
+
+/// Returns the cluster of one scope, or each group of a Citus cluster: those have databases and primaries of their own.
+fn groups(peers: &[&Seen]) -> Vec<PatroniCluster> {
+    let replies = peers.iter().filter_map(|one| one.reply.as_ref());
+    if replies.filter(|reply| reply.is_primary()).filter_map(Reply::system).collect::<BTreeSet<_>>().len() < 2 {
+        return vec![cluster(peers)];
+    }
+    let mut groups: BTreeMap<Option<&str>, Vec<&Seen>> = BTreeMap::new();
+    for one in peers {
+        groups.entry(one.reply.as_ref().and_then(Reply::system)).or_default().push(one);
+    }
+    groups.values().map(|peers| PatroniCluster { is_citus: true, ..cluster(peers) }).collect()
+}
+
+/// Reads a switch as Patroni does: a boolean, a number or a word.
+fn is_on(value: &Value) -> bool {
+    let words = ["on", "true", "yes", "1", "quorum"];
+    *value == true || *value == 1 || value.as_str().is_some_and(|word| words.contains(&word.to_lowercase().as_str()))
 }
 
 fn cluster(peers: &[&Seen]) -> PatroniCluster {
@@ -165,15 +175,20 @@ fn cluster(peers: &[&Seen]) -> PatroniCluster {
     let has_answered = replies().next().is_some();
     let lines = || peers.iter().filter_map(|one| one.last_line());
     let has_leader = members.iter().any(|member| member.holds_lock || member.is_primary());
-    let is_on = |key: &str| shared.config[key] == true || matches!(shared.config[key].as_str(), Some("on" | "quorum"));
+    let is_standby = replies().any(|reply| reply.patroni["role"] == "standby_leader");
+    let is_synchronous = is_on(&shared.config["synchronous_mode"]) && !is_standby;
+    let newest_line = lines().max_by_key(|line| line.at).filter(|_| !has_answered);
     PatroniCluster {
         scope: replies().find_map(Reply::scope).map(clean).unwrap_or_default(),
         has_answered,
         is_leaderless: !has_leader && (!listed.is_empty() || lines().any(|line| line.leads.is_none())),
         is_paused: replies().any(|reply| reply.patroni["pause"] == true)
-            || (!has_answered && lines().max_by_key(|line| line.at).is_some_and(|line| line.is_paused)),
-        is_synchronous: is_on("synchronous_mode"),
-        is_strict: is_on("synchronous_mode") && is_on("synchronous_mode_strict"),
+            || newest_line.is_some_and(|line| line.is_paused),
+        is_failsafe: replies().any(|reply| reply.patroni["failsafe_mode_is_active"] == true)
+            || (!has_answered && lines().any(|line| line.is_failsafe)),
+        is_citus: false,
+        is_synchronous,
+        is_strict: is_synchronous && is_on(&shared.config["synchronous_mode_strict"]),
         members,
     }
 }
@@ -214,7 +229,11 @@ impl ClusterView<'_> {
         };
         let name = entry["name"].as_str().or_else(|| sender?["application_name"].as_str()).map(clean);
         let primary = self.primary.filter(|_| state != MemberState::Primary);
-        let streams = primary.map(|_| sender.is_some() && state != MemberState::Down);
+        let own_tag = |name: &str| reply.map(|reply| &reply.patroni["tags"][name]).filter(|tag| !tag.is_null());
+        let tag = |name: &str| own_tag(name).or(entry["tags"].get(name)).filter(|tag| !tag.is_null());
+        let is_nostream = tag("nostream").is_some_and(is_on) && sender.is_none() && state != MemberState::Down;
+        let streams = primary.filter(|_| !is_nostream).map(|_| sender.is_some() && state != MemberState::Down);
+        let priority = tag("failover_priority").and_then(|tag| tag.as_i64().or_else(|| tag.as_str()?.parse().ok()));
         let lag = || Some(primary?.position()?.saturating_sub(reply?.replayed()?));
         Member {
             service: seen.map(|seen| seen.service.id.clone()),
@@ -232,10 +251,19 @@ impl ClusterView<'_> {
                 .max(),
             holds_lock: is_leader(entry),
             streams,
-            position: reply.and_then(Reply::position),
+            // After a restart, `received_location` stays at the start of its file until the primary writes again.
+            position: reply.and_then(|reply| sender.and(reply.replayed()).or(reply.position())),
             lag: lag(),
             is_synchronous: matches!(entry["role"].as_str(), Some("sync_standby" | "quorum_standby")),
-            is_nofailover: entry["tags"]["nofailover"] == true || entry["tags"]["failover_priority"] == 0,
+            is_nofailover: tag("nofailover").map_or(priority.is_some_and(|priority| priority <= 0), is_on),
+            priority: priority.unwrap_or(1),
+            is_nostream,
+            is_delayed: false,
+            has_answered: reply.is_some(),
+            started: reply.and_then(|reply| reply.patroni["postmaster_start_time"].as_str()).map(str::to_owned),
+            has_just_started: reply.and_then(Reply::uptime).is_some_and(|uptime| uptime < JUST_STARTED),
+            has_failed: false,
+            received: reply.and_then(Reply::received),
             has_diverged: streams == Some(false) && reply.is_some_and(|reply| self.is_ahead(reply) == Some(true)),
         }
     }
@@ -255,7 +283,7 @@ impl ClusterView<'_> {
 mod tests {
     use serde_json::json;
 
-    use super::super::Access;
+    use super::super::{Access, MemberCheck};
     use super::*;
 
     fn seen(number: u8, patroni: Value) -> Seen {
@@ -294,6 +322,66 @@ mod tests {
             assert_eq!(words[..2], ["primary", "replica, streams, lag 0 B"]);
             assert!(words.len() == 3 && words[2].contains(third), "{words:?}");
         }
+    }
+
+    #[test]
+    fn a_restarted_replica_of_an_idle_primary_has_caught_up() {
+        let mut leader = primary("1");
+        leader["xlog"] = json!({"location": 9000});
+        leader["replication"] = json!([{"client_addr": "10.0.1.2", "state": "streaming"}]);
+        let xlog = json!({"received_location": 8192, "replayed_location": 9000});
+        let replica = json!({"state": "running", "role": "replica", "xlog": xlog, "patroni": {"scope": "db"}});
+        let found = survey(&[seen(1, leader), seen(2, replica)], Source::Port, None, Time(0));
+        assert_eq!(found.clusters[0].gate(&"id2".into(), None), MemberCheck::Passed("streams, and has caught up"));
+    }
+
+    fn primary(system: &str) -> Value {
+        json!({"state": "running", "role": "primary", "database_system_identifier": system, "patroni": {"scope": "db"}})
+    }
+
+    #[test]
+    fn modes_are_words_too_and_a_standby_cluster_has_none() {
+        for (mode, role, wanted) in [
+            (json!("Yes"), "primary", true),
+            (json!("QUORUM"), "primary", true),
+            (json!(1), "primary", true),
+            (json!("off"), "primary", false),
+            (json!(true), "standby_leader", false),
+        ] {
+            let mut all = [seen(1, primary("1"))];
+            let reply = all[0].reply.as_mut().unwrap();
+            (reply.patroni["role"], reply.cluster, reply.config) =
+                (json!(role), json!({}), json!({"synchronous_mode": mode}));
+            assert_eq!(survey(&all, Source::Port, None, Time(0)).clusters[0].is_synchronous, wanted, "{mode} {role}");
+        }
+    }
+
+    #[test]
+    fn a_priority_forbids_leading_unless_nofailover_says_otherwise() {
+        for (tags, wanted) in [
+            (json!({"failover_priority": -1}), true),
+            (json!({"failover_priority": "0"}), true),
+            (json!({"failover_priority": 0, "nofailover": false}), false),
+            (json!({"failover_priority": 5, "nofailover": true}), true),
+            (json!({"failover_priority": 5}), false),
+        ] {
+            let all =
+                [seen(1, json!({"state": "running", "role": "replica", "tags": tags, "patroni": {"scope": "db"}}))];
+            assert_eq!(
+                survey(&all, Source::Port, None, Time(0)).clusters[0].members[0].is_nofailover,
+                wanted,
+                "{tags}"
+            );
+        }
+    }
+
+    #[test]
+    fn the_groups_of_citus_are_not_merged() {
+        let groups = |systems: [&str; 2]| {
+            let all = [seen(1, primary(systems[0])), seen(2, primary(systems[1]))];
+            survey(&all, Source::Port, None, Time(0)).clusters.iter().map(|one| one.is_citus).collect::<Vec<_>>()
+        };
+        assert_eq!((groups(["1", "2"]), groups(["1", "1"])), (vec![true, true], vec![false]));
     }
 
     #[test]

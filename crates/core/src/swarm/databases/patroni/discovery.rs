@@ -74,6 +74,8 @@ pub(crate) enum Doubt {
     Label(String),
     /// It has several tasks, which the engine replaces in its own order.
     SeveralTasks,
+    /// It belongs to a Citus cluster, whose groups have one scope and a primary each.
+    Citus,
 }
 
 /// Returns whether a service deserves a closer look; this is asked of thousands.
@@ -89,7 +91,7 @@ pub(crate) fn may_be_member(service: &Service) -> bool {
 /// Returns whether a service certainly runs Patroni; `None` if it does not.
 fn certainty(service: &Service) -> Option<bool> {
     let (command, variables) = (&service.names.command, &service.names.environment);
-    if !may_be_member(service) || service.mode.is_job() || service.mode == ServiceMode::Replicated(0) {
+    if !may_be_member(service) || service.mode.is_job() {
         return None;
     }
     if let Some(label) = service.safety_label(PATRONI_LABEL) {
@@ -115,7 +117,17 @@ fn published(service: &Service, port: u16) -> Option<u16> {
 
 /// Returns the services of one group that may be members; none if that is a single PostgreSQL without a sign of Patroni.
 pub(crate) fn members<'a>(services: impl Iterator<Item = &'a Service>) -> Vec<MemberService> {
-    let single = services.filter(|service| service.mode == ServiceMode::Replicated(1));
+    members_at_any_scale(services.filter(|service| service.mode != ServiceMode::Replicated(0)))
+}
+
+fn is_citus(service: &Service) -> bool {
+    service.names.environment.iter().any(|name| name.starts_with("PATRONI_CITUS_"))
+}
+
+/// Returns the same with those that are stopped.
+pub(crate) fn members_at_any_scale<'a>(services: impl Iterator<Item = &'a Service>) -> Vec<MemberService> {
+    let single =
+        services.filter(|service| matches!(service.mode, ServiceMode::Replicated(0 | 1)) && !is_citus(service));
     let found: Vec<(&Service, bool)> = single.filter_map(|service| Some((service, certainty(service)?))).collect();
     if matches!(found[..], [(_, false)]) {
         return Vec::new();
@@ -141,7 +153,8 @@ pub(crate) fn doubts(service: &Service) -> Option<Doubt> {
     certainty(service).filter(|is_certain| *is_certain)?;
     match service.safety_label(PATRONI_LABEL).map(Access::read) {
         Some(Err(mistake)) => Some(Doubt::Label(mistake)),
-        _ => (service.mode != ServiceMode::Replicated(1)).then_some(Doubt::SeveralTasks),
+        _ if is_citus(service) => Some(Doubt::Citus),
+        _ => (!matches!(service.mode, ServiceMode::Replicated(0 | 1))).then_some(Doubt::SeveralTasks),
     }
 }
 

@@ -2,11 +2,15 @@
 
 mod answers;
 mod discovery;
+mod log_lines;
+mod promotion;
 mod rules;
 mod survey;
 
-pub use answers::{LogLine, Reply, Seen, survey};
+pub use answers::{Reply, Seen, survey};
 pub use discovery::{Access, MemberService};
-pub(crate) use discovery::{Doubt, doubts, may_be_member, members};
-pub use rules::{MemberCheck, MemberRule, PlannedRole, Situation, Way};
+pub(crate) use discovery::{Doubt, doubts, may_be_member, members, members_at_any_scale};
+pub use log_lines::LogLine;
+pub use promotion::{NEW_PRIMARY, Promotion, PromotionCheck};
+pub use rules::{MemberCheck, MemberRule, PlannedRole, Way};
 pub use survey::{Member, MemberState, PatroniCluster, Source, Survey};

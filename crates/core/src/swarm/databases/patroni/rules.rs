@@ -1,10 +1,13 @@
 //! When a member may be stopped, and when it counts as back. The plan states the rule; who is the primary is read when the step
 //! is taken, so a switchover is a part of whichever step stops the primary, and no step of its own.
 
+use std::cmp::Reverse;
+
 use serde::{Deserialize, Serialize};
 
 use super::{Member, MemberService, MemberState, PatroniCluster};
 use crate::plan::finding::Code;
+use crate::swarm::databases::Situation;
 use crate::swarm::id::ServiceId;
 use crate::text::problem::Problem;
 use crate::text::sanitize::quoted;
@@ -31,13 +34,19 @@ pub struct MemberRule {
     pub allows_not_whole: bool,
     /// Set if the primary may be stopped although no replica can take over.
     pub allows_no_replica: bool,
+    /// Set if the member may be stopped in failsafe mode.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub allows_no_dcs: bool,
+    /// In a step that scales to 0: how many members are at 0 by then. Patroni lists them until their keys expire.
+    #[serde(default)]
+    pub stopped: usize,
 }
 
 /// The role of a member, in the order in which members are taken.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum PlannedRole {
-    /// It led last, and nobody does now: it has the newest rows, so it must be up before another one is promoted.
+    /// It led last, and nobody takes writes now: it has the newest rows, so it must be up before another one is promoted.
     LastPrimary,
     Broken,
     Replica,
@@ -51,11 +60,12 @@ impl PlannedRole {
         let led_last = member.led.is_some() && cluster.members.iter().all(|other| other.led <= member.led);
         let has_leader = cluster.members.iter().any(|other| other.is_primary() || other.is_silent_leader());
         match member.state {
+            _ if cluster.failing_leader() == Some(member) => Self::LastPrimary,
             _ if member.is_primary() || member.is_silent_leader() => Self::Primary,
             _ if led_last && !has_leader && (cluster.is_leaderless || member.state == MemberState::Down) => {
                 Self::LastPrimary
             }
-            _ if member.streams == Some(false) || member.state == MemberState::Down => Self::Broken,
+            _ if member.is_lost() => Self::Broken,
             MemberState::Replica if member.is_synchronous => Self::Synchronous,
             MemberState::Replica => Self::Replica,
             _ => Self::Unknown,
@@ -74,24 +84,6 @@ impl PlannedRole {
     }
 }
 
-/// Where a change stands when it is about to stop a member.
-#[derive(Clone, Debug, Default)]
-#[expect(clippy::struct_excessive_bools, reason = "independent facts, in every combination")]
-pub struct Situation {
-    /// The other members that the change has yet to stop.
-    pub waiting: Vec<ServiceId>,
-    /// Those that it has restarted, and that passed their gates.
-    pub passed: Vec<ServiceId>,
-    /// Set if the new image has failed in another member.
-    pub has_failed: bool,
-    /// Set on the way back, which may start on a cluster that is not whole.
-    pub goes_back: bool,
-    /// Set if the member does not start again.
-    pub is_drain: bool,
-    /// Set once a switchover was asked for: the member may be between its roles.
-    pub has_switched: bool,
-}
-
 /// What has to happen before a member is stopped.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Way {
@@ -101,6 +93,8 @@ pub enum Way {
     First(ServiceId),
     /// A switchover, by Patroni's names; the best candidate comes first.
     SwitchOver { leader: (ServiceId, String), candidates: Vec<(ServiceId, String)> },
+    /// A look at whether the primary fails: the way back then takes it first.
+    Unsettled(&'static str),
     /// The end of this state.
     Blocked(Code, Problem),
 }
@@ -120,7 +114,13 @@ impl Member {
         self.holds_lock && self.state == MemberState::Unknown
     }
 
-    fn named(&self) -> Option<(ServiceId, String)> {
+    /// Returns whether it is of no use to the cluster, so that a restart can only make it better.
+    fn is_lost(&self) -> bool {
+        self.state == MemberState::Down || (self.streams == Some(false) && !self.works())
+    }
+
+    /// Returns its service with Patroni's name for it.
+    pub fn named(&self) -> Option<(ServiceId, String)> {
         self.service.clone().zip(self.name.clone())
     }
 }
@@ -131,13 +131,24 @@ impl PatroniCluster {
         let Some(member) = self.member(&rule.service) else { return Way::Clear(None) };
         // A log may say nothing of a role, and that is no sign of a fault.
         let is_alone = self.members.len() == 1 && !self.has_answered && member.state != MemberState::Down;
-        let leads = member.is_primary() || member.is_silent_leader() || is_alone;
+        let is_failing = now.goes_back && self.failing_leader() == Some(member);
+        let leads = (member.is_primary() || member.is_silent_leader() || is_alone) && !is_failing;
         if self.is_paused && !now.is_drain && !(now.goes_back && member.state == MemberState::Down) {
             let why = "Patroni is paused, and would leave PostgreSQL stopped after the restart";
             return Way::Blocked(
                 Code::PatroniPaused,
                 Problem::new(why, "run `patronictl resume` in a member, then plan again"),
             );
+        }
+        // A member without a container has stopped answering already.
+        if self.is_failsafe && !rule.allows_no_dcs && member.task.is_some() {
+            let why = "Patroni cannot reach its DCS, and is in failsafe mode: if any member stops, all writes end";
+            return Way::Blocked(Code::DcsDown, Problem::new(why, "mend the DCS first"));
+        }
+        let may_crash =
+            |one: &Member| !one.has_failed && (one.has_just_started || (one.is_silent_leader() && one.has_answered));
+        if now.goes_back && !now.has_lasted && self.members.len() > 1 && self.leader().is_some_and(may_crash) {
+            return Way::Unsettled("the primary's server may have crashed; watching whether it does again");
         }
         let is_waiting = |other: &&Member| now.waiting.iter().any(|service| other.is(service));
         let role = |one: &Member| PlannedRole::of(self, one);
@@ -150,10 +161,8 @@ impl PatroniCluster {
             return Way::Blocked(Code::ClusterNotWhole, self.not_whole("no member has become the primary".to_owned()));
         }
         let is_tolerant = now.goes_back || now.is_drain || rule.allows_not_whole || is_alone;
-        // A member that is of no use to the cluster can only get better.
-        let is_lost = member.state == MemberState::Down || member.streams == Some(false);
         let mut others = self.members.iter().filter(|other| !other.is(&rule.service));
-        match self.gap().filter(|_| !is_tolerant && !is_lost) {
+        match self.gap().filter(|_| !is_tolerant && !member.is_lost()) {
             Some(gap) if !leads || others.any(Member::works) => {
                 Way::Blocked(Code::ClusterNotWhole, self.not_whole(gap))
             }
@@ -184,16 +193,22 @@ impl PatroniCluster {
     fn successor(&self, primary: &Member, rule: &MemberRule, now: &Situation) -> Way {
         let others = || self.members.iter().filter(|other| !other.is(&rule.service));
         let is_in = |list: &[ServiceId], member: &Member| list.iter().any(|service| member.is(service));
+        // If all members stop, the one that stops last has to lead: the next start takes it for the one with all rows.
+        let last = now.waiting.last().filter(|_| now.is_scale && others().all(|other| is_in(&now.waiting, other)));
         let can_lead = |other: &&Member| {
             other.streams == Some(true)
                 && !other.is_nofailover
+                && !other.is_delayed
                 && (other.is_synchronous || !self.is_synchronous)
-                && !is_in(&now.waiting, other)
+                && (!is_in(&now.waiting, other) || last.is_some_and(|last| other.is(last)))
         };
         let mut able: Vec<&Member> = others().filter(can_lead).collect();
-        able.sort_by_key(|other| (!is_in(&now.passed, other), other.lag));
+        able.sort_by_key(|other| (!is_in(&now.passed, other), Reverse(other.priority), other.lag));
         let candidates: Vec<_> = able.into_iter().filter_map(Member::named).collect();
         let why = match primary.named() {
+            _ if others().next().is_none() && rule.stopped > 0 => {
+                return Way::Clear(Some("it is the last member that runs: writes stop until the cluster starts again"));
+            }
             _ if others().next().is_none() => {
                 return Way::Clear(Some("it is the only member: writes stop until it is back"));
             }
@@ -229,13 +244,13 @@ impl PatroniCluster {
             Some(true) if mark.is_some() && member.position >= mark => {
                 MemberCheck::Passed("streams, and has caught up")
             }
+            _ if member.is_delayed && member.works() => MemberCheck::Passed(
+                "replays later than it receives, as a delayed replica does; it was not seen to catch up",
+            ),
+            None if member.works() => MemberCheck::Passed("runs, and replays from the archive"),
             Some(true) => waits(&format!("it is {} behind the primary", size(member.lag.unwrap_or(0))), logs),
             _ if member.has_diverged => waits("it has diverged from the primary", &self.reinit(member)),
-            _ => {
-                let hint =
-                    format!("{logs}; if this image worked before, it may have diverged: {}", self.reinit(member));
-                waits("it does not stream", &hint)
-            }
+            _ => waits("it does not stream", logs),
         }
     }
 

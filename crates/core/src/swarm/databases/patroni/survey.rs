@@ -50,6 +50,10 @@ pub struct PatroniCluster {
     /// Set if it is known that nobody holds the leader's lock.
     pub is_leaderless: bool,
     pub is_paused: bool,
+    /// Set while the DCS is down, and the primary stays only because every member answers it.
+    pub is_failsafe: bool,
+    /// Set for a group of a Citus cluster, for which there are no rules.
+    pub is_citus: bool,
     pub is_synchronous: bool,
     /// Set if commits wait while there is no synchronous standby.
     pub is_strict: bool,
@@ -86,14 +90,31 @@ pub struct Member {
     /// The last time at which its log calls it the leader.
     pub led: Option<Time>,
     pub holds_lock: bool,
-    /// Whether its upstream server lists it as streaming; `None` if that did not answer.
+    /// Set if its Patroni answered, whatever it says of its server.
+    pub has_answered: bool,
+    /// When its server started, in Patroni's words.
+    pub started: Option<String>,
+    /// Set if that was a moment ago. A promotion starts no server, so a primary has then likely crashed.
+    pub has_just_started: bool,
+    /// Set if it was seen to fail as the primary, whatever it does at this moment.
+    pub has_failed: bool,
+    /// Whether its upstream server lists it as streaming; `None` if that did not answer, or if it is not meant to stream.
     pub streams: Option<bool>,
     /// The position in the WAL that it has written, or has received and replayed.
     pub position: Option<u64>,
+    /// The position up to which a replica has received the WAL.
+    pub received: Option<u64>,
     /// The bytes by which it is behind the primary.
     pub lag: Option<u64>,
     pub is_synchronous: bool,
+    /// Set if its tags forbid it to lead.
     pub is_nofailover: bool,
+    /// Among equally current members, the higher one is to lead.
+    pub priority: i64,
+    /// Set if it replays from the archive.
+    pub is_nostream: bool,
+    /// Set if it was seen to replay later than it receives. No answer shows that setting.
+    pub is_delayed: bool,
     /// Set if it has replayed WAL that the primary's history does not have.
     pub has_diverged: bool,
 }
@@ -119,7 +140,7 @@ impl Survey {
 }
 
 impl PatroniCluster {
-    pub(crate) fn member(&self, service: &ServiceId) -> Option<&Member> {
+    pub fn member(&self, service: &ServiceId) -> Option<&Member> {
         self.members.iter().find(|member| member.is(service))
     }
 
@@ -127,8 +148,32 @@ impl PatroniCluster {
         self.members.iter().find(|member| member.is_primary())
     }
 
+    /// Returns the member that is the primary, or holds the lock without being one.
+    pub fn leader(&self) -> Option<&Member> {
+        self.primary().or_else(|| self.members.iter().find(|member| member.holds_lock))
+    }
+
+    /// Returns the holder of the lock if its server is down, only reads while it recovers from a crash, or was seen to crash.
+    pub fn failing_leader(&self) -> Option<&Member> {
+        self.leader()
+            .filter(|member| member.has_failed || matches!(member.state, MemberState::Down | MemberState::Replica))
+    }
+
+    /// Forgets up to so many members that have no service here and do not stream. Patroni lists a stopped member until its key
+    /// expires.
+    pub fn forget_stopped(&mut self, mut count: usize) {
+        self.members.retain(|member| {
+            let is_stopped = count > 0 && member.service.is_none() && !member.holds_lock && !member.works();
+            count -= usize::from(is_stopped);
+            !is_stopped
+        });
+    }
+
     /// Returns why a member needs attention although its task may run.
     pub(crate) fn trouble(&self, member: &Member) -> Option<String> {
+        if self.is_failsafe {
+            return Some("Patroni cannot reach its DCS, and is in failsafe mode".to_owned());
+        }
         if self.is_leaderless {
             return Some("the cluster has no primary".to_owned());
         }
@@ -138,17 +183,19 @@ impl PatroniCluster {
 }
 
 impl Member {
-    pub(crate) fn is(&self, service: &ServiceId) -> bool {
+    pub fn is(&self, service: &ServiceId) -> bool {
         self.service.as_ref() == Some(service)
     }
 
-    pub(crate) fn is_primary(&self) -> bool {
+    pub fn is_primary(&self) -> bool {
         self.state == MemberState::Primary
     }
 
-    /// Returns whether it is the primary, or streams.
+    /// Returns whether it is the primary, streams, or runs as a replica that is not expected to. A delayed one replays all that it
+    /// has before it connects again.
     pub(crate) fn works(&self) -> bool {
-        self.is_primary() || self.streams == Some(true)
+        let need_not_stream = (self.is_nostream || self.is_delayed) && !self.has_diverged;
+        self.is_primary() || self.streams == Some(true) || (need_not_stream && self.state == MemberState::Replica)
     }
 
     /// Returns the word for its role.
@@ -173,6 +220,7 @@ impl Member {
             Some(true) => ", streams",
             Some(false) if self.has_diverged => ", has diverged",
             Some(false) => ", does not stream",
+            None if self.is_nostream => ", replays from the archive",
             None if self.state == MemberState::Unknown => "",
             None => ", streaming unknown",
         };

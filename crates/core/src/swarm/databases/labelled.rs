@@ -1,0 +1,160 @@
+//! Any clustered service, by the labels `pinnace.ready` and `pinnace.step-down`: when a member may stop.
+
+use std::fmt;
+
+use serde::{Deserialize, Serialize};
+
+use super::Situation;
+use crate::swarm::id::ServiceId;
+use crate::swarm::safety_labels::READY_LABEL;
+use crate::text::sanitize::clean;
+
+/// A member that a step stops, with its cluster.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct LabelledMember {
+    pub service: ServiceId,
+    /// All members, this one too.
+    pub cluster: Vec<NamedMember>,
+    /// Set if it stops whatever the others answer.
+    pub allows_not_whole: bool,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct NamedMember {
+    pub id: ServiceId,
+    /// Its name within the stack.
+    pub member: String,
+}
+
+/// How the command of a member ended. Its output is not read, because it may hold secrets.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum CommandAnswer {
+    Exit(i64),
+    NoTask,
+    /// Why the command did not run to its end.
+    NotAsked(String),
+}
+
+impl CommandAnswer {
+    /// Takes the exit code of a command. Shells and the engine answer 126 and 127 for a program that they cannot start.
+    pub fn of_exit(code: i64) -> Self {
+        match code {
+            126 | 127 => Self::NotAsked(format!("a program of the command cannot be started (exit code {code})")),
+            code => Self::Exit(code),
+        }
+    }
+
+    pub fn passes(&self) -> bool {
+        *self == Self::Exit(0)
+    }
+
+    /// Returns whether the member is known not to work. One that cannot be asked neither passes nor fails.
+    pub fn fails(&self) -> bool {
+        !self.passes() && !matches!(self, Self::NotAsked(_))
+    }
+}
+
+impl fmt::Display for CommandAnswer {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Exit(code) => write!(out, "exits with {code}"),
+            Self::NoTask => out.write_str("has no task to run in"),
+            Self::NotAsked(why) => write!(out, "cannot be run: {why}"),
+        }
+    }
+}
+
+/// What has to happen before a member is stopped.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Clearance {
+    /// Nothing: all others pass.
+    Whole,
+    /// Nothing, although the cluster lacks this: the step is a repair, or was allowed.
+    Broken(String),
+    /// The step of this member, which fails.
+    First(ServiceId),
+    /// The end of this lack, in a member that had passed after its restart.
+    Relapsed(String),
+    /// The end of this lack.
+    Lacks(String),
+}
+
+impl LabelledMember {
+    pub fn others(&self) -> impl Iterator<Item = &NamedMember> {
+        self.cluster.iter().filter(|one| one.id != self.service)
+    }
+
+    pub fn name(&self, service: &ServiceId) -> String {
+        self.cluster.iter().find(|one| one.id == *service).map(|one| clean(&one.member)).unwrap_or_default()
+    }
+
+    /// Describes the answer of a member.
+    pub fn describe(&self, label: &str, service: &ServiceId, answer: &CommandAnswer) -> String {
+        format!("`{label}` of {} {answer}", self.name(service))
+    }
+
+    /// Decides whether the member may stop, by the answers of all. A command may fail for a moment, as during an election, so a
+    /// failure counts as a repair only once it has lasted.
+    pub fn clearance(&self, answers: &[(ServiceId, CommandAnswer)], now: &Situation) -> Clearance {
+        let own = answers.iter().find(|(id, _)| *id == self.service).map(|(_, answer)| answer);
+        let lacking = || answers.iter().filter(|(id, answer)| *id != self.service && !answer.passes());
+        let words = |(id, answer): &(ServiceId, CommandAnswer)| self.describe(READY_LABEL, id, answer);
+        let lack = lacking().map(words).collect::<Vec<_>>().join("; ");
+        let is_sure = |answer: &CommandAnswer| *answer == CommandAnswer::NoTask || (answer.fails() && now.has_lasted);
+        let relapsed = lacking().find(|(id, _)| now.passed.contains(id));
+        let first = lacking().find(|(id, answer)| !now.is_drain && now.waiting.contains(id) && answer.fails());
+        match (relapsed, first) {
+            _ if lack.is_empty() => Clearance::Whole,
+            _ if now.goes_back && own.is_some_and(CommandAnswer::fails) => Clearance::Broken(lack),
+            // What this change did may be why the others fail, so that is no repair.
+            (Some(found), _) if !(now.is_drain || (self.allows_not_whole && now.has_lasted)) => {
+                Clearance::Relapsed(words(found))
+            }
+            _ if own.is_some_and(is_sure) => Clearance::Broken(lack),
+            (_, Some((id, answer))) if is_sure(answer) || now.goes_back => Clearance::First(id.clone()),
+            (_, None) if now.goes_back || self.allows_not_whole => Clearance::Broken(lack),
+            _ => Clearance::Lacks(lack),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Returns the clearance of `a`. The answers of `a`, `b` and `c` are `+` for a pass, `-` for a failure and `?` for none.
+    fn clearance(answers: &str, now: &Situation) -> &'static str {
+        let ids = ["a", "b", "c"].map(ServiceId::from);
+        let cluster = ids.iter().map(|id| NamedMember { id: id.clone(), member: id.to_string() }).collect();
+        let answer = |letter| CommandAnswer::of_exit([0, 1, 127]["+-?".find(letter).unwrap()]);
+        let answers: Vec<_> = ids.iter().cloned().zip(answers.chars().map(answer)).collect();
+        match (LabelledMember { service: "a".into(), cluster, allows_not_whole: false }).clearance(&answers, now) {
+            Clearance::Whole => "whole",
+            Clearance::Broken(_) => "broken",
+            Clearance::First(_) => "first",
+            Clearance::Relapsed(..) => "relapsed",
+            Clearance::Lacks(_) => "lacks",
+        }
+    }
+
+    #[test]
+    fn only_a_repair_stops_a_member_of_a_broken_cluster() {
+        let lasted = Situation { has_lasted: true, ..Situation::default() };
+        let b_waits = Situation { waiting: vec!["b".into()], ..lasted.clone() };
+        let b_passed = Situation { passed: vec!["b".into()], ..lasted.clone() };
+        let back = Situation { goes_back: true, ..Situation::default() };
+        for (answers, now, wanted) in [
+            ("-++", &Situation::default(), "whole"),
+            ("+-+", &lasted, "lacks"),
+            ("+?+", &b_waits, "lacks"),
+            ("??+", &lasted, "lacks"),
+            ("---", &Situation::default(), "lacks"),
+            ("---", &lasted, "broken"),
+            ("+-+", &b_waits, "first"),
+            ("---", &b_passed, "relapsed"),
+            ("+-+", &back, "broken"),
+        ] {
+            assert_eq!(clearance(answers, now), wanted, "{answers} {now:?}");
+        }
+    }
+}

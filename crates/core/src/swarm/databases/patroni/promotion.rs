@@ -1,0 +1,59 @@
+//! The watch over a member that has become the primary with a new build. A build can stream well, and die once it takes writes.
+
+use std::time::Duration;
+
+use super::{MemberState, PatroniCluster};
+use crate::swarm::id::ServiceId;
+
+/// How long the new primary has to work before the old one is touched: three rounds of Patroni's loop.
+pub const NEW_PRIMARY: Duration = Duration::from_secs(30);
+/// How many readings may find it without an answer.
+const LAPSES: u32 = 3;
+
+pub struct Promotion {
+    pub service: ServiceId,
+    since: Duration,
+    /// Its task and the start of its server, once it was seen as the primary.
+    server: Option<(Option<String>, Option<String>)>,
+    lapses: u32,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum PromotionCheck {
+    Watching,
+    Passed,
+    /// What happened to it.
+    Failed(&'static str),
+}
+
+impl Promotion {
+    pub fn new(service: ServiceId, now: Duration) -> Self {
+        Self { service, since: now, server: None, lapses: 0 }
+    }
+
+    /// Judges a reading. Patroni starts a crashed server again, so a new start counts as a failure too.
+    pub fn check(&mut self, cluster: &PatroniCluster, now: Duration) -> PromotionCheck {
+        let Some(member) = cluster.member(&self.service) else { return PromotionCheck::Failed("it is gone") };
+        let server = (member.task.clone(), member.started.clone());
+        if self.server.is_none() && member.is_primary() {
+            (self.server, self.since) = (Some(server.clone()), now);
+        }
+        let is_over = now >= self.since + NEW_PRIMARY;
+        match (&self.server, member.state) {
+            (_, MemberState::Down) => PromotionCheck::Failed("its server stopped"),
+            (None, _) if is_over => PromotionCheck::Failed("it never took writes"),
+            (Some(_), MemberState::Unknown) => {
+                self.lapses += 1;
+                if self.lapses > LAPSES {
+                    PromotionCheck::Failed("its server does not answer")
+                } else {
+                    PromotionCheck::Watching
+                }
+            }
+            (Some(first), _) if *first != server => PromotionCheck::Failed("its server started again"),
+            (Some(_), MemberState::Replica) => PromotionCheck::Failed("it lost the role"),
+            (Some(_), MemberState::Primary) if is_over => PromotionCheck::Passed,
+            _ => PromotionCheck::Watching,
+        }
+    }
+}

@@ -1,0 +1,116 @@
+//! What the command and the health check of a spec say about its program. Their words may hold secrets, and are not kept.
+
+use pinnace_core::swarm::{Clustering, CommandSigns};
+use pinnace_core::text::sanitize::clean;
+use serde_json::Value;
+
+use super::{list, member};
+
+/// The programs of database servers, and the words that the entrypoints of their images take for them.
+const SERVERS: [&str; 24] = [
+    "postgres",
+    "patroni",
+    "mysqld",
+    "mysqld_safe",
+    "mariadbd",
+    "mongod",
+    "sqlservr",
+    "redis-server",
+    "valkey-server",
+    "keydb-server",
+    "etcd",
+    "influxd",
+    "clickhouse-server",
+    "elasticsearch",
+    "eswrapper",
+    "opensearch",
+    "cassandra",
+    "scylla",
+    "couchdb",
+    "couchbase-server",
+    "neo4j",
+    "start",
+    "start-single-node",
+    "run.sh",
+];
+/// The words after which a shell takes the next one for a program.
+const STARTERS: [&str; 7] = ["-c", "-ec", "-ce", "exec", "&&", "&", "docker-entrypoint.sh"];
+
+pub(super) fn read(spec: &Value) -> CommandSigns {
+    let container = member(spec, "/TaskTemplate/ContainerSpec").unwrap_or(&Value::Null);
+    let texts = |path| list(container, path).iter().filter_map(Value::as_str);
+    let is_local_port = |word: &str| ["localhost:8008", "127.0.0.1:8008"].iter().any(|port| word.contains(port));
+    let asks_it = |word: &str| {
+        is_local_port(word) && ["/health", "/liveness", "/readiness", "/patroni"].iter().any(|path| word.contains(path))
+    };
+    CommandSigns {
+        asks_patroni: texts("/Healthcheck/Test").flat_map(str::split_whitespace).any(asks_it),
+        ..of_command(&texts("/Command").chain(texts("/Args")).collect::<Vec<_>>())
+    }
+}
+
+fn file_name(word: &str) -> &str {
+    word.rsplit('/').next().unwrap_or(word)
+}
+
+fn of_command(texts: &[&str]) -> CommandSigns {
+    let words: Vec<&str> = texts.iter().flat_map(|text| text.split_whitespace()).collect();
+    let Some(first) = words.first() else { return CommandSigns::default() };
+    let has = |known: &[&str]| words.iter().any(|word| known.contains(&file_name(word)));
+    let follows_starter = |pair: &&[&str]| STARTERS.contains(&file_name(pair[0])) || pair[0].ends_with(';');
+    let lines = texts.iter().flat_map(|text| text.lines().skip(1)).filter_map(|line| line.split_whitespace().next());
+    let mut programs = words.windows(2).filter(follows_starter).map(|pair| pair[1]).chain([*first]).chain(lines);
+    let set = words.iter().enumerate().find_map(|(at, word)| match word.strip_prefix("--replSet")? {
+        "" => words.get(at + 1).copied(),
+        rest => rest.strip_prefix('='),
+    });
+    CommandSigns {
+        program: clean(file_name(first)),
+        starts_patroni: has(&["patroni"]),
+        asks_patroni: false,
+        // An entrypoint hands options to its server.
+        starts_other_program: !first.starts_with('-') && !programs.any(|word| SERVERS.contains(&file_name(word))),
+        clustering: if has(&["--sentinel", "redis-sentinel", "valkey-sentinel"]) {
+            Some(Clustering::Sentinel)
+        } else if has(&["--replicaof", "--slaveof", "--cluster-enabled"]) {
+            Some(Clustering::Replicates)
+        } else {
+            set.map(|name| Clustering::ReplicaSet(clean(name)))
+        },
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_server_is_told_from_its_clients() {
+        for (command, is_other) in [
+            (&[][..], false),
+            (&["-c", "max_connections=200"], false),
+            (&["/usr/local/bin/etcd", "--name", "a"], false),
+            (&["sh", "-c", "echo x >/tmp/conf; exec redis-server /tmp/conf"], false),
+            (&["sh", "-c", "chown -R mysql /data\nmysqld --user mysql"], false),
+            (&["docker-entrypoint.sh", "postgres"], false),
+            (&["pg_dump", "-h", "postgres"], true),
+            (&["sh", "-c", "while sleep 60; do mongodump --host mongod; done"], true),
+        ] {
+            assert_eq!(of_command(command).starts_other_program, is_other, "{command:?}");
+        }
+    }
+
+    #[test]
+    fn a_command_names_its_part_in_a_cluster() {
+        let set = Some(Clustering::ReplicaSet("rs".to_owned()));
+        for (command, part) in [
+            ("mongod --replSet rs --bind_ip_all", set.clone()),
+            ("--replSet=rs", set),
+            ("redis-server /s.conf --sentinel", Some(Clustering::Sentinel)),
+            ("redis-server --replicaof a 6379", Some(Clustering::Replicates)),
+            ("redis-server --appendonly yes", None),
+        ] {
+            assert_eq!(of_command(&[command]).clustering, part, "{command}");
+        }
+    }
+}

@@ -1,0 +1,42 @@
+//! The gate of a member of a stopped Patroni cluster: it starts only once the member that led last leads again.
+
+use std::time::Duration;
+
+use pinnace_core::change::Concern;
+use pinnace_core::journal::Direction;
+use pinnace_core::plan::GateWait;
+use pinnace_core::swarm::databases::Effort;
+use pinnace_core::swarm::databases::patroni::{Member, MemberService};
+use pinnace_core::text::sanitize::clean;
+
+use super::patroni::client;
+use super::{Gate, Ruled, Ruling};
+use crate::execute::run::{ChangeRun, Turn};
+
+pub(super) struct LeaderGate(pub MemberService);
+
+impl Gate for LeaderGate {
+    fn before<'a>(&'a mut self, run: &'a mut ChangeRun, turn: Turn<'a>, waited: Duration) -> Ruled<'a> {
+        Box::pin(async move {
+            let concern = Concern::WithoutLeader(turn.at);
+            if turn.direction == Direction::Back || run.progress.answered.contains(&concern) {
+                return Ok(Ruling::Pass);
+            }
+            let (leader, name) = (&self.0, clean(&self.0.member));
+            let state = match client(run, turn.at, std::slice::from_ref(leader)).await?.survey(Effort::Ask).await {
+                Ok(survey) => match survey.find(&leader.id).map(|(_, member)| member) {
+                    Some(member) if member.is_primary() => return Ok(Ruling::Pass),
+                    member => survey.silence.clone().or(member.map(Member::describe)).unwrap_or_default(),
+                },
+                Err(fault) => fault.why(),
+            };
+            let lack = format!("{name} led last, and does not lead yet ({state})");
+            if waited < run.options.stuck {
+                return Ok(Ruling::Wait(GateWait::Cluster(lack)));
+            }
+            let text =
+                format!("{lack}: to continue starts {}, which may be promoted without the newest rows", turn.step.name);
+            Ok(Ruling::Ask(Some(concern), text))
+        })
+    }
+}

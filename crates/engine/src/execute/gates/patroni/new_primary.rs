@@ -1,0 +1,149 @@
+//! Between the switchover and the step of the old primary: the new one is watched, and a build that fails there is taken out while
+//! one member still has the good one.
+
+use std::time::Duration;
+
+use pinnace_core::change::{ChangeEventKind, Concern};
+use pinnace_core::journal::StepState;
+use pinnace_core::plan::GateWait;
+use pinnace_core::swarm::databases::Situation;
+use pinnace_core::swarm::databases::patroni::{Member, NEW_PRIMARY, PatroniCluster, Promotion, PromotionCheck};
+use pinnace_core::swarm::id::ServiceId;
+use pinnace_core::text::problem::Problem;
+
+use super::PatroniGate;
+use crate::execute::gates::Ruling;
+use crate::execute::gates::peers::fail_later;
+use crate::execute::lease::LeaseLost;
+use crate::execute::run::{ChangeRun, Turn};
+
+/// How long the way back by a switchover is tried. It needs a moment in which the failing server runs; afterwards the rollback of
+/// that member makes Patroni elect another one.
+const SWITCH_BACK: Duration = Duration::from_secs(20);
+
+#[derive(Default)]
+pub(super) struct NewPrimary {
+    state: State,
+    /// The time that the watch took, which is no time that the gate waited in vain.
+    pub watched: Duration,
+}
+
+#[derive(Default)]
+enum State {
+    #[default]
+    None,
+    Watched(Promotion),
+    Passed,
+    Failed {
+        service: ServiceId,
+        problem: Problem,
+        since: Duration,
+    },
+}
+
+impl NewPrimary {
+    pub(super) fn expect(&mut self, service: &ServiceId, now: Duration) {
+        self.state = State::Watched(Promotion::new(service.clone(), now));
+    }
+
+    /// Notes a leader that crashes while it is looked at. Between two crashes it seems to work.
+    pub(super) fn look_for_crash(&mut self, run: &mut ChangeRun, cluster: &PatroniCluster) {
+        let Some(leader) = cluster.leader().and_then(|leader| leader.service.as_ref()) else { return };
+        if !matches!(&self.state, State::Watched(promotion) if promotion.service == *leader) {
+            self.expect(leader, run.now());
+        }
+        if let State::Watched(promotion) = &mut self.state
+            && let PromotionCheck::Failed(_) = promotion.check(cluster, run.now())
+        {
+            run.progress.answered.insert(Concern::FailingPrimary(promotion.service.clone()));
+        }
+    }
+}
+
+impl PatroniGate {
+    /// Returns a ruling while the step has to wait for the new primary, and if that fails.
+    pub(super) async fn watch_new_primary(
+        &mut self,
+        run: &mut ChangeRun,
+        turn: Turn<'_>,
+        cluster: &PatroniCluster,
+        now: &Situation,
+    ) -> Result<Option<Ruling>, LeaseLost> {
+        if now.goes_back || !turn.step.tries_build() {
+            return Ok(None);
+        }
+        // Patroni may have moved the role by itself, or for an earlier owner of the change.
+        let leader = cluster.leader().and_then(|leader| leader.service.as_ref()).filter(|id| **id != self.rule.service);
+        if let (State::None, Some(leader)) = (&self.new_primary.state, leader)
+            && (now.has_switched || now.passed.contains(leader))
+        {
+            self.new_primary.expect(leader, run.now());
+        }
+        if let State::Watched(promotion) = &mut self.new_primary.state {
+            let service = promotion.service.clone();
+            let member = cluster.member(&service).map(|member| member.title.clone()).unwrap_or_default();
+            match promotion.check(cluster, run.now()) {
+                PromotionCheck::Watching => {
+                    return Ok(Some(Ruling::Wait(GateWait::NewPrimary { member, time: NEW_PRIMARY })));
+                }
+                PromotionCheck::Passed => self.new_primary = NewPrimary { state: State::Passed, watched: NEW_PRIMARY },
+                PromotionCheck::Failed(what) => {
+                    let problem = self.take_build_out(run, (&service, &member), what).await?;
+                    self.new_primary.state = State::Failed { service, problem, since: run.now() };
+                }
+            }
+        }
+        let State::Failed { service, problem, since } = &self.new_primary.state else { return Ok(None) };
+        let own = cluster.member(&self.rule.service);
+        let leads_again = own.is_some_and(Member::is_primary);
+        if !leads_again && run.now() < *since + SWITCH_BACK {
+            let leader = cluster.leader().filter(|leader| !leader.is(&self.rule.service));
+            if let Some((leader, own)) = leader.and_then(Member::named).zip(own.and_then(Member::named)) {
+                self.switch_over(run, turn.at, [&leader, &own], true).await?;
+            }
+            return Ok(Some(Ruling::Wait(GateWait::Cluster(format!("{}; switching back", problem.why)))));
+        }
+        let note = if leads_again {
+            "it is the primary again, and keeps its build"
+        } else {
+            "no switchover back to it succeeded"
+        };
+        run.note(turn.at, note.to_owned());
+        Ok(Some(match self.peers(run).step_of(service).filter(|at| run.state_of(*at) == StepState::Failed) {
+            Some(unit) => {
+                run.emit(ChangeEventKind::Preferred { unit });
+                Ruling::Yield
+            }
+            None => Ruling::Fail(
+                Problem { hint: "roll the updated members back".to_owned(), ..problem.clone() }.causing("not started"),
+            ),
+        }))
+    }
+
+    /// Fails the step of a member that does not work as the primary, and those that gave others the same build. Returns the failure.
+    pub(super) async fn take_build_out(
+        &self,
+        run: &mut ChangeRun,
+        (service, member): (&ServiceId, &str),
+        what: &str,
+    ) -> Result<Problem, LeaseLost> {
+        let problem = Problem::new(
+            format!("{member} failed as the primary: {what}"),
+            "`l` (`pinnace logs`) shows what its server says",
+        );
+        let (peers, record) = (self.peers(run), run.record.clone());
+        let build = |at: usize| record.plan.steps[at].image().map(|image| &image.to);
+        let Some(first) = peers.step_of(service).filter(|at| run.state_of(*at) == StepState::Done) else {
+            return Ok(problem);
+        };
+        run.progress.answered.insert(Concern::FailingPrimary(service.clone()));
+        fail_later(run, first, problem.clone()).await?;
+        for (at, _) in peers.0 {
+            if run.state_of(at) == StepState::Done && build(at) == build(first) {
+                let why = format!("it has the build with which {member} failed as the primary");
+                fail_later(run, at, Problem::new(why, format!("look at the logs of {member}"))).await?;
+            }
+        }
+        Ok(problem)
+    }
+}

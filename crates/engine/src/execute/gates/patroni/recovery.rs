@@ -1,0 +1,164 @@
+//! After the step of a member: the wait until it replicates again.
+
+use std::time::Duration;
+
+use pinnace_core::change::{Concern, Verdict};
+use pinnace_core::plan::GateWait;
+use pinnace_core::swarm::TaskState;
+use pinnace_core::swarm::databases::patroni::{MemberCheck, PatroniCluster};
+use pinnace_core::text::problem::Problem;
+use pinnace_core::time::span;
+
+use super::PatroniGate;
+use crate::execute::drivers::spec_edit::watch::Watch;
+use crate::execute::gates::peers::goes_back;
+use crate::execute::gates::{AGAIN, Ruling, Sight};
+use crate::execute::lease::LeaseLost;
+use crate::execute::run::ChangeRun;
+
+/// The time after which a replica that receives all and does not gain on the primary is taken for a delayed one.
+const NO_GAIN: Duration = Duration::from_secs(15);
+/// In how many readings the holder of the lock has to be without a server that takes writes. After a switchover it is for a moment.
+const FAILING: u32 = 3;
+
+/// How far a restarted member has come.
+#[derive(Default)]
+pub(super) struct Recovery {
+    /// Since when it makes no progress: it has the limit once to start, and once more to catch up.
+    since: Option<Duration>,
+    /// The primary's position at the last look.
+    mark: Option<u64>,
+    /// The least that it was behind. Only to lessen that is progress: a replica that replays slower than the primary writes moves too.
+    least_lag: Option<u64>,
+    /// The time of the last look, and what was missing then.
+    looked: Option<Duration>,
+    lack: Problem,
+    /// The readings in which the leader failed.
+    failing_leader: u32,
+    is_over: bool,
+}
+
+impl PatroniGate {
+    pub(super) async fn await_recovery(
+        &mut self,
+        run: &mut ChangeRun,
+        watch: &mut Watch<'_>,
+        sight: &Sight<'_>,
+    ) -> Result<Ruling, LeaseLost> {
+        let has_started = sight.look.tasks.iter().any(|task| {
+            task.desired == TaskState::Running
+                && matches!(task.state, TaskState::Starting | TaskState::Running)
+                && sight.look.is_fresh(task)
+        });
+        if watch.turn.step.image().is_none() || !has_started || self.recovery.is_over {
+            return Ok(Ruling::Pass);
+        }
+        let now = run.now();
+        let (lack, ruling) = match &sight.verdict {
+            // The member is not asked while the engine watches its running task. On the way back there is nothing better to
+            // return to, so a slow start is waited for like that of any service.
+            Verdict::Pending(wait)
+                if !wait.is_stuck() && (!watch.up.value.is_empty() || goes_back(run, watch.turn)) =>
+            {
+                self.recovery.since = None;
+                return Ok(Ruling::Pass);
+            }
+            Verdict::Pending(wait) => {
+                (Problem::new(wait.to_string(), "`l` (`pinnace logs`) shows what its server says"), Ruling::Pass)
+            }
+            Verdict::Converged => {
+                if self.recovery.looked.is_none() {
+                    self.recovery.since = None;
+                }
+                if self.recovery.looked.is_none_or(|last| now >= last + AGAIN)
+                    && let Some(end) = self.look(run, watch).await?
+                {
+                    self.recovery.is_over = true;
+                    return Ok(end);
+                }
+                (self.recovery.lack.clone(), Ruling::Wait(GateWait::Cluster(self.recovery.lack.why.clone())))
+            }
+            _ => return Ok(Ruling::Pass),
+        };
+        if now.saturating_sub(*self.recovery.since.get_or_insert(now)) < run.options.stuck {
+            return Ok(ruling);
+        }
+        Ok(Ruling::Fail(lack.causing(&format!("its gate failed after {}", span(run.options.stuck)))))
+    }
+
+    /// Looks at a restarted member once. Returns the end of the wait, or remembers what it lacks.
+    async fn look(&mut self, run: &mut ChangeRun, watch: &mut Watch<'_>) -> Result<Option<Ruling>, LeaseLost> {
+        let is_waived = self.rule.is_blind || run.progress.answered.contains(&Concern::WithoutPatroni(watch.turn.at));
+        match self.survey(run, watch.turn.at).await? {
+            Err(_) if is_waived => {
+                watch.note(run, "its replication was not checked: Patroni cannot be reached".to_owned());
+                return Ok(Some(Ruling::Pass));
+            }
+            Err(why) => {
+                self.recovery.lack = Problem::new(
+                    format!("Patroni cannot be reached: {why}"),
+                    "`l` (`pinnace logs`) shows what it says",
+                );
+            }
+            Ok((cluster, source)) => {
+                match cluster.gate(&self.rule.service, self.recovery.mark) {
+                    MemberCheck::Waits(lack) => self.recovery.lack = lack,
+                    MemberCheck::Passed(proof) => {
+                        watch.settle = Duration::ZERO;
+                        watch.note(run, format!("{proof} (asked by {})", source.label()));
+                        return Ok(Some(Ruling::Pass));
+                    }
+                }
+                if let Some(end) = self.behind_failing_leader(run, watch, &cluster).await? {
+                    return Ok(Some(end));
+                }
+                self.note_progress(run, &cluster);
+            }
+        }
+        self.recovery.looked = Some(run.now());
+        Ok(None)
+    }
+
+    fn note_progress(&mut self, run: &mut ChangeRun, cluster: &PatroniCluster) {
+        let recovery = &mut self.recovery;
+        let mark = std::mem::replace(&mut recovery.mark, cluster.primary().and_then(|primary| primary.position));
+        let Some(member) = cluster.member(&self.rule.service).filter(|member| member.streams == Some(true)) else {
+            return;
+        };
+        let no_gain = NO_GAIN.min(run.options.stuck / 2);
+        if member.lag.is_some_and(|lag| recovery.least_lag.is_none_or(|least| lag < least)) {
+            (recovery.least_lag, recovery.since) = (member.lag, None);
+        } else if mark.is_some()
+            && member.received >= mark
+            && recovery.since.is_some_and(|since| run.now() >= since + no_gain)
+        {
+            run.progress.answered.insert(Concern::DelayedReplica(self.rule.service.clone()));
+        }
+    }
+
+    /// Ends the wait of a member that cannot replicate because the leader fails, if this change has to do with that leader.
+    async fn behind_failing_leader(
+        &mut self,
+        run: &mut ChangeRun,
+        watch: &mut Watch<'_>,
+        cluster: &PatroniCluster,
+    ) -> Result<Option<Ruling>, LeaseLost> {
+        if cluster.leader().is_some_and(|leader| !leader.is(&self.rule.service)) {
+            self.new_primary.look_for_crash(run, cluster);
+        }
+        let leader = cluster.failing_leader().and_then(|leader| Some((leader.service.as_ref()?, &leader.title)));
+        self.recovery.failing_leader += u32::from(leader.is_some());
+        let Some((service, name)) = leader.filter(|_| self.recovery.failing_leader >= FAILING) else { return Ok(None) };
+        let now = self.peers(run).situation(run, watch.turn);
+        if now.goes_back && now.waiting.contains(service) {
+            watch.settle = Duration::ZERO;
+            watch.note(run, format!("its replication was not checked: the primary {name} fails, and goes back next"));
+            return Ok(Some(Ruling::Pass));
+        }
+        if !now.goes_back && now.passed.contains(service) {
+            let problem = self.take_build_out(run, (service, name), "it takes no writes").await?;
+            return Ok(Some(Ruling::Fail(problem.causing("it cannot replicate"))));
+        }
+        Ok(None)
+    }
+}

@@ -1,0 +1,192 @@
+//! The gate of a member with the label `pinnace.ready`: all others pass its command before it stops, and it does so afterwards.
+
+use std::time::Duration;
+
+use pinnace_core::change::{ChangeEventKind, Concern, Verdict};
+use pinnace_core::journal::{Direction, StepState};
+use pinnace_core::plan::finding::Code;
+use pinnace_core::plan::{GateWait, Step};
+use pinnace_core::swarm::databases::labelled::{Clearance, CommandAnswer, LabelledMember};
+use pinnace_core::swarm::id::ServiceId;
+use pinnace_core::swarm::safety_labels::READY_LABEL;
+use pinnace_core::text::problem::Problem;
+use pinnace_core::time::span;
+
+use super::peers::{FIRST_PATIENCE, Peers, asking_in_rollback, fail_later};
+use super::{AGAIN, Gate, Ruled, Ruling, Sight};
+use crate::docker::Job;
+use crate::execute::drivers::spec_edit::watch::Watch;
+use crate::execute::lease::LeaseLost;
+use crate::execute::run::{ChangeRun, Turn};
+
+const LOGS: &str = "`l` (`pinnace logs`) shows what its server says";
+
+type Answers = Vec<(ServiceId, CommandAnswer)>;
+
+pub(super) struct ReadyGate {
+    rule: LabelledMember,
+    /// Before the step: the members that lack at the last reading, and since when it is the same ones.
+    lacking: (Vec<ServiceId>, Duration),
+    /// After the step: since when its task has converged, and the last answer with its time.
+    converged: Option<Duration>,
+    last: Option<(Duration, CommandAnswer)>,
+    /// Set once nothing can be proven of the member.
+    is_waived: bool,
+}
+
+/// Runs the command in a label for some members; `None` if the label is gone.
+pub(super) async fn ask(
+    run: &mut ChangeRun,
+    command: (&LabelledMember, &str),
+    asked: &[ServiceId],
+) -> Result<Option<Answers>, LeaseLost> {
+    let job = Job { name: run.announce_job("member").await?, change: run.record.change.to_string(), ..Job::default() };
+    let answers = run.cluster.docker.ask_members(command, asked, &job).await;
+    let answers = answers.unwrap_or_else(|fault| Some(vec![CommandAnswer::NotAsked(fault.why()); asked.len()]));
+    Ok(answers.map(|answers| asked.iter().cloned().zip(answers).collect()))
+}
+
+impl Gate for ReadyGate {
+    fn before<'a>(&'a mut self, run: &'a mut ChangeRun, turn: Turn<'a>, waited: Duration) -> Ruled<'a> {
+        Box::pin(async move {
+            // What is activated or started again stops nothing.
+            if turn.direction == Direction::Back && turn.step.image().is_none() {
+                return Ok(Ruling::Pass);
+            }
+            let ruling = self.clear_way(run, turn, waited).await?;
+            Ok(asking_in_rollback(run, turn, ruling))
+        })
+    }
+
+    /// The member is asked until the step has settled. A failure makes the step wait, which begins that time anew.
+    fn after<'a>(
+        &'a mut self,
+        run: &'a mut ChangeRun,
+        watch: &'a mut Watch<'_>,
+        sight: &'a mut Sight<'_>,
+    ) -> Ruled<'a> {
+        Box::pin(async move {
+            let turn = watch.turn;
+            if turn.step.image().is_none()
+                || sight.verdict != Verdict::Converged
+                || watch.up.value.is_empty()
+                || self.is_waived
+            {
+                return Ok(Ruling::Pass);
+            }
+            let since = *self.converged.get_or_insert(run.now());
+            let is_due = self.last.as_ref().is_none_or(|(at, _)| run.now() >= *at + AGAIN);
+            if is_due {
+                let answers = ask(run, (&self.rule, READY_LABEL), std::slice::from_ref(&self.rule.service)).await?;
+                self.last = answers.and_then(|mut answers| answers.pop()).map(|(_, answer)| (run.now(), answer));
+                self.is_waived = self.last.is_none();
+            }
+            let Some((_, answer)) = self.last.clone() else { return Ok(Ruling::Pass) };
+            sight.proof.is_ready = answer.passes();
+            if answer.passes() {
+                return Ok(Ruling::Pass);
+            }
+            let (lack, waited) =
+                (self.rule.describe(READY_LABEL, &self.rule.service, &answer), run.now().saturating_sub(since));
+            if is_due && waited >= FIRST_PATIENCE.min(run.options.stuck) {
+                let is_allowed = self.rule.allows_not_whole && !answer.fails();
+                self.is_waived = is_allowed || self.is_cluster_down(run, turn).await?;
+                if self.is_waived {
+                    let why = if is_allowed { "as allowed" } else { "since no member passes yet" };
+                    watch.note(run, format!("{lack}; the change goes on, {why}"));
+                    return Ok(Ruling::Pass);
+                }
+            }
+            if waited < run.options.stuck || !is_due {
+                return Ok(Ruling::Wait(GateWait::Cluster(lack)));
+            }
+            Ok(Ruling::Fail(
+                Problem::new(lack, LOGS).causing(&format!("its gate failed after {}", span(run.options.stuck))),
+            ))
+        })
+    }
+}
+
+impl ReadyGate {
+    pub(super) fn new(rule: LabelledMember) -> Self {
+        Self { rule, lacking: (Vec::new(), Duration::ZERO), converged: None, last: None, is_waived: false }
+    }
+
+    fn peers(&self, run: &ChangeRun) -> Peers {
+        let is_other = |id: &ServiceId| self.rule.others().any(|one| one.id == *id);
+        Peers::find(run, |step: &Step| {
+            step.labelled_members().map(|rule| rule.service.clone()).filter(is_other).collect()
+        })
+    }
+
+    async fn clear_way(&mut self, run: &mut ChangeRun, turn: Turn<'_>, waited: Duration) -> Result<Ruling, LeaseLost> {
+        if self.rule.others().next().is_none() {
+            return Ok(Ruling::Pass);
+        }
+        let all: Vec<ServiceId> = self.rule.cluster.iter().map(|one| one.id.clone()).collect();
+        let Some(answers) = ask(run, (&self.rule, READY_LABEL), &all).await? else { return Ok(Ruling::Pass) };
+        let lacking = answers.iter().filter(|(_, answer)| !answer.passes()).map(|(id, _)| id.clone()).collect();
+        if self.lacking.0 != lacking {
+            self.lacking = (lacking, waited);
+        }
+        let (peers, first_patience) = (self.peers(run), FIRST_PATIENCE.min(run.options.stuck));
+        let mut now = peers.situation(run, turn);
+        // A member that was restarted on a broken cluster may never have passed.
+        now.passed.retain(|id| {
+            peers.step_of(id).is_some_and(|at| !run.progress.answered.contains(&Concern::BrokenCluster(at)))
+        });
+        now.has_lasted = waited >= self.lacking.1 + first_patience;
+        let is_late =
+            waited >= run.options.stuck.max(first_patience * 2) || (now.has_lasted && !peers.are_touched(run, turn));
+        // The member that has just failed goes back whatever the others do.
+        let has_failed = run.state_of(turn.at) == StepState::Failed;
+        let lack = match self.rule.clearance(&answers, &now) {
+            Clearance::Whole => return Ok(Ruling::Pass),
+            Clearance::Broken(lack) => return Ok(Self::on_broken_cluster(run, turn, &lack)),
+            Clearance::Relapsed(lack) | Clearance::Lacks(lack) if has_failed => {
+                return Ok(Self::on_broken_cluster(run, turn, &lack));
+            }
+            Clearance::First(service) => {
+                run.emit(ChangeEventKind::Preferred { unit: peers.step_of(&service).unwrap_or(turn.at) });
+                return Ok(Ruling::Yield);
+            }
+            Clearance::Relapsed(_) if is_late && !now.goes_back => {
+                for (id, answer) in answers.iter().filter(|(id, answer)| now.passed.contains(id) && !answer.passes()) {
+                    let problem = Problem::new(self.rule.describe(READY_LABEL, id, answer), LOGS);
+                    fail_later(
+                        run,
+                        peers.step_of(id).unwrap_or(turn.at),
+                        problem.causing("after it had passed its gate"),
+                    )
+                    .await?;
+                }
+                return Ok(Ruling::Yield);
+            }
+            Clearance::Relapsed(lack) | Clearance::Lacks(lack) => lack,
+        };
+        if !is_late {
+            return Ok(Ruling::Wait(GateWait::Cluster(lack)));
+        }
+        let hint = format!("mend that first; if you know better, plan again with `--allow {}`", Code::ClusterNotWhole);
+        Ok(Ruling::Fail(Problem::new(format!("the cluster is not whole: {lack}"), hint).causing("not started")))
+    }
+
+    fn on_broken_cluster(run: &mut ChangeRun, turn: Turn<'_>, lack: &str) -> Ruling {
+        run.progress.answered.insert(Concern::BrokenCluster(turn.at));
+        run.note(turn.at, format!("it stops although the cluster is not whole: {lack}"));
+        Ruling::Pass
+    }
+
+    /// Returns whether the cluster was broken before this step, and still lacks members without which none can pass.
+    async fn is_cluster_down(&self, run: &mut ChangeRun, turn: Turn<'_>) -> Result<bool, LeaseLost> {
+        let restarted = self.peers(run).situation(run, turn).passed;
+        let others: Vec<ServiceId> = self.rule.others().map(|one| one.id.clone()).collect();
+        if !run.progress.answered.contains(&Concern::BrokenCluster(turn.at))
+            || others.iter().all(|id| restarted.contains(id))
+        {
+            return Ok(false);
+        }
+        let answers = ask(run, (&self.rule, READY_LABEL), &others).await?;
+        Ok(answers.into_iter().flatten().all(|(_, answer)| answer.fails()))
+    }
+}

@@ -1,0 +1,85 @@
+//! Commands in containers, by exec or as a job: pinnace's helper, and those in the labels of a cluster's members.
+//!
+//! A member's command is `sim-ready`, `sim-ready majority`, `sim-step-down` or `exit CODE`; what follows a `#` is ignored.
+
+use serde_json::Value;
+
+use super::images::Behaviour;
+use super::model::{Nanos, SECOND, Task, TaskState};
+use super::patroni::order_in;
+use super::{ApiError, World, list};
+
+/// The time from the start of a member until it has joined.
+const JOINS: Nanos = 3 * SECOND;
+
+#[derive(Clone, Debug)]
+pub(super) enum Exec {
+    /// The body of its creation.
+    Made(Value),
+    Ended(i64),
+}
+
+impl World {
+    /// Prepares a command in a container of a node, or of the leader; returns the id of the exec.
+    pub fn create_exec(&mut self, node: Option<&str>, container: &str, order: Value) -> Result<String, ApiError> {
+        let here = node.map_or_else(|| self.nodes.values().find(|node| node.leader), |node| self.find_node(node).ok());
+        let is_it = |task: &Task| task.is_alive() && task.container.as_ref().is_some_and(|one| one.id == container);
+        if !self.tasks.values().any(|task| is_it(task) && task.node.as_ref() == here.map(|node| &node.id)) {
+            return Err(ApiError::new(404, format!("No such container: {container}")));
+        }
+        let id = self.dice.container();
+        self.execs.insert(id.clone(), Exec::Made(order));
+        Ok(id)
+    }
+
+    /// Runs an exec, once; returns its output.
+    pub fn start_exec(&mut self, id: &str) -> Option<String> {
+        let Exec::Made(order) = self.execs.get(id)?.clone() else { return None };
+        let (output, code) = self.run_command(&order["Cmd"], list(&order["Env"])).unwrap_or((String::new(), 127));
+        self.execs.insert(id.to_owned(), Exec::Ended(code));
+        Some(output)
+    }
+
+    pub fn exit_of_exec(&self, id: &str) -> Option<i64> {
+        if let Exec::Ended(code) = self.execs.get(id)? { Some(*code) } else { None }
+    }
+
+    /// Returns the output and the exit code of a command; `None` for one that the image's behaviour stands for.
+    pub(super) fn run_command(&mut self, command: &Value, variables: &[Value]) -> Option<(String, i64)> {
+        if let Some(order) = order_in(command) {
+            return Some((self.run_helper(&order), 0));
+        }
+        let Some(address) = variables.iter().find_map(|entry| entry.as_str()?.strip_prefix("PINNACE_MEMBER=")) else {
+            return Some((self.run_probe(command)?, 0));
+        };
+        let member = self.tasks.values().find(|task| super::probes::address(task).as_deref() == Some(address))?.clone();
+        let words: Vec<&str> = command[2].as_str()?.split('#').next()?.split_whitespace().collect();
+        let code = match words[..] {
+            ["sim-ready"] => i64::from(!self.has_joined(&member)),
+            ["sim-ready", "majority"] => i64::from(!self.has_joined(&member) || !self.has_majority(&member)),
+            ["sim-step-down"] => {
+                self.stepped_down.push(member.spec.name.clone());
+                0
+            }
+            ["exit", code] => code.parse().ok()?,
+            _ => 127,
+        };
+        Some((String::new(), code))
+    }
+
+    fn has_joined(&self, task: &Task) -> bool {
+        let works = match self.behaviour(task) {
+            Behaviour::WorksFor(time) => self.now < task.since + time,
+            behaviour => behaviour != Behaviour::NoStream,
+        };
+        works && task.state == TaskState::Running && task.is_wanted() && self.now >= task.since + JOINS
+    }
+
+    /// Returns whether most of the services with the same label as a task's have a task that has joined.
+    fn has_majority(&self, task: &Task) -> bool {
+        let label = &task.spec.value["Labels"]["pinnace.ready"];
+        let members = self.services.values().filter(|one| one.spec.value["Labels"]["pinnace.ready"] == *label);
+        let joined: Vec<bool> = members.map(|one| self.tasks_of(&one.id).any(|task| self.has_joined(task))).collect();
+        joined.iter().filter(|has| **has).count() > joined.len() / 2
+    }
+}

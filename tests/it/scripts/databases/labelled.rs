@@ -1,0 +1,213 @@
+//! Any cluster, by the labels `pinnace.ready` and `pinnace.step-down`.
+
+use super::*;
+use crate::support::sample;
+
+const NAMES: [&str; 3] = ["kv_a", "kv_b", "kv_c"];
+const PASSWORD: &str = "S3CRET-MARK";
+
+/// Starts three members, each on its own node, so that an operator at `node-1` reaches one by exec and two by jobs.
+fn cluster(ready: &str, step_down: &str) -> Swarm {
+    let mut text = format!("network = ['kv_net']\n{}", nodes_and_registry(4));
+    for (tag, behaviour) in [("1", "run"), ("2", "run"), ("deaf", "no-stream"), ("leaves", "works-for:9")] {
+        let _ = writeln!(text, "[[image]]\nref = '{HUB}/etcd:{tag}'\nbehaviour = '{behaviour}'");
+    }
+    for (node, name) in (1..).zip(NAMES) {
+        let _ = writeln!(
+            text,
+            "[[service]]\nname = '{name}'\nstack = 'kv'\nimage = '{HUB}/etcd:1'\npinned = true\non_node = 'node-{node}'\n\
+            labels = {{ 'pinnace.ready' = '{ready} # {PASSWORD}', 'pinnace.step-down' = '{step_down} # {PASSWORD}' }}\n\
+            spec.TaskTemplate.Networks = [{{ Target = 'kv_net' }}]\nspec.TaskTemplate.ContainerSpec.Env = ['OWN=1']\n{}",
+            volume("/var/lib/etcd")
+        );
+    }
+    Swarm::of(&text)
+}
+
+fn usual() -> Swarm {
+    cluster("sim-ready majority", "sim-step-down")
+}
+
+async fn update(operator: &Operator, tag: &str, options: &[&str]) -> Said {
+    let pins = NAMES.map(|name| format!("--pin={name}={HUB}/etcd:{tag}"));
+    operator.run(&[&["apply", "kv", &pins[0], &pins[1], &pins[2], "--stuck", "30"], options].concat()).await
+}
+
+fn builds(swarm: &Swarm) -> [String; 3] {
+    let image = |name| swarm.sim.with(|world| world.find_service(name).unwrap().spec.image.clone());
+    NAMES.map(|name| image(name).split('@').next().unwrap().rsplit(':').next().unwrap().to_owned())
+}
+
+async fn give(swarm: &Swarm, names: &[&str], tag: &str) {
+    let image = swarm.image(&format!("etcd:{tag}")).1;
+    for name in names {
+        meddle(swarm, name, |spec| spec["TaskTemplate"]["ContainerSpec"]["Image"] = json!(image));
+    }
+    pass(60).await;
+}
+
+fn stepped_down(swarm: &Swarm) -> Vec<String> {
+    swarm.sim.with(|world| world.stepped_down.clone())
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_good_update_needs_no_acknowledgement_and_stores_no_command() {
+    use base64::Engine as _;
+    let swarm = usual();
+    let operator = swarm.at("node-1");
+    let said = update(&operator, "2", &[]).await.exit(0);
+    for text in
+        ["the others of a, b, c must pass `pinnace.ready`", "its `pinnace.step-down` runs", "`pinnace.ready` passed"]
+    {
+        says(&said, text);
+    }
+    assert_eq!(
+        (builds(&swarm), stepped_down(&swarm), jobs(&swarm).await),
+        (["2"; 3].map(String::from), NAMES.map(String::from).into(), 0)
+    );
+
+    let bodies = |path: &str| -> Vec<Value> {
+        let calls = operator.writes().into_iter().filter(|call| call.path.contains(path));
+        calls.filter_map(|call| serde_json::from_str(&call.body).ok()).collect()
+    };
+    for config in bodies("/configs") {
+        let data =
+            base64::engine::general_purpose::STANDARD.decode(config["Data"].as_str().unwrap_or_default()).unwrap();
+        assert!(!format!("{config}{}{}", String::from_utf8_lossy(&data), said.out).contains(PASSWORD));
+    }
+    let job = bodies("/services/create").pop().unwrap()["TaskTemplate"].take();
+    let variables = job["ContainerSpec"]["Env"].to_string();
+    assert!(variables.contains("OWN=1") && variables.contains("PINNACE_MEMBER=10."), "{job}");
+    assert!(job["Networks"][0].is_object() && job["ContainerSpec"]["Mounts"].is_null(), "{job}");
+    assert_eq!(operator.run(&["redeploy", "kv", "--dry-run", "--json"]).await.json()["v"], 4);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_build_that_does_not_join_or_does_not_stay_reaches_one_member() {
+    let options: [&[&str]; 3] = [&[], &["--on-failure", "continue"], &["--allow", "cluster-not-whole"]];
+    for (options, tag) in sample::pairs(options, ["deaf", "leaves"], 3) {
+        let swarm = usual();
+        let operator = swarm.at("node-1");
+        says(&update(&operator, tag, options).await.exit(1), "`pinnace.ready` of a exits with 1");
+        assert_eq!((updated(&operator), builds(&swarm)), (vec!["kv_a".to_owned(); 2], ["1"; 3].map(String::from)));
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_member_that_fails_after_its_gate_stops_the_change() {
+    let swarm = usual();
+    let operator = swarm.at("node-1");
+    says(&update(&operator, "leaves", &["--settle", "0"]).await.exit(1), "after it had passed its gate");
+    assert!(!updated(&operator).contains(&"kv_c".to_owned()), "{:?}", updated(&operator));
+    assert_eq!(builds(&swarm), ["1"; 3]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_member_outside_the_plan_has_to_pass_for_every_verb() {
+    let swarm = cluster("sim-ready", "sim-step-down");
+    give(&swarm, &["kv_c"], "deaf").await;
+    let operator = swarm.at("node-1");
+    for verb in [&["redeploy", "kv_a"][..], &["scale", "kv_b=0"], &["node", "drain", "node-2"]] {
+        says(&operator.run(&[verb, &["--ack"]].concat()).await.exit(1), "`pinnace.ready` of c exits with 1");
+    }
+    assert!(updated(&operator).is_empty() && stepped_down(&swarm).is_empty());
+    operator.run(&["scale", "kv_b=0", "--allow", "cluster-not-whole"]).await.exit(0);
+    says(&operator.run(&["redeploy", "kv_a", "--ack"]).await.exit(1), "of b has no task to run in");
+    says(&operator.run(&["scale", "kv_a=0", "--ack"]).await.exit(1), "error cluster-not-whole");
+    // Its repair does not need the member that is down.
+    operator.run(&["apply", "kv", &format!("--pin=c={HUB}/etcd:2"), "--ack"]).await.exit(0);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_member_that_cannot_be_asked_is_neither_ready_nor_broken() {
+    let operator = cluster("no-such-program", "sim-step-down").at("node-1");
+    says(&update(&operator, "2", &[]).await.exit(1), "cannot be started (exit code 127)");
+    assert!(updated(&operator).is_empty());
+    // No member has tried the image, so nothing warns of it.
+    update(&operator, "2", &["--allow", "cluster-not-whole"]).await.exit(0);
+
+    let operator = usual().filtered("node-1", |call| call.path.contains("/services/create").then_some((403, "{}")));
+    says(&update(&operator, "2", &["--no-pull-first"]).await.exit(1), "`pinnace.ready` of b cannot be run");
+    assert!(updated(&operator).is_empty());
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_error_of_a_job_does_not_quote_its_command() {
+    let swarm = usual();
+    for name in NAMES {
+        meddle(&swarm, name, |spec| {
+            spec["Labels"]["pinnace.ready"] = json!(format!(r#"["/nonexistent -a {PASSWORD}"]"#))
+        });
+    }
+    let said = swarm.at("node-1").run(&["redeploy", "kv_a"]).await.exit(1);
+    assert!(said.has("of b cannot be run") && !said.has(PASSWORD), "{said:?}");
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_step_down_that_fails_keeps_a_working_member() {
+    let swarm = cluster("sim-ready", "exit 3");
+    let operator = swarm.at("node-1");
+    says(&operator.run(&["redeploy", "kv_b"]).await.exit(1), "`pinnace.step-down` of b exits with 3");
+    assert!(updated(&operator).is_empty());
+    operator.run(&["redeploy", "kv_b", "--allow", "cluster-not-whole"]).await.exit(0);
+    give(&swarm, &["kv_b"], "deaf").await;
+    operator.run(&["apply", "kv", &format!("--pin=b={HUB}/etcd:2")]).await.exit(0);
+}
+
+#[tokio::test(start_paused = true)]
+async fn no_guard_blocks_a_repair() {
+    // The member that fails goes first.
+    let swarm = usual();
+    give(&swarm, &["kv_c"], "deaf").await;
+    let operator = swarm.at("node-1");
+    update(&operator, "2", &[]).await.exit(0);
+    assert_eq!(updated(&operator), ["kv_c", "kv_a", "kv_b"]);
+
+    // Without a majority no member can pass, whether the way is forward or back.
+    for is_rollback in [false, true] {
+        let swarm = usual();
+        give(&swarm, &NAMES, "deaf").await;
+        let operator = swarm.at("node-1");
+        let said = if is_rollback {
+            operator.run(&["rollback", "kv"]).await
+        } else {
+            update(&operator, "1", &["--ack"]).await
+        };
+        says(&said.exit(0), "since no member passes yet");
+        assert_eq!(builds(&swarm), ["1"; 3]);
+    }
+
+    let swarm = usual();
+    let operator = swarm.at("node-1");
+    for count in [0, 1] {
+        let counts = NAMES.map(|name| format!("{name}={count}"));
+        let said = operator.run(&["scale", &counts[0], &counts[1], &counts[2], "--ack"]).await.exit(0);
+        assert!(!said.has("pinnace.ready") && stepped_down(&swarm).is_empty(), "{said:?}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_repair_with_another_bad_build_does_not_end_well() {
+    let swarm = usual();
+    give(&swarm, &NAMES, "leaves").await;
+    let said = update(&swarm.at("node-1"), "deaf", &["--ack"]).await;
+    assert!(said.code != Some(0) && said.has("its gate failed"), "{said:?}");
+}
+
+#[tokio::test(start_paused = true)]
+async fn killed_at_every_write() {
+    let options = ["--settle", "0"];
+    let operator = usual().at("node-1");
+    update(&operator, "2", &options).await.exit(0);
+    for (nth, at) in sample::moments(operator.writes().len(), 19) {
+        let swarm = usual();
+        assert_eq!(update(&super::kills::killed_at(&swarm, nth, at), "2", &options).await.code, None);
+        let second = swarm.at("node-2");
+        let said = match newest_change(&second, "kv").await {
+            Some(_) => resume(&second, "kv", &["--continue"]).await,
+            None => update(&second, "2", &options).await,
+        };
+        let ended = (said.code, builds(&swarm), jobs(&swarm).await);
+        assert_eq!(ended, (Some(0), ["2"; 3].map(String::from), 0), "killed {at:?} write {nth}: {said:?}");
+    }
+}

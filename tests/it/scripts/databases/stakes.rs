@@ -1,0 +1,141 @@
+//! Every kind of stake, through every verb that stops or starts a task.
+
+use std::collections::BTreeSet;
+
+use super::*;
+
+/// The stack `x`, whose service `x_it` runs on `node-2`.
+struct Case {
+    image: &'static str,
+    /// Further keys of `x_it`.
+    keys: String,
+    /// Further keys of each of its peers.
+    peers: Vec<String>,
+    /// The finding of an update, a rollback, a redeploy, a stop, a drain, a start and `check`; empty for none.
+    wanted: [&'static str; 7],
+}
+
+const FREE: &str = "on_node = ''\n";
+const ENDS: &str = "warning data-ends";
+const STAYS: &str = "warning data-stays";
+const CODES: [&str; 5] = ["data-ends", "data-stays", "etcd-majority", "majority-lost", "writes-stop"];
+const NONE: [&str; 7] = [""; 7];
+
+fn command(words: &str) -> String {
+    format!("spec.TaskTemplate.ContainerSpec.Args = {:?}\n", words.split(' ').collect::<Vec<_>>())
+}
+
+fn label(key: &str, value: &str) -> String {
+    format!("labels = {{ 'pinnace.{key}' = '{value}' }}\n")
+}
+
+fn cases() -> Vec<Case> {
+    let case = |image, keys: &[&str], peers: &[&[&str]], wanted| Case {
+        image,
+        keys: keys.concat(),
+        peers: peers.iter().map(|keys| keys.concat()).collect(),
+        wanted,
+    };
+    let (data, down) = (&volume("/data"), "replicas = 0\n");
+    let (set, sentinel) = (&command("mongod --replSet rs"), &command("redis-server s.conf --sentinel"));
+    let ends = [ENDS, ENDS, ENDS, ENDS, ENDS, "", ENDS];
+    let stops = |finding| [finding, finding, finding, finding, finding, "", ""];
+    let primary = "warning writes-stop";
+    vec![
+        case("postgres", &[], &[], ends),
+        case("postgres", &[&volume("/backups")], &[], ends),
+        case("postgres", &[data, "spec.TaskTemplate.ContainerSpec.Env = ['PGDATA=/database']\n"], &[], ends),
+        case("redis", &[], &[&[&command("redis-server --replicaof it 6379")]], ends),
+        case("postgres", &[FREE, data], &[], [STAYS, STAYS, STAYS, "info data-stays", STAYS, STAYS, STAYS]),
+        case("app", &[FREE, data], &[], [STAYS, "info data-stays", STAYS, "info data-stays", STAYS, STAYS, STAYS]),
+        case("etcd", &[data], &[&[data], &[data, down]], stops("warning etcd-majority")),
+        case("mongo", &[data, set], &[&[data, set], &[data, set, down]], stops("warning majority-lost")),
+        case("redis", &[sentinel], &[&[sentinel], &[sentinel, down]], stops("warning majority-lost")),
+        case(
+            "mariadb",
+            &[data, &label("role", "primary")],
+            &[&[data, &label("role", "replica")]],
+            [primary, "info writes-stop", primary, primary, primary, "", ""],
+        ),
+        // The harmless ones.
+        case("app", &[FREE], &[], NONE),
+        case("redis", &[FREE], &[], NONE),
+        case("postgres", &[data, "spec.TaskTemplate.ContainerSpec.Env = ['PGDATA=/data/pg']\n"], &[], NONE),
+        case("postgres", &[FREE, &command("pg_dump -h postgres")], &[], NONE),
+        case("postgres", &[FREE, &label("data", "disposable")], &[], NONE),
+        case("postgres", &[FREE, data, &label("data", "disposable")], &[], NONE),
+        case("etcd", &[data], &[&[data], &[data]], NONE),
+        case("mariadb", &[data, &label("role", "replica")], &[&[data, &label("role", "primary")]], NONE),
+    ]
+}
+
+impl Case {
+    fn swarm(&self) -> Swarm {
+        let (mut text, image) = (nodes_and_registry(4), format!("{HUB}/{}", self.image));
+        let _ = writeln!(text, "[[image]]\nref = '{image}:a'\n[[image]]\nref = '{image}:b'");
+        let peers = self.peers.iter().zip(3..).map(|(keys, node)| (format!("x_peer-{node}"), keys, node));
+        for (name, keys, node) in peers.chain([("x_it".to_owned(), &self.keys, 2)]) {
+            let place = if keys.contains(FREE) { String::new() } else { format!("on_node = 'node-{node}'\n") };
+            let _ =
+                write!(text, "[[service]]\nname = '{name}'\nstack = 'x'\nimage = '{image}:a'\npinned = true\n{place}");
+            text.push_str(&keys.replace(FREE, ""));
+        }
+        Swarm::of(&text)
+    }
+}
+
+fn stakes(said: &Said) -> String {
+    let lines = said.out.lines().filter_map(|line| line.split(':').next());
+    let is_stake = |head: &&str| CODES.iter().any(|code| head.ends_with(code));
+    lines.filter(is_stake).map(str::trim).collect::<BTreeSet<_>>().into_iter().collect::<Vec<_>>().join(", ")
+}
+
+#[tokio::test(start_paused = true)]
+async fn no_verb_is_silent_and_no_harmless_plan_warns() {
+    let mut wrong = Vec::new();
+    for case in cases() {
+        let swarm = case.swarm();
+        let operator = swarm.at("node-1");
+        let dry = async |words: &[&str]| operator.run(&[words, &["--dry-run"]].concat()).await;
+        let pin = format!("--pin=it={HUB}/{}:b", case.image);
+        let check = operator.run(&["check", "x_it"]).await.exit(0);
+        let update = dry(&["apply", "x", &pin]).await;
+        let node = operator.run(&["redeploy", "x_it", "--dry-run", "--json"]).await.json()["units"][0]["node"].take();
+        let drain = dry(&["node", "drain", node.as_str().unwrap()]).await;
+        operator.run(&["apply", "x", &pin, "--ack"]).await.exit(0);
+        let (rollback, redeploy) = (dry(&["rollback", "x_it"]).await, dry(&["redeploy", "x_it"]).await);
+        let stop = operator.run(&["scale", "x_it=0", "--ack"]).await.exit(0);
+        let all = [update, rollback, redeploy, stop, drain, dry(&["scale", "x_it=start"]).await, check];
+        for (nth, (said, wanted)) in all.iter().zip(case.wanted).enumerate() {
+            // A task that is bound to its node is stranded by a drain.
+            let warns = |line: &str| line.starts_with("warning") && !line.contains("task-stranded");
+            if stakes(said) != wanted || (case.wanted == NONE && said.out.lines().any(warns)) {
+                wrong.push(format!(
+                    "{} {:?}, verb {nth}: not `{wanted}` in\n{}{}",
+                    case.image, case.keys, said.out, said.err
+                ));
+            }
+        }
+    }
+    assert!(wrong.is_empty(), "{}", wrong.join("\n"));
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_hints_end_their_warnings() {
+    let free = |keys: String| Case { image: "postgres", keys: keys + FREE, peers: Vec::new(), wanted: NONE }.swarm();
+    let swarm = free(volume("/data"));
+    let operator = swarm.at("node-1");
+    operator.run(&["scale", "x_it=0"]).await.exit(0);
+    let said = operator.run(&["scale", "x_it=start"]).await.exit(3);
+    let rule = said.out.split_once("--constraint-add ").unwrap().1.split(' ').next().unwrap().to_owned();
+    says(&said, &format!("which stays on {}", rule.strip_prefix("node.hostname==").unwrap()));
+    meddle(&swarm, "x_it", |spec| spec["TaskTemplate"]["Placement"]["Constraints"] = json!([rule]));
+    operator.run(&["scale", "x_it=start"]).await.exit(0);
+
+    let swarm = free(String::new());
+    says(&swarm.at("node-1").run(&["redeploy", "x_it"]).await.exit(3), "--label-add pinnace.data=disposable x_it");
+    meddle(&swarm, "x_it", |spec| spec["Labels"]["pinnace.data"] = json!("dispensable"));
+    says(&swarm.at("node-1").run(&["redeploy", "x_it"]).await.exit(3), "warning label-ignored");
+    meddle(&swarm, "x_it", |spec| spec["Labels"]["pinnace.data"] = json!("disposable"));
+    swarm.at("node-1").run(&["redeploy", "x_it"]).await.exit(0);
+}
