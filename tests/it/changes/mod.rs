@@ -1,6 +1,7 @@
 //! Changes on a real swarm.
 
 mod careful;
+mod clusters;
 mod custom_images;
 mod drains;
 mod failures;

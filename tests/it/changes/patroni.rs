@@ -120,6 +120,38 @@ fn patroni_4_by_jobs_with_a_password_and_no_health_check() {
     stack.refuses(&lab, "no-start");
 }
 
+#[test]
+#[ignore = "belongs to `tests/run patroni`"]
+fn a_build_that_dies_once_promoted_never_reaches_the_old_primary() {
+    let lab = Lab::get();
+    let stack = Stack::up(&lab, &[]);
+    stack.tool("lead", &["1"]);
+    let proxy = Proxy::watching(&lab.socket(1));
+    let said = stack.apply(&Program::new(&proxy.socket()), "dies-promoted").end().exit(1);
+    let writes = proxy.writes();
+    let touched: Vec<&str> = writes.iter().filter_map(Call::service).collect();
+    let members: std::collections::BTreeSet<_> = touched.iter().collect();
+    assert!(said.has("failed as the primary") && (touched.len(), members.len()) == (4, 2), "{touched:?}\n{said:#?}");
+    stack.tool("whole", &[]);
+}
+
+#[test]
+#[ignore = "belongs to `tests/run patroni`"]
+fn a_cluster_that_is_stopped_and_started_loses_no_row() {
+    let lab = Lab::get();
+    let stack = Stack::up(&lab, &[]);
+    stack.tool("lead", &["3"]);
+    stack.tool("write", &[]);
+    let scale = |to: &str, more: &[&str]| {
+        let counts = [1, 2, 3].map(|member| format!("{}_pg-{member}={to}", stack.name));
+        lab.program(1).run(&[&["scale", &counts[0], &counts[1], &counts[2]], more].concat()).exit(0)
+    };
+    scale("0", &["--ack"]);
+    let said = scale("start", &[]);
+    stack.tool("whole", &[]);
+    assert_eq!([&stack.tool("count", &[])["lost"], &stack.tool("state", &[])["primary"]], [0, 3], "{said:#?}");
+}
+
 /// The program is killed after the update of each member, and after it has sent the job that switches over.
 #[test]
 #[ignore = "belongs to `tests/run patroni`"]
