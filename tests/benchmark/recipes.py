@@ -31,7 +31,7 @@ def rows(kind: str, title: str, limit: float | None) -> list[object]:
     try:
         images = tool("up", kind)
         docker = [["docker", "service", "update", "-q", "--image", images["v2"], f"{stack}_{kind}-{member}"] for member in MEMBERS]
-        pinnace = [[OPTIONS.program, "apply", stack, *(f"--pin={kind}-{member}={images['v1']}" for member in MEMBERS)]]
+        pinnace = [[OPTIONS.program, "apply", stack, "--ack", *(f"--pin={kind}-{member}={images['v1']}" for member in MEMBERS)]]
         turns = [(measure(kind, docker), measure(kind, pinnace)) for _ in range(min(OPTIONS.turns, 3))]
     finally:
         tool("down", kind)
@@ -48,6 +48,6 @@ def rows(kind: str, title: str, limit: float | None) -> list[object]:
                 ratio_of(seconds, seconds_rival))]
 
 
-def clusters() -> list[object]:
+def recipes() -> list[object]:
     """Updates of three members under ten writes a second, with the manual's labels; Docker takes them one after another."""
     return rows("etcd", "etcd", None) + rows("redis", "Redis with Sentinel", 0.5)
