@@ -136,7 +136,7 @@ async fn the_error_of_a_job_does_not_quote_its_command() {
     let swarm = usual();
     for name in NAMES {
         meddle(&swarm, name, |spec| {
-            spec["Labels"]["pinnace.ready"] = json!(format!(r#"["/nonexistent -a {PASSWORD}"]"#))
+            spec["Labels"]["pinnace.ready"] = json!(format!(r#"["/nonexistent -a {PASSWORD}"]"#));
         });
     }
     let said = swarm.at("node-1").run(&["redeploy", "kv_a"]).await.exit(1);
