@@ -28,7 +28,7 @@ impl ChangeRecord {
             extra.insert(POLICY.to_owned(), json!(policy));
         }
         if policy.is_binding(&plan.group) {
-            plan.use_format(GATED_VERSION);
+            plan.use_format(plan.v.max(GATED_VERSION));
         }
         Self { v: plan.v, change, plan, extra }
     }
