@@ -1,6 +1,10 @@
 //! The command line, parsed by clap; the doc comments of arguments are their help texts.
 
+mod deploy;
+
 use std::path::PathBuf;
+
+pub use deploy::{DeployArgs, ProposalArgs, SetArgs, WaitArgs};
 
 use super::help;
 use clap::{Arg, Command, CommandFactory as _, FromArgMatches as _, Parser, Subcommand, ValueEnum};
@@ -167,6 +171,17 @@ pub struct PlanArgs {
     /// Complete spec of that database (JSON), for the secrets and limits that the control plane does not give back
     #[arg(long, value_name = "FILE", value_parser = real_file)]
     pub spec: Option<PathBuf>,
+    /// Update independent services together; members of a database still go one at a time
+    #[arg(long, conflicts_with = "order")]
+    pub parallel: bool,
+    #[command(flatten)]
+    pub care: CareArgs,
+}
+
+/// The precautions of a plan.
+#[derive(Clone, Debug, Default, PartialEq, Eq, clap::Args)]
+#[command(next_help_heading = "Plan")]
+pub struct CareArgs {
     /// Let all nodes that may get a task pull the image before any task stops; the default for databases
     #[arg(long)]
     pub pull_first: bool,
@@ -228,8 +243,8 @@ fn hold_time(text: &str) -> Result<u64, String> {
     Some(parse_seconds(text)?).filter(|seconds| *seconds <= 86_400).ok_or_else(|| "that is more than a day".to_owned())
 }
 
-impl PlanArgs {
-    pub fn care(&self) -> CareOptions {
+impl CareArgs {
+    pub fn options(&self) -> CareOptions {
         let pull_first = (self.pull_first || self.no_pull_first).then_some(self.pull_first);
         CareOptions { pull_first, canary: self.canary, canary_for: self.canary_for, probe: self.probe.clone() }
     }
@@ -252,7 +267,7 @@ pub enum OnFailureArg {
 }
 
 /// The acknowledgements that are given in advance.
-#[derive(Clone, Debug, clap::Args)]
+#[derive(Clone, Debug, Default, clap::Args)]
 #[command(next_help_heading = "Apply")]
 pub struct AckArgs {
     /// Acknowledge the warnings of the plan
@@ -267,7 +282,7 @@ pub struct AckArgs {
 }
 
 /// Options for applying a plan.
-#[derive(Clone, Debug, clap::Args)]
+#[derive(Clone, Debug, Default, clap::Args)]
 #[command(next_help_heading = "Apply")]
 pub struct SharedApplyArgs {
     #[command(flatten)]
@@ -421,6 +436,15 @@ pub enum Verb {
         #[arg(long, help_heading = "Output")]
         json: bool,
     },
+    /// Deploy a stack file: show the difference, wait until it works, and go back if it does not
+    #[command(after_help = help::DEPLOY)]
+    Deploy(DeployArgs),
+    /// Wait until a deploy by another tool works; exit code 1 and the cause if it does not
+    #[command(after_help = help::WAIT)]
+    Wait(WaitArgs),
+    /// Change variables or limits of a service
+    #[command(after_help = help::SET)]
+    Set(SetArgs),
     /// Roll back to what worked before
     #[command(after_help = help::ROLLBACK)]
     Rollback {

@@ -67,6 +67,24 @@ Examples:
   pinnace apply storefront --pin n1=ghcr.io/acme/postgres:17.9 --ack
   pinnace apply plan.json --reason \"ticket 4711\"
   pinnace apply web --unpin api --on-failure stop";
+pub(super) const DEPLOY: &str = "\
+Examples:
+  pinnace deploy shop --stack-file stack.yml --dry-run    show the difference
+  pinnace deploy shop --stack-file stack.yml              exit code 1 if it failed and went back
+  pinnace deploy shop -f stack.yml -f prod.yml --prune --with-registry-auth --ack";
+
+pub(super) const WAIT: &str = "\
+Examples:
+  docker stack deploy -c stack.yml shop && pinnace wait shop
+  pinnace wait shop --timeout 5m --rollback";
+
+pub(super) const SET: &str = "\
+Examples:
+  pinnace set shop_api --limit-memory 512M
+  pinnace set shop_api --env-add LOG_LEVEL=debug --env-rm FEATURE_X
+  pinnace set shop_api --env-add DB_URL      take the value from your environment
+  pinnace rollback shop_api                  undo it";
+
 pub(super) const ROLLBACK: &str = "\
 Examples:
   pinnace rollback storefront/n1            undo what changed since it last worked

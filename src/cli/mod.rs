@@ -167,6 +167,9 @@ async fn verb(cli: &CliContext, verb: Verb) -> Result<Exit, Failure> {
             Box::pin(apply::towards(cli, &target, &args, RollbackOptions::default(), goal)).await
         }
         Verb::Node { verb } => Box::pin(node::run(cli, &verb)).await,
+        Verb::Deploy(args) => Box::pin(change::deploy::deploy(cli, &args)).await,
+        Verb::Set(args) => Box::pin(change::deploy::set(cli, &args)).await,
+        Verb::Wait(args) => Box::pin(change::wait::run(cli, &args)).await,
         Verb::Scale(args) => Box::pin(scale::run(cli, &args)).await,
         Verb::Resume { change, choice, apply: how, json } => {
             Box::pin(resume::run(cli, &change, &choice, &how, json)).await

@@ -64,7 +64,7 @@ def lead(stack: str, member: int) -> None:
 
 
 def up(stack: str, options: argparse.Namespace) -> dict[str, str]:
-    """Deploys build v1; returns the references of all builds."""
+    """Deploys build v1; returns the references of all builds, and the stack file."""
     images = {build: push("patroni4-postgres" if options.patroni_4 else "patroni-postgres", build, options.patroni_4) for build in BUILDS}
 
     def service(name: str, node: int) -> dict[str, Any]:
@@ -95,7 +95,7 @@ def up(stack: str, options: argparse.Namespace) -> dict[str, str]:
     docker("stack", "deploy", "-c", "-", stack, given=json.dumps(file))
     whole(stack)
     wait_for("running tasks", lambda: set(docker("stack", "services", "--format", "{{.Replicas}}", stack).split()) == {"1/1"})
-    return images
+    return {**images, "file": json.dumps(file)}
 
 
 def write(stack: str) -> None:

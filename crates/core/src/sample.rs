@@ -70,6 +70,7 @@ pub fn service(name: &str, image: &str) -> Service {
         constraints: Vec::new(),
         needs: TaskNeeds::default(),
         memory_limit: None,
+        rollback_config: None,
         policy: UpdatePolicy::default(),
         restart: RestartCondition::Any,
         restart_delay: Duration::from_secs(5),

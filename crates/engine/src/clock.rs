@@ -56,7 +56,7 @@ impl Clock {
     }
 
     /// Returns the time since boot, or since this clock began, including suspension.
-    pub(crate) fn boottime(&self) -> Duration {
+    pub fn boottime(&self) -> Duration {
         match self {
             Self::Machine => boottime(),
             Self::Tokio { began, .. } => began.elapsed(),

@@ -36,17 +36,25 @@ fn address<'a>(container: &'a Container, nodes: &'a [Node]) -> Option<&'a str> {
 }
 
 impl Cluster {
-    /// Asks all running tasks of a service outside a change; a job gets `image`. `Err` says why they did not pass.
-    pub async fn probe_service(&self, probe: &Probe, service: &ServiceId, image: &str) -> Result<(), String> {
+    /// Asks all running tasks of a service outside a change; a job gets `image`. Returns the clearest wrong answer, if there is one.
+    pub async fn probe_service(
+        &self,
+        probe: &Probe,
+        service: &ServiceId,
+        image: &str,
+    ) -> Result<Option<ProbeAnswer>, String> {
         let tasks = self.docker.tasks_of(service).await.map_err(|fault| fault.why())?;
         let running = tasks.into_iter().filter(|task| task.desired == TaskState::Running && task.state == task.desired);
         let tasks: Vec<String> = running.map(|task| task.id).collect();
+        if tasks.is_empty() {
+            return Ok(None);
+        }
         let change = self.docker.process().new_change().to_string();
         let job =
             Job { name: format!("pinnace-{change}-probe"), change, image: Some(image.to_owned()), ..Job::default() };
         let answers =
             self.probe(probe, (service, &tasks), job).await.map_err(|why| format!("it cannot be asked: {why}"))?;
-        answers.into_iter().find(|answer| !answer.passes()).map_or(Ok(()), |answer| Err(answer.to_string()))
+        Ok(answers.into_iter().filter(|answer| !answer.passes()).min())
     }
 
     /// Asks these tasks of a service, at their nodes if all answer there, else from `job`. `Err` holds why that is not possible.

@@ -8,16 +8,16 @@ use tokio::sync::mpsc;
 
 use super::planning::{self, PlanWithInput};
 use crate::cli::args::{OnFailureArg, PlanApplyArgs, PlanArgs, SharedApplyArgs};
-use crate::cli::connect::cluster_guard::{admit_change, consent};
+use crate::cli::connect::cluster_guard::{admit_change, admit_journal_write, consent};
 use crate::cli::connect::session::{CliContext, Session};
 use crate::cli::live::diagnoses;
-use crate::cli::{Exit, Failure, usage};
+use crate::cli::{Exit, Failure, trouble, usage};
 use crate::out::Out;
 use pinnace_core::change::admission::{Admitted, Need};
 use pinnace_core::change::{ExecutionPolicy, OnFailure, OperatorCommand, PolicyChoice, Progress, SentCommand};
 use pinnace_core::journal::ChangeState;
 use pinnace_core::plan::finding::Severity;
-use pinnace_core::plan::{Goal, Plan, PlanKind, PlanOptions, RollbackOptions, Scope, Step, Target};
+use pinnace_core::plan::{Goal, ObjectStep, Plan, PlanKind, PlanOptions, RollbackOptions, Scope, Step, Target};
 use pinnace_core::settings::default_policy;
 use pinnace_core::swarm::world::World;
 use pinnace_core::swarm::{GroupKey, selector};
@@ -97,15 +97,24 @@ pub async fn show_or_apply(
         plan_text::print(&session.out, plan, planning::settle(session, how.settle), session.is_verbose);
     }
     let done = if plan.leaves_service_down() { Exit::Trouble } else { Exit::Done };
-    if plan.has_nothing_to_do() && plan.count(Severity::Error) == 0 {
-        if json {
-            session.out.json(&json!({ "plan": plan, "outcome": "nothing-to-do" }));
+    let secrets = if let Goal::Deploy { proposal, .. } = &drawn.goal { &proposal.kept_secrets[..] } else { &[] };
+    let admitted = async {
+        let is_idle = plan.has_nothing_to_do() && plan.count(Severity::Error) == 0;
+        let admitted = if is_idle { None } else { Some(admit_change(session, drawn.request(), how).await?) };
+        if is_idle && !secrets.is_empty() {
+            admit_journal_write(session, how.ack.cluster.as_deref()).await?;
         }
-        return Ok(done);
-    }
-    match admit_change(session, drawn.request(), how).await {
-        Ok(admitted) => {
-            follow(session, admitted, how, json).await.map(|exit| if exit == Exit::Done { done } else { exit })
+        compare_secrets(session, secrets).await.map(|()| admitted)
+    };
+    match admitted.await {
+        Ok(None) => {
+            if json {
+                session.out.json(&json!({ "plan": plan, "outcome": "nothing-to-do" }));
+            }
+            Ok(done)
+        }
+        Ok(Some(admitted)) => {
+            follow(session, admitted, how, false, json).await.map(|exit| if exit == Exit::Done { done } else { exit })
         }
         Err(refusal) => {
             let exit = refusal.report(&session.out);
@@ -117,6 +126,21 @@ pub async fn show_or_apply(
     }
 }
 
+/// Refuses a deploy whose secrets have other content than those of the same names in the swarm.
+pub(super) async fn compare_secrets(session: &Session, names: &[String]) -> Result<(), Failure> {
+    for name in names {
+        match session.cluster.docker.compare_secret(name).await {
+            Err(fault) if fault.status() == Some(400) => {
+                let message =
+                    format!("not started: the secret {name} has other content in the swarm, which never changes one");
+                return Err(trouble(message, "give the new content a new `name` in the file"));
+            }
+            compared => compared?,
+        }
+    }
+    Ok(())
+}
+
 pub fn not_taken_over(change: &str, refusal: TakeoverRefusal) -> Failure {
     if let TakeoverRefusal::Fault(fault) = refusal {
         return fault.into();
@@ -126,7 +150,13 @@ pub fn not_taken_over(change: &str, refusal: TakeoverRefusal) -> Failure {
 }
 
 /// Applies a change and prints its events. A signal lets the current step finish and detaches the change.
-pub async fn follow(session: &Session, admitted: Admitted, how: &SharedApplyArgs, json: bool) -> Result<Exit, Failure> {
+pub async fn follow(
+    session: &Session,
+    admitted: Admitted,
+    how: &SharedApplyArgs,
+    is_rerun: bool,
+    json: bool,
+) -> Result<Exit, Failure> {
     let (change, plan) = (change_id(session.cluster.docker.process(), &admitted), &admitted.plan().clone());
     let start = ExecutionStart::prepare(&session.cluster, admitted, change.clone(), |_| false).await;
     let start = start.map_err(|refusal| not_taken_over(&change, refusal))?;
@@ -139,6 +169,7 @@ pub async fn follow(session: &Session, admitted: Admitted, how: &SharedApplyArgs
     let mode = ExecutionPolicy { step: how.step, ..default_policy(&plan.group, false) };
     let chosen = PolicyChoice { on_failure, settle_seconds: how.settle, stuck_seconds: how.stuck };
     let options = ExecuteOptions::new(session.cluster.docker.process(), &session.config.settings, mode).with(chosen);
+    let options = ExecuteOptions { is_rerun, ..options };
     session.warn_of_the_journal();
     let (orders, inbox) = mpsc::unbounded_channel();
     let (send, mut events) = mpsc::unbounded_channel();
@@ -159,7 +190,9 @@ pub async fn follow(session: &Session, admitted: Admitted, how: &SharedApplyArgs
         hint: "run `pinnace history` for its state, and `pinnace resume` to take it over".into(),
         exit: Exit::Partial,
     })??;
-    let carries = (0..progress.steps.len()).any(|step| progress.carries(step));
+    // What a deploy has created stays, and does not make it partial.
+    let is_edit = |step: &Step| matches!(step.object(), None | Some(ObjectStep::RemoveService { .. }));
+    let carries = plan.active().any(|(at, step)| progress.carries(at) && is_edit(step));
     let exit = match outcome {
         RunOutcome::Ended(ChangeState::Done) => Exit::Done,
         RunOutcome::Ended(ChangeState::RolledBackByUser) if !carries => Exit::Done,
@@ -170,11 +203,31 @@ pub async fn follow(session: &Session, admitted: Admitted, how: &SharedApplyArgs
     let held = if outcome == RunOutcome::Detached { progress.held() } else { None };
     let word = if held.is_some() { "held" } else { label(&outcome) };
     let failed = plan.steps.iter().zip(&progress.steps).filter(|(_, step)| step.failure.is_some());
-    let failed: Vec<_> = failed.filter_map(|(step, _)| Some(step.service()?.id.clone())).collect();
+    let mut failed: Vec<_> = failed.filter_map(|(step, _)| Some(step.service()?.id.clone())).collect();
+    let mut created = Vec::new();
+    for (at, step) in plan
+        .steps
+        .iter()
+        .enumerate()
+        .filter(|(at, step)| step.creates_service() && progress.carries(*at))
+        .collect::<Vec<_>>()
+    {
+        if let Ok(service) = session.cluster.docker.service(&step.name).await {
+            failed.extend(progress.steps[at].failure.is_some().then_some(service.id));
+            created.push(service.name);
+        }
+    }
     let diagnosed = Box::pin(diagnoses::after_failure(session, &failed)).await;
     if json {
-        session.out.json(&to_json(plan, &progress, word, held, &diagnosed));
+        let mut report = to_json(plan, &progress, word, held, &diagnosed);
+        if plan.deploy.is_some() {
+            report["created"] = json!(created);
+        }
+        session.out.json(&report);
     } else {
+        if !created.is_empty() && matches!(outcome, RunOutcome::Ended(state) if state != ChangeState::Done) {
+            session.out.entry(2, &format!("what this deploy created stays: {}", created.join(", ")));
+        }
         for (name, diagnosis) in diagnosed {
             session.out.entry(2, &format!("{name}: {}", diagnosis.symptom));
             // What to do about the change follows below.

@@ -2,6 +2,7 @@
 
 pub(super) mod apply;
 pub(super) mod check;
+pub(super) mod deploy;
 pub(super) mod node;
 pub(super) mod pin_edit;
 pub(super) mod plan;
@@ -13,3 +14,4 @@ pub(super) mod scale;
 pub(super) mod stack_file;
 mod trust_coverage;
 mod update;
+pub(super) mod wait;

@@ -23,11 +23,17 @@ pub fn print(out: &Out, plan: &Plan, settle: Duration, is_verbose: bool) {
         out.findings_by(Out::paragraph, plan.findings.iter().filter(|finding| is_wanted(finding)));
     };
     findings(Finding::leads);
-    let rows: Vec<_> = plan.steps.iter().enumerate().map(|(at, step)| row(plan, at, step, is_verbose)).collect();
-    for (at, (line, step)) in aligned(&rows).iter().zip(&plan.steps).enumerate() {
+    let rows = |(at, step)| {
+        if plan.deploy.is_some() { change_rows(plan, at, step) } else { vec![row(plan, at, step, is_verbose)] }
+    };
+    let rows: Vec<Vec<_>> = plan.steps.iter().enumerate().map(rows).collect();
+    let mut lines = aligned(&rows.concat()).into_iter();
+    for (at, (step, rows)) in plan.steps.iter().zip(&rows).enumerate() {
         let below = |text: &str| out.paragraph(BELOW + 2, &format!("{:BELOW$}{}", "", clean(text)));
-        plan.prelude(at).iter().for_each(|line| below(line));
-        out.paragraph(BELOW, line);
+        if plan.deploy.is_none() {
+            plan.prelude(at).iter().for_each(|line| below(line));
+        }
+        lines.by_ref().take(rows.len()).for_each(|line| out.paragraph(BELOW, &line));
         let rows = step.parts().iter().map(part).chain(step.forecast_lines().into_iter().map(forecast));
         for line in aligned(&rows.collect::<Vec<_>>()) {
             out.paragraph(BELOW + 2, &line);
@@ -41,13 +47,34 @@ pub fn print(out: &Out, plan: &Plan, settle: Duration, is_verbose: bool) {
             step.edits().iter().for_each(|edit| below(&format!("edits {}", edit.path)));
         }
     }
-    let effect = plan.active().next().map(|_| plan.headline()).filter(|effect| !effect.is_empty());
+    let effect =
+        plan.active().next().map(|_| plan.headline()).filter(|effect| !effect.is_empty() && plan.deploy.is_none());
     let remarks = if is_verbose { Vec::new() } else { plan.remarks() };
     findings(|finding| finding.severity != Severity::Info && !finding.leads());
-    for text in effect.into_iter().chain(remarks.into_iter().map(|remark| remark.text)) {
+    for text in effect.into_iter().chain(plan.describe_waves()).chain(remarks.into_iter().map(|remark| remark.text)) {
         out.paragraph(2, &text);
     }
     findings(|finding| finding.severity == Severity::Info);
+}
+
+/// Returns the rows of a step of a deploy or a hotfix: its difference, then what that does to its tasks.
+fn change_rows(plan: &Plan, at: usize, step: &Step) -> Vec<Vec<String>> {
+    let mut rows: Vec<[String; 2]> = step.changes().into_iter().map(|change| [change.word, change.detail]).collect();
+    let effect = match step.effect.moves() {
+        _ if step.action == StepAction::Blocked => "blocked by an error".to_owned(),
+        moves if moves.is_empty() && step.object().is_none() => "no task restarts".to_owned(),
+        moves => moves,
+    };
+    rows.extend(
+        [effect]
+            .into_iter()
+            .filter(|effect| !effect.is_empty())
+            .chain(plan.prelude(at))
+            .map(|text| [String::new(), text]),
+    );
+    let names =
+        [step.member.as_str(), step.role().map_or("", |role| role.label())].into_iter().chain(std::iter::repeat(""));
+    names.zip(rows).map(|(name, [word, detail])| vec![format!("  {name}"), word, detail]).collect()
 }
 
 fn row(plan: &Plan, at: usize, step: &Step, is_verbose: bool) -> Vec<String> {

@@ -182,7 +182,8 @@ pub fn options(world: &World, group: &GroupKey, ways: &PlanArgs) -> Result<PlanO
         allow: ways.allow.iter().cloned().collect(),
         via,
         spec_file,
-        care: ways.care(),
+        care: ways.care.options(),
+        parallel: ways.parallel,
         ..PlanOptions::default()
     })
 }

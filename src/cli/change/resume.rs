@@ -8,12 +8,12 @@ use crate::cli::connect::cluster_guard::{admit_change, consent};
 use crate::cli::connect::session::{CliContext, Session, offset};
 use crate::cli::{Exit, Failure, usage};
 use crate::out;
-use pinnace_core::change::admission::{Need, Request};
+use pinnace_core::change::admission::{Admitted, Need, Request};
 use pinnace_core::change::{
     self, CommandContext, OperatorCommand, Progress, contradicted, contradiction_note, edited_by_others,
 };
 use pinnace_core::image::registry::{FactQuery, Facts};
-use pinnace_core::journal::{ChangeEntry, STILL, find_change};
+use pinnace_core::journal::{ChangeEntry, ChangeSlot, STILL, find_change};
 use pinnace_core::plan::ChangeRecord;
 use pinnace_core::swarm::Service;
 use pinnace_core::swarm::world::World;
@@ -91,11 +91,22 @@ pub async fn run(
         let hint = "add `--ack` to roll back all the same, or use `--keep`".into();
         return Err(Failure { message: format!("not rolled back: {need}"), hint, exit: Exit::Choice });
     }
-    let admitted = admit_change(&session, request, how).await?;
-    if !is_given_up(&slot, session.cluster.docker.process()) && slot.held_unit().is_none() {
+    let admitted = admit_takeover(&session, &slot, request, how).await?;
+    apply::follow(&session, admitted, how, false, json).await
+}
+
+/// Admits a takeover, and says so if it has to wait for the owner.
+pub(super) async fn admit_takeover(
+    session: &Session,
+    slot: &ChangeSlot,
+    request: Request<'_>,
+    how: &SharedApplyArgs,
+) -> Result<Admitted, Failure> {
+    let admitted = admit_change(session, request, how).await?;
+    if !is_given_up(slot, session.cluster.docker.process()) && slot.held_unit().is_none() {
         session.out.note(&format!("waiting {1} s for a heartbeat of {0}", slot.labels.by, STILL.as_secs()));
     }
-    apply::follow(&session, admitted, how, json).await
+    Ok(admitted)
 }
 
 /// Says that another client's deploy has replaced a hold, and how the change is ended.

@@ -53,7 +53,7 @@ fn goal(world: &World, args: &[String]) -> Result<Goal, Failure> {
 }
 
 /// Resolves the name of a service, or of a member with a single service.
-fn service<'a>(world: &'a World, name: &str) -> Result<(GroupKey, &'a Service), Failure> {
+pub(super) fn service<'a>(world: &'a World, name: &str) -> Result<(GroupKey, &'a Service), Failure> {
     let (group, scope): (GroupKey, Scope) = selector::target(world, name)?;
     let found: Vec<&Service> = world.members(&group).filter(|service| scope.holds(service)).collect();
     match found.as_slice() {

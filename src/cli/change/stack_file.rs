@@ -47,6 +47,19 @@ fn stack(world: &World, name: &str) -> Result<(GroupKey, Scope), Failure> {
     Ok((group, scope))
 }
 
+/// Returns the stack of exactly this name, which need not exist.
+pub(super) fn named_stack(name: &str) -> Result<GroupKey, Failure> {
+    let name = name.strip_prefix("stack/").unwrap_or(name).to_owned();
+    let is_letter = |one: char| one.is_ascii_alphanumeric();
+    if !name.starts_with(is_letter) || !name.chars().all(|one| is_letter(one) || "-_.".contains(one)) {
+        return Err(usage(
+            format!("`{name}` cannot be the name of a stack"),
+            "use the name that `docker stack deploy` gets; is a variable not set?",
+        ));
+    }
+    Ok(GroupKey { kind: GroupKind::Stack, name })
+}
+
 /// Writes the images of pins and rollbacks into a stack file; exit code 1 if the operator has to set some.
 pub async fn write(cli: &CliContext, name: &str, file: &Path, json: bool) -> Result<Exit, Failure> {
     let session = Session::open(cli)?;
@@ -106,18 +119,12 @@ pub async fn check(cli: &CliContext, name: &str, file: &Path, allow: &[Code], js
     }
     let (group, scope) = match selector::target(&world, name) {
         Err(NameMatchError::Unknown { .. }) => {
-            let name = name.strip_prefix("stack/").unwrap_or(name).to_owned();
-            let is_letter = |one: char| one.is_ascii_alphanumeric();
-            if !name.starts_with(is_letter) || !name.chars().all(|one| is_letter(one) || "-_.".contains(one)) {
-                return Err(usage(
-                    format!("`{name}` cannot be the name of a stack"),
-                    "use the name that `docker stack deploy` gets; is a variable not set?",
-                ));
-            }
+            let group = named_stack(name)?;
+            let name = &group.name;
             session
                 .out
                 .note(&clean(&format!("the swarm has no stack `{name}`: the file is checked for its first deploy")));
-            (GroupKey { kind: GroupKind::Stack, name }, Scope::Group)
+            (group, Scope::Group)
         }
         _ => stack(&world, name)?,
     };

@@ -1,5 +1,6 @@
 //! `pinnace pins`: shows the pins in force, and the effective image of each service.
 
+use pinnace_core::history::RolledBack;
 use serde::Serialize;
 
 use crate::cli::connect::session::{CliContext, Session};
@@ -105,8 +106,9 @@ pub async fn permanent(cli: &CliContext, group: &str, json: bool) -> Result<Exit
     let mut world = session.world().await?;
     let (group, scope) = selector::target(&world, group)?;
     let doc = pins::read(&session.pins_in_force(&mut world, &group).await?);
-    super::returned::read(&session, &mut world, Some(&group)).await?;
     let mut facts = session.facts();
+    // Any change may be a hotfix.
+    session.cluster.learn(&RolledBack::queries(&world, &group), &mut world, &mut facts).await?;
     session.cluster.learn_document(&group, &doc, &mut world, &mut facts).await?;
     let nothing = || PermanentFix {
         form: FixFormat::of(&group),

@@ -9,10 +9,12 @@ use pinnace_core::history::external_deploy_detection::{fresh, queries, record};
 use pinnace_core::image::registry::Facts;
 use pinnace_core::journal::ExternalDeploy;
 use pinnace_core::plan::Scope;
+use pinnace_core::swarm::world::World;
 use pinnace_core::swarm::{GroupKey, selector};
 use pinnace_core::text::sanitize::clean;
 use pinnace_core::wire::v1::{ExternalDeployEntry, ExternalDeployReport};
 use pinnace_engine::execute::StartRefusal;
+use std::time::Duration;
 
 /// The maximum number of query rounds per group; images not found until then count as unrecorded.
 const ROUNDS: usize = 20;
@@ -27,18 +29,11 @@ pub async fn run(cli: &CliContext, group: Option<&str>, named: Option<&str>, jso
         None => world.groups().map(|(group, _)| (group.clone(), Scope::Group)).collect(),
     };
     let settled = session.config.settings.settle();
-    let by = session.cluster.docker.process().operator();
+
     let mut report = ExternalDeployReport { recorded: Vec::new(), unstable: Vec::new() };
     let mut unprobed = Vec::new();
     for (group, scope) in groups {
-        for _ in 0..ROUNDS {
-            let wants = queries(&world, &group);
-            if wants.is_empty() {
-                break;
-            }
-            session.cluster.learn(&wants, &mut world, &mut Facts::default()).await?;
-        }
-        let (mut found, mut unstable) = fresh(&world, &group, session.cluster.docker.clock().now(), settled, &by);
+        let (mut found, mut unstable) = unrecorded(&session, &mut world, &group, settled).await?;
         found.retain(|seen| scope.names(&seen.member, &seen.service));
         unstable.retain(|name| world.members(&group).any(|service| service.name == *name && scope.holds(service)));
         report.unstable.extend(unstable);
@@ -50,8 +45,11 @@ pub async fn run(cli: &CliContext, group: Option<&str>, named: Option<&str>, jso
         }
         for seen in std::mem::take(&mut found) {
             if let Some(probe) = world.services.get(&seen.service_id).and_then(Probe::of_label)
-                && let Err(why) =
-                    session.cluster.probe_service(&probe, &seen.service_id, &session.config.settings.probe_image).await
+                && let Some(why) = session
+                    .cluster
+                    .probe_service(&probe, &seen.service_id, &session.config.settings.probe_image)
+                    .await
+                    .map_or_else(Some, |wrong| wrong.map(|answer| answer.to_string()))
             {
                 session.out.note(&clean(&format!("{} is not recorded: probe {probe}: {why}", seen.service)));
                 unprobed.push(seen.service);
@@ -62,8 +60,7 @@ pub async fn run(cli: &CliContext, group: Option<&str>, named: Option<&str>, jso
         if found.is_empty() {
             continue;
         }
-        let record = record(&session.cluster.docker.process().new_change(), &group, &world, &found);
-        session.cluster.journal.put_record(&record).await.map_err(StartRefusal::JournalRefused)?;
+        write(&session, &world, &group, &found).await?;
         report.recorded.extend(found.iter().map(|sighting| to_wire(&group, sighting)));
     }
     if !report.recorded.is_empty() {
@@ -87,6 +84,35 @@ pub async fn run(cli: &CliContext, group: Option<&str>, named: Option<&str>, jso
         session.out.note(&format!("not recorded, because not healthy for long enough: {names}"));
     }
     Ok(Exit::Done)
+}
+
+/// Returns what has run well for some time and is not on record, and the names of the services that have not.
+pub async fn unrecorded(
+    session: &Session,
+    world: &mut World,
+    group: &GroupKey,
+    settled: Duration,
+) -> Result<(Vec<ExternalDeploy>, Vec<String>), Failure> {
+    for _ in 0..ROUNDS {
+        let wants = queries(world, group);
+        if wants.is_empty() {
+            break;
+        }
+        session.cluster.learn(&wants, world, &mut Facts::default()).await?;
+    }
+    let docker = &session.cluster.docker;
+    Ok(fresh(world, group, docker.clock().now(), settled, &docker.process().operator()))
+}
+
+pub async fn write(
+    session: &Session,
+    world: &World,
+    group: &GroupKey,
+    found: &[ExternalDeploy],
+) -> Result<(), Failure> {
+    let record = record(&session.cluster.docker.process().new_change(), group, world, found);
+    session.cluster.journal.put_record(&record).await.map_err(StartRefusal::JournalRefused)?;
+    Ok(())
 }
 
 pub fn to_wire(group: &GroupKey, sighting: &ExternalDeploy) -> ExternalDeployEntry {

@@ -3,6 +3,7 @@
 mod careful;
 mod clusters;
 mod custom_images;
+mod deploys;
 mod drains;
 mod failures;
 mod patroni;

@@ -181,3 +181,18 @@ fn killed_at_each_step() {
         assert!(lab.engine(1).list("services", &[("name", &format!("pinnace-{change}"))]).is_empty());
     }
 }
+
+#[test]
+#[ignore = "belongs to `tests/run lab-more`"]
+fn a_stack_file_with_a_new_build_changes_the_leader_once() {
+    let lab = Lab::get();
+    let (stack, program) = (Stack::up(&lab, &[]), lab.program(1));
+    let mut file: Value = serde_json::from_str(stack.images["file"].as_str().unwrap()).unwrap();
+    for member in ["pg-1", "pg-2", "pg-3"] {
+        file["services"][member]["image"] = stack.images["v2"].clone();
+    }
+    stack.tool("write", &[]);
+    let said = program.run(&["deploy", &stack.name, "-f", &program.file(&file.to_string()), "--ack"]).exit(0);
+    assert!(said.has("3 changed, 1 unchanged"), "{said:?}");
+    stack.is_unharmed(1, &said);
+}

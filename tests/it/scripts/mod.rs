@@ -7,6 +7,7 @@ mod changes;
 mod clusters;
 mod cost;
 mod databases;
+mod deploys;
 mod diagnosis;
 mod history;
 mod plans;

@@ -70,7 +70,7 @@ pub fn has_effect(order: OperatorCommand, offered: CommandContext<'_>) -> bool {
 fn to_roll_back(CommandContext { plan, progress, edited, contradicted, .. }: CommandContext<'_>) -> Vec<&Step> {
     let carrying =
         plan.active().filter(|(at, _)| progress.carries(*at) && !edited.contains(at) && !contradicted.contains(at));
-    once(carrying.map(|(_, step)| step).collect())
+    once(carrying.map(|(_, step)| step).filter(|step| step.inverse() != Inverse::Stays).collect())
 }
 
 /// Describes what an order would do.
@@ -78,6 +78,10 @@ pub fn offer(order: OperatorCommand, offered: CommandContext<'_>) -> String {
     let CommandContext { plan, progress, edited, contradicted, past, .. } = offered;
     match order {
         OperatorCommand::KeepAsIs if progress.held().is_some() && edited.is_empty() => "leave it held".to_owned(),
+        OperatorCommand::Continue if plan.deploy.is_some() && !plan.is_hotfix() => {
+            let first = if progress.held().is_some() { "release the canary" } else { "watch what was posted" };
+            format!("{first}; to post the rest, run the same `pinnace deploy` again")
+        }
         OperatorCommand::Continue => {
             let (mut steps, stop) = to_continue(offered);
             // Of several edits of a node, the last one stays.
@@ -104,8 +108,7 @@ pub fn offer(order: OperatorCommand, offered: CommandContext<'_>) -> String {
             } else if back.is_empty() && plan.kind == PlanKind::Nodes {
                 "end the change: no node was changed".to_owned()
             } else if back.is_empty() {
-                let is_image =
-                    plan.active().all(|(_, step)| step.image().is_some_and(|image| image.restore().is_none()));
+                let is_image = plan.active().all(|(_, step)| step.image().is_some_and(|image| !image.edits_parts()));
                 format!("end the change: nothing has the new {}", if is_image { "image" } else { "value" })
             } else if plan.active().any(|(_, step)| step.node_action() == Some(NodeAction::Drain)) {
                 format!("{}; what moved away stays there", listed(Direction::Back, &back, offered))
@@ -147,7 +150,7 @@ fn to_continue(offered: CommandContext<'_>) -> (Vec<&Step>, Option<String>) {
 /// Keeps the first step of each service or node.
 fn once(mut steps: Vec<&Step>) -> Vec<&Step> {
     let mut seen = BTreeSet::new();
-    steps.retain(|step| seen.insert(step.target()));
+    steps.retain(|step| step.object().is_some() || seen.insert(step.target()));
     steps
 }
 
@@ -160,7 +163,7 @@ fn listed(direction: Direction, steps: &[&Step], offered: CommandContext<'_>) ->
     }
     let verb = if is_forward { "bring" } else { "return" };
     // A redeploy keeps the image, and its way back restarts the tasks once more.
-    let is_restart = |unit: &&&Step| unit.image().is_some_and(|image| image.keeps_image() && image.restore().is_none());
+    let is_restart = |unit: &&&Step| unit.image().is_some_and(ImageStep::only_restarts);
     let restarts = steps.iter().filter(is_restart).map(|unit| unit.short_name()).collect::<Vec<_>>().join(", ");
     let again = if is_forward { "" } else { " again, with the same image" };
     let restarts = (!restarts.is_empty()).then(|| format!("restart the tasks of {restarts}{again}"));
@@ -197,6 +200,9 @@ fn listed(direction: Direction, steps: &[&Step], offered: CommandContext<'_>) ->
 
 /// Describes what a step that restores parts gives its service: `the earlier environment DB_URL`. `None` for any other step.
 fn revision(step: &ImageStep, direction: Direction) -> Option<String> {
+    if step.rewrite.is_some() {
+        return Some(if direction == Direction::Forward { "the new spec" } else { "the spec from before" }.to_owned());
+    }
     let parts = clean(&step.restored_parts()?);
     let image = if step.keeps_image() { String::new() } else { format!("{} with ", image_at(step.toward(direction))) };
     Some(match direction {

@@ -3,6 +3,7 @@
 
 pub mod admission;
 mod advance;
+pub mod awaited;
 mod choice_descriptions;
 mod comparison;
 mod conflict_descriptions;
@@ -27,7 +28,7 @@ pub use conflict_descriptions::{OTHER_REVISION, meddled, node_overtaken, overtak
 pub use event::{ChangeEvent, ChangeEventKind, StepPhase, TaskLine};
 pub use external_edits::{contradicted, edited_by_others, has_target};
 pub use failure_hints::for_failure;
-pub use next::{Decision, next};
+pub use next::{Decision, next, taken_with};
 pub use policy::{ExecutionPolicy, OnFailure, PolicyChoice};
 pub use probe::{Probe, ProbeAnswer};
 pub use progress::{Progress, StepProgress};

@@ -3,8 +3,8 @@
 use super::policy::{ExecutionPolicy, OnFailure};
 use super::progress::Progress;
 use super::question::{OperatorCommand, Question};
-use crate::journal::{ChangeState, StepState};
-use crate::plan::{Inverse, Plan, Step};
+use crate::journal::{ChangeState, Direction, StepState};
+use crate::plan::{Inverse, Plan, Stage, Step};
 
 /// The next step of a change; steps are given by their index in the plan.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -39,7 +39,11 @@ pub fn next(plan: &Plan, progress: &Progress, mode: ExecutionPolicy) -> Decision
     {
         return step;
     }
-    let left: Vec<usize> = steps.iter().copied().filter(|at| progress.state(*at).is_open()).collect();
+    let mut left: Vec<usize> = steps.iter().copied().filter(|at| progress.state(*at).is_open()).collect();
+    // No policy goes on to the next stage of a deploy after a failure.
+    let stage =
+        steps.iter().filter(|at| progress.state(**at) != StepState::Done).map(|at| plan.steps[*at].stage()).min();
+    left.retain(|at| Some(plan.steps[*at].stage()) == stage);
     // Members change places when their roles have moved.
     let begun = left.iter().find(|at| is_member(plan, **at) && progress.state(**at) != StepState::Untouched);
     if let Some(at) = preferred(&left, progress).or(begun).or(left.first()) {
@@ -94,8 +98,14 @@ fn failed(plan: &Plan, steps: &[usize], progress: &Progress, mode: ExecutionPoli
     let left: Vec<usize> = members.iter().copied().filter(|at| progress.is_due_back(plan, *at)).collect();
     let stuck = members.iter().find(|at| progress.not_back.contains(at));
     let member = stuck.or(preferred(&left, progress)).or(left.first()).or(members.first());
-    let unit = member.copied().or_else(|| failures.next())?;
-    let tried = progress.not_back.contains(&unit);
+    // Several of a wave can have failed.
+    let is_due = |at: &usize| {
+        plan.steps[*at].wave.is_some() && plan.steps[*at].object().is_none() && progress.is_due_back(plan, *at)
+    };
+    let due: Vec<usize> = failures.clone().filter(is_due).collect();
+    let due = due.iter().find(|at| progress.hold(**at).stands()).or(due.first());
+    let unit = member.or(due).copied().or_else(|| failures.next())?;
+    let tried = progress.not_back.contains(&unit) || plan.steps[unit].inverse() == Inverse::Stays;
     // No policy takes an image to the next member of a database after one has failed.
     let is_database = is_member(plan, unit) || plan.steps[unit].via().is_some();
     // A canary that stayed would keep its hold for ever.
@@ -116,16 +126,22 @@ fn failed(plan: &Plan, steps: &[usize], progress: &Progress, mode: ExecutionPoli
             Some(if mode.asks { Decision::Ask(Question::Failed { unit }) } else { Decision::EndKeeping(vec![unit]) })
         }
         OnFailure::RollBackUnit => Some(Decision::RollBack(unit)),
+        // All services work by then, and what is removed would not come back with them.
+        OnFailure::RollBackAll if plan.steps[unit].stage() > Stage::Services => {
+            Some(question(Question::Failed { unit }, steps, progress, mode))
+        }
         OnFailure::RollBackAll => Some(going_back(plan, steps, progress, mode)),
     }
 }
 
-/// Rolls the touched steps back, last one first. Steps whose rollback failed are skipped; a question
-/// reports them at the end.
-fn going_back(plan: &Plan, steps: &[usize], progress: &Progress, mode: ExecutionPolicy) -> Decision {
+/// Returns the touched steps that keep what they have in a rollback, and those that go back; the last one first.
+fn kept_and_carrying(plan: &Plan, progress: &Progress) -> (Vec<usize>, Vec<usize>) {
     let (mut kept, mut carrying) = (Vec::new(), Vec::new());
-    for &at in steps.iter().rev().filter(|at| progress.carries(**at)) {
-        match plan.steps[at].inverse() {
+    for (at, step) in
+        plan.steps.iter().enumerate().rev().filter(|(at, step)| step.action.is_active() && progress.carries(*at))
+    {
+        match step.inverse() {
+            Inverse::Stays => kept.extend((step.stage() == Stage::Removals).then_some(at)),
             _ if !progress.ordered_back && progress.is_past_return(plan, at) => kept.push(at),
             _ if progress.ordered_back || progress.state(at) != StepState::Done => carrying.push(at),
             Inverse::Needless => {}
@@ -133,6 +149,40 @@ fn going_back(plan: &Plan, steps: &[usize], progress: &Progress, mode: Execution
             Inverse::Restore | Inverse::Impossible => carrying.push(at),
         }
     }
+    (kept, carrying)
+}
+
+/// Returns the steps that are taken with the one that was decided on, that one included.
+pub fn taken_with(
+    plan: &Plan,
+    progress: &Progress,
+    mode: ExecutionPolicy,
+    at: usize,
+    direction: Direction,
+) -> Vec<usize> {
+    let step = &plan.steps[at];
+    let mut all = match direction {
+        Direction::Forward if step.goes_together() && !mode.step => {
+            plan.active().map(|(at, _)| at).filter(|at| progress.state(*at).is_open()).collect()
+        }
+        Direction::Back
+            if step.wave.is_some() && (progress.going_back || mode.on_failure == OnFailure::RollBackAll) =>
+        {
+            // A service may not work again before what it uses is back too, so all waves return at once.
+            let (_, mut carrying) = kept_and_carrying(plan, progress);
+            carrying.retain(|other| plan.steps[*other].wave.is_some() && !progress.not_back.contains(other));
+            return carrying;
+        }
+        _ => vec![at],
+    };
+    all.retain(|other| plan.steps[*other].company() == step.company());
+    all
+}
+
+/// Rolls the touched steps back, last one first. Steps whose rollback failed are skipped; a question
+/// reports them at the end.
+fn going_back(plan: &Plan, steps: &[usize], progress: &Progress, mode: ExecutionPolicy) -> Decision {
+    let (kept, carrying) = kept_and_carrying(plan, progress);
     let has_broken_member = progress.not_back.iter().any(|at| is_member(plan, *at));
     let mut left = carrying.clone();
     left.retain(|at| !(progress.not_back.contains(at) || (has_broken_member && is_member(plan, *at))));

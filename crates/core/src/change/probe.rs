@@ -1,6 +1,7 @@
 //! The probe that decides whether a new task works: its text, and the meaning of its answers.
 
 use std::fmt;
+use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
@@ -10,6 +11,8 @@ use crate::text::sanitize::clean;
 
 /// The longest text of a probe, in bytes.
 const LONGEST: usize = 1000;
+/// The rounds after which the same wrong status is a failure.
+const CLEAR: u32 = 3;
 
 /// A request to a port of each new task.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -23,6 +26,9 @@ pub struct Probe {
 }
 
 impl Probe {
+    /// The longest time for which a task that has started may answer wrongly.
+    pub const GRACE: Duration = Duration::from_secs(10);
+
     /// Returns the probe that a service's label asks for, if that can be read.
     pub fn of_label(service: &Service) -> Option<Self> {
         let probe = Self::read(service.safety_label(PROBE_LABEL)?).ok()??;
@@ -91,9 +97,14 @@ impl ProbeAnswer {
         matches!(self, Self::Status(200..400) | Self::Connects)
     }
 
-    /// Returns whether a server answers so while it starts.
-    pub fn may_be_starting(self) -> bool {
-        matches!(self, Self::Silent | Self::Status(503))
+    /// Returns whether tasks have failed that gave this wrong answer in so many rounds in a row, and have not passed for some time. A
+    /// server that starts answers with 503 or not at all; it has `start_time` for that, unless it has passed before.
+    pub fn is_final(self, rounds: u32, failing_for: Duration, start_time: Option<Duration>) -> bool {
+        if matches!(self, Self::Silent | Self::Status(503)) {
+            failing_for >= start_time.unwrap_or(Probe::GRACE)
+        } else {
+            rounds >= CLEAR || failing_for >= Probe::GRACE
+        }
     }
 }
 

@@ -204,7 +204,13 @@ impl Progress {
         let has_none = |at: usize| {
             self.is_done(at) && plan.steps.get(at).and_then(Step::image).is_some_and(|image| image.why_kept().is_some())
         };
-        steps.any(|(at, step)| self.carries(at) && !is_back(step) && !has_none(at) && !self.is_past_return(plan, at))
+        steps.any(|(at, step)| {
+            self.carries(at)
+                && !is_back(step)
+                && plan.steps.get(at).is_some_and(|step| step.object().is_none())
+                && !has_none(at)
+                && !self.is_past_return(plan, at)
+        })
     }
 
     pub fn apply(&mut self, event: &ChangeEvent) {

@@ -10,10 +10,13 @@ use crate::plan::check::rollout_end::monitor_time;
 use crate::swarm::id::NodeId;
 use crate::swarm::{
     Node, NodeState, PLACEMENT, RestartCondition, RollbackOrigin, Service, ServiceMode, SpecPart, Task, TaskPair,
-    TaskState, UpdateState, admits, candidates, share_slot, shared_database,
+    TaskState, TemplateParts, UpdateState, admits, candidates, share_slot, shared_database,
 };
 use crate::text::problem::Problem;
 use crate::time::{Time, span};
+
+/// The time that the engine may take, under load too, to report an update state after an update.
+const SILENT: Duration = Duration::from_secs(3);
 
 /// The state of a spec's edited fields, relative to the step's direction.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -58,8 +61,10 @@ pub struct ServiceObservation<'a> {
     pub target: &'a str,
     /// The number of replicas that the step sets; `None` for a step that is about an image.
     pub scaling: Option<ReplicaChange<'a>>,
-    /// Set if the step restores a template, which then tells new tasks from old ones too.
-    pub restores: bool,
+    /// The service's template, if the step edits it: it then tells new tasks from old ones too.
+    pub template: Option<&'a TemplateParts>,
+    /// Set if the engine replaces the tasks for their ports, which no task shows.
+    pub renews_ports: bool,
     /// The ids of the tasks from before the update: their failures do not count.
     pub known: &'a BTreeSet<String>,
     /// The start, by the engine's clock, of an update that another process posted: failures of older tasks
@@ -195,15 +200,21 @@ impl ServiceObservation<'_> {
         }
         task.image == self.target
             && task.places.force_count() == self.service.places.force_count()
-            && (!self.restores || self.has_template(task))
+            && self.template.is_none_or(|wanted| self.has_template(task, wanted))
+            && !(self.renews_ports && !self.is_new(task) && self.may_be_rolling())
+    }
+
+    /// Returns whether the engine reports a rollout, or may not have come to that yet.
+    pub(crate) fn may_be_rolling(&self) -> bool {
+        self.service.update.as_ref().map_or(self.waited < SILENT, |update| update.state.is_in_progress())
     }
 
     /// Returns whether a task has the service's template, or stays although it has not: the engine keeps a task that differs
     /// only in its placement while its node still fits.
-    fn has_template(&self, task: &Task) -> bool {
+    fn has_template(&self, task: &Task, wanted: &TemplateParts) -> bool {
         let beside_placement = |part: &&SpecPart| !part.key.path.starts_with(PLACEMENT);
         let is_only_placed_otherwise = || {
-            let (own, wanted) = (task.parts.as_ref()?, &self.service.compared.as_ref()?.present.template);
+            let own = task.parts.as_ref()?;
             let is_same = own.parts.iter().filter(beside_placement).eq(wanted.parts.iter().filter(beside_placement));
             let fits = !candidates(self.service, std::iter::once(self.node(task)?)).is_empty();
             Some(is_same && own.parts != wanted.parts && fits)

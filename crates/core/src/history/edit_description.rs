@@ -54,7 +54,7 @@ pub fn describe_edits(edits: &[SpecDifference]) -> String {
     replicas.into_iter().chain(others).map(|edit| describe_edit(edit, MOST_NAMES)).collect::<Vec<_>>().join("; ")
 }
 
-pub(crate) fn field_word(path: &str) -> &str {
+pub fn field_word(path: &str) -> &str {
     let known = PARTS.iter().find(|(known, _)| *known == path).map(|(_, word)| *word);
     known.unwrap_or_else(|| path.rsplit('/').next().unwrap_or_default())
 }

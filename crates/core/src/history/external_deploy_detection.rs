@@ -49,6 +49,7 @@ pub fn record(id: &ChangeId, group: &GroupKey, world: &World, sightings: &[Exter
         pins_after: None,
         accepts: Vec::new(),
         ends_hold: None,
+        deploy: None,
         concurrent: Vec::new(),
         steps: sightings.iter().map(ExternalDeploy::unit).collect(),
         findings: Vec::new(),

@@ -7,6 +7,7 @@ use std::time::Duration;
 use serde_json::Value;
 
 use super::remembered_events;
+use super::rewrites::is_by_deploy;
 use super::service_update::{ServiceUpdate, TOLERANCE};
 use crate::image::registry::FactQuery;
 use crate::journal::{
@@ -94,7 +95,9 @@ fn of_update(
 fn of_creation(world: &World, known: &KnownEvents<'_>, service: &Service) -> Option<ExternalEvent> {
     let first = world.unwatched().first().filter(|gap| gap.from.is_none())?.until;
     let at = service.created.filter(|created| *created > first)?;
-    if known.newest(EventAspect::Existence, &service.id).is_some() {
+    if known.newest(EventAspect::Existence, &service.id).is_some()
+        || is_by_deploy(world, &GroupKey::of(service), &service.name, at)
+    {
         return None;
     }
     let engine_at = Some(service.clock_offset.to_swarm(at));
@@ -127,8 +130,9 @@ fn of_former(world: &World, known: &KnownEvents<'_>, former: &FormerService) -> 
     }
     let at = next_created(world, service).map_or(former.until, |next| Time(next.0 - 1).min(former.until));
     let when = EventTime { at, engine_at: None, is_seen_time: former.removal == Some(Removal::Found) };
-    let removal = existence(service, ServiceAction::Removed, service.image(), when);
-    of_creation(world, known, service).into_iter().chain(update).chain([removal]).collect()
+    let removal = (!is_by_deploy(world, &group, &service.name, at))
+        .then(|| existence(service, ServiceAction::Removed, service.image(), when));
+    of_creation(world, known, service).into_iter().chain(update).chain(removal).collect()
 }
 
 /// Returns when the next service of the same name was created: names are unique, so that the removal came before.

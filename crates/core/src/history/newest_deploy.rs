@@ -24,6 +24,8 @@ const ONE_STACK_DEPLOY: Duration = Duration::from_secs(600);
 pub(crate) struct NewestDeploy<'a> {
     /// The change, if pinnace made it.
     pub change: Option<&'a ChangeId>,
+    /// Set if that change was a stack file or a hotfix, and stands: it says all that it did.
+    pub is_proposed: bool,
     /// The services that still have an image from it.
     pub updated: Vec<&'a Service>,
     /// Those that it created, or of which it left the image.
@@ -83,13 +85,15 @@ impl<'a> NewestDeploy<'a> {
         for placed in entry.record.as_ref()?.plan.image_updates() {
             let Some(service) = world.services.get(&placed.image.service) else { continue };
             match entry.step_state(placed.at) {
-                _ if placed.image.keeps_image() && placed.image.restore().is_none() => {}
+                _ if placed.image.only_restarts() => {}
                 StepState::Untouched => {}
                 StepState::RolledBack if !entry.record.as_ref()?.plan.is_rollback() => deploy.taken_back.push(service),
                 _ => deploy.updated.push(service),
             }
         }
-        (deploy.updated.len() + deploy.taken_back.len() > 0).then_some(deploy)
+        let plan = &entry.record.as_ref()?.plan;
+        deploy.is_proposed = plan.deploy.is_some() && !entry.left_nothing() && plan.changes_services();
+        (deploy.is_proposed || deploy.updated.len() + deploy.taken_back.len() > 0).then_some(deploy)
     }
 }
 

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use super::rewrites::is_by_deploy;
 use super::service_update::{ServiceUpdate, TOLERANCE};
 use crate::journal::{ExternalEvent, ExternalEventKind, KnownEvents, ServiceAction};
 use crate::swarm::id::ServiceId;
@@ -49,6 +50,9 @@ pub(super) fn untold(world: &World, known: &KnownEvents<'_>, found: &[ExternalEv
         } else {
             likely_place(world, &event.name)
         };
+        if action == ServiceAction::Removed && is_by_deploy(world, &group, &event.name, event.at) {
+            continue;
+        }
         let what = ExternalEventKind::Service {
             group,
             service_id: event.service.clone(),

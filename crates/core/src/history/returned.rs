@@ -6,6 +6,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use super::revisions::revisions;
 use super::service_steps::unread;
 use crate::change::OperatorCommand;
 use crate::image::registry::FactQuery;
@@ -16,7 +17,7 @@ use crate::pins::{self, means};
 use crate::plan::{Acceptance, ImageStep, PlacedImageStep, Plan, PlanKind, Restore, StepAction};
 use crate::swarm::id::{ChangeId, ServiceId};
 use crate::swarm::world::World;
-use crate::swarm::{GroupKey, Service, SpecCopy};
+use crate::swarm::{GroupKey, PartsHash, Service, SpecContent, SpecCopy};
 use crate::text::name_list::join_names;
 use crate::text::sanitize::clean;
 use crate::time::Time;
@@ -206,7 +207,10 @@ impl<'a> RollbackStep<'a> {
     fn is_revision_wanted(self, revision: &SpecCopy) -> bool {
         let is_it = |other: &SpecCopy| is_same_revision(other, revision);
         let accepts = |one: &Acceptance| one.service == self.step.service && one.revision.as_ref().is_some_and(is_it);
-        let brings = |step: &ImageStep| step.restore().is_some_and(|restore| is_it(&restore.to.copy));
+        let brings = |step: &ImageStep| {
+            step.restore().is_some_and(|restore| is_it(&restore.to.copy))
+                || step.rewrite.as_ref().is_some_and(|rewrite| is_it(&rewrite.to.revision))
+        };
         self.is_revoked(brings, |plan| plan.accepts.iter().any(accepts))
     }
 
@@ -319,4 +323,24 @@ pub(crate) fn restored(world: &World, group: &GroupKey) -> BTreeMap<ServiceId, R
         known.parts.extend(parts);
     }
     all
+}
+
+/// Names the parts that a rollback took out of a service, and that it would have again with a new spec.
+pub(crate) fn brought_back(world: &World, group: &GroupKey, service: &Service, spec: &SpecContent) -> Option<String> {
+    of_service(world.history(group), service).filter(|one| one.is_against(service)).find_map(|one| {
+        let restore = one.step.restore().filter(|restore| world.has_parts(service, &restore.to.copy))?;
+        let out = &restore.from.copy;
+        let is_whole = PartsHash::of(&spec.template.parts) == out.template
+            && out.outer.as_ref().is_none_or(|outer| PartsHash::of(&spec.outer.parts) == *outer);
+        // Beside other edits, only the engine's copy tells whether a part has the same value.
+        let copy = revisions(world, group, service).into_iter().find(|revision| revision.is(&one.step.from.image, out));
+        let parts = one.step.parts.as_ref()?.others(true).filter(|part| {
+            let Some(copy) = copy.as_ref().filter(|_| part.key.is_in_template()) else { return is_whole };
+            let [had, gets] =
+                [&copy.template, &spec.template].map(|template| template.parts.iter().find(|own| own.key == part.key));
+            had == gets
+        });
+        let words = super::join_parts(parts.map(|part| (part.word.as_str(), part.key.name.as_str())));
+        (!words.is_empty()).then(|| clean(&words))
+    })
 }

@@ -12,6 +12,7 @@ use std::collections::BTreeSet;
 use super::docker_rollback::DockerRollback;
 use super::revision::{Revision, RunVerdict};
 use super::revisions::{has_own_trouble, is_failing, last_good, revisions};
+use super::rewrites::before_rewrite;
 use super::rollback_target::RollbackTarget;
 use crate::diagnosis::cause::breaks_others;
 use crate::history::candidates::replaced_targets;
@@ -43,7 +44,12 @@ impl RollbackTarget {
             return format!("{fared}; {}", self.source.describe());
         }
         if let Some(change) = &self.undoes {
-            return format!("{}; the image before change {}", past.describe(), short_id(change));
+            return format!(
+                "{}; the {} before change {}",
+                past.describe(),
+                if self.revision.is_some() { "revision" } else { "image" },
+                short_id(change)
+            );
         }
         match &self.source {
             CandidateSource::Registry => "not known to have run here: chosen from the registry's tags".to_owned(),
@@ -275,6 +281,17 @@ pub(crate) fn journal_way(
         let is_restored = |restore: &Restore| !step.undoes_rollback && world.has_parts(service, &restore.to.copy);
         if state == StepState::Done && step.restore().is_some_and(is_restored) {
             return Ok(Some(TargetSearch::AlreadyRolledBack(entry.slot.change.clone())));
+        }
+        if let Some(rewrite) = step.rewrite.as_ref().filter(|rewrite| rewrite.has_other_parts() || !step.keeps_image())
+        {
+            if !world.knows_history(&service.id) {
+                return Ok(Some(TargetSearch::Needs([FactQuery::Tasks(service.id.clone())].into())));
+            }
+            let stands = service.last_update() <= entry.slot.written || world.has_parts(service, &rewrite.to.revision);
+            // What failed before is no way out of a failure.
+            if stands && !(rewrite.origin_worked == Some(false) && world.is_unsettled(service)) {
+                return Ok(Some(TargetSearch::Found(Box::new(before_rewrite(world, group, service, entry, step)))));
+            }
         }
         if is_same_build(world, facts, group, &step.from.image, &step.to.image) {
             // A redeploy with the same image, or the digest of its tag: the tag alone does not lead back to another build.

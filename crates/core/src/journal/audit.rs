@@ -400,6 +400,7 @@ mod tests {
             pins_after: None,
             accepts: Vec::new(),
             ends_hold: None,
+            deploy: None,
             concurrent: Vec::new(),
             steps: Vec::new(),
             findings: Vec::new(),

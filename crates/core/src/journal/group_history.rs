@@ -83,6 +83,11 @@ impl ChangeEntry {
         matches!(self.slot.labels.state, ChangeState::Failed | ChangeState::RolledBackByUser | ChangeState::Abandoned)
     }
 
+    /// Returns whether a step failed by itself; `None` if the slot does not say, because the order of the steps shows it.
+    pub(crate) fn is_culprit(&self, step: usize) -> Option<bool> {
+        self.record.as_ref()?.plan.names_culprits().then(|| self.slot.labels.has_failed(step))
+    }
+
     /// Returns a step's state; `Untouched` if the slot does not list the step.
     pub fn step_state(&self, step: usize) -> StepState {
         self.slot.labels.units.get(step).copied().unwrap_or(StepState::Untouched)

@@ -249,6 +249,7 @@ mod tests {
             pins_after: Some("image = \"pg:2\"\n".into()),
             accepts: Vec::new(),
             ends_hold: None,
+            deploy: None,
             concurrent: Vec::new(),
             steps: Vec::new(),
             findings: Vec::new(),

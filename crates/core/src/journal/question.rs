@@ -1,4 +1,4 @@
-//! What a slot says about the open question of its change, about the answers so far, and about the steps that gates refused.
+//! What a slot says about the open question of its change, about the answers so far, and about the steps that failed or were refused.
 
 use std::collections::BTreeSet;
 
@@ -12,6 +12,7 @@ use crate::text::sanitize::clean;
 const QUESTION: &str = "pinnace.question";
 const ANSWERED: &str = "pinnace.answered";
 const REFUSED: &str = "pinnace.refused";
+const FAILED: &str = "pinnace.failed";
 
 #[derive(Serialize, Deserialize)]
 struct StoredQuestion {
@@ -56,9 +57,22 @@ impl SlotContent {
     }
 
     pub fn add_refused(&mut self, step: usize) {
-        let mut steps: BTreeSet<usize> = self.json(REFUSED).unwrap_or_default();
+        self.add_step(REFUSED, step);
+    }
+
+    /// Returns whether a step's own tasks failed. Its letter is the same if it only went back with another one.
+    pub(super) fn has_failed(&self, step: usize) -> bool {
+        self.json::<BTreeSet<usize>>(FAILED).is_some_and(|steps| steps.contains(&step))
+    }
+
+    pub fn add_failed(&mut self, step: usize) {
+        self.add_step(FAILED, step);
+    }
+
+    fn add_step(&mut self, label: &str, step: usize) {
+        let mut steps: BTreeSet<usize> = self.json(label).unwrap_or_default();
         steps.insert(step);
-        self.set_json(REFUSED, Some(steps));
+        self.set_json(label, Some(steps));
     }
 
     pub fn set_answered(&mut self, concerns: &BTreeSet<Concern>) {

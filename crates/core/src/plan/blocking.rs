@@ -28,6 +28,11 @@ impl Planner<'_> {
         let mut blocks_all = false;
         for error in self.findings.iter_mut().filter(|finding| finding.severity == Severity::Error) {
             let mut databases = error.services.iter().filter_map(|name| Database::of(self.world.service_named(name)?));
+            if error.is(Code::SimilarStack) && self.options.allow.contains(Code::SimilarStack.name()) {
+                (error.severity, error.guess, error.hint) =
+                    (Severity::Warning, Some(Guess::Allowed), "you allowed this".to_owned());
+                continue;
+            }
             let is_certain = (error.is(Code::DatabaseReplicas) || error.is(Code::DatabaseStartFirst))
                 && databases.any(|database| database.is_certain());
             if !is_certain && let Some(code) = GUESSES.into_iter().find(|code| error.is(*code)) {
@@ -48,7 +53,9 @@ impl Planner<'_> {
             blocked.extend(&error.services);
         }
         for step in &mut self.steps {
-            if step.action.is_active() && (blocks_all || blocked.contains(&step.name)) {
+            // Nothing is removed unless all the rest works.
+            let lacks_rest = step.stage() == super::Stage::Removals && !blocked.is_empty();
+            if step.action.is_active() && (blocks_all || lacks_rest || blocked.contains(&step.name)) {
                 step.action = StepAction::Blocked;
             }
         }

@@ -19,6 +19,9 @@ impl Plan {
         if self.has_unknown_step() {
             return format!("A change of {group}, made by a newer pinnace");
         }
+        if let Some(title) = self.deploy_title() {
+            return title;
+        }
         let mut steps: Vec<&Step> = self.active().map(|(_, step)| step).collect();
         if steps.is_empty() {
             steps.extend(self.steps.iter().filter(|step| step.action == StepAction::Blocked));
@@ -98,6 +101,9 @@ fn shared_target(steps: &[&Step]) -> Option<String> {
     let name = |text: &str| ImageRef::parse(text).map_or_else(|_| text.to_owned(), short);
     let target = |step: &&Step| match (step.parts_alone(), step.values(name)) {
         (Some(parts), _) => format!("the earlier {parts}"),
+        (None, _) if step.image().is_some_and(|image| image.keeps_image() && image.restores_settings()) => {
+            "the earlier settings".to_owned()
+        }
         (None, Values { from, to }) if from == to && step.image().is_some_and(|image| !image.keeps_image()) => {
             format!("another build of {to}")
         }

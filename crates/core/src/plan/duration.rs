@@ -1,5 +1,6 @@
 //! The time that a plan takes. It is an estimate: pulls are not in it, and starts only as far as one was seen.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use super::{Plan, Step};
@@ -26,6 +27,9 @@ pub(super) fn batches(policy: &UpdatePolicy, tasks: u64) -> u32 {
 /// Estimates the time until the tasks of a step run. `service` is its service, with the policy that the step goes by.
 pub(super) fn estimate(step: &Step, service: Option<&Service>, world: &World) -> Duration {
     let start = service.and_then(|service| world.memory().last_start(&service.id)).unwrap_or_default().max(START);
+    if step.stage() != super::Stage::Services {
+        return Duration::ZERO;
+    }
     let Some(service) = step.image().and(service) else {
         let stops = step.effect.restarts + step.effect.ends > 0;
         return if stops { STOP + start } else { start };
@@ -34,15 +38,21 @@ pub(super) fn estimate(step: &Step, service: Option<&Service>, world: &World) ->
     let batches = batches(policy, step.effect.restarts);
     let runs_none = world.health(&service.id).is_some_and(|health| health.running == 0);
     let batch = if runs_none || policy.start_first { start } else { STOP + start };
-    let is_watched =
-        batches > 0 && !service.mode.is_job() && !one_shot::has_finished(service, world.tasks(&service.id));
+
     let held = step.canary().and_then(|canary| canary.release_after).map(Duration::from_secs).unwrap_or_default();
-    let monitor = if is_watched { policy.monitor } else { START }.saturating_add(held);
+    let monitor = monitor_period(step, Some(service), world).unwrap_or(START).saturating_add(held);
     batch
         .saturating_mul(batches)
         .saturating_add(policy.delay.saturating_mul(batches.saturating_sub(1)))
         .saturating_add(monitor)
         .saturating_add(of_member(step))
+}
+
+/// Returns how long the engine watches the last new task of a step.
+pub(super) fn monitor_period(step: &Step, service: Option<&Service>, world: &World) -> Option<Duration> {
+    let service = step.image().and(service)?;
+    let runs_once = service.mode.is_job() || one_shot::has_finished(service, world.tasks(&service.id));
+    (step.effect.restarts > 0 && !runs_once).then_some(service.policy.monitor)
 }
 
 /// Estimates what the gates of a cluster add to a restart.
@@ -59,20 +69,27 @@ impl Plan {
     /// Describes the time that the plan takes if tasks have to stay up for `settle`: `about 25 s`. `None` if it takes no step,
     /// or an older pinnace made it.
     pub fn describe_duration(&self, settle: Duration) -> Option<String> {
-        let (mut together, mut alone) = (Duration::ZERO, None::<Duration>);
+        let (mut waves, mut alone) = (BTreeMap::<u32, Duration>::new(), None::<Duration>);
         for (_, step) in self.active() {
             // A gate replaces the settle time.
             let has_gate = step.member_rule().is_some_and(|rule| !rule.is_blind);
-            let is_watched = !has_gate && (step.service().is_some() || step.effect.restarts > 0);
+            let is_watched = !has_gate
+                && step.needs_settling()
+                && (step.service().is_some() || step.effect.restarts + step.effect.starts > 0);
+            // Tasks settle while the engine watches them; a canary has settled before.
+            let settle = settle
+                .saturating_sub(Duration::from_secs(step.monitor_seconds.unwrap_or(0)))
+                .saturating_add(if step.canary().is_some() { settle } else { Duration::ZERO });
             let time =
                 Duration::from_secs(step.seconds?).saturating_add(if is_watched { settle } else { Duration::ZERO });
             let sum = alone.get_or_insert_default();
-            if step.goes_together() {
-                together = together.max(time);
+            if let Some(wave) = step.company() {
+                let longest = waves.entry(wave).or_default();
+                *longest = time.max(*longest);
             } else {
                 *sum = sum.saturating_add(time);
             }
         }
-        Some(format!("about {}", span(alone?.saturating_add(together))))
+        Some(format!("about {}", span(waves.into_values().fold(alone?, Duration::saturating_add))))
     }
 }

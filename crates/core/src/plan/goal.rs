@@ -1,10 +1,12 @@
 //! The goals of a plan, with their scope and targets.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
 use super::NodeAction;
+use super::proposal::Proposal;
 use crate::history::is_revision_id;
 use crate::journal::GroupHistory;
 use crate::pins::PinScope;
@@ -51,6 +53,9 @@ pub enum Goal {
     },
     /// The pins in force and what runs, written into the spec that a database's control plane keeps.
     Permanent { group: GroupKey },
+    /// A stack file or a hotfix. It cannot be saved, because its values are in one process only.
+    #[serde(skip)]
+    Deploy { group: GroupKey, proposal: Arc<Proposal> },
     /// Other numbers of replicas.
     Scale {
         group: GroupKey,
@@ -81,6 +86,7 @@ impl Goal {
             | Self::Redeploy { group, .. }
             | Self::Drift { group, .. }
             | Self::Permanent { group }
+            | Self::Deploy { group, .. }
             | Self::Nodes { group, .. }
             | Self::Scale { group, .. } => group,
         }

@@ -1,7 +1,7 @@
 //! The tasks that a plan stops or starts, whatever its verb. Stakes and the gates of clusters are all found from this one list.
 
 use super::planner::Planner;
-use super::{NodeAction, Replicas, Step, TaskFate};
+use super::{NodeAction, Replicas, Rewrite, Stage, Step, TaskFate};
 use crate::swarm::Service;
 
 /// What a step does to the tasks of one service.
@@ -47,7 +47,10 @@ impl<'a> Planner<'a> {
         ids.sort();
         ids.dedup();
         let one = |service: &'a Service| {
-            let (how, at_once) = match step.replicas() {
+            // Of a service that also gets a new spec, the restart weighs more than another number.
+            let resized = step.rewrite().and_then(Rewrite::replicas).filter(|_| step.effect.restarts == 0);
+            let (how, at_once) = match step.replicas().or(resized) {
+                _ if step.stage() == Stage::Removals => (How::Stop, step.effect.ends),
                 Some(Replicas { from: 0, .. }) => (How::Start, 0),
                 Some(Replicas { from, to }) if to < from => {
                     (if to == 0 { How::Stop } else { How::Shrink }, step.effect.ends)
@@ -58,7 +61,10 @@ impl<'a> Planner<'a> {
                     (How::Drain { moves }, tasks().filter(|task| task.fate != TaskFate::Stays).count() as u64)
                 }
                 None if step.effect.restarts > 0 => {
-                    let batch = step.image()?.pace.map_or(service.policy.parallelism, |pace| pace.parallelism);
+                    let batch = step
+                        .image()?
+                        .pace
+                        .map_or(self.subject(&service.id)?.policy.parallelism, |pace| pace.parallelism);
                     (How::Restart, if batch == 0 { step.effect.restarts } else { batch.min(step.effect.restarts) })
                 }
                 _ => return None,

@@ -9,7 +9,7 @@ use sha2::{Digest as _, Sha256};
 use super::steps::image::ImageStep;
 use super::steps::{Inverse, Step, StepAction, StepForm, StepKind, Target, UnknownKeys};
 use super::stored;
-use crate::journal::{FIRST_VERSION, sorted_hash};
+use crate::journal::{DEPLOY_VERSION, FIRST_VERSION, sorted_hash};
 use crate::plan::finding::{Code, Finding, Guess, Severity};
 use crate::swarm::id::{ChangeId, ServiceId};
 use crate::swarm::{GroupKey, Service, SpecCopy, hex};
@@ -97,6 +97,9 @@ pub struct Plan {
     /// The unfinished changes that it warns of, because they touch the same tasks.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub concurrent: Vec<ChangeId>,
+    /// Set if it deploys a stack file or a hotfix. Its kind is `Pin` then, which older programs can read.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub deploy: Option<super::DeploySource>,
     /// The findings of the checks and of the planner.
     pub findings: Vec<Finding>,
     /// Keys that this version does not know.
@@ -133,7 +136,17 @@ pub struct PlacedImageStep<'a> {
 impl Plan {
     /// Gives the plan the oldest format that can hold it, so that an older program can finish it.
     pub fn use_oldest_format(&mut self) {
-        self.use_format(self.steps.iter().map(stored::oldest_format).fold(self.kind.format(), u32::max));
+        let least = if self.deploy.is_some() { DEPLOY_VERSION } else { self.kind.format() };
+        self.use_format(self.steps.iter().map(stored::oldest_format).fold(least, u32::max));
+    }
+
+    /// Returns whether the slot has to name the steps that failed, because several may be under way.
+    pub fn names_culprits(&self) -> bool {
+        self.deploy.is_some() || self.steps.iter().any(|step| step.wave.is_some())
+    }
+
+    pub(crate) fn changes_services(&self) -> bool {
+        self.active().any(|(_, step)| matches!(step.stage(), super::Stage::Services | super::Stage::Removals))
     }
 
     pub(super) fn use_format(&mut self, format: u32) {
@@ -166,8 +179,9 @@ impl Plan {
 
     /// Returns whether the service of an update failed before it. A member of a database never counts as back while it fails.
     pub fn was_failing(&self, step: &Step) -> bool {
-        let failed =
-            step.image().is_some_and(|image| image.fared.failed) || self.finds(Code::AlreadyFailing, &step.name);
+        let failed = step.image().is_some_and(|image| image.fared.failed)
+            || step.rewrite().is_some_and(|rewrite| rewrite.origin_worked == Some(false))
+            || self.finds(Code::AlreadyFailing, &step.name);
         failed && self.kind == PlanKind::Pin && !step.is_member()
     }
 

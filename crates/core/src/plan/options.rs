@@ -37,6 +37,9 @@ pub struct PlanOptions {
     pub spec_file: Option<String>,
     #[serde(skip_serializing_if = "CareOptions::is_default")]
     pub care: CareOptions,
+    /// Set to update independent services together.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub parallel: bool,
 }
 
 /// The operator's choice of precautions; `None` leaves one to the service.

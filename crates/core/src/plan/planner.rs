@@ -3,7 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::concurrent_changes::{Interference, may_touch, touched_services};
-use super::duration::estimate;
+use super::duration::{estimate, monitor_period};
+use super::proposal::{DeploySource, Proposal};
 use super::{Acceptance, ChangeRecord, DriftResolution, Goal, Plan, PlanKind, PlanOptions, Step, StepAction, identity};
 use crate::history::{evidence, failed_here};
 use crate::image::ImageRef;
@@ -63,6 +64,7 @@ pub fn plan(goal: &Goal, options: &PlanOptions, world: &World, facts: &Facts, no
         Goal::Drift { scope, how, .. } => planner.resolve_drift(scope, *how),
         Goal::Nodes { nodes, action, .. } => planner.nodes(nodes, *action),
         Goal::Scale { replicas, .. } => planner.scale(replicas),
+        Goal::Deploy { proposal, .. } => planner.deploy(proposal),
         Goal::Permanent { .. } => {}
     }
     if let Err(problem) = planner.ask_control_plane(goal) {
@@ -97,6 +99,10 @@ pub(super) struct Planner<'a> {
     /// What the control plane says of the group.
     pub(super) managed: Option<&'a ManagedDatabase>,
     pub(super) ends_hold: Option<super::EndedHold>,
+    pub(super) proposal: Option<&'a Proposal>,
+    pub(super) source: Option<DeploySource>,
+    /// Set if independent services go together.
+    pub(super) is_parallel: bool,
     pub(super) image_places: std::cell::OnceCell<crate::history::ImagePlaces>,
 }
 
@@ -104,9 +110,10 @@ impl<'a> Planner<'a> {
     fn new(goal: &'a Goal, options: &'a PlanOptions, world: &'a World, facts: &'a Facts, now: Time) -> Self {
         let kind = match goal {
             _ if goal.group().kind == GroupKind::Nodes => PlanKind::Nodes,
-            Goal::Pins { .. } | Goal::Permanent { .. } | Goal::Drift { how: DriftResolution::Accept, .. } => {
-                PlanKind::Pin
-            }
+            Goal::Pins { .. }
+            | Goal::Permanent { .. }
+            | Goal::Deploy { .. }
+            | Goal::Drift { how: DriftResolution::Accept, .. } => PlanKind::Pin,
             Goal::Back { .. } | Goal::Drift { how: DriftResolution::Back, .. } => PlanKind::Rollback,
             Goal::Redeploy { .. } => PlanKind::Redeploy,
             Goal::Nodes { .. } => PlanKind::Nodes,
@@ -132,6 +139,9 @@ impl<'a> Planner<'a> {
             used_choices: BTreeSet::new(),
             managed: None,
             ends_hold: None,
+            proposal: if let Goal::Deploy { proposal, .. } = goal { Some(proposal) } else { None },
+            source: None,
+            is_parallel: options.parallel || matches!(goal, Goal::Deploy { .. }),
             image_places: std::cell::OnceCell::new(),
         };
         match world.journal_fault() {
@@ -183,6 +193,10 @@ impl<'a> Planner<'a> {
         let message = format!("the pins in force are not known: the record of change {change} {problem}");
         let finding = Finding::new(severity, Code::RecordUnreadable, self.group.to_string(), message).hint(hint);
         self.findings.push(finding.on(self.world.members(self.group).map(|service| service.name.clone())));
+    }
+
+    pub(super) fn deploys_file(&self) -> bool {
+        self.proposal.is_some_and(|proposal| !proposal.files.is_empty())
     }
 
     pub(super) fn doc(text: Option<&String>) -> PinDoc {
@@ -247,7 +261,9 @@ impl<'a> Planner<'a> {
             let step = &self.steps[at];
             if step.action.is_active() {
                 let service = step.service().and_then(|of| self.subject(of.id));
-                self.steps[at].seconds = Some(estimate(step, service, self.world).as_secs());
+                let (all, monitor) = (estimate(step, service, self.world), monitor_period(step, service, self.world));
+                (self.steps[at].seconds, self.steps[at].monitor_seconds) =
+                    (Some(all.as_secs()), monitor.map(|time| time.as_secs()));
             }
         }
     }
@@ -262,10 +278,15 @@ impl<'a> Planner<'a> {
         self.guard_members();
         self.start_members();
         self.guard_labelled_members();
+        self.form_waves();
         self.weigh_stakes();
         self.busy();
         let concurrent = self.concurrent_changes();
         self.check_steps();
+        if self.deploys_file() {
+            // The file is what would overwrite it.
+            self.findings.retain(|finding| !finding.is(Code::WillBeOverwritten));
+        }
         // A step that an error blocks still says what it would do.
         let planned: Vec<usize> = (0..self.steps.len()).filter(|at| self.steps[*at].action.is_active()).collect();
         self.block();
@@ -290,6 +311,7 @@ impl<'a> Planner<'a> {
             steps: self.steps,
             accepts: self.accepts,
             ends_hold: self.ends_hold,
+            deploy: self.source,
             concurrent,
             findings: self.findings,
             extra: serde_json::Map::new(),
@@ -311,10 +333,12 @@ impl<'a> Planner<'a> {
         if self.wants.is_empty()
             && self.steps.iter().all(|step| step.action == StepAction::None)
             && self.pins_after == self.pins_before
-            && self.findings.is_empty()
+            && self.findings.iter().all(|finding| self.proposal.is_some() && finding.severity == Severity::Info)
             && self.ends_hold.is_none()
         {
             let message = match self.kind {
+                _ if self.deploys_file() => "nothing to do: the swarm has what the file says",
+                _ if self.proposal.is_some() => "nothing to do: the service has that already",
                 PlanKind::Redeploy => "no task to restart: every service of the plan is stopped",
                 PlanKind::Rollback => "nothing to do: the services have the images from before it",
                 _ => "nothing to do: no pin differs from the pins in force",

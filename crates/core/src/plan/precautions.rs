@@ -3,7 +3,7 @@
 use super::goal::Scope;
 use super::planner::{Planner, about};
 use super::steps::gate::{Canary, PlannedGate, Pull};
-use super::{EndedHold, NoWayBack, Plan, PlanKind, Step, StepAction};
+use super::{EndedHold, NoWayBack, Plan, PlanKind, Replaced, Step, StepAction};
 use crate::change::Probe;
 use crate::plan::finding::{Code, Finding, Severity};
 use crate::swarm::id::NodeId;
@@ -17,6 +17,9 @@ pub fn forbids_canary(step: &Step, service: &Service, tasks: u64) -> Option<Stri
     Some(match step.effect.restarts {
         _ if step.action == StepAction::Rollback => "a rollback goes to what worked, without a hold".to_owned(),
         _ if service.mode.is_job() => "it is a job: an update runs it again, and replaces no task".to_owned(),
+        _ if step.rewrite().is_some_and(|rewrite| rewrite.replaces != Replaced::ForTemplate) => {
+            "its tasks run the same afterwards".to_owned()
+        }
         _ if Database::of(service).is_some() => {
             "it is a database: its versions must not run side by side for long".to_owned()
         }
@@ -93,6 +96,9 @@ impl Planner<'_> {
             if !step.action.is_active() {
                 continue;
             }
+            // The labels, ports and networks of a new spec count.
+            let proposed = step.rewrite().and_then(|_| self.projected.get(&service.id)).cloned();
+            let service = proposed.as_ref().unwrap_or(service);
             // A label does not hold up a rollback.
             let severity = if self.kind == PlanKind::Rollback { Severity::Info } else { Severity::Warning };
             self.findings.extend(ignored_labels(service, severity));
@@ -102,7 +108,7 @@ impl Planner<'_> {
             let mut canary = asked.or(probe.as_ref().map(|_| Canary { tasks: 1, release_after: Some(0) }));
             if let Some(why) = canary.and_then(|canary| forbids_canary(&step, service, canary.tasks)) {
                 canary = None;
-                if asked.is_some() {
+                if asked.is_some() && step.needs_settling() {
                     refusals.push((step, why));
                 }
             }
@@ -157,12 +163,12 @@ impl Planner<'_> {
     }
 
     /// Returns the probe of a step. A label does not hold up a rollback.
-    fn probe(&mut self, step: &Step, service: &Service) -> Option<Probe> {
+    pub(super) fn probe(&mut self, step: &Step, service: &Service) -> Option<Probe> {
         let chosen = self.options.care.probe.as_deref();
         let text = if self.kind == PlanKind::Rollback { chosen } else { chosen.or(service.safety_label(PROBE_LABEL)) }?;
         let (why, hint) = match Probe::read(text) {
             Ok(None) => return None,
-            Ok(_) if service.mode.is_job() || step.effect.restarts == 0 => return None,
+            Ok(_) if service.mode.is_job() || step.effect.restarts + step.effect.starts == 0 => return None,
             Ok(Some(probe)) if probe.on_host(service).is_some() || !service.names.networks.is_empty() => {
                 return Some(Probe { published: probe.on_host(service).flatten(), ..probe });
             }

@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 
 use super::stored::Unit;
 use super::{Goal, Plan, PlanOptions, RollbackChoice, identity};
-use crate::journal::{FIRST_VERSION, TAGGED_VERSION, VERSION, sorted_hash};
+use crate::journal::{DEPLOY_VERSION, FIRST_VERSION, TAGGED_VERSION, VERSION, sorted_hash};
 
 /// A saved plan, with the input that it was made from.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -56,6 +56,7 @@ impl SavedPlan {
             || options.spec_file.is_some()
             || matches!(goal, Goal::Back { to: Some(RollbackChoice::Revision(_)), .. } | Goal::Permanent { .. });
         let v = if is_newer { plan.v.max(TAGGED_VERSION) } else { plan.v };
+        let v = if options.parallel { v.max(DEPLOY_VERSION) } else { v };
         let mut saved = Self { v, sum: String::new(), goal, options, plan };
         saved.sum = saved.checksum();
         saved

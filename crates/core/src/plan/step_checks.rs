@@ -33,7 +33,11 @@ impl Planner<'_> {
             self.findings.extend(other_causes::check(world, service, step, is_rollback));
             let Some(image) = step.image() else { continue };
             self.findings.extend(self.circumstances(step, image, result, &loads));
-            if self.kind == PlanKind::Pin && has_several && self.group.kind == GroupKind::Stack {
+            if self.kind == PlanKind::Pin
+                && has_several
+                && self.group.kind == GroupKind::Stack
+                && image.rewrite.is_none()
+            {
                 self.findings.extend(other_causes::already_failing(world, service));
             }
             // The images of edited pins are checked with their document.

@@ -12,6 +12,9 @@ impl Plan {
         if self.kind == PlanKind::Nodes {
             return self.describe_nodes();
         }
+        if let Some(summary) = self.deploy_summary() {
+            return summary;
+        }
         let what = |step: &Step| {
             let short = |text: &str| ImageRef::parse(text).map_or_else(|_| text.to_owned(), |image| image.short(true));
             let Values { from, to } = step.values(short);
@@ -85,6 +88,9 @@ impl Plan {
         }
         if self.has_unknown_step() {
             return "made by a newer pinnace".to_owned();
+        }
+        if let Some(summary) = self.deploy_summary() {
+            return summary;
         }
         let to = first.parts_alone().map_or_else(|| first.values(image_at).to, |parts| format!("the earlier {parts}"));
         if first.image().is_none() {

@@ -13,6 +13,12 @@ pub const REPLICAS: &str = "/Mode/Replicated/Replicas";
 pub const FORCE: &str = "/TaskTemplate/ForceUpdate";
 /// The JSON pointer of the update policy in a service spec.
 pub const UPDATE_POLICY: &str = "/UpdateConfig";
+pub const ROLLBACK_POLICY: &str = "/RollbackConfig";
+pub const MODE: &str = "/Mode";
+/// The JSON pointer of the image as the stack file names it.
+pub const STACK_IMAGE_LABEL: &str = "/Labels/com.docker.stack.image";
+pub const MEMORY_LIMIT: &str = "/TaskTemplate/Resources/Limits/MemoryBytes";
+pub const CPU_LIMIT: &str = "/TaskTemplate/Resources/Limits/NanoCPUs";
 /// The JSON pointer in a node spec of the setting whether the node takes tasks.
 pub const AVAILABILITY: &str = "/Availability";
 /// The JSON pointer of the role in a node spec.
@@ -22,7 +28,7 @@ pub const WHOLE_NODE: &str = "";
 /// The JSON pointer of the rules by which the scheduler chooses nodes.
 pub const PLACEMENT: &str = "/TaskTemplate/Placement";
 /// The JSON pointer of the platforms that the scheduler filters nodes by.
-pub(crate) const PLATFORMS: &str = "/TaskTemplate/Placement/Platforms";
+pub const PLATFORMS: &str = "/TaskTemplate/Placement/Platforms";
 
 /// Returns the editable fields of a spec after a change to this image and its platforms. Unknown
 /// platforms remove the platform filter from the spec.

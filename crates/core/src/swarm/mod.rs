@@ -37,8 +37,11 @@ use crate::swarm::id::{NodeId, ServiceId};
 pub use api_enums::{Availability, FailureAction, NodeState, RestartCondition, Role, TaskState, UpdateState};
 pub(crate) use database::{Database, MemberRole};
 pub use database::{TaskPair, WritableMount, shared_database};
-pub use editable_fields::{AVAILABILITY, FORCE, IMAGE, PLACEMENT, REPLICAS, UPDATE_POLICY, WHOLE_NODE};
-pub(crate) use editable_fields::{NODE_ROLE, PLATFORMS, with_image};
+pub use editable_fields::{
+    AVAILABILITY, CPU_LIMIT, FORCE, IMAGE, MEMORY_LIMIT, MODE, PLACEMENT, PLATFORMS, REPLICAS, ROLLBACK_POLICY,
+    STACK_IMAGE_LABEL, UPDATE_POLICY, WHOLE_NODE,
+};
+pub(crate) use editable_fields::{NODE_ROLE, with_image};
 pub use group::{COMPONENT, DATABASE, DB_NODE, GroupKey, GroupKind, HOST, ROLE, STACK, hex, is_postgres, member_of};
 pub(crate) use group::{SERVICE_ID, STACK_IMAGE};
 pub use health::{CrashCount, CrashSeries, Health, HealthState, ReplacedImage, TaskError};
@@ -306,6 +309,8 @@ pub struct Service {
     pub mode: ServiceMode,
     /// The number of replicas exactly as in the spec, to edit it; `None` if it is absent, which the engine takes as 1.
     pub replicas: Option<serde_json::Value>,
+    /// The same for the rollback policy.
+    pub rollback_config: Option<Box<serde_json::Value>>,
     /// The placement constraints, exactly as in the spec.
     pub constraints: Vec<String>,
     /// What else its tasks need of their node.

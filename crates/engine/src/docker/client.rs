@@ -1,7 +1,7 @@
 //! The engine client: the engine's own API version in every path, a limit on every call, and no writes in read-only
 //! mode.
 
-use std::sync::{Arc, Mutex};
+use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -18,6 +18,7 @@ use super::endpoint::{Endpoint, EngineAddress};
 use super::error::{DockerError, OLDEST_API};
 use super::http_client::{EngineCallLimits, HttpClient};
 use super::managers::{Manager, Managers};
+use super::proposed::HeldSpecs;
 use crate::clock::Clock;
 use crate::http::HttpResponse;
 use crate::lock;
@@ -57,6 +58,7 @@ struct DockerInner {
     offset: LeaderClock,
     calls: CallMonitor,
     api: Mutex<Option<String>>,
+    held: Mutex<HeldSpecs>,
 }
 
 impl std::fmt::Debug for Docker {
@@ -88,7 +90,7 @@ impl Docker {
         let addresses: Vec<&EngineAddress> = std::iter::once(&endpoint.host).chain(others).collect();
         let managers = Managers::new(&addresses, headers)?;
         let (offset, calls, api) = (LeaderClock::default(), CallMonitor::default(), Mutex::new(None));
-        let inner = Arc::new(DockerInner { endpoint, managers, read_only, offset, calls, api });
+        let inner = Arc::new(DockerInner { endpoint, managers, read_only, offset, calls, api, held: Mutex::default() });
         Ok(Self { inner, process: Arc::new(Process::real(Clock::Machine)) })
     }
 
@@ -136,6 +138,10 @@ impl Docker {
     /// Forgets a write that failed: an event or a new leader proves that writes work, or the operator wants to try again.
     pub(crate) fn forget_failed_write(&self) {
         self.inner.calls.accepted();
+    }
+
+    pub(super) fn held(&self) -> MutexGuard<'_, HeldSpecs> {
+        lock(&self.inner.held)
     }
 
     pub(super) fn managers(&self) -> &Managers {
@@ -362,7 +368,7 @@ fn is_version(api: &str) -> bool {
     !api.is_empty() && api.chars().all(|c| c.is_ascii_digit() || c == '.')
 }
 
-fn is_older(api: &str, than: &str) -> bool {
+pub(super) fn is_older(api: &str, than: &str) -> bool {
     let numbers = |text: &str| text.split('.').map(|part| part.parse().unwrap_or(0)).collect::<Vec<u32>>();
     numbers(api) < numbers(than)
 }

@@ -78,7 +78,7 @@ impl DockerError {
             message: String,
         }
         let message = match serde_json::from_slice::<ErrorJson>(body) {
-            Ok(told) => clean(&told.message),
+            Ok(told) => clean(&without_values(&told.message)),
             // Any other JSON may be a regular answer under an error status: it may hold specs, and so passwords.
             Err(_) if matches!(body.trim_ascii_start(), [b'{' | b'[', ..]) => String::new(),
             // A proxy before the engine answers with a page for browsers.
@@ -362,6 +362,32 @@ fn owning_group(address: &str) -> Option<String> {
         (fields.nth(1) == Some(group.as_str())).then(|| clean(name))
     };
     known.lines().find_map(of_line)
+}
+
+/// Cuts the quotation out of the errors in which Docker or the engine repeat a value of the user's.
+pub(super) fn without_values(message: &str) -> String {
+    const QUOTING: [&str; 9] = [
+        "expanding env",
+        "interpolat",
+        "invalid template",
+        "env file",
+        "env_file",
+        "environment",
+        "no variable name",
+        "yaml:",
+        "unmarshal",
+    ];
+    let lower = message.to_ascii_lowercase();
+    let Some(sign) = QUOTING.iter().filter_map(|sign| lower.find(sign)).min() else { return message.to_owned() };
+    let (head, rest) = message.split_at(sign);
+    let Some((from, to)) = rest.find(['"', '\'', '`']).zip(rest.rfind(['"', '\'', '`'])) else {
+        return message.to_owned();
+    };
+    // These quote a message, or a sign that the parser expected.
+    if rest[from..].starts_with("\"required variable") || to - from <= 2 {
+        return message.to_owned();
+    }
+    format!("{head}{}(a value){}", &rest[..from], &rest[to + 1..])
 }
 
 #[cfg(test)]

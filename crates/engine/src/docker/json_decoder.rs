@@ -185,6 +185,7 @@ impl ServiceJson<'_> {
             previous_placement,
             mode: mode(&spec),
             replicas: member(&spec, REPLICAS).cloned(),
+            rollback_config: spec.get("RollbackConfig").cloned().map(Box::new),
             constraints: rules.constraints,
             needs: rules.needs,
             memory_limit: number(&spec, "/TaskTemplate/Resources/Limits/MemoryBytes").filter(|limit| *limit > 0),
@@ -406,7 +407,7 @@ fn reference(entry: &Value, kind: SecretKind, key: &str) -> SecretReference {
     SecretReference { kind, id, name, options: options.concat() }
 }
 
-fn port(port: &Value) -> String {
+pub(super) fn port(port: &Value) -> String {
     let published = number(port, "/PublishedPort").filter(|number| *number > 0);
     let published = published.map_or_else(|| "auto".to_owned(), |number| number.to_string());
     let protocol: String = word(port, "/Protocol", "tcp");

@@ -2,8 +2,11 @@
 //!
 //! The values of those parts are read from the engine's copy, and stay in this module.
 
+use std::collections::BTreeSet;
 use std::fmt;
+use std::sync::Arc;
 
+use pinnace_core::swarm::id::ServiceId;
 use serde::Deserialize;
 use serde_json::Value;
 
@@ -14,12 +17,12 @@ use super::{json_decoder, spec_fields, spec_parts, splice};
 use crate::credentials::Redacted;
 use pinnace_core::journal::Direction;
 use pinnace_core::plan::{ImageStep, PlannedPart, RestoreEnd, SpecEdit, StepParts};
-use pinnace_core::swarm::{FORCE, IMAGE, PLACEMENT, PartsHash, SpecContent, SpecCopy, TEMPLATE, UPDATE_POLICY};
+use pinnace_core::swarm::{FORCE, IMAGE, PLACEMENT, PartsHash, SpecContent, SpecCopy, TEMPLATE, TemplateParts};
 use pinnace_core::text::sanitize::clean;
 
-/// The engine's copy of a revision.
+/// The spec from which a step takes its values.
 #[derive(Clone)]
-pub struct SourceSpec(Value);
+pub struct SourceSpec(pub(super) Value);
 
 impl fmt::Debug for SourceSpec {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -35,7 +38,7 @@ pub struct PartValues {
     pub earlier: Option<Redacted>,
 }
 
-fn content(spec: &Value) -> SpecContent {
+pub(super) fn content(spec: &Value) -> SpecContent {
     json_decoder::content(&mut spec.clone())
 }
 
@@ -47,6 +50,9 @@ fn has_parts(content: &SpecContent, copy: &SpecCopy) -> bool {
 impl ServiceRevision {
     /// Returns the state of the service with regard to a step.
     pub fn step_state(&self, step: &ImageStep) -> SpecEditState {
+        if let Some(rewrite) = &step.rewrite {
+            return self.rewrite_state(rewrite);
+        }
         let Some(restore) = step.restore() else { return self.edit_state(&step.edits) };
         let (content, places) = (content(&self.spec), &self.service.places);
         let number = |value: &Option<Value>| value.as_ref().and_then(Value::as_u64).unwrap_or(0);
@@ -62,6 +68,10 @@ impl ServiceRevision {
             (false, true) => SpecEditState::Before,
             (false, false) => SpecEditState::Diverged,
         }
+    }
+
+    pub(crate) fn template(&self) -> Arc<TemplateParts> {
+        content(&self.spec).template
     }
 
     pub(super) fn previous_spec(&self) -> Option<Value> {
@@ -83,18 +93,24 @@ impl ServiceRevision {
         let spliced = |raw: &str, edits: &[SpecEdit], direction| {
             splice::splice(raw, edits, direction).map_err(|why| why.to_string())
         };
-        let (Some(parts), Some(restore)) = (&step.parts, step.restore()) else {
-            return spliced(&self.raw, &step.edits, direction);
+        let source = || source.map(|SourceSpec(spec)| spec).ok_or("the values of the step were not read");
+        let result = match (&step.rewrite, step.parts.as_ref().zip(step.restore())) {
+            (Some(rewrite), _) => self.rewritten(rewrite, direction, source()?),
+            (None, Some((parts, restore))) => {
+                restored(&self.spec, source()?, parts, restore.toward(direction), step.toward(direction))?
+            }
+            (None, None) => return spliced(&self.raw, &step.edits, direction),
         };
-        let SourceSpec(source) = source.ok_or("the copy of the earlier revision was not read")?;
-        let result = restored(&self.spec, source, parts, restore.toward(direction), step.toward(direction))?;
         let member = |path: &str| {
             let (before, after) = (self.spec.pointer(path).cloned(), result.pointer(path).cloned());
             (before != after).then(|| SpecEdit { path: path.to_owned(), before, after, kept: false })
         };
-        let edits: Vec<SpecEdit> = [TEMPLATE, "/EndpointSpec", "/Labels"].into_iter().filter_map(member).collect();
-        let order: Vec<SpecEdit> = step.edits.iter().filter(|edit| edit.path == UPDATE_POLICY).cloned().collect();
-        spliced(&spliced(&self.raw, &edits, Direction::Forward)?, &order, direction)
+        let keys: BTreeSet<&String> =
+            [&self.spec, &result].into_iter().filter_map(Value::as_object).flat_map(|spec| spec.keys()).collect();
+        let edits: Vec<SpecEdit> = keys.into_iter().filter_map(|key| member(&format!("/{key}"))).collect();
+        let settings: Vec<SpecEdit> =
+            step.edits.iter().filter(|edit| !edit.path.starts_with(TEMPLATE)).cloned().collect();
+        spliced(&spliced(&self.raw, &edits, Direction::Forward)?, &settings, direction)
     }
 }
 
@@ -120,6 +136,18 @@ fn restored(spec: &Value, source: &Value, parts: &StepParts, end: &RestoreEnd, i
 }
 
 impl Docker {
+    /// Reads the templates of a service's tasks, each as a spec that has nothing else.
+    pub(super) async fn task_specs(&self, service: &ServiceId) -> Result<Vec<Value>, DockerError> {
+        #[derive(Deserialize)]
+        struct TaskJson {
+            #[serde(rename = "Spec", default)]
+            spec: Value,
+        }
+        let filters = filters(&[("service", &[service.as_str()])]);
+        let tasks: Option<Vec<TaskJson>> = self.get("reading the tasks", &format!("/tasks?{filters}")).await?;
+        Ok(tasks.into_iter().flatten().map(|task| spec_fields::with_template(task.spec)).collect())
+    }
+
     /// Finds the copy of a revision in a service's specs or among its tasks; `None` if it is gone. The same text comes first,
     /// and of those, one with this image.
     pub(crate) async fn find_copy(
@@ -128,17 +156,9 @@ impl Docker {
         copy: &SpecCopy,
         image: &str,
     ) -> Result<Option<SourceSpec>, DockerError> {
-        #[derive(Deserialize)]
-        struct TaskJson {
-            #[serde(rename = "Spec", default)]
-            spec: Value,
-        }
-        let filters = filters(&[("service", &[now.service.id.as_str()])]);
-        let tasks: Option<Vec<TaskJson>> = self.get("reading the tasks", &format!("/tasks?{filters}")).await?;
         // Tasks have no ports or labels of the service.
-        let tasks = if copy.outer.is_none() { tasks.unwrap_or_default() } else { Vec::new() };
-        let of_tasks = tasks.into_iter().map(|task| spec_fields::with_template(task.spec));
-        let ranked = of_tasks.chain([now.spec.clone()]).chain(now.previous_spec()).filter_map(|spec| {
+        let of_tasks = if copy.outer.is_none() { self.task_specs(&now.service.id).await? } else { Vec::new() };
+        let ranked = of_tasks.into_iter().chain([now.spec.clone()]).chain(now.previous_spec()).filter_map(|spec| {
             let content = content(&spec);
             let rank = (copy.text.as_ref() == Some(&content.text), spec.pointer(IMAGE).is_some_and(|own| own == image));
             has_parts(&content, copy).then_some((rank, spec))

@@ -59,14 +59,23 @@ impl ServiceRevision {
         })
     }
 
-    /// Returns the service with its own update policy.
-    pub(crate) fn own_service(&self) -> Service {
-        Service { policy: json_decoder::policy(&self.spec), ..self.service.clone() }
+    /// Returns the service with the policies by which a step goes back: its own, without those that a failed deploy brought.
+    pub(crate) fn before_step(&self, step: &ImageStep) -> Service {
+        let mut spec = self.spec.clone();
+        for edit in step.rewrite.iter().flat_map(|rewrite| &rewrite.settings) {
+            super::spec_parts::set(&mut spec, &edit.path, edit.before.clone());
+        }
+        Service { policy: json_decoder::policy(&spec), ..self.service.clone() }
     }
 
     /// Builds the update that gives a step's image to so many tasks, and holds the others. A failure pauses it however late it comes.
-    pub(crate) fn held(&self, step: &ImageStep, tasks: u64) -> Result<PacedUpdate, String> {
-        let body = self.planned(step, Direction::Forward, None)?;
+    pub(crate) fn held(
+        &self,
+        step: &ImageStep,
+        source: Option<&SourceSpec>,
+        tasks: u64,
+    ) -> Result<PacedUpdate, String> {
+        let body = self.planned(step, Direction::Forward, source)?;
         let planned: Value = serde_json::from_str(&body).map_err(|_| "the spec cannot be read")?;
         let order = if json_decoder::policy(&planned).start_first { "start-first" } else { "stop-first" };
         let hold = json!({ "Parallelism": tasks, "Delay": HOLD_DELAY, "FailureAction": "pause", "Monitor": HOLD_DELAY, "MaxFailureRatio": 0, "Order": order });

@@ -9,12 +9,12 @@ use pinnace_core::swarm::secret_reference::SecretKind;
 use pinnace_core::swarm::{Fingerprint, MOUNTS, PORTS, PartKey, PartReference, SpecPart, TEMPLATE, is_bookkeeping};
 use pinnace_core::text::sanitize::clean;
 
-const LABELS: &str = "/Labels";
-const CONTAINER_LABELS: &str = "/TaskTemplate/ContainerSpec/Labels";
-const ENVIRONMENT: &str = "/TaskTemplate/ContainerSpec/Env";
-const SECRETS: &str = "/TaskTemplate/ContainerSpec/Secrets";
-const CONFIGS: &str = "/TaskTemplate/ContainerSpec/Configs";
-const NETWORKS: &str = "/TaskTemplate/Networks";
+pub(super) const LABELS: &str = "/Labels";
+pub(super) const CONTAINER_LABELS: &str = "/TaskTemplate/ContainerSpec/Labels";
+pub(super) const ENVIRONMENT: &str = "/TaskTemplate/ContainerSpec/Env";
+pub(super) const SECRETS: &str = "/TaskTemplate/ContainerSpec/Secrets";
+pub(super) const CONFIGS: &str = "/TaskTemplate/ContainerSpec/Configs";
+pub(super) const NETWORKS: &str = "/TaskTemplate/Networks";
 
 /// Lists the parts of a task template from which the editable fields were stripped.
 pub(super) fn of_template(template: &Value) -> Vec<SpecPart> {
@@ -57,7 +57,7 @@ fn add_parts(value: &Value, path: &str, parts: &mut Vec<SpecPart>) {
 }
 
 /// Groups the entries of a field by their names; `None` if the field is one part.
-fn named_entries<'a>(path: &str, value: &'a Value) -> Option<BTreeMap<String, Vec<&'a Value>>> {
+pub(super) fn named_entries<'a>(path: &str, value: &'a Value) -> Option<BTreeMap<String, Vec<&'a Value>>> {
     let mut named: BTreeMap<String, Vec<&Value>> = BTreeMap::new();
     match path {
         LABELS | CONTAINER_LABELS => {

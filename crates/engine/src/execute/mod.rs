@@ -42,6 +42,8 @@ pub struct ExecuteOptions {
     pub by: String,
     /// What of this the operator chose; set by [`Self::with`].
     pub chosen: PolicyChoice,
+    /// Set if a takeover only goes on where the owner was: it answers no question, and passes over no failure.
+    pub is_rerun: bool,
 }
 
 impl ExecuteOptions {
@@ -54,6 +56,7 @@ impl ExecuteOptions {
             probe_image: settings.probe_image.clone(),
             by: process.operator(),
             chosen: PolicyChoice::default(),
+            is_rerun: false,
         }
     }
 

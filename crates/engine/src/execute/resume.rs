@@ -242,7 +242,12 @@ impl ChangeRun {
         if order != OperatorCommand::RollBack {
             self.find_reversed().await?;
         }
-        self.obey(order.into());
+        if self.options.is_rerun {
+            // Whatever halted the change does so again if it still holds.
+            self.progress.halt = None;
+        } else {
+            self.obey(order.into());
+        }
         Ok(())
     }
 }

@@ -144,6 +144,7 @@ impl Someone {
             return "cannot read".into();
         };
         let options = ExecuteOptions {
+            is_rerun: false,
             chosen: PolicyChoice::default(),
             probe_image: String::new(),
             mode: ExecutionPolicy { on_failure: OnFailure::Stop, step: false, asks: false },

@@ -19,7 +19,7 @@ use crate::scripts::rollouts::{fault, meddle};
 use crate::scripts::*;
 
 /// A value that must be stored nowhere.
-const MARKER: &str = "hunter2-4f9c";
+pub(super) const MARKER: &str = "hunter2-4f9c";
 /// The delay lets the engine see a failure before it stops the next task, as a health check does.
 const ONE_BY_ONE: &str = "UpdateConfig = { Parallelism = 1, FailureAction = 'pause', Delay = 3000000000 }\n";
 
@@ -153,7 +153,7 @@ pub(super) async fn newest_change(operator: &Operator, group: &str) -> Option<Va
 }
 
 /// Checks that the marker is in no config of the swarm and in no file of an operator.
-async fn assert_no_marker(swarm: &Swarm, operator: &Operator) {
+pub(super) async fn assert_no_marker(swarm: &Swarm, operator: &Operator) {
     use base64::Engine as _;
     let configs: Vec<Value> = serde_json::from_str(&swarm.ask("node-2", Method::GET, "/configs", &[]).await.1).unwrap();
     let data = |config: &Value| {

@@ -215,6 +215,7 @@ pub(crate) async fn carried_out(operator: &Operator, plan: Plan) -> Result<RunOu
         ExecutionStart::prepare(cluster, admitted, cluster.docker.process().new_change(), |_| false).await.unwrap();
     let mode = ExecutionPolicy { on_failure: OnFailure::Stop, step: false, asks: false };
     let options = ExecuteOptions {
+        is_rerun: false,
         chosen: PolicyChoice::default(),
         probe_image: String::new(),
         mode,

@@ -6,9 +6,9 @@ use crate::history::service_steps::{CandidateSource, unit_of};
 use crate::image::same;
 use crate::journal::{ChangeState, StepState};
 use crate::plan::finding::Code;
-use crate::plan::{ImageRecord, PlacedImageStep, Step};
+use crate::plan::{ImageRecord, PlacedImageStep, Replaced, RewriteEnd, Step};
 use crate::swarm::world::World;
-use crate::swarm::{GroupKey, Service, Task};
+use crate::swarm::{GroupKey, Service, SpecCopy, Task};
 use crate::time::Time;
 
 impl Clues<'_> {
@@ -52,7 +52,19 @@ impl Clues<'_> {
         }
         for entry in history.newest_first() {
             let Ok(Some((step, state))) = unit_of(world, group, entry, service) else { continue };
+            let is_it =
+                |image: &str, end: &RewriteEnd| revision.is(image, &SpecCopy { outer: None, ..end.revision.clone() });
+            let rewrite = step.rewrite.as_ref().filter(|rewrite| rewrite.replaces == Replaced::ForTemplate);
+            match rewrite
+                .filter(|rewrite| is_it(&step.from.image, &rewrite.from))
+                .and_then(|rewrite| rewrite.origin_worked)
+            {
+                Some(true) => return self.runs.push(ProvenRun::seen(entry.slot.created)),
+                Some(false) => return self.failures.push(entry.slot.created),
+                None => {}
+            }
             let brought_it = match step.restore() {
+                _ if step.rewrite.is_some() => rewrite.is_some_and(|rewrite| is_it(&step.to.image, &rewrite.to)),
                 Some(restore) if restore.origin_failed && revision.is(&step.from.image, &restore.from.copy) => {
                     return self.failures.push(entry.slot.created);
                 }
@@ -116,6 +128,9 @@ fn journal_says(
         let tasks = units.get(at).map_or(0, |step| step.effect.restarts + step.effect.stays);
         // The last step that was touched is the one that failed: those before it may have gone back only because of it.
         let is_last = (at + 1..units.len()).all(|later| entry.step_state(later) == StepState::Untouched);
+        // Any other part that changed with the image may have been the fault.
+        let is_culprit = entry.is_culprit(at).unwrap_or(is_last)
+            && units[at].rewrite().is_none_or(|rewrite| !rewrite.has_other_parts() && units[at].tries_build());
         // A rollback that nobody ordered leaves services that were failing before: otherwise such a change is a failed one.
         let is_kept = |(at, step): (usize, &Step)| match entry.step_state(at) {
             StepState::Done => step.image().is_some_and(|image| image.why_kept().is_some()),
@@ -129,7 +144,7 @@ fn journal_says(
             (StepState::Done, _) if tasks > 0 => return Some((JournalVerdict::Ran, began)),
             _ if plan.finds(Code::OtherEdit, &service.name) || entry.slot.labels.is_refused(at) => {}
             // Of a change that the operator took back or left in part, a step can have failed on its way back.
-            (StepState::Failed | StepState::RolledBack, ChangeState::Failed) if is_last => {
+            (StepState::Failed | StepState::RolledBack, ChangeState::Failed) if is_culprit => {
                 if !lacked_since(world, service, text, began) {
                     return Some((JournalVerdict::Failed, began));
                 }

@@ -408,6 +408,7 @@ mod tests {
             pins_after: None,
             accepts: Vec::new(),
             ends_hold: None,
+            deploy: None,
             concurrent: Vec::new(),
             steps: vec![unit],
             findings: Vec::new(),

@@ -9,6 +9,7 @@ use crate::history::service_steps::unread;
 use crate::image::registry::FactQuery;
 use crate::image::{Digest, ImageRef};
 use crate::journal::{ChangeState, StepState};
+use crate::plan::Rewrite;
 use crate::swarm::world::World;
 use crate::swarm::{GroupKey, RollbackOrigin, Service, has_crashed};
 
@@ -19,7 +20,7 @@ pub enum Reversal {
     Ordered,
     /// Its update failed, and pinnace or Docker took that back.
     AfterFailure,
-    /// Docker took it out together with other edits, any of which may have been the fault.
+    /// It was taken out together with other edits, any of which may have been the fault.
     WithOtherEdits,
     /// Its tasks failed, and a later deploy replaced it.
     Replaced,
@@ -76,6 +77,15 @@ impl RolledBack {
                         plan.image_updates().filter(|other| entry.step_state(other.at) != StepState::Untouched).last();
                     if entry.slot.labels.state == ChangeState::RolledBackByUser {
                         words.entry(to).or_insert(Some(Reversal::Ordered));
+                    } else if let Some(is_culprit) = entry.is_culprit(placed.at) {
+                        let has_others = placed.step.rewrite().is_some_and(Rewrite::has_other_parts);
+                        if is_culprit {
+                            words.entry(to).or_insert(Some(if has_others {
+                                Reversal::WithOtherEdits
+                            } else {
+                                Reversal::AfterFailure
+                            }));
+                        }
                     } else if failed.is_some_and(|failed| {
                         failed.image.to.image == to || entry.step_state(failed.at) == StepState::Done
                     }) {

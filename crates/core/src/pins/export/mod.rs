@@ -5,6 +5,7 @@
 //! (`github.com/pgEdge/control-plane`, `api/apiv1/design/database.go`), for a stack the lines of its stack
 //! file, and for a single service a command.
 
+mod hotfixes;
 mod pgedge;
 mod replicas;
 
@@ -13,10 +14,11 @@ use std::collections::BTreeMap;
 use serde::Serialize;
 
 use crate::history::returned::{self, Restored};
+use crate::history::standing_hotfixes;
 use crate::image::ImageRef;
 use crate::image::registry::Facts;
 use crate::pins::{self, EffectiveImage, ImageOrigin, PinDoc, effective};
-use crate::plan::{Plan, PlanKind, Scope, Step, StepAction};
+use crate::plan::{PartChange, Plan, PlanKind, Scope, Step, StepAction};
 use crate::swarm::id::ServiceId;
 use crate::swarm::world::World;
 use crate::swarm::{GroupKey, GroupKind, STACK_IMAGE, Service, member_of};
@@ -117,6 +119,8 @@ pub(crate) fn temporary<'a>(group: &'a GroupKey, world: &'a World) -> Vec<(&'a S
         if image.is_some() || (doc.effective(group, service).is_some() && !is_owned) {
             parts.insert(0, crate::image::short(service.image()));
         }
+        parts
+            .extend(Some(PartChange::join(standing_hotfixes(world, group, service))).filter(|words| !words.is_empty()));
         (!parts.is_empty()).then(|| (service, format!("{} lasts only if {owner} gets it too", parts.join(" · "))))
     };
     world.members(group).filter_map(temporary).collect()
@@ -124,6 +128,9 @@ pub(crate) fn temporary<'a>(group: &'a GroupKey, world: &'a World) -> Vec<(&'a S
 
 /// Creates the fix for the result of a plan, before or after it was applied. `None` if the plan has no result to keep.
 pub fn of_plan(plan: &Plan, world: &World, facts: &Facts) -> Option<PermanentFix> {
+    if plan.deploy.is_some() && !plan.is_hotfix() {
+        return None;
+    }
     if plan.kind == PlanKind::Scale {
         return replicas::fix(plan, world);
     }
@@ -201,14 +208,9 @@ impl<'a> FixInput<'a> {
         }
         let form = FixFormat::of(self.group);
         let (text, holds, more) = match form {
-            _ if kept.is_empty() => RenderedFix::default(),
+            FixFormat::PgedgeApi if kept.is_empty() => RenderedFix::default(),
             FixFormat::PgedgeApi => pgedge::fragment(self, &kept),
-            FixFormat::StackFile => stack_file(&kept),
-            FixFormat::Docker => {
-                let lines = kept.iter().map(|one| update(&one.image.text, &one.service.name));
-                let holds = kept.iter().map(|one| clean(&one.service.name)).collect();
-                (lines.collect::<Vec<_>>().join("\n"), holds, Vec::new())
-            }
+            FixFormat::StackFile | FixFormat::Docker => self.by_service(form, &kept),
         };
         notes.extend(more);
         let mut fix = PermanentFix { form, holds, text, notes };
@@ -236,13 +238,47 @@ impl<'a> FixInput<'a> {
         (!fix.text.is_empty()).then_some(fix)
     }
 
+    /// Formats the lines of a stack file, with the names that the file uses, or a command for each service.
+    fn by_service(&self, form: FixFormat, kept: &[ExportedService<'_>]) -> RenderedFix {
+        let images: BTreeMap<_, _> = kept.iter().map(|one| (&one.service.id, &one.image.text)).collect();
+        let (mut lines, mut names) = (Vec::new(), Vec::new());
+        for service in self.world.members(self.group).filter(|service| self.scope.holds(service)) {
+            let (image, fixes) = (images.get(&service.id), self.hotfixes(service));
+            if image.is_none() && fixes.is_empty() {
+                continue;
+            }
+            if form == FixFormat::StackFile {
+                let head = if lines.is_empty() { "services:\n" } else { "" };
+                let image = image.map(|image| format!("\n    image: {}", scalar(image))).unwrap_or_default();
+                lines.push(format!("{head}  {}:{image}{}", scalar(&member_of(service)), hotfixes::lines(&fixes)));
+                names.push(clean(&member_of(service)));
+            } else {
+                lines.push(update(image.map(|image| image.as_str()), &fixes, &service.name));
+                names.push(clean(&service.name));
+            }
+        }
+        (lines.join("\n"), names, Vec::new())
+    }
+
+    fn hotfixes(&self, service: &Service) -> Vec<&'a PartChange> {
+        if self.units.is_empty() {
+            return standing_hotfixes(self.world, self.group, service);
+        }
+        self.units
+            .iter()
+            .filter(|step| step.is_on(&service.id))
+            .filter_map(Step::rewrite)
+            .flat_map(|rewrite| &rewrite.changes)
+            .collect()
+    }
+
     /// Returns the image that the fix sets for a service.
     fn kept(&self, service: &'a Service) -> Result<ExportedService<'a>, Omission> {
         let step = self.units.iter().find(|step| step.is_on(&service.id));
         if step.is_some_and(|step| step.action == StepAction::Blocked) {
             return Err(Omission::Out("blocked by an error"));
         }
-        let moved = step.filter(|step| matches!(step.action, StepAction::Rollback | StepAction::Update));
+        let moved = step.filter(|step| step.action.is_active() && step.rewrite().is_none());
         let wished = effective(self.group, self.doc, self.before, service, self.world, self.facts);
         // A rollback keeps the pins in step, so a pin that differs is the later word.
         let restored = self.restored.get(&service.id).and_then(|one| one.image.as_ref());
@@ -279,15 +315,6 @@ impl<'a> FixInput<'a> {
 /// The formatted parts of a fix: its text, the names it sets an image for, and its notes.
 type RenderedFix = (String, Vec<String>, Vec<String>);
 
-/// Formats the lines of a stack file, one service each, with the names that the file uses.
-fn stack_file(kept: &[ExportedService<'_>]) -> RenderedFix {
-    let names: Vec<String> = kept.iter().map(|one| member_of(one.service)).collect();
-    let lines = kept.iter().zip(&names);
-    let lines = lines.map(|(one, name)| format!("\n  {}:\n    image: {}", scalar(name), scalar(&one.image.text)));
-    let text = format!("services:{}", lines.collect::<String>());
-    (text, names.iter().map(|name| clean(name)).collect(), Vec::new())
-}
-
 /// Formats a text as a YAML scalar: plain if it cannot be read as anything else, else quoted.
 fn scalar(text: &str) -> String {
     const WORDS: [&str; 10] = ["y", "n", "yes", "no", "on", "off", "true", "false", "null", "nan"];
@@ -299,9 +326,10 @@ fn scalar(text: &str) -> String {
     if plain { text } else { serde_json::Value::from(text).to_string() }
 }
 
-/// Returns the `docker` command that sets the image of a service.
-fn update(image: &str, service: &str) -> String {
-    format!("docker service update --image {} {}", quoted(image), quoted(service))
+/// Returns the `docker` command that gives a service its image and its hotfixes.
+fn update(image: Option<&str>, fixes: &[&PartChange], service: &str) -> String {
+    let image = image.map(|image| format!("--image {} ", quoted(image))).unwrap_or_default();
+    format!("docker service update {image}{}{}", hotfixes::options(fixes), quoted(service))
 }
 
 #[cfg(test)]
@@ -525,7 +553,7 @@ mod tests {
         let fix = fix("service/lone", "image = 'r.io/lone:2'", "").unwrap();
         assert_eq!(fix.text, format!("docker service update --image {} lone", at("r.io/lone:2", '3')));
         assert_eq!(fix.describe(), "the permanent fix as a docker command: lone");
-        assert_eq!(update("a'b", "x y"), "docker service update --image 'a'\\''b' 'x y'");
+        assert_eq!(update(Some("a'b"), &[], "x y"), "docker service update --image 'a'\\''b' 'x y'");
     }
 
     #[test]

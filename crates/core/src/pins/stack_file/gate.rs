@@ -22,7 +22,8 @@ pub struct FileImage {
     /// The service's whole name.
     pub service: String,
     pub image: ImageRef,
-    line: usize,
+    /// `None` if Docker read the file.
+    pub(crate) line: Option<usize>,
 }
 
 /// Reads the images of a stack's file.
@@ -46,7 +47,7 @@ pub fn images(stack: &str, text: &str, variables: &Variables) -> Result<Vec<File
         all.extend(services.iter().map(|name| FileImage {
             service: format!("{stack}_{name}"),
             image: image.clone(),
-            line,
+            line: Some(line),
         }));
     }
     all.sort_by(|a, b| a.service.cmp(&b.service));
@@ -83,7 +84,8 @@ pub fn check(group: &GroupKey, images: &[FileImage], in_force: &PinDoc, world: &
         };
         let write = format!("`pinnace pins {stack} --write FILE` writes");
         let has = format!(
-            "line {line} has {}",
+            "{} has {}",
+            line.map_or_else(|| "the file".to_owned(), |line| format!("line {line}")),
             digest
                 .as_ref()
                 .map_or_else(|| image.text.clone(), |it| format!("{}@{}", image.without_digest(), it.short()))

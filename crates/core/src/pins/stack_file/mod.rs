@@ -7,6 +7,7 @@ mod variables;
 mod write;
 mod yaml;
 
+pub(crate) use gate::FileImage;
 pub use gate::{check, images, queries};
 pub use similar_stack::similar_stack;
 pub use variables::Variables;

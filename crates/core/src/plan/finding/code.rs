@@ -526,16 +526,46 @@ codes! {
         "there is no such stack, and `shop` has services of this file";
         "Correct the name. For the first deploy of a second stack, add `--allow similar-stack`.";
         "the names of stacks and services";
-    UndoesPin = "undoes-pin", "error":
+    UndoesPin = "undoes-pin", "error; warning in a deploy":
         "The stack file names another image than the pin that a service runs, so a deploy would replace it. A release that is newer than both the pin and the last deploy passes.";
         "line 4 has app:1.0, and the pin is app:1.1";
         "Write the pin into the file with `pinnace pins STACK --write FILE`, or clear it with `--unpin`.";
         "observed with `docker stack deploy` 28";
-    BringsBack = "brings-back", "error; warning if Docker rolled back more than the image":
-        "The stack file names an image that was rolled back in this service.";
+    BringsBack = "brings-back", "error; warning in a deploy, or if Docker rolled back more than the image":
+        "The stack file names an image or another part that was rolled back in this service.";
         "line 4 has app:1.2, which was rolled back";
         "Name a build that works; `pinnace pins STACK --write FILE` writes what was restored.";
         "the journal, and the engine's previous spec";
+    UndoesHotfix = "undoes-hotfix", "warning":
+        "The stack file changes a variable or a limit that `pinnace set` gave the service.";
+        "the file replaces the hotfix of memory";
+        "Copy the lines of `pinnace pins SERVICE --permanent` into the file.";
+        "the journal";
+    ReplicasReset = "replicas-reset", "warning":
+        "The stack file names no number of replicas, so a deploy sets it to 1.";
+        "it falls from 4 replicas to 1, because the file names no number";
+        "Write the number under `deploy.replicas`.";
+        "observed with `docker stack deploy` 28";
+    ServiceRemoval = "service-removal", "warning":
+        "`--prune` removes a service that the stack file does not have. Its volumes stay.";
+        "the file does not have it, so it is removed with its logs";
+        "Deploy without `--prune` to keep it.";
+        "observed with `docker stack deploy` 28";
+    EngineRefuses = "engine-refuses", "error":
+        "The swarm cannot take what a stack file or a hotfix asks for, such as another mode or new content under a config's old name.";
+        "the engine does not change the mode of a service";
+        "Follow the hint; mostly, the new thing needs a new name.";
+        "observed on Docker Engine 28.5";
+    SecretUnread = "secret-unread", "info":
+        "A secret of the stack file exists, and only the engine can tell whether its content is the same.";
+        "a secret cannot be read, so the engine compares shop_db_pw first";
+        "If the content is new, give the secret a new name.";
+        "observed with `docker stack deploy` 28";
+    LoginSent = "login-sent", "warning if the service is in trouble, else info":
+        "`--with-registry-auth` also writes unchanged services, if you have a login for their registry. That overwrites their previous spec, and continues a paused rollout.";
+        "its rollout is paused, and the login would continue it";
+        "Roll the service back first, unless a login is what it lacks.";
+        "observed with `docker stack deploy` 28";
     NotChecked = "not-checked", "warning about what runs, else info":
         "A check could not be made, because the registry did not answer pinnace or did not describe the image, or because a rule of trust narrowly misses it.";
         "ghcr.io/acme/api:2.8 was not checked: ghcr.io accepts no more requests for now";

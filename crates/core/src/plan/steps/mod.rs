@@ -4,8 +4,10 @@
 pub mod gate;
 pub mod image;
 pub mod node;
+pub mod object;
 pub mod remark;
 pub mod revision;
+pub mod rewrite;
 pub mod scale;
 pub mod unknown;
 
@@ -53,6 +55,10 @@ pub struct Step {
     pub gates: Vec<gate::PlannedGate>,
     /// The estimated time until its tasks run; `None` if it is not taken, or an older pinnace planned it.
     pub seconds: Option<u64>,
+    /// The part of that in which the engine only watches them.
+    pub monitor_seconds: Option<u64>,
+    /// The steps of one wave go together, and go back together; `None` if it goes alone.
+    pub wave: Option<u32>,
     pub form: StepForm,
     /// Keys of the stored form that this version does not know.
     pub extra: UnknownKeys,
@@ -69,6 +75,8 @@ pub enum StepKind {
     Scale(ScaleStep),
     /// Sets the availability or the role of a node, or removes it.
     Node(NodeStep),
+    /// Creates or removes something for a stack file.
+    Object(object::ObjectStep),
     /// Does what only a newer pinnace knows.
     Unknown(UnknownStep),
 }
@@ -253,6 +261,8 @@ pub enum Inverse {
     Needless,
     /// Only on an operator's order, for this reason.
     OnOrder(&'static str),
+    /// Never, whether it is done or failed; the other steps go back without it.
+    Stays,
     /// Not at all.
     Impossible,
 }
@@ -304,6 +314,8 @@ impl Step {
             kind,
             gates: Vec::new(),
             seconds: None,
+            monitor_seconds: None,
+            wave: None,
             form: StepForm::Untagged,
             extra: UnknownKeys::new(),
         }
@@ -315,6 +327,7 @@ impl Step {
             StepKind::ControlPlane(step) => &step.image,
             StepKind::Scale(step) => step,
             StepKind::Node(step) => step,
+            StepKind::Object(step) => step,
             StepKind::Unknown(step) => step,
         }
     }
@@ -542,6 +555,21 @@ impl TaskImpact {
             parts.push("0 restarts".to_owned());
         }
         format!("{}{}, {stays} stay", self.at_most(), parts.join(", "))
+    }
+
+    /// Describes only the tasks that do not stay: `3 tasks restart, 1 starts`.
+    pub fn moves(self) -> String {
+        let mut parts = Vec::new();
+        for (count, verb) in [(self.restarts, "restart"), (self.starts, "start"), (self.ends, "end")] {
+            match (count, parts.is_empty()) {
+                (0, _) => {}
+                (1, true) => parts.push(format!("1 task {verb}s")),
+                (1, false) => parts.push(format!("1 {verb}s")),
+                (_, true) => parts.push(format!("{count} tasks {verb}")),
+                (_, false) => parts.push(format!("{count} {verb}")),
+            }
+        }
+        parts.join(", ")
     }
 
     /// Returns the words before the number of tasks that restart.

@@ -22,7 +22,7 @@ use super::steps::unknown::UnknownStep;
 use super::steps::{
     CandidateNode, DelegatedStep, ImageRecord, SpecImage, Step, StepAction, StepForm, StepKind, TaskImpact, UnknownKeys,
 };
-use crate::journal::{FIRST_VERSION, GATED_VERSION, TAGGED_VERSION};
+use crate::journal::{DEPLOY_VERSION, FIRST_VERSION, GATED_VERSION, TAGGED_VERSION};
 use crate::swarm::databases::control_plane::Delegation;
 use crate::swarm::databases::patroni::MemberRule;
 use crate::swarm::{REPLICAS, UntouchedHash};
@@ -96,6 +96,14 @@ pub(super) struct Unit {
     pace: Option<Pace>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     seconds: Option<u64>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    monitor_seconds: Option<u64>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    wave: Option<u32>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    rewrite: Option<Box<super::Rewrite>>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    operation: Option<super::ObjectStep>,
     #[serde(default, skip_serializing_if = "Care::is_empty")]
     care: Care,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -108,11 +116,13 @@ pub(super) struct Unit {
     extra: UnknownKeys,
 }
 
-const KINDS: [&str; 5] = ["image", "revision", "control-plane", "scale", "node"];
+const KINDS: [&str; 7] = ["image", "revision", "rewrite", "object", "control-plane", "scale", "node"];
 
 fn kind(step: &Step) -> &str {
     match &step.kind {
         StepKind::Image(image) if image.restore().is_some() => "revision",
+        StepKind::Image(image) if image.rewrite.is_some() => "rewrite",
+        StepKind::Object(_) => "object",
         StepKind::Image(_) => "image",
         StepKind::ControlPlane(_) => "control-plane",
         StepKind::Scale(_) => "scale",
@@ -138,7 +148,9 @@ impl Step {
 
 /// Returns the oldest format whose programs do the same with a step as this one.
 pub(super) fn oldest_format(step: &Step) -> u32 {
-    if !step.gates.iter().all(format_3::holds) {
+    if step.wave.is_some() || step.image().is_some_and(ImageStep::restores_settings) {
+        DEPLOY_VERSION
+    } else if !step.gates.iter().all(format_3::holds) {
         GATED_VERSION
     } else if step.has_party() || step.image().is_some_and(ImageStep::needs_format_3) {
         TAGGED_VERSION
@@ -169,6 +181,9 @@ pub(super) fn identity(step: &Step) -> Value {
         all.push(json!(risks));
     }
     all.extend(parts.and_then(|parts| parts.restore).map(|ends| json!([ends.from, ends.to])));
+    all.extend(step.rewrite().map(|rewrite| json!([rewrite.from, rewrite.to])));
+    all.extend(step.object().map(|object| json!([step.name, object])));
+    all.extend(step.wave.map(|wave| json!(wave)));
     // Any other pace follows from the spec.
     if pace.is_some_and(|pace| pace.all_at_once) {
         all.push(json!("all-at-once"));
@@ -216,6 +231,10 @@ impl From<&Step> for Unit {
             pace: None,
             care: Care::default(),
             seconds: step.seconds,
+            monitor_seconds: step.monitor_seconds,
+            wave: step.wave,
+            rewrite: step.rewrite().cloned().map(Box::new),
+            operation: step.object().cloned(),
             patroni: Vec::new(),
             gates: None,
             control_plane: step.via().cloned().map(Box::new),
@@ -245,7 +264,7 @@ impl From<&Step> for Unit {
                 care: Care { health_check: image.health_check, ..common.care },
                 ..common
             },
-            StepKind::Scale(_) | StepKind::Unknown(_) => common,
+            StepKind::Object(_) | StepKind::Scale(_) | StepKind::Unknown(_) => common,
             StepKind::Node(node) => Self { object: UnitObject::Node, tasks: node.tasks.clone(), ..common },
         }
     }
@@ -263,6 +282,7 @@ impl TryFrom<Unit> for Step {
                 .map_err(|_| "a unit for a node or for replicas has one edit")
         };
         let kind = match unit.object {
+            _ if let Some(object) = unit.operation => StepKind::Object(object),
             UnitObject::Node => {
                 StepKind::Node(NodeStep { node: id.into(), edit: only(edits)?, rest, tasks: unit.tasks })
             }
@@ -284,6 +304,7 @@ impl TryFrom<Unit> for Step {
                 changes_data: unit.changes_data,
                 no_way_back: unit.no_way_back,
                 parts: unit.parts,
+                rewrite: unit.rewrite,
                 pace: unit.pace,
                 health_check: unit.care.health_check,
             }),
@@ -301,6 +322,7 @@ impl TryFrom<Unit> for Step {
         let Unit { service: name, member, node: hosts, action, reasons, notes, effect, seconds, extra, .. } = unit;
         let mut step =
             Self { member, hosts, reasons, notes, effect, seconds, form, extra, ..Self::new(&name, action, kind) };
+        (step.monitor_seconds, step.wave) = (unit.monitor_seconds, unit.wave);
         step.add_gates(unit.gates.unwrap_or_default());
         step.add_gates(unit.patroni.into_iter().map(PlannedGate::Patroni));
         step.add_gates(unit.care.pull.map(PlannedGate::Pull));

@@ -17,7 +17,7 @@ use pinnace_core::text::problem::Problem;
 use pinnace_core::text::sanitize::{clean, quoted};
 
 use super::spec_edit::watch::{Posted, converge};
-use super::{Driver, service, spec_edit};
+use super::{Begun, Driver, service, spec_edit};
 use crate::databases::{ControlPlane, NotAccepted};
 use crate::docker::{Docker, DockerError};
 use crate::execute::lease::LeaseLost;
@@ -37,12 +37,12 @@ enum Outcome {
 }
 
 impl Driver for DelegatedStep {
-    fn act<'a>(&'a self, run: &'a mut ChangeRun, turn: Turn<'a>) -> BoxFuture<'a, Result<(), LeaseLost>> {
+    fn begin<'a: 'r, 'r>(&'a self, run: &'r mut ChangeRun, turn: Turn<'a>) -> Begun<'a, 'r> {
         let sharing = run.record.plan.active().filter(|(_, step)| step.via() == turn.step.via());
         let steps: Vec<(usize, Step)> = sharing.map(|(at, step)| (at, step.clone())).collect();
         match turn.direction {
-            Direction::Forward => forward(&self.request, run, steps).boxed(),
-            Direction::Back => back(&self.request, run, steps).boxed(),
+            Direction::Forward => forward(&self.request, run, steps).map(|ended| ended.map(|()| None)).boxed(),
+            Direction::Back => back(&self.request, run, steps).map(|ended| ended.map(|()| None)).boxed(),
         }
     }
 
@@ -229,10 +229,11 @@ async fn verify(
         }
         watched.push((at, step));
     }
-    let posted = watched.iter().filter_map(|(at, step)| {
-        Some(Posted { kind: step.image()?, turn: Turn::forward(*at, step), known: known.clone() })
-    });
-    converge(run, posted.collect()).await
+    let posted = watched
+        .iter()
+        .filter_map(|(at, step)| Some(spec_edit::watched(step.image()?, run, Turn::forward(*at, step), known.clone())));
+    let posted: Vec<Posted<'_>> = posted.collect();
+    converge(run, posted).await
 }
 
 /// Gives the services of a request their images again. Its task is cancelled first, or it would undo that.
@@ -254,7 +255,10 @@ async fn back(request: &Delegation, run: &mut ChangeRun, mut steps: Vec<(usize, 
     run.note(*first, spec_stays(&request.database));
     for (at, step) in &steps {
         match step.image().filter(|image| !image.edits.is_empty()) {
-            Some(image) => image.act(run, Turn { at: *at, step, direction: Direction::Back }).await?,
+            Some(image) => {
+                let posted = image.begin(run, Turn { at: *at, step, direction: Direction::Back }).await?;
+                converge(run, Vec::from_iter(posted)).await?;
+            }
             None => run.mark(*at, StepState::RolledBack, None).await?,
         }
         if run.progress.order.is_some() || run.doubt.is_some() {

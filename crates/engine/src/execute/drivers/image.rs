@@ -44,17 +44,21 @@ impl SpecEditor for ImageStep {
     }
 
     fn overtaken(&self, now: &ServiceRevision, direction: Direction) -> String {
-        if self.restore().is_some() && now.service.image() == self.toward(direction) {
+        if self.edits_parts() && now.service.image() == self.toward(direction) {
             return OTHER_REVISION.to_owned();
         }
         overtaken(&now.service, self.toward(direction))
     }
 
     /// Looks the image up again. A registry that does not answer only gives a note, as it answered when the plan was made. Nothing
-    /// is looked up for a rollback, for an image that was accepted without its registry, or for an update that is already in the spec.
+    /// is looked up for a rollback or a deploy, for an image that was accepted without its registry, or for an update that is already in the spec.
     async fn verify(&self, run: &mut ChangeRun, turn: Turn<'_>) -> Result<Option<Problem>, LeaseLost> {
         let Turn { at, step, direction } = turn;
-        if direction == Direction::Back || step.action != StepAction::Update || self.unchecked.is_some() {
+        if direction == Direction::Back
+            || step.action != StepAction::Update
+            || self.unchecked.is_some()
+            || self.rewrite.is_some()
+        {
             return Ok(None);
         }
         if run.state_of(at) != StepState::Untouched
@@ -83,6 +87,14 @@ impl SpecEditor for ImageStep {
     async fn prepare(&self, run: &ChangeRun, turn: Turn<'_>, now: &ServiceRevision) -> Result<Preparation, Problem> {
         let needed = self.parts.as_ref().and_then(|parts| parts.needed(turn.direction));
         let source = match needed {
+            _ if let Some(rewrite) = &self.rewrite => {
+                let found =
+                    service::patiently("its tasks", || run.cluster.docker.rewrite_source(now, rewrite, turn.direction))
+                        .await?;
+                Some(found.ok_or_else(|| {
+                    Problem::new("the engine's copy of the spec from before is gone", "deploy the earlier file")
+                })?)
+            }
             Some(copy) => Some(find_copy(&run.cluster.docker, now, copy, self.toward(turn.direction)).await?),
             None => None,
         };
@@ -90,6 +102,7 @@ impl SpecEditor for ImageStep {
             self.parts.iter().flat_map(|parts| parts.others(true)).any(|part| part.key.path.starts_with(PLACEMENT));
         if turn.direction == Direction::Forward
             && !moves
+            && self.rewrite.is_none()
             && let Some(problem) = nowhere(&run.cluster.docker, &now.service).await
         {
             return Err(problem);
@@ -109,11 +122,11 @@ impl SpecEditor for ImageStep {
     ) -> Result<Option<PacedUpdate>, Problem> {
         let source = prepared.source.as_ref();
         let update = match (turn.direction, turn.step.canary()) {
-            (Direction::Forward, Some(canary)) => now.held(self, canary.tasks),
+            (Direction::Forward, Some(canary)) => now.held(self, source, canary.tasks),
             (Direction::Forward, None) => now.update(self, turn.direction, source, self.pace, &run.policies),
             (Direction::Back, _) => {
                 // The previous spec has the credentials from before the step.
-                let pace = Pace::of(&now.own_service(), PaceChoice::default());
+                let pace = Pace::of(&now.before_step(self), PaceChoice::default());
                 let pace = pace.map(|pace| Pace { by: PaceMeans::EngineRollback, ..pace });
                 now.update(self, turn.direction, source, pace, &run.policies)
             }
@@ -151,16 +164,20 @@ impl SpecEditor for ImageStep {
             return end;
         }
         let end = memory.service.follow(run, watch, &seen, verdict).await?;
-        let had_tasks = direction == Direction::Forward && step.effect.restarts + step.effect.stays > 0;
+        if let (WatchEnd::Converged, Direction::Back, Some(rewrite)) = (&end, direction, &self.rewrite)
+            && !seen.revision.has_labels_from_before(rewrite)
+        {
+            watch.note(run, "it keeps its new labels: the engine has no copy of the earlier ones".to_owned());
+        }
+        let had_tasks =
+            direction == Direction::Forward && step.needs_settling() && step.effect.restarts + step.effect.stays > 0;
         if matches!(end, WatchEnd::Converged) && had_tasks && seen.revision.service.mode == ServiceMode::Replicated(0) {
             let why = "another client set 0 replicas: it is not known whether the new image runs well";
             return Some(WatchEnd::Superseded(ServiceRevision::overtaken(why.to_owned())));
         }
         // A member's gate has said what it proved.
         if matches!(end, WatchEnd::Converged) && had_tasks && step.member_rule().is_none_or(|rule| rule.is_blind) {
-            let up =
-                seen.tasks.iter().filter(|task| watch.up.value.contains(&task.id) && task.state == TaskState::Running);
-            let text = checked(self, watch, up.count(), &proof);
+            let text = checked(self.health_check, watch, &seen, &proof);
             run.emit(ChangeEventKind::Checked { unit: at, text });
         }
         Some(end)
@@ -171,14 +188,16 @@ impl SpecEditor for ImageStep {
     }
 }
 
-/// Says what was checked of a step that is done with so many running tasks.
-fn checked(step: &ImageStep, watch: &Watch<'_>, tasks: usize, proof: &Proof) -> String {
+/// Says what was checked of a step that is done.
+pub(super) fn checked(has_health_check: Option<bool>, watch: &Watch<'_>, seen: &Reading, proof: &Proof) -> String {
+    let tasks =
+        seen.tasks.iter().filter(|task| watch.up.value.contains(&task.id) && task.state == TaskState::Running).count();
     if tasks == 0 {
         return "its tasks ran to their end".to_owned();
     }
     let up =
         if watch.settle.is_zero() { "started".to_owned() } else { format!("stayed up for {}", span(watch.settle)) };
-    let health = match step.health_check {
+    let health = match has_health_check {
         Some(true) => "health check passed",
         Some(false) => "no health check",
         None => "no health check known",
@@ -220,7 +239,16 @@ async fn credentials(
     direction: Direction,
 ) -> Result<UpdateCredentials, String> {
     let previous = service.previous.as_ref();
+    let [from, to] = [&step.from, &step.to].map(|end| ImageRef::parse(&end.image).ok().map(|image| image.host));
     match (direction, step.credentials) {
+        // The login of a deploy also serves its way back: the one from before may have expired.
+        (_, CredentialOrigin::Operator)
+            if step.rewrite.is_some()
+                && (direction == Direction::Forward || from == to)
+                && let Some(login) = cluster.docker.proposed_login(&service.name) =>
+        {
+            Ok(UpdateCredentials::Operator(login))
+        }
         // The previous spec is the one from before our update: the engine keeps the service's own credentials with it. After
         // another client's post, or a fence, they are lost there, and those in the present spec stay.
         (Direction::Back, CredentialOrigin::Operator | CredentialOrigin::Previous)

@@ -3,12 +3,15 @@
 mod control_plane;
 mod image;
 mod node;
+mod object;
 mod policies;
 mod scale;
 pub(super) mod service;
 pub(super) mod spec_edit;
 
 use futures_util::future::{BoxFuture, FutureExt as _, err, ok};
+use pinnace_core::change::{Decision, OnFailure, OpenQuestion, OperatorCommand, Question, next, taken_with};
+use spec_edit::watch::{Posted, converge};
 
 use super::lease::LeaseLost;
 use super::run::{ChangeRun, Turn};
@@ -16,11 +19,13 @@ use crate::docker::{Docker, DockerError};
 use pinnace_core::journal::{Direction, StepState, UpdateIntent};
 use pinnace_core::plan::{Step, StepKind, UnknownStep};
 
-/// What the executor asks of a kind of step. A kind that writes nothing implements only `act`.
+type Begun<'a, 'r> = BoxFuture<'r, Result<Option<Posted<'a>>, LeaseLost>>;
+
+/// What the executor asks of a kind of step. A kind that writes nothing implements only `begin`.
 pub(super) trait Driver: Sync {
-    /// Takes the step, or takes it back, and marks its result in the slot. Returns without a result when an order interrupts it,
-    /// and can be called again for a step that an earlier owner has begun.
-    fn act<'a>(&'a self, run: &'a mut ChangeRun, turn: Turn<'a>) -> BoxFuture<'a, Result<(), LeaseLost>>;
+    /// Takes the step, or takes it back, and returns it if it has to be watched. Otherwise it marks the result in the slot, unless an
+    /// order interrupts it. It can be called again for a step that an earlier owner has begun.
+    fn begin<'a: 'r, 'r>(&'a self, run: &'r mut ChangeRun, turn: Turn<'a>) -> Begun<'a, 'r>;
 
     /// Describes how the target differs from what the plan saw, before the change is claimed; `None` if it does not.
     fn moved<'a>(&'a self, _: &'a Docker, _: &'a Step) -> BoxFuture<'a, Result<Option<String>, DockerError>> {
@@ -45,41 +50,73 @@ pub(super) fn driver(step: &Step) -> &dyn Driver {
         StepKind::ControlPlane(step) => step,
         StepKind::Scale(step) => step,
         StepKind::Node(step) => step,
+        StepKind::Object(step) => step,
         StepKind::Unknown(step) => step,
     }
 }
 
 /// A change with such a step is neither planned nor taken over.
 impl Driver for UnknownStep {
-    fn act<'a>(&'a self, _: &'a mut ChangeRun, _: Turn<'a>) -> BoxFuture<'a, Result<(), LeaseLost>> {
+    fn begin<'a: 'r, 'r>(&'a self, _: &'r mut ChangeRun, _: Turn<'a>) -> Begun<'a, 'r> {
         err(LeaseLost::Stuck("only a newer pinnace knows this step".to_owned())).boxed()
     }
 }
 
 impl ChangeRun {
-    /// Takes a step, or takes it back.
+    /// Takes a step, or takes it back. Those that go with it are posted one after another, and watched together. An order lets those
+    /// end that were posted.
     pub(super) async fn take_step(&mut self, at: usize, direction: Direction) -> Result<(), LeaseLost> {
-        let Some(step) = self.record.plan.steps.get(at).cloned() else { return Ok(()) };
-        let mut together = Vec::new();
-        if step.goes_together() && direction == Direction::Forward && !self.options.mode.step {
-            together = self.steps_in(StepState::is_open);
-            together.retain(|(_, step)| step.goes_together());
-        }
+        let record = self.record.clone();
+        let mut together = taken_with(&record.plan, &self.progress, self.options.mode, at, direction);
         // The identical write at the same index needs no fence. Everything else does not start until the fence is confirmed.
         if let Some(post) = self.doubt {
-            together.sort_by_key(|(at, _)| *at != post.unit);
-            if post.unit != together.first().map_or(at, |(at, _)| *at) || post.direction != direction {
+            together.sort_by_key(|at| *at != post.unit);
+            if together.first() != Some(&post.unit) || post.direction != direction {
                 self.settle_doubt().await?;
             }
         }
-        if together.is_empty() {
-            driver(&step).act(self, Turn { at, step: &step, direction }).await?;
-        } else {
-            let turns =
-                together.iter().filter_map(|(at, step)| Some((step.image()?, Turn { at: *at, step, direction })));
-            spec_edit::act(self, &turns.collect::<Vec<_>>()).await?;
+        let mut posted = Vec::new();
+        for at in together {
+            let turn = Turn { at, step: &record.plan.steps[at], direction };
+            let begun = driver(turn.step).begin(self, turn).await?;
+            if begun.is_none() && self.undoes_wave(turn) {
+                return Ok(());
+            }
+            // The loop decides what follows from a step that did not begin.
+            let is_refused = begun.is_none() && turn.step.wave.is_some() && !record.plan.is_rollback();
+            posted.extend(begun);
+            self.take_orders();
+            if self.progress.order.is_some()
+                || self.doubt.is_some()
+                || (direction == Direction::Forward && (self.progress.going_back || is_refused))
+            {
+                break;
+            }
         }
+        converge(self, posted).await?;
         self.restore_settled_policies().await
+    }
+
+    /// Returns whether a step has failed and takes the others of its wave back, so that there is no point in waiting for them.
+    fn undoes_wave(&self, turn: Turn<'_>) -> bool {
+        turn.direction == Direction::Forward
+            && turn.step.wave.is_some()
+            && self.options.mode.on_failure == OnFailure::RollBackAll
+            && matches!(next(&self.record.plan, &self.progress, self.options.mode), Decision::RollBack(_))
+    }
+
+    /// Stops the change before a step whose values only the process had that planned it.
+    fn stops_for_values(&mut self, turn: Turn<'_>) -> bool {
+        let lacks_them = !self.cluster.docker.has_values(turn.step);
+        if lacks_them {
+            let verb = if self.record.plan.is_hotfix() { "set" } else { "deploy" };
+            let text = format!(
+                "the journal has no values for {}: run the same `pinnace {verb}` again to go on",
+                turn.step.name
+            );
+            self.halt(OpenQuestion::new(Question::Stopped, None, &text), OperatorCommand::Stop);
+        }
+        lacks_them
     }
 
     /// Fences the write in doubt, and returns whether it was carried out. Required before a terminal or detached slot write.

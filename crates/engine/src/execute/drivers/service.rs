@@ -2,6 +2,7 @@
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 use std::time::Duration;
 
 use super::spec_edit::watch::{Watch, WatchEnd};
@@ -15,9 +16,11 @@ use pinnace_core::change::{
 use pinnace_core::image::ImageRef;
 use pinnace_core::image::registry::{Fact, LookupError, ResolvedImage};
 use pinnace_core::journal::{Direction, TemporaryPolicy};
-use pinnace_core::plan::{EditedObject, SpecEdit, Step};
+use pinnace_core::plan::{EditedObject, ImageStep, Replaced, SpecEdit, Step};
 use pinnace_core::swarm::id::{NodeId, ServiceId};
-use pinnace_core::swarm::{FailureAction, Node, Task, TaskState, UntouchedHash, is_about_image, nodes_by_id};
+use pinnace_core::swarm::{
+    FailureAction, Node, Task, TaskState, TemplateParts, UntouchedHash, is_about_image, nodes_by_id,
+};
 use pinnace_core::text::problem::Problem;
 use pinnace_core::time::Time;
 
@@ -110,6 +113,8 @@ pub(crate) struct Reading {
     pub revision: ServiceRevision,
     pub tasks: Vec<Task>,
     nodes: BTreeMap<NodeId, Node>,
+    /// The service's template, if the step edits it.
+    template: Option<Arc<TemplateParts>>,
     /// Its time, by the boot clock.
     pub now: Duration,
 }
@@ -133,6 +138,7 @@ impl Reading {
                 return Err(None);
             }
             (Ok(revision), Ok(tasks), Ok(nodes)) => Self {
+                template: watch.turn.step.image().is_some_and(ImageStep::edits_parts).then(|| revision.template()),
                 revision: revision.behind(&run.policies),
                 tasks,
                 nodes: nodes_by_id(nodes),
@@ -153,8 +159,8 @@ impl Reading {
     fn note_others(&self, run: &mut ChangeRun, watch: &Watch<'_>) {
         let Turn { at, step, direction } = watch.turn;
         // The hash of the rest has the parts that a revision replaces.
-        let restores = step.image().is_some_and(|image| image.restore().is_some());
-        if restores
+        if self.template.is_some()
+            || step.creates_service()
             || step.via().is_some()
             || self.revision.fields(watch.turn) != EditedFieldsState::Target
             || self.revision.has_planned_rest(step)
@@ -221,7 +227,8 @@ impl ServiceMemory {
             direction: watch.turn.direction,
             target: aim.image,
             scaling: aim.scaling,
-            restores: watch.turn.step.image().is_some_and(|image| image.restore().is_some()),
+            template: seen.template.as_deref(),
+            renews_ports: watch.turn.step.rewrite().is_some_and(|rewrite| rewrite.replaces == Replaced::ForPorts),
             known: &self.known,
             since: aim.since,
             waited: seen.now.saturating_sub(watch.began),

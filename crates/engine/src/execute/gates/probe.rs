@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use pinnace_core::change::{HoldState, Probe, ProbeAnswer, ServiceObservation, Verdict};
+use pinnace_core::change::{HoldState, Probe, ProbeAnswer, ServiceObservation, Verdict, Wait};
 use pinnace_core::journal::Direction;
 use pinnace_core::plan::GateWait;
 use pinnace_core::swarm::TaskState;
@@ -17,8 +17,7 @@ use crate::execute::run::ChangeRun;
 /// The interval between two probes while they fail, and while they pass or decide nothing in a hold.
 const FAILING: Duration = Duration::from_secs(1);
 const HELD: Duration = Duration::from_secs(10);
-/// The time for which a task may answer wrongly. One that may be starting has the time after which a step is stuck.
-const GRACE: Duration = Duration::from_secs(10);
+
 /// The most old tasks that are asked for comparison.
 const CONTROLS: usize = 2;
 
@@ -40,6 +39,10 @@ struct Round {
     failing_since: Duration,
     /// Set if they have ever passed.
     has_passed: bool,
+    /// Set if the engine was still watching them.
+    is_early: bool,
+    /// In how many rounds in a row they gave the same wrong answer.
+    repeats: u32,
 }
 
 impl Gate for ProbeGate {
@@ -51,23 +54,29 @@ impl Gate for ProbeGate {
     ) -> Ruled<'a> {
         Box::pin(async move {
             let hold = run.progress.hold(watch.turn.at);
-            let is_up = sight.verdict == Verdict::Converged && !watch.up.value.is_empty();
+            let is_monitored = sight.verdict == Verdict::Pending(Wait::MonitorPeriod);
+            let is_up = (is_monitored || sight.verdict == Verdict::Converged) && !watch.up.value.is_empty();
             let applies = is_up && watch.turn.direction == Direction::Forward && hold != HoldState::Overruled;
             let now = run.now();
             let fails = self.last.wait.is_some();
             let interval = if fails && run.progress.asking.is_none() { FAILING } else { HELD };
-            let is_due = now >= self.last.at + interval && (hold.stands() || fails);
+            // A failure needs not wait for the end of the monitor period; an answer from its beginning is too old to pass.
+            let is_due =
+                now >= self.last.at + interval && (hold.stands() || fails || (self.last.is_early && !is_monitored));
             if applies && (is_due || self.last.tasks != watch.up.value) {
-                self.last = self.ask(run, &sight.look, watch.up.value.clone()).await?;
+                self.last =
+                    Round { is_early: is_monitored, ..self.ask(run, &sight.look, watch.up.value.clone()).await? };
             }
             sight.proof.answers.clone_from(&self.last.answers);
             sight.proof.is_probed = self.last.has_passed && self.last.wait.is_none();
             let (true, Some(wait)) = (applies, self.last.wait.clone()) else { return Ok(Ruling::Pass) };
 
-            let may_start =
-                !self.last.has_passed && matches!(wait, GateWait::Probe { answer, .. } if answer.may_be_starting());
-            let is_late =
-                now.saturating_sub(self.last.failing_since) >= if may_start { run.options.stuck } else { GRACE };
+            let (failing_for, start_time) =
+                (now.saturating_sub(self.last.failing_since), (!self.last.has_passed).then_some(run.options.stuck));
+            let is_late = match &wait {
+                GateWait::Probe { answer, .. } => answer.is_final(self.last.repeats, failing_for, start_time),
+                _ => failing_for >= Probe::GRACE,
+            };
             let doubt = match &wait {
                 GateWait::Probe { is_undecided: false, .. } if is_late => {
                     let hint = "`l` (`pinnace logs`) shows what the task said";
@@ -126,6 +135,7 @@ impl ProbeGate {
         }
         let is_same = self.last.tasks == round.tasks;
         round.at = run.now();
+        round.repeats = 1 + if is_same && round.wait == self.last.wait { self.last.repeats } else { 0 };
         round.has_passed = round.wait.is_none() || (is_same && self.last.has_passed);
         round.failing_since = if is_same && self.last.wait.is_some() { self.last.failing_since } else { round.at };
         Ok(round)

@@ -4,16 +4,12 @@
 //! scheduled, and reports nothing at all after an update that changes no task. It also counts tasks as
 //! running on nodes that do not respond.
 
-use std::time::Duration;
-
 use crate::change::{EditedFieldsState, OTHER_REVISION, ServiceObservation, Verdict, Wait, overtaken};
 use crate::journal::Direction;
 use crate::plan::check::rollout_end::{LATE, watch_time};
 use crate::swarm::{FailureAction, Task, TaskState, UpdateState};
 use crate::text::problem::Problem;
 
-/// The time that the engine may take, under load too, to report an update state after an update.
-const SILENT: Duration = Duration::from_secs(3);
 const STILL_NEW: &str = "the engine ended its rollback, but the new image is still in the spec";
 
 /// Judges the rollout of a step from one observation.
@@ -35,7 +31,9 @@ pub fn assess_image(look: &ServiceObservation<'_>) -> Verdict {
             let ended = look.failure().or_else(|| look.interrupted().chain(look.completed()).next());
             Verdict::RolledBackByEngine(ended.map_or_else(|| look.message(), |task| look.describe(task)))
         }
-        _ if look.restores && service.image() == look.target => Verdict::Superseded { what: OTHER_REVISION.to_owned() },
+        _ if look.template.is_some() && service.image() == look.target => {
+            Verdict::Superseded { what: OTHER_REVISION.to_owned() }
+        }
         EditedFieldsState::Origin => Verdict::Superseded {
             what: format!("another client set it back to {}, which it ran before", service.image()),
         },
@@ -59,11 +57,7 @@ pub fn assess_canary(look: &ServiceObservation<'_>, tasks: u64) -> Verdict {
 /// Judges a step whose spec is the target: by its tasks, and by the engine's update state where that
 /// reports a stop.
 fn at_goal(look: &ServiceObservation<'_>, state: Option<&UpdateState>) -> Verdict {
-    let stops = look.service.policy.on_failure == FailureAction::Rollback
-        && match state {
-            None => look.waited < SILENT,
-            Some(state) => state.is_in_progress(),
-        };
+    let stops = look.service.policy.on_failure == FailureAction::Rollback && look.may_be_rolling();
     let lying = state == Some(&UpdateState::RollbackCompleted) && look.direction == Direction::Forward;
     if let Some(task) = look.failure() {
         let cause = look.describe(task);
@@ -147,6 +141,8 @@ fn paused_by_its_end(look: &ServiceObservation<'_>, task: &Task) -> Verdict {
 
 #[cfg(test)]
 mod tests {
+    use std::time::Duration;
+
     use super::*;
     use crate::sample;
     use crate::swarm::Node;
@@ -205,7 +201,8 @@ mod tests {
                 direction: self.direction,
                 target: NEW,
                 scaling: None,
-                restores: false,
+                template: None,
+                renews_ports: false,
                 known: &known,
                 since: self.since,
                 waited: Duration::from_secs(self.waited),

@@ -9,7 +9,7 @@ mod no_way_back;
 pub(crate) mod notes;
 pub(crate) mod other_causes;
 pub mod pace;
-pub(super) mod planning;
+pub(in crate::plan) mod planning;
 mod rollback;
 mod rollback_targets;
 mod root_causes;
@@ -19,6 +19,7 @@ use serde::{Deserialize, Serialize};
 
 use self::pace::{Pace, PaceMeans};
 use super::revision::{Restore, StepParts};
+use super::rewrite::{PartChange, Rewrite};
 use super::{
     CandidateNode, DelegatedStep, Describe, EditedObject, HeldValues, ImageRecord, Inverse, SpecChange, SpecImage,
     Step, StepAction, StepKind, StepService, Target, Values,
@@ -28,7 +29,7 @@ use crate::image::digest_of;
 use crate::journal::Direction;
 use crate::plan::edits::SpecEdit;
 use crate::swarm::id::ServiceId;
-use crate::swarm::{HOLD_DELAY, TEMPLATE, UPDATE_POLICY, UntouchedHash};
+use crate::swarm::{HOLD_DELAY, MODE, ROLLBACK_POLICY, STACK_IMAGE_LABEL, TEMPLATE, UPDATE_POLICY, UntouchedHash};
 use crate::text::sanitize::{clean, quoted};
 
 /// The data of a step about an image. A service that stays as it is has such a step without edits.
@@ -61,6 +62,8 @@ pub struct ImageStep {
     pub no_way_back: Option<NoWayBack>,
     /// The parts besides the image that a rollback restores or offers; `None` if only the image differs.
     pub parts: Option<Box<StepParts>>,
+    /// What a stack file or a hotfix changes. The edits then only describe the image, for the history.
+    pub rewrite: Option<Box<Rewrite>>,
     /// The pace of a rollback; `None` if the step goes by the service's update policy.
     pub pace: Option<Pace>,
     /// Whether the new tasks have a health check; `None` if that is not known.
@@ -112,6 +115,7 @@ impl ImageStep {
             changes_data: false,
             no_way_back: None,
             parts: None,
+            rewrite: None,
             pace: None,
             health_check: None,
         }
@@ -120,6 +124,20 @@ impl ImageStep {
     /// Returns the two ends of a step that restores a template.
     pub fn restore(&self) -> Option<&Restore> {
         self.parts.as_ref()?.restore.as_ref()
+    }
+
+    /// Returns whether the step gives its service other parts than the image, earlier ones or new ones.
+    pub fn edits_parts(&self) -> bool {
+        self.restore().is_some() || self.rewrite.is_some()
+    }
+
+    /// Returns whether it restores a setting that a deploy changed, and that no other step edits.
+    pub(crate) fn restores_settings(&self) -> bool {
+        self.edits.iter().any(|edit| [MODE, ROLLBACK_POLICY, STACK_IMAGE_LABEL].contains(&edit.path.as_str()))
+    }
+
+    pub fn only_restarts(&self) -> bool {
+        self.keeps_image() && !self.edits_parts() && !self.restores_settings()
     }
 
     /// Describes the parts besides the image that the step restores; `None` if there are none.
@@ -170,7 +188,9 @@ impl ImageStep {
             Some("the image before may not read the data any more")
         } else if self.no_way_back == Some(NoWayBack::TagMoved) {
             Some("its tag alone would start another build")
-        } else if self.restore().is_some_and(|restore| restore.origin_failed) {
+        } else if self.restore().is_some_and(|restore| restore.origin_failed)
+            || self.rewrite.as_ref().is_some_and(|rewrite| rewrite.origin_worked == Some(false))
+        {
             Some("the revision before was failing")
         } else {
             self.fared.failed.then_some("the image before was failing")
@@ -189,7 +209,9 @@ impl Describe for ImageStep {
 
     fn values(&self, image: &dyn Fn(&str) -> String) -> Values {
         let (from, to) = (image(&self.from.image), image(&self.to.image));
+        let new = PartChange::join(self.rewrite.iter().flat_map(|rewrite| rewrite.beside_image()));
         match self.restored_parts() {
+            None if !new.is_empty() => Values { from, to: format!("{to} with the new {new}") },
             Some(parts) => Values { from, to: format!("{to} with the earlier {}", clean(&parts)) },
             None => Values { from, to },
         }
@@ -197,13 +219,20 @@ impl Describe for ImageStep {
 
     fn inverse(&self) -> Inverse {
         // The way back would only restart the same build once more.
-        if self.keeps_image() && self.restore().is_none() && digest_of(&self.to.image).is_some() {
+        if self.only_restarts() && digest_of(&self.to.image).is_some() {
             return Inverse::Needless;
         }
         self.why_kept().map_or(Inverse::Restore, Inverse::OnOrder)
     }
 
     fn command(&self, step: &Step) -> String {
+        if let Some(rewrite) = &self.rewrite {
+            return format!(
+                "# {}: {}; the plan does not have the values",
+                clean(&step.name),
+                PartChange::join(&rewrite.changes)
+            );
+        }
         if let Some(parts) = self.restored_parts() {
             let is_previous = self
                 .parts
@@ -275,12 +304,29 @@ impl Step {
             parts.restore.is_some()
                 && (path.starts_with(TEMPLATE) || parts.others(true).any(|part| part.key.path == path))
         });
-        (path == UPDATE_POLICY && is_paced) || is_restored
+        let is_rewritten = image.rewrite.as_ref().is_some_and(|rewrite| {
+            let mut paths = rewrite
+                .changes
+                .iter()
+                .map(|change| &change.key.path)
+                .chain(rewrite.settings.iter().map(|edit| &edit.path));
+            path.starts_with(TEMPLATE) || paths.any(|own| own.starts_with(path))
+        });
+        (path == UPDATE_POLICY && is_paced) || is_restored || is_rewritten
     }
 
-    /// Returns whether the step is posted with the others of which this is true, and watched with them.
+    /// Returns a number that the step shares with those that are posted and watched with it.
+    pub fn company(&self) -> Option<u32> {
+        self.wave.or_else(|| self.image()?.pace?.together.then_some(0))
+    }
+
     pub fn goes_together(&self) -> bool {
-        self.image().and_then(|image| image.pace).is_some_and(|pace| pace.together)
+        self.company().is_some()
+    }
+
+    /// Returns whether there is anything to watch: a new label or policy starts no task.
+    pub fn needs_settling(&self) -> bool {
+        self.rewrite().is_none() || self.effect.restarts + self.effect.starts > 0
     }
 
     /// Returns whether the step takes a rollback back.

@@ -3,10 +3,13 @@
 use std::collections::BTreeSet;
 
 use super::rollback_targets::Targets;
-use crate::history::{CandidateSource, RollbackCandidate, RollbackTarget, earlier, queries, revisions, steps};
+use crate::history::{
+    CandidateSource, RollbackCandidate, RollbackTarget, before_rewrite, earlier, queries, revisions, steps,
+};
 use crate::image::Digest;
 use crate::image::registry::FactQuery;
 use crate::image::tag::constancy;
+use crate::journal::StepState;
 use crate::plan::finding::{Code, Finding, Severity};
 use crate::plan::planner::{Planner, about};
 use crate::plan::{ImageStep, Restore, Scope};
@@ -64,12 +67,22 @@ impl Planner<'_> {
             return Vec::new();
         };
         let mut ways = Vec::new();
+        self.undo_beside_specs(scope, entry);
         for service in self.in_scope(scope) {
             let (steps, wants) = steps(self.world, self.group, &service);
             self.wants.extend(wants);
             let step = steps.into_iter().find(|step| step.entry.slot.change == entry.slot.change);
             let planned = entry.record.as_ref().and_then(|record| record.plan.image_update(&service.id));
-            if let Some((planned, restore)) = planned.and_then(|placed| Some((placed.image, placed.image.restore()?)))
+            if let Some(placed) =
+                planned.filter(|placed| placed.image.rewrite.is_some() && !self.options.rollback.image_only)
+            {
+                self.want_history(&service);
+                if !matches!(entry.step_state(placed.at), StepState::Untouched | StepState::RolledBack) {
+                    let way = before_rewrite(self.world, self.group, &service, entry, placed.image);
+                    ways.push((service, way));
+                }
+            } else if let Some((planned, restore)) =
+                planned.and_then(|placed| Some((placed.image, placed.image.restore()?)))
                 && !self.options.rollback.image_only
             {
                 let way = self.replaced_revision(&service, planned, restore);

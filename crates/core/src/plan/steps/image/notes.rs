@@ -13,8 +13,8 @@ use crate::plan::duration::batches;
 use crate::plan::finding::Code;
 use crate::plan::options::{CredentialPolicy, UpdateOrderOption, forbids_start_first};
 use crate::plan::planner::Planner;
-use crate::plan::{CredentialOrigin, ImageStep, NoWayBack, PlanKind, Step, TaskImpact};
-use crate::swarm::{EditableFields, FailureAction, Service, ServiceMode, Task, TaskState, member_of};
+use crate::plan::{CredentialOrigin, ImageStep, NoWayBack, PartChange, PlanKind, Step, TaskImpact};
+use crate::swarm::{EditableFields, FailureAction, PORTS, Service, ServiceMode, Task, TaskState, member_of};
 use crate::text::size::size;
 use crate::time::{age, span};
 
@@ -45,11 +45,26 @@ impl Planner<'_> {
                 step.remark(Remark::fact(format!("the image is not pulled first: {why}")));
             }
             if !is_rollback && step.canary().is_none() && !image.keeps_image() {
-                step.remarks.extend(unchecked_risk(service, step.effect.restarts, image.health_check));
+                step.remarks.extend(unchecked_risk(
+                    self.subject(&service.id).unwrap_or(service),
+                    step.effect.restarts,
+                    image.health_check,
+                ));
+            }
+            // The release of a canary overwrites the previous spec, and tasks keep no copy of these.
+            let outer = image
+                .rewrite
+                .iter()
+                .flat_map(|rewrite| &rewrite.changes)
+                .filter(|change| [PORTS, "/Labels"].contains(&change.key.path.as_str()));
+            if let Some(lost) = Some(PartChange::join(outer)).filter(|lost| !lost.is_empty() && step.canary().is_some())
+            {
+                step.remark(Remark::risk(format!("after its canary, no later rollback can restore {lost}")));
             }
             // The rollback of a rollback is never automatic.
             if !is_rollback && others_follow && image.why_kept().is_some() && image.no_way_back.is_none() {
-                step.remark(Remark::risk("once it runs, it keeps the new image, even if a later service fails"));
+                let what = if image.rewrite.is_some() { "spec, even if another" } else { "image, even if a later" };
+                step.remark(Remark::risk(format!("once it runs, it keeps the new {what} service fails")));
             }
         }
         self.steps = steps;
@@ -59,12 +74,13 @@ impl Planner<'_> {
         let Some(target) = self.targets.get(&service.id) else { return };
         let subject = self.subject(&service.id).unwrap_or(service);
         let tasks = &*self.tasks_for(service, image);
-        let keeps_start_first = service.policy.start_first && !self.switches_to_stop_first(service);
+        let policy = if image.rewrite.is_some() { &subject.policy } else { &service.policy };
+        let keeps_start_first = policy.start_first && !self.switches_to_stop_first(service);
         let by_policy = keeps_start_first || self.switches_to_start_first(service);
         let starts_first = image.pace.map_or(by_policy, |pace| pace.start_first);
         let effect = step.effect;
         step.notes.push(self.tasks_note(subject, target, tasks, effect));
-        if service.mode != ServiceMode::Replicated(0) {
+        if service.mode != ServiceMode::Replicated(0) && step.needs_settling() {
             step.notes.push(self.downtime_note(service, target, starts_first));
         }
         let end = if effect.restarts > 0 { one_shot::forecast(subject, tasks, effect.restarts) } else { None };
@@ -117,6 +133,9 @@ impl Planner<'_> {
             return step.notes.push(note.to_owned());
         }
         let runs_again = service.mode.is_job() || one_shot::has_finished(service, self.world.tasks(&service.id));
+        if step.rewrite().is_some() && !runs_again {
+            return step.notes.push("if it fails, pinnace restores its present spec".to_owned());
+        }
         let from = service.image();
         let digest = digest_of(from).map(|digest| format!("@{}", digest.short())).unwrap_or_default();
         let past = evidence(self.world, self.group, service, from);

@@ -23,6 +23,10 @@ pub(crate) fn way_out_of_pause(world: &World, service: &Service) -> Option<Strin
 }
 
 pub(crate) fn check(world: &World, service: &Service, step: &Step, is_rollback: bool) -> Option<Finding> {
+    // It may be what mends the edit.
+    if step.rewrite().is_some_and(crate::plan::Rewrite::has_other_parts) {
+        return None;
+    }
     let Some(image) = step.image().filter(|image| step.effect.restarts > 0 || image.restore().is_some()) else {
         // Its write replaces no task, but it overwrites the previous spec all the same.
         let warning = other_edit(world, service, Some("this plan does not undo that"))?;

@@ -1,4 +1,4 @@
-//! The pace of a rollback: that of the service's rollback policy, never that of its update policy.
+//! The pace of a rollback: that of the service's rollback policy, and start-first if its updates are.
 //!
 //! The engine follows the rollback policy only on its own rollback to the previous spec. For any other target, the update policy is
 //! replaced for the time of the rollback, unless it has the same pace.
@@ -62,7 +62,9 @@ impl Pace {
             (false, true) => 0,
             (false, false) => policy.parallelism,
         };
-        let start_first = !is_database && choice.start_first.unwrap_or(policy.start_first);
+        // Docker's own rollback stops first unless it is told otherwise, also where updates leave no gap.
+        let has_no_gap = service.policy.start_first && crate::plan::forbids_start_first(service).is_none();
+        let start_first = !is_database && choice.start_first.unwrap_or(policy.start_first || has_no_gap);
         let pace = Self { parallelism, delay, start_first, by: PaceMeans::UpdatePolicy, all_at_once, together: false };
         Some(pace.with_means(service, || false))
     }

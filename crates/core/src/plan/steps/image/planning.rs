@@ -324,7 +324,7 @@ impl Planner<'_> {
     }
 
     /// Returns the source of the registry credentials for an update.
-    fn credentials(&mut self, service: &Service, target: &str) -> CredentialOrigin {
+    pub(crate) fn credentials(&mut self, service: &Service, target: &str) -> CredentialOrigin {
         let (Ok(from), Ok(to)) = (ImageRef::parse(service.image()), ImageRef::parse(target)) else {
             return CredentialOrigin::Stored;
         };

@@ -18,7 +18,7 @@ use crate::plan::check::image_check_input::ImageCheckReason;
 use crate::plan::finding::{Code, Finding, Severity};
 use crate::plan::planner::{Planner, about};
 use crate::plan::steps::revision::planning::is_last_resort;
-use crate::plan::{ChangeRecord, RollbackChoice, Scope, Step, StepAction, StepParts, Target, check};
+use crate::plan::{ChangeRecord, PlanKind, RollbackChoice, Scope, Step, StepAction, StepParts, Target, check};
 use crate::swarm::id::ChangeId;
 use crate::swarm::{Database, GroupKind, STACK_IMAGE, Service, member_of};
 
@@ -51,6 +51,7 @@ impl Planner<'_> {
         if let Some(RollbackChoice::Change(change)) = to
             && self.is_scale(change)
         {
+            self.kind = PlanKind::Scale;
             return self.unscale(scope, change);
         }
         if !self.world.history(self.group).knows_sightings() {
@@ -219,6 +220,7 @@ impl Planner<'_> {
         }
         let action = if is_update { StepAction::Update } else { StepAction::Rollback };
         self.push_with_parts(service, &places, action, reasons, chosen);
+        self.restore_settings(service, way);
         if let Some(step) =
             self.steps.last_mut().filter(|step| step.action != StepAction::None).and_then(Step::image_mut)
         {

@@ -175,10 +175,22 @@ impl Planner<'_> {
 
     /// Names the services that changed together with those that go back, and adds them if the operator wants that.
     fn add_same_deploy(&mut self, healthy: &[&Service], ways: &mut Targets) {
-        let others: Targets =
-            healthy.iter().filter_map(|service| Some(((*service).clone(), self.same_deploy(service, ways)?))).collect();
+        let history = self.world.history(self.group);
+        let mut undone = ways.iter().filter_map(|(_, way)| history.find(way.undoes.as_ref()?));
+        let deploy = undone.find(|entry| entry.record.as_ref().is_some_and(|record| record.plan.deploy.is_some()));
+        let others: Targets = match deploy {
+            Some(entry) if self.options.rollback.whole_deploy => {
+                let mut all = self.before_change(&Scope::Group, &entry.slot.change);
+                all.retain(|(service, _)| healthy.iter().any(|other| other.id == service.id));
+                all
+            }
+            _ => healthy
+                .iter()
+                .filter_map(|service| Some(((*service).clone(), self.same_deploy(service, ways)?)))
+                .collect(),
+        };
         if others.is_empty() {
-            if self.options.rollback.whole_deploy && !healthy.is_empty() && !ways.is_empty() {
+            if self.options.rollback.whole_deploy && !healthy.is_empty() && deploy.is_none() && !ways.is_empty() {
                 self.raise(
                     Severity::Info,
                     Code::SameDeploy,
@@ -189,7 +201,8 @@ impl Planner<'_> {
             return;
         }
         let names: Vec<String> = others.iter().map(|(service, _)| member_of(service)).collect();
-        let changed = format!("likely the same deploy also changed {}", join_names(&names, NAMED));
+        let likely = if deploy.is_some() { "" } else { "likely " };
+        let changed = format!("{likely}the same deploy also changed {}", join_names(&names, NAMED));
         if self.options.rollback.whole_deploy {
             let message = format!("{changed}; what goes back only for that does not count as failed");
             let finding = Finding::new(Severity::Info, Code::SameDeploy, self.group.to_string(), message);
@@ -211,6 +224,9 @@ impl Planner<'_> {
                 return Targets::new();
             }
         };
+        if let Some(change) = deploy.change.filter(|_| deploy.is_proposed) {
+            return self.before_change(scope, change);
+        }
         if deploy.updated.is_empty() {
             dead_ends.push(if !deploy.taken_back.is_empty() {
                 DeadEnd::new(scope, DeadEndCause::TakenBack(deploy.change.cloned()), &deploy.taken_back)
@@ -292,6 +308,7 @@ impl Planner<'_> {
             }
             // It has what a change gave it, and the others do not fail for that change.
             Ok(Some(TargetSearch::AlreadyRolledBack(_) | TargetSearch::Found(_))) => return None,
+            Ok(Some(TargetSearch::Needs(wants))) => self.wants.extend(wants),
             Ok(_) => {}
             Err(change) => self.want(FactQuery::Record(change)),
         }
@@ -331,6 +348,7 @@ impl Planner<'_> {
                 Ok(Some(TargetSearch::AlreadyRolledBack(change))) => {
                     stands.insert(self.seq(&change), change);
                 }
+                Ok(Some(TargetSearch::Needs(wants))) => self.wants.extend(wants),
                 Ok(_) => others.push(service),
                 Err(change) => self.want(FactQuery::Record(change)),
             }

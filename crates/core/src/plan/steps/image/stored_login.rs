@@ -55,7 +55,8 @@ impl Planner<'_> {
         );
         let severity = if self.kind == PlanKind::Rollback { Severity::Info } else { Severity::Warning };
         let finding = about(service, severity, Code::StoredLogin, message);
-        Some(finding.hint("press `c` (`--send-credentials`), so that yours replace them"))
+        let how = if self.deploys_file() { "add `--with-registry-auth`" } else { "press `c` (`--send-credentials`)" };
+        Some(finding.hint(format!("{how}, so that yours replace them")))
     }
 
     /// Returns the newest change whose credentials stayed in a service, and when it began.

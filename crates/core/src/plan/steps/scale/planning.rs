@@ -67,7 +67,6 @@ impl<'a> Planner<'a> {
 
     /// Plans the numbers of replicas from before a change, for the services that still have the number that it set.
     pub(crate) fn unscale(&mut self, scope: &Scope, change: &ChangeId) {
-        self.kind = PlanKind::Scale;
         let world = self.world;
         let record = world.history(self.group).find(change).and_then(|entry| entry.record.as_ref());
         let mut loads = world.loads();

@@ -10,8 +10,8 @@ use std::time::Duration;
 
 use futures_util::future::{BoxFuture, FutureExt as _};
 
-use self::watch::{Posted, Watch, WatchEnd, converge};
-use super::Driver;
+use self::watch::{Observer, Posted, Watch, WatchEnd};
+use super::{Begun, Driver};
 use crate::docker::{Docker, DockerError, PacedUpdate, SourceSpec, SpecEditState, UpdateCredentials};
 use crate::execute::gates::Gates;
 use crate::execute::lease::LeaseLost;
@@ -209,8 +209,8 @@ impl UpdateResult {
 }
 
 impl<K: SpecEditor> Driver for K {
-    fn act<'a>(&'a self, run: &'a mut ChangeRun, turn: Turn<'a>) -> BoxFuture<'a, Result<(), LeaseLost>> {
-        async move { act(run, &[(self, turn)]).await }.boxed()
+    fn begin<'a: 'r, 'r>(&'a self, run: &'r mut ChangeRun, turn: Turn<'a>) -> Begun<'a, 'r> {
+        begin(self, run, turn).boxed()
     }
 
     fn moved<'a>(&'a self, docker: &'a Docker, step: &'a Step) -> BoxFuture<'a, Result<Option<String>, DockerError>> {
@@ -244,17 +244,35 @@ async fn moved<K: SpecEditor>(kind: &K, docker: &Docker, step: &Step) -> Result<
     Ok(if now.has_planned_rest(step) { SpecEditor::moved(kind, &now, name, true) } else { Some(edited) })
 }
 
-/// Posts steps one after another, and watches them together. An order lets those end that were posted.
-pub(crate) async fn act<K: SpecEditor>(run: &mut ChangeRun, steps: &[(&K, Turn<'_>)]) -> Result<(), LeaseLost> {
-    let mut posted = Vec::new();
-    for (kind, turn) in steps {
-        posted.extend(begin(*kind, run, *turn).await?);
-        run.take_orders();
-        if run.progress.order.is_some() || run.progress.going_back || run.doubt.is_some() {
-            break;
-        }
+/// Begins the watch over a step whose edits are in the spec. `known` holds the tasks from before, if this process posted it.
+pub(crate) fn watched<'a>(
+    kind: &'a impl SpecEditor,
+    run: &mut ChangeRun,
+    turn: Turn<'a>,
+    known: Option<BTreeSet<String>>,
+) -> Posted<'a> {
+    let mut watch = Watch::begin(run, turn);
+    let memory = kind.begin_watch(run, &mut watch, known);
+    Posted { watch, observer: Box::new(EditObserver { kind, memory }) }
+}
+
+struct EditObserver<'a, K: SpecEditor> {
+    kind: &'a K,
+    memory: K::Memory,
+}
+
+impl<K: SpecEditor> Observer for EditObserver<'_, K> {
+    fn observe<'a>(&'a mut self, run: &'a mut ChangeRun, watch: &'a mut Watch<'_>) -> BoxFuture<'a, Option<WatchEnd>> {
+        self.kind.observe(run, watch, &mut self.memory).boxed()
     }
-    converge(run, posted).await
+
+    fn explain<'a>(&'a self, run: &'a ChangeRun, turn: Turn<'a>, problem: Problem) -> BoxFuture<'a, Problem> {
+        self.kind.explain(run, turn, &self.memory, problem).boxed()
+    }
+
+    fn turn_back(&mut self, run: &ChangeRun, watch: &mut Watch<'_>) {
+        self.memory = self.kind.begin_watch(run, watch, None);
+    }
 }
 
 /// Gets the edits of a step into the spec; returns it if it has to be watched.
@@ -262,7 +280,7 @@ async fn begin<'a, K: SpecEditor>(
     kind: &'a K,
     run: &mut ChangeRun,
     turn: Turn<'a>,
-) -> Result<Option<Posted<'a, K>>, LeaseLost> {
+) -> Result<Option<Posted<'a>>, LeaseLost> {
     let Turn { at, direction, .. } = turn;
     let mut posted = if let Some(problem) = kind.verify(run, turn).await? {
         UpdateResult::refused(problem)
@@ -277,7 +295,7 @@ async fn begin<'a, K: SpecEditor>(
     match posted {
         UpdateResult::Applied(known) => {
             run.doubt = None;
-            Ok(Some(Posted { kind, turn, known }))
+            Ok(Some(watched(kind, run, turn, known)))
         }
         UpdateResult::NotPosted(end) => not_posted(run, turn, end).await.map(|()| None),
     }
@@ -322,7 +340,7 @@ async fn bring<K: SpecEditor>(kind: &K, run: &mut ChangeRun, turn: Turn<'_>) -> 
             return superseded("another client edited other parts of it since the plan was made".to_owned());
         }
         let is_first = ready.is_none();
-        if is_forward && is_first && run.stops_for_others(at, step).await? {
+        if is_forward && is_first && (run.stops_for_values(turn) || run.stops_for_others(at, step).await?) {
             return Ok(UpdateResult::NotPosted(WatchEnd::Interrupted));
         }
         if !std::mem::replace(&mut is_clear, true) {

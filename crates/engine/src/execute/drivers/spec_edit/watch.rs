@@ -1,10 +1,11 @@
 //! The watch over a step whose edits are in the spec, until its tasks have converged and settled, it has failed, or an order
 //! interrupts it. All times are by the boot clock.
 
-use std::collections::BTreeSet;
 use std::time::Duration;
 
-use super::{Revision, SpecEditor};
+use futures_util::future::BoxFuture;
+
+use super::Revision;
 use crate::execute::lease::LeaseLost;
 use crate::execute::run::{ChangeRun, Turn};
 use pinnace_core::change::{
@@ -44,6 +45,8 @@ pub(crate) struct Watch<'a> {
     pub up: Since<Vec<String>>,
     /// The same when the step converged; `None` until then.
     arrived: Option<Since<Vec<String>>>,
+    /// Since when only the engine's monitor period has been waited for. Tasks settle meanwhile.
+    monitored: Option<Duration>,
     /// The pause before the next reading, if that is longer than usual.
     pub rest: Option<Duration>,
     wait: Since<Option<Wait>>,
@@ -68,41 +71,50 @@ impl<T: PartialEq> Since<T> {
     }
 }
 
-/// A step whose edits are in the spec.
-pub(crate) struct Posted<'a, K> {
-    pub kind: &'a K,
-    pub turn: Turn<'a>,
-    /// The ids of the tasks from before the update, if this process posted it.
-    pub known: Option<BTreeSet<String>>,
+/// What a kind of step adds to the watch.
+pub(crate) trait Observer: Send + Sync {
+    /// Reads and judges once; returns the result if the watch ends.
+    fn observe<'a>(&'a mut self, run: &'a mut ChangeRun, watch: &'a mut Watch<'_>) -> BoxFuture<'a, Option<WatchEnd>>;
+
+    fn explain<'a>(&'a self, run: &'a ChangeRun, turn: Turn<'a>, problem: Problem) -> BoxFuture<'a, Problem>;
+
+    /// Begins anew, because the engine rolls the step back.
+    fn turn_back(&mut self, _: &ChangeRun, _: &mut Watch<'_>) {}
+}
+
+/// A step whose write is made.
+pub(crate) struct Posted<'a> {
+    pub watch: Watch<'a>,
+    pub observer: Box<dyn Observer + 'a>,
 }
 
 /// Watches steps, and records their results. An automatic rollback by the engine counts as a failure; the tasks of the old image are
 /// then watched like those of any other rollback.
-pub(crate) async fn converge<K: SpecEditor>(run: &mut ChangeRun, steps: Vec<Posted<'_, K>>) -> Result<(), LeaseLost> {
-    let begin = |run: &mut ChangeRun, Posted { kind, turn, known }| {
-        let mut watch = Watch::begin(run, turn);
-        let memory = K::begin_watch(kind, run, &mut watch, known);
-        (kind, watch, memory)
-    };
-    let mut open: Vec<_> = steps.into_iter().map(|step| begin(run, step)).collect();
+pub(crate) async fn converge(run: &mut ChangeRun, mut open: Vec<Posted<'_>>) -> Result<(), LeaseLost> {
     while !open.is_empty() {
-        for (kind, mut watch, mut memory) in std::mem::take(&mut open) {
+        for Posted { mut watch, mut observer } in std::mem::take(&mut open) {
             let end = match watch.interrupted(run) {
-                None => kind.observe(run, &mut watch, &mut memory).await,
+                None => observer.observe(run, &mut watch).await,
                 end => end,
             };
             let Some(end) = end else {
-                open.push((kind, watch, memory));
+                open.push(Posted { watch, observer });
                 continue;
             };
-            if record(kind, run, watch.turn, &memory, end).await? == Some(StepState::RollingBack) {
-                open.push(begin(
-                    run,
-                    Posted { kind, turn: Turn { direction: Direction::Back, ..watch.turn }, known: None },
-                ));
+            let state = record(&*observer, run, watch.turn, end).await?;
+            if state.is_some() && run.undoes_wave(watch.turn) {
+                if run.progress.asking.is_some() {
+                    run.emit(ChangeEventKind::Withdrawn);
+                }
+                return Ok(());
+            }
+            if state == Some(StepState::RollingBack) {
+                let mut watch = Watch::begin(run, Turn { direction: Direction::Back, ..watch.turn });
+                observer.turn_back(run, &mut watch);
+                open.push(Posted { watch, observer });
             }
         }
-        if let Some(rest) = open.iter_mut().map(|(_, watch, _)| watch.rest.take().unwrap_or(LOOK)).min() {
+        if let Some(rest) = open.iter_mut().map(|posted| posted.watch.rest.take().unwrap_or(LOOK)).min() {
             pause(run, rest).await?;
         }
     }
@@ -110,11 +122,10 @@ pub(crate) async fn converge<K: SpecEditor>(run: &mut ChangeRun, steps: Vec<Post
 }
 
 /// Marks the result of a watch in the slot, and returns the step's state; `None` if the watch was interrupted.
-async fn record<K: SpecEditor>(
-    kind: &K,
+async fn record(
+    observer: &dyn Observer,
     run: &mut ChangeRun,
     turn: Turn<'_>,
-    memory: &K::Memory,
     end: WatchEnd,
 ) -> Result<Option<StepState>, LeaseLost> {
     // The slot keeps the question of a hold that is left to another operator.
@@ -141,7 +152,11 @@ async fn record<K: SpecEditor>(
     };
     if let Some(mut problem) = problem {
         if state != StepState::Superseded {
-            problem = kind.explain(run, turn, memory, problem).await;
+            problem = observer.explain(run, turn, problem).await;
+            if is_forward && run.record.plan.names_culprits() {
+                let at = turn.at;
+                run.write(move |labels| labels.add_failed(at)).await?;
+            }
         }
         run.fail(turn.at, problem);
     }
@@ -164,13 +179,14 @@ async fn pause(run: &mut ChangeRun, rest: Duration) -> Result<(), LeaseLost> {
 }
 
 impl<'a> Watch<'a> {
-    fn begin(run: &mut ChangeRun, turn: Turn<'a>) -> Self {
+    pub(crate) fn begin(run: &mut ChangeRun, turn: Turn<'a>) -> Self {
         run.emit(ChangeEventKind::Phase { unit: turn.at, phase: StepPhase::Converge, direction: turn.direction });
         let now = run.now();
         Self {
             turn,
             began: now,
-            settle: run.options.settle,
+            settle: if turn.step.needs_settling() { run.options.settle } else { Duration::ZERO },
+            monitored: None,
             patience: run.options.stuck,
             policy_wait: Duration::ZERO,
             up: Since { value: Vec::new(), since: now },
@@ -215,8 +231,9 @@ impl<'a> Watch<'a> {
                 if !self.settle.is_zero() {
                     self.enter(run, StepPhase::Settle);
                 }
-                self.arrived = Some(Since { value: self.up.value.clone(), since: now });
-                now
+                let since = self.monitored.take().map_or(now, |since| since.max(self.up.since));
+                self.arrived = Some(Since { value: self.up.value.clone(), since });
+                since
             }
         };
         now.saturating_sub(since) >= self.settle
@@ -238,6 +255,7 @@ impl<'a> Watch<'a> {
         if self.arrived.take().is_some() {
             self.enter(run, StepPhase::Converge);
         }
+        self.monitored = (wait == Wait::MonitorPeriod).then(|| self.monitored.unwrap_or(now));
         let limit = if wait.is_stuck() {
             self.patience
         } else {

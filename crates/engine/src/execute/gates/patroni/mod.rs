@@ -11,6 +11,7 @@ use pinnace_core::change::{ChangeEventKind, Concern};
 use pinnace_core::journal::{ChangeSlot, Direction, StepState};
 use pinnace_core::plan::finding::Code;
 use pinnace_core::plan::{GateWait, Step};
+use pinnace_core::swarm::ServiceMode;
 use pinnace_core::swarm::databases::patroni::{MemberCheck, MemberRule, MemberService, PatroniCluster, Source, Way};
 use pinnace_core::swarm::databases::{Effort, Situation};
 use pinnace_core::swarm::id::ServiceId;
@@ -69,6 +70,10 @@ impl Gate for PatroniGate {
         watch: &'a mut Watch<'_>,
         sight: &'a mut Sight<'_>,
     ) -> Ruled<'a> {
+        // A stack file may stop a member and edit it at once.
+        if watch.turn.step.rewrite().is_some() && sight.look.service.mode == ServiceMode::Replicated(0) {
+            return Box::pin(async { Ok(Ruling::Pass) });
+        }
         Box::pin(self.await_recovery(run, watch, sight))
     }
 

@@ -1,0 +1,81 @@
+//! What the deploys and hotfixes in the journal have left in a service, and what it had before them.
+
+use super::revision::Revision;
+use super::revisions::revisions;
+use super::rollback_target::RollbackTarget;
+use super::service_steps::{CandidateSource, undone, unit_of};
+use crate::journal::{ChangeEntry, DEPLOY_VERSION, StepState};
+use crate::plan::{ImageStep, PartChange};
+use crate::swarm::world::World;
+use crate::swarm::{GroupKey, Service, SpecCopy};
+use crate::time::Time;
+use std::time::Duration;
+
+/// How long after its change a removal may be noticed.
+const NOTICED: Duration = Duration::from_secs(10);
+
+/// Returns what a service had before a deploy or a hotfix; only the image if the engine has no copy of the rest.
+pub(crate) fn before_rewrite(
+    world: &World,
+    group: &GroupKey,
+    service: &Service,
+    entry: &ChangeEntry,
+    step: &ImageStep,
+) -> RollbackTarget {
+    let mut all = revisions(world, group, service);
+    // Labels alone make no revision.
+    if let Some((present, specs)) = all.first().zip(service.compared.as_ref()).filter(|_| !service.has_new_revision()) {
+        all.push(Revision {
+            outer: Some(specs.previous.outer.clone()),
+            source: CandidateSource::EnginePrevious,
+            ..present.clone()
+        });
+    }
+    let find = |copy: &SpecCopy| all.iter().find(|revision| revision.is(&step.from.image, copy));
+    let copy = step.rewrite.as_ref().map(|rewrite| &rewrite.from.revision);
+    let revision = copy.and_then(|copy| find(copy).or_else(|| find(&SpecCopy { outer: None, ..copy.clone() })));
+    RollbackTarget {
+        places: revision
+            .map_or_else(|| undone(&service.places, &step.edits, &step.from.image), |found| found.places.clone()),
+        source: CandidateSource::Change(entry.slot.change.clone()),
+        undoes: Some(entry.slot.change.clone()),
+        at: entry.slot.created,
+        revision: revision.cloned().map(Box::new),
+    }
+}
+
+/// Returns the hotfixes that a service still has, as far as their records were read.
+pub fn standing_hotfixes<'a>(world: &'a World, group: &GroupKey, service: &Service) -> Vec<&'a PartChange> {
+    let mut found: Vec<&PartChange> = Vec::new();
+    let mut before: Option<&SpecCopy> = None;
+    for entry in world
+        .history(group)
+        .newest_first()
+        .filter(|entry| entry.record.as_ref().is_some_and(|record| record.plan.is_hotfix()))
+    {
+        let Ok(Some((ImageStep { rewrite: Some(rewrite), .. }, StepState::Done))) =
+            unit_of(world, group, entry, service)
+        else {
+            continue;
+        };
+        let result = SpecCopy { outer: None, ..rewrite.to.revision.clone() };
+        if before.map_or_else(|| world.has_parts(service, &result), |later| later.template == result.template) {
+            found.extend(&rewrite.changes);
+            before = Some(&rewrite.from.revision);
+        }
+    }
+    found.sort_by_key(|change| &change.key);
+    found.dedup_by_key(|change| change.key.clone());
+    found
+}
+
+/// Returns whether a deploy of pinnace created or removed a service at that time, or may have while its record is not read.
+pub(super) fn is_by_deploy(world: &World, group: &GroupKey, service: &str, at: Time) -> bool {
+    world.history(group).newest_first().any(|ChangeEntry { slot, record, .. }| {
+        let was_open = slot.created <= Some(at) && slot.ended().is_none_or(|ended| at.since(ended) <= NOTICED);
+        was_open
+            && record.as_ref().map_or(slot.v >= DEPLOY_VERSION, |record| {
+                record.plan.active().any(|(_, step)| step.name == service && step.object().is_some())
+            })
+    })
+}

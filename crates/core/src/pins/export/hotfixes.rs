@@ -1,0 +1,44 @@
+//! The permanent fix of variables and limits. It refers to a variable by its name, and never has the value.
+
+use super::scalar;
+use crate::plan::{PartChange, PartEdit};
+use crate::swarm::MEMORY_LIMIT;
+use crate::text::sanitize::{clean, quoted};
+
+/// Returns the new value of a limit as Docker reads it; `None` for a variable.
+fn limit(change: &PartChange) -> Option<String> {
+    let [_, to] = change.values.as_ref()?;
+    Some(if change.how == PartEdit::Removed { "0".to_owned() } else { to.replace(' ', "") })
+}
+
+/// Returns the lines below the name of a service, each after a line feed.
+pub(super) fn lines(changes: &[&PartChange]) -> String {
+    let (mut variables, mut limits) =
+        (vec!["\n    environment:".to_owned()], vec!["\n    deploy:\n      resources:\n        limits:".to_owned()]);
+    for change in changes {
+        let name = clean(&change.key.name);
+        match limit(change) {
+            Some(value) if change.key.path == MEMORY_LIMIT => {
+                limits.push(format!("\n          memory: {}", scalar(&value)));
+            }
+            Some(value) => limits.push(format!("\n          cpus: {}", scalar(&value))),
+            None if change.how == PartEdit::Removed => variables.push(format!("\n      # remove {name}")),
+            None => {
+                let in_shell = name.replace(|letter: char| !letter.is_ascii_alphanumeric(), "_");
+                variables.push(format!("\n      {}: ${{{in_shell}?}}", scalar(&name)));
+            }
+        }
+    }
+    [variables, limits].into_iter().filter(|lines| lines.len() > 1).flatten().collect()
+}
+
+/// Returns the options of `docker service update`, each before a blank.
+pub(super) fn options(changes: &[&PartChange]) -> String {
+    let option = |change: &&PartChange| match limit(change) {
+        Some(value) if change.key.path == MEMORY_LIMIT => format!("--limit-memory {} ", quoted(&value)),
+        Some(value) => format!("--limit-cpu {} ", quoted(&value)),
+        None if change.how == PartEdit::Removed => format!("--env-rm {} ", quoted(&change.key.name)),
+        None => format!("--env-add {} ", quoted(&format!("{}=VALUE", change.key.name))),
+    };
+    changes.iter().map(option).collect()
+}

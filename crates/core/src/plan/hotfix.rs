@@ -1,0 +1,95 @@
+//! An edit of one variable or limit of a service, as an operator types it. No error repeats what may be a variable's value.
+
+use crate::text::redacted::Redacted;
+use crate::text::sanitize::clean;
+use crate::text::size;
+
+/// The longest `NAME=VALUE` that Linux hands to a program, in bytes.
+const LONGEST: usize = 128 * 1024 - 1;
+/// The least memory with which the engine starts a container. The swarm itself accepts less.
+const LEAST_MEMORY: u64 = 6 << 20;
+const CPU: u64 = 1_000_000_000;
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Hotfix {
+    SetVariable {
+        name: String,
+        value: Redacted,
+    },
+    RemoveVariable(String),
+    /// In bytes; 0 removes the limit.
+    LimitMemory(u64),
+    /// In billionths of a CPU; 0 removes the limit.
+    LimitCpu(u64),
+}
+
+impl Hotfix {
+    /// Reads `NAME=VALUE`.
+    pub fn variable(text: &str) -> Result<Self, String> {
+        let (name, value) = text.split_once('=').ok_or("a variable is written as NAME=VALUE")?;
+        if name.is_empty() || name.contains(|letter: char| letter.is_whitespace() || letter.is_control()) {
+            return Err("a variable needs a name without blanks before its `=`".to_owned());
+        }
+        if text.len() > LONGEST || value.contains('\0') {
+            return Err(format!("a variable has at most {LONGEST} bytes, and none of them is NUL"));
+        }
+        Ok(Self::SetVariable { name: name.to_owned(), value: Redacted::new(value) })
+    }
+
+    /// Reads a size as Docker does: `512M`, `512MB` and `512MiB` are the same.
+    pub fn memory(text: &str) -> Result<Self, String> {
+        let lower = text.trim().to_ascii_lowercase();
+        let short = lower.strip_suffix("ib").or(lower.strip_suffix('b')).unwrap_or(&lower);
+        let binary = if short.ends_with(['k', 'm', 'g']) { &format!("{short}ib") } else { &lower };
+        match size::read(binary).filter(|bytes| i64::try_from(*bytes).is_ok()) {
+            Some(0) if !short.contains(|digit| matches!(digit, '1'..='9')) => Ok(Self::LimitMemory(0)),
+            Some(bytes @ LEAST_MEMORY..) => Ok(Self::LimitMemory(bytes)),
+            Some(_) => {
+                Err(format!("`{}` is less than the 6M that a container needs; is the unit missing?", clean(text)))
+            }
+            None => Err(format!("`{}` is not a size such as 512M or 1.5G, or 0 for no limit", clean(text))),
+        }
+    }
+
+    /// Reads a number of CPUs.
+    pub fn cpu(text: &str) -> Result<Self, String> {
+        let number = text.trim();
+        // A gigabyte has as many bytes as a CPU has shares.
+        let shares = size::read(&format!("0{number}gb")).filter(|_| number.contains(|one: char| one.is_ascii_digit()));
+        match shares {
+            Some(shares) if shares == 0 || (CPU / 100..=CPU * 1024).contains(&shares) => Ok(Self::LimitCpu(shares)),
+            _ => Err(format!("`{}` is not a number of CPUs from 0.01 to 1024, or 0 for no limit", clean(text))),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn limits_are_read_as_docker_reads_them() {
+        for text in ["512M", "512mb", " 512 MiB", "0.5g", "536870912"] {
+            assert_eq!(Hotfix::memory(text), Ok(Hotfix::LimitMemory(512 << 20)), "{text}");
+        }
+        assert_eq!(Hotfix::memory("0"), Ok(Hotfix::LimitMemory(0)));
+        assert_eq!(Hotfix::cpu(".5"), Ok(Hotfix::LimitCpu(500_000_000)));
+        for text in ["", "512", "0.5", "-1G", "1,5G", "M", "99999999999G"] {
+            assert!(Hotfix::memory(text).is_err(), "{text}");
+        }
+        for text in ["", ".", "500m", "0,5", "0.001", "-1", "2000"] {
+            assert!(Hotfix::cpu(text).is_err(), "{text}");
+        }
+    }
+
+    #[test]
+    fn no_error_repeats_a_value() {
+        assert_eq!(
+            Hotfix::variable("A=b=c "),
+            Ok(Hotfix::SetVariable { name: "A".into(), value: Redacted::new("b=c ") })
+        );
+        for text in ["hunter2", "=hunter2", "A = hunter2", &format!("A={}", "hunter2".repeat(20_000))] {
+            assert!(!Hotfix::variable(text).unwrap_err().contains("hunter2"));
+        }
+    }
+}

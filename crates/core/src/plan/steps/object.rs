@@ -1,0 +1,171 @@
+//! The steps of a deploy that edit no spec: they create something, remove a service, or give one a login. None is taken back.
+
+use std::collections::BTreeSet;
+
+use serde::{Deserialize, Serialize};
+
+use super::image::judge::assess_image;
+use super::rewrite::ChangeRow;
+use super::{Describe, EditedObject, HeldValues, Inverse, Step, StepAction, StepKind, Target, Values};
+use crate::change::{ServiceObservation, Verdict};
+use crate::image::short;
+use crate::swarm::id::ServiceId;
+use crate::swarm::{Task, TaskState, share_slot};
+use crate::text::sanitize::{clean, quoted};
+
+/// How often a task of a new service may fail.
+const TRIES: usize = 3;
+
+/// The step has the name of its object.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(tag = "does", rename_all = "kebab-case")]
+pub enum ObjectStep {
+    Create {
+        resource: Resource,
+    },
+    Relabel {
+        resource: Resource,
+    },
+    /// `spec` is a hash.
+    CreateService {
+        image: String,
+        spec: String,
+    },
+    Login {
+        service: ServiceId,
+    },
+    RemoveService {
+        service: ServiceId,
+    },
+}
+
+/// What a stack has beside its services.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum Resource {
+    Network,
+    Secret,
+    Config,
+}
+
+impl Resource {
+    pub fn word(self) -> &'static str {
+        match self {
+            Self::Network => "network",
+            Self::Secret => "secret",
+            Self::Config => "config",
+        }
+    }
+}
+
+/// The order in which a deploy works. A stage is begun only if all before it is done.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Stage {
+    Resources,
+    Services,
+    /// A login overwrites the previous spec.
+    Logins,
+    Removals,
+}
+
+impl ObjectStep {
+    pub(super) fn row(&self) -> ChangeRow {
+        let (word, detail) = match self {
+            Self::Create { resource } => (format!("new {}", resource.word()), String::new()),
+            Self::Relabel { resource } => (format!("{} labels", resource.word()), "changed".to_owned()),
+            Self::CreateService { image, .. } => ("new service".to_owned(), clean(&short(image))),
+            Self::Login { .. } => ("login".to_owned(), "yours is sent".to_owned()),
+            Self::RemoveService { .. } => ("removed".to_owned(), "once the rest works".to_owned()),
+        };
+        ChangeRow { word, detail }
+    }
+}
+
+impl Describe for ObjectStep {
+    fn target(&self) -> Target<'_> {
+        match self {
+            Self::Login { service } | Self::RemoveService { service } => Target::Service(service),
+            _ => Target::Nothing,
+        }
+    }
+
+    fn label(&self, _: StepAction) -> &'static str {
+        match self {
+            Self::Create { .. } | Self::CreateService { .. } => "create",
+            Self::Relabel { .. } => "relabel",
+            Self::Login { .. } => "log in",
+            Self::RemoveService { .. } => "remove",
+        }
+    }
+
+    fn values(&self, name: &dyn Fn(&str) -> String) -> Values {
+        let (from, to) = match self {
+            Self::Create { .. } => ("none", self.row().word),
+            Self::CreateService { image, .. } => ("none", name(image)),
+            Self::Relabel { .. } => ("its labels", "those of the file".to_owned()),
+            Self::Login { .. } => ("its login", "the operator's".to_owned()),
+            Self::RemoveService { .. } => ("in the stack", "removed".to_owned()),
+        };
+        Values { from: from.to_owned(), to }
+    }
+
+    fn inverse(&self) -> Inverse {
+        Inverse::Stays
+    }
+
+    fn command(&self, step: &Step) -> String {
+        match self {
+            Self::Login { .. } => format!("docker service update --with-registry-auth {}", quoted(&step.name)),
+            Self::RemoveService { .. } => format!("docker service rm {}", quoted(&step.name)),
+            _ => format!("# {} comes from the stack file", clean(&step.name)),
+        }
+    }
+
+    fn effect(&self, step: &Step) -> String {
+        step.effect.moves()
+    }
+
+    fn touched(&self) -> Vec<&ServiceId> {
+        if let Self::RemoveService { service } = self { vec![service] } else { Vec::new() }
+    }
+
+    fn held_by(&self, _: EditedObject<'_>) -> HeldValues {
+        HeldValues { before: true, after: matches!(self, Self::Login { .. }) }
+    }
+}
+
+impl Step {
+    pub fn object(&self) -> Option<&ObjectStep> {
+        if let StepKind::Object(object) = &self.kind { Some(object) } else { None }
+    }
+
+    pub fn creates_service(&self) -> bool {
+        matches!(self.object(), Some(ObjectStep::CreateService { .. }))
+    }
+
+    pub(crate) fn stage(&self) -> Stage {
+        match self.object() {
+            Some(ObjectStep::Create { .. } | ObjectStep::Relabel { .. }) => Stage::Resources,
+            Some(ObjectStep::CreateService { .. }) | None => Stage::Services,
+            Some(ObjectStep::Login { .. }) => Stage::Logins,
+            Some(ObjectStep::RemoveService { .. }) => Stage::Removals,
+        }
+    }
+}
+
+/// Judges the first start of a service. Swarm starts services in no order, so many crash until another one is there. A task may
+/// therefore be tried a few times, and as often as it takes while `others_start`.
+pub fn assess_start(look: &ServiceObservation<'_>, others_start: bool) -> Verdict {
+    let Some(first) = look.failure() else { return assess_image(look) };
+    let has_ended = |task: &&Task| task.state.is_over() && !look.has_completed(task);
+    for task in look.tasks.iter().filter(has_ended) {
+        let slot = || look.tasks.iter().filter(|other| share_slot(look.service, task, other));
+        let is_up = slot().any(|other| other.state == TaskState::Running || look.has_completed(other));
+        let is_tried_again = slot().any(|other| other.desired <= TaskState::Complete);
+        if !is_up && (!is_tried_again || (slot().filter(has_ended).count() >= TRIES && !others_start)) {
+            return Verdict::failed(look.describe(first));
+        }
+    }
+    let known: BTreeSet<String> = look.tasks.iter().filter(has_ended).map(|task| task.id.clone()).collect();
+    assess_image(&ServiceObservation { known: &known, ..*look })
+}

@@ -1,0 +1,136 @@
+//! What a stack file or a hotfix changes in a service, beside what every step about an image has.
+//!
+//! The new spec is only in the memory of the process that proposed it. A step names the parts, and knows both specs by hashes.
+
+use serde::{Deserialize, Serialize};
+
+use super::scale::Replicas;
+use super::{Step, StepKind};
+use crate::history::join_parts;
+use crate::journal::Direction;
+use crate::plan::SpecEdit;
+use crate::swarm::{IMAGE, MODE, PLATFORMS, PORTS, PartKey, SpecCopy};
+use crate::text::sanitize::clean;
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Rewrite {
+    pub changes: Vec<PartChange>,
+    /// The changed fields that can hold no secret, with their values: mode, ports, policies, and the stack's name for the image.
+    pub settings: Vec<SpecEdit>,
+    pub replaces: Replaced,
+    pub from: RewriteEnd,
+    pub to: RewriteEnd,
+    /// The networks, secrets and configs of the spec before. The hashes leave out all other ids, which may not exist yet.
+    pub known_ids: Vec<String>,
+    /// Whether the revision before worked; `None` if that is not known.
+    pub origin_worked: Option<bool>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct RewriteEnd {
+    /// The hash of the template and the changed settings.
+    pub spec: String,
+    /// The same together with the labels, of which tasks keep no copy.
+    pub labelled: String,
+    pub revision: SpecCopy,
+}
+
+/// Which tasks the engine replaces.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Replaced {
+    None,
+    /// Those on a node that the new constraints refuse.
+    Misplaced,
+    /// All, although they have the same template afterwards.
+    ForPorts,
+    ForTemplate,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct PartChange {
+    #[serde(flatten)]
+    pub key: PartKey,
+    pub word: String,
+    pub how: PartEdit,
+    /// The values before and after, for display; `None` if they may be secret.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub values: Option<[String; 2]>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum PartEdit {
+    Added,
+    Changed,
+    Removed,
+    Reordered,
+}
+
+/// A line of a difference: `environment`, and `FEATURE_X added, DB_URL changed`.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ChangeRow {
+    pub word: String,
+    pub detail: String,
+}
+
+impl PartChange {
+    fn detail(&self) -> String {
+        let what = match (&self.values, self.how) {
+            (Some([from, to]), _) => &format!("{from} → {to}"),
+            (None, PartEdit::Added) => "added",
+            (None, PartEdit::Changed) => "changed",
+            (None, PartEdit::Removed) => "removed",
+            (None, PartEdit::Reordered) => "in another order",
+        };
+        clean(format!("{} {what}", self.key.name).trim_start())
+    }
+
+    /// Names some parts: `environment DB_URL, MODE · memory`.
+    pub(crate) fn join<'a>(changes: impl IntoIterator<Item = &'a Self>) -> String {
+        clean(&join_parts(changes.into_iter().map(|change| (change.word.as_str(), change.key.name.as_str()))))
+    }
+}
+
+impl Rewrite {
+    pub fn toward(&self, direction: Direction) -> &RewriteEnd {
+        if direction == Direction::Forward { &self.to } else { &self.from }
+    }
+
+    pub fn beside_image(&self) -> impl Iterator<Item = &PartChange> {
+        self.changes.iter().filter(|change| change.key.path != IMAGE && change.key.path != PLATFORMS)
+    }
+
+    /// Returns whether the revision changes in more than its image.
+    pub(crate) fn has_other_parts(&self) -> bool {
+        self.beside_image().any(|change| change.key.is_in_template() || change.key.path == PORTS)
+    }
+
+    pub(crate) fn replicas(&self) -> Option<Replicas> {
+        let edit = self.settings.iter().find(|edit| edit.path == MODE)?;
+        let [from, to] = [&edit.before, &edit.after].map(|mode| mode.as_ref()?["Replicated"]["Replicas"].as_u64());
+        Some(Replicas { from: from?, to: to? })
+    }
+}
+
+impl Step {
+    pub fn rewrite(&self) -> Option<&Rewrite> {
+        self.image()?.rewrite.as_deref()
+    }
+
+    /// Returns the difference that a step of a deploy or a hotfix makes, a row for each field.
+    pub fn changes(&self) -> Vec<ChangeRow> {
+        if let StepKind::Object(object) = &self.kind {
+            return vec![object.row()];
+        }
+        if let Some(Replicas { from, to }) = self.replicas() {
+            return vec![ChangeRow { word: "replicas".to_owned(), detail: format!("{from} → {to}") }];
+        }
+        let row = |same: &[PartChange]| ChangeRow {
+            word: clean(&same[0].word),
+            detail: same.iter().map(PartChange::detail).collect::<Vec<_>>().join(", "),
+        };
+        let changes = self.rewrite().map_or(&[][..], |rewrite| &rewrite.changes);
+        changes.chunk_by(|one, other| one.word == other.word).map(row).collect()
+    }
+}

@@ -1,0 +1,130 @@
+//! The parts in which two canonical specs differ, with values only where those cannot be secret.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde_json::Value;
+
+use crate::docker::json_decoder;
+use crate::docker::spec_fields::{DEEP, entries};
+use crate::docker::spec_parts::{CONTAINER_LABELS, LABELS, named_entries};
+use pinnace_core::history::field_word;
+use pinnace_core::image::apart;
+use pinnace_core::plan::{PartChange, PartEdit};
+use pinnace_core::swarm::{
+    CPU_LIMIT, IMAGE, MEMORY_LIMIT, MODE, PLATFORMS, PORTS, PartKey, REPLICAS, STACK_IMAGE_LABEL,
+};
+use pinnace_core::text::sanitize::clean;
+use pinnace_core::text::size;
+
+/// The objects that a revision takes as one part, and whose members are worth a line each.
+const OPENED: [&str; 3] =
+    ["/TaskTemplate/Resources", "/TaskTemplate/Resources/Limits", "/TaskTemplate/Resources/Reservations"];
+
+pub(super) fn changes(from: &Value, to: &Value) -> Vec<PartChange> {
+    let mut found = Vec::new();
+    compare(from, to, "", &mut found);
+    if found.iter().any(|change| change.key.path == IMAGE) {
+        // These follow from the image.
+        found.retain(|PartChange { key, .. }| {
+            key.path != PLATFORMS && format!("{}/{}", key.path, key.name) != STACK_IMAGE_LABEL
+        });
+    }
+    found.sort_by_key(|change| (change.key.path != IMAGE, !change.key.is_in_template()));
+    found
+}
+
+fn compare(from: &Value, to: &Value, path: &str, found: &mut Vec<PartChange>) {
+    if from == to {
+        return;
+    }
+    if DEEP.contains(&path) || OPENED.contains(&path) {
+        let keys: BTreeSet<&String> =
+            [from, to].into_iter().filter_map(Value::as_object).flat_map(|members| members.keys()).collect();
+        return keys.into_iter().for_each(|key| compare(&from[key], &to[key], &format!("{path}/{key}"), found));
+    }
+    if let (MODE, [Some(from), Some(to)]) = (path, [from, to].map(|mode| mode.pointer("/Replicated/Replicas"))) {
+        return compare(from, to, REPLICAS, found);
+    }
+    let mut add = |name: &str, how, values: Option<[String; 2]>| {
+        let key = PartKey { path: path.to_owned(), name: name.to_owned() };
+        found.push(PartChange { key, word: clean(word(path)), how, values: values.filter(|[from, to]| from != to) });
+    };
+    let how = |had: bool, has: bool| match (had, has) {
+        (false, _) => PartEdit::Added,
+        (_, false) => PartEdit::Removed,
+        _ => PartEdit::Changed,
+    };
+    let Some((old, new)) = named(path, from).zip(named(path, to)) else {
+        return add("", how(!from.is_null(), !to.is_null()), values(path, from, to));
+    };
+    if old == new {
+        return add("", PartEdit::Reordered, None);
+    }
+    for name in old.keys().chain(new.keys()).collect::<BTreeSet<_>>() {
+        let [had, has] = [old.get(name), new.get(name)];
+        if had != has {
+            add(
+                name,
+                how(had.is_some(), has.is_some()),
+                had.zip(has).map(|(had, has)| [source(had[0]), source(has[0])]),
+            );
+        }
+    }
+}
+
+/// Unlike in a revision, the labels of tools count.
+fn named<'a>(path: &str, value: &'a Value) -> Option<BTreeMap<String, Vec<&'a Value>>> {
+    if path == LABELS || path == CONTAINER_LABELS {
+        return Some(entries(Some(value), "").into_iter().map(|((name, _), values)| (clean(name), values)).collect());
+    }
+    named_entries(path, value)
+}
+
+/// Returns the name of a volume, a secret or a config; empty for a variable or a label.
+fn source(entry: &Value) -> String {
+    ["Source", "SecretName", "ConfigName", "Type"]
+        .iter()
+        .find_map(|member| entry[member].as_str())
+        .map(clean)
+        .unwrap_or_default()
+}
+
+fn word(path: &str) -> &str {
+    match path {
+        IMAGE => "image",
+        PLATFORMS => "platforms",
+        REPLICAS => "replicas",
+        MEMORY_LIMIT => "memory",
+        CPU_LIMIT => "CPUs",
+        "/TaskTemplate/Resources/Reservations/MemoryBytes" => "reserved memory",
+        "/TaskTemplate/Resources/Reservations/NanoCPUs" => "reserved CPUs",
+        _ => field_word(path),
+    }
+}
+
+fn values(path: &str, from: &Value, to: &Value) -> Option<[String; 2]> {
+    let numbers =
+        |words: fn(u64) -> String| [from, to].map(|value| value.as_u64().map_or_else(|| "none".to_owned(), words));
+    Some(match path {
+        IMAGE => <[String; 2]>::from(apart(from.as_str()?, to.as_str()?)).map(|image| clean(&image)),
+        REPLICAS => numbers(|count| count.to_string()),
+        PORTS => [from, to].map(|endpoint| {
+            let ports: Vec<String> =
+                endpoint["Ports"].as_array().into_iter().flatten().map(json_decoder::port).collect();
+            let ports = if ports.is_empty() { "none".to_owned() } else { ports.join(" ") };
+            if endpoint["Mode"] == "dnsrr" { format!("{ports} (dnsrr)") } else { ports }
+        }),
+        // The permanent fix repeats these, so they are exact.
+        _ if path.ends_with("/MemoryBytes") => numbers(|bytes| {
+            let forms = [size::memory(bytes), format!("{} MiB", bytes >> 20)];
+            forms.into_iter().find(|form| size::read(form) == Some(bytes)).unwrap_or_else(|| format!("{bytes} B"))
+        }),
+        _ if path.ends_with("/NanoCPUs") => numbers(|shares| {
+            format!("{}.{:09}", shares / 1_000_000_000, shares % 1_000_000_000)
+                .trim_end_matches('0')
+                .trim_end_matches('.')
+                .to_owned()
+        }),
+        _ => return None,
+    })
+}

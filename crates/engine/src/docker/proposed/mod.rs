@@ -1,0 +1,204 @@
+//! Specs that a stack file or a hotfix proposes. The planner gets a [`Proposal`] without values; the values stay in this client's
+//! memory, where the steps find them by their hashes.
+
+mod difference;
+mod objects;
+mod rewrite;
+mod stack_client;
+mod stored_form;
+
+use std::collections::BTreeMap;
+
+use base64::Engine as _;
+use serde_json::{Value, json};
+
+use super::client::Docker;
+use super::error::DockerError;
+use super::json_decoder;
+use super::restore::content;
+use super::service_update::ServiceRevision;
+use super::spec_parts::{ENVIRONMENT, set};
+use crate::credentials::Redacted;
+use pinnace_core::journal::sorted_hash;
+use pinnace_core::plan::{Hotfix, ObjectStep, Proposal, ProposedService, Resource, ServiceFate, Step};
+use pinnace_core::swarm::id::ServiceId;
+use pinnace_core::swarm::{CPU_LIMIT, FORCE, MEMORY_LIMIT, PLATFORMS, REPLICAS, STACK, Service};
+use pinnace_core::text::sanitize::clean;
+pub use stack_client::{StackCommand, StackError, StackWrites};
+use stored_form::{as_stored, canonical, without_new_ids};
+
+/// The most specs that are kept of one service, in a console that proposes again and again.
+const KEPT: usize = 32;
+
+/// The values of proposals, by name.
+#[derive(Default)]
+pub(super) struct HeldSpecs {
+    /// The proposed specs and those that they would replace, the newest last.
+    services: BTreeMap<String, Vec<Value>>,
+    logins: BTreeMap<String, Redacted>,
+    resources: BTreeMap<(Resource, String), Value>,
+}
+
+impl HeldSpecs {
+    fn specs(&self, service: &str) -> Vec<Value> {
+        self.services.get(service).cloned().unwrap_or_default()
+    }
+}
+
+impl Docker {
+    /// Compares the writes of a deploy with the swarm as it is now.
+    pub async fn propose_stack(&self, command: &StackCommand, writes: &StackWrites) -> Result<Proposal, DockerError> {
+        let files = command
+            .files
+            .iter()
+            .map(|file| clean(&crate::text_files::name_of(file.file_name().map_or(file, std::path::Path::new))));
+        let mut proposal = Proposal {
+            files: files.collect(),
+            removed: writes.removed.clone(),
+            sends_logins: command.with_registry_auth,
+            ..Proposal::default()
+        };
+        for (&(resource, ref name), spec) in &writes.resources {
+            let found = self.resource(resource, name).await?;
+            let Some(found) =
+                found.filter(|found| resource != Resource::Network || found["Labels"][STACK] == *command.stack)
+            else {
+                proposal.resources.push((name.clone(), ObjectStep::Create { resource }));
+                continue;
+            };
+            match resource {
+                Resource::Network => continue,
+                Resource::Secret => proposal.kept_secrets.push(name.clone()),
+                Resource::Config if found["Spec"]["Data"] != spec["Data"] => {
+                    proposal.altered_configs.push(name.clone());
+                }
+                Resource::Config => {}
+            }
+            if found["Spec"]["Labels"] != spec["Labels"] {
+                proposal.resources.push((name.clone(), ObjectStep::Relabel { resource }));
+            }
+        }
+        self.held().resources.clone_from(&writes.resources);
+
+        for (name, (posted, login)) in &writes.services {
+            let (mut spec, now) = (posted.clone(), self.service_named(name).await?);
+            as_stored(&mut spec, &self.api().await?);
+            self.resolve_ids(&mut spec).await?;
+            if let Some(now) = &now {
+                set(&mut spec, FORCE, now.spec.pointer(FORCE).cloned());
+                // Docker forgets the platforms of an image that it does not look up again. That alone is no change of the file.
+                let mut with_platforms = spec.clone();
+                set(&mut with_platforms, PLATFORMS, now.spec.pointer(PLATFORMS).cloned());
+                if command.resolve_image != "never"
+                    && spec.pointer(PLATFORMS).is_none()
+                    && canonical(&with_platforms) == canonical(&now.spec)
+                {
+                    spec = with_platforms;
+                }
+            }
+            let login = login.clone().filter(has_credentials);
+            let (names_replicas, has_login) = (posted.pointer(REPLICAS).is_some(), login.is_some());
+            proposal.services.push(ProposedService { names_replicas, has_login, ..self.propose(now.as_ref(), spec)? });
+            self.held().logins.extend(login.map(|login| (name.clone(), login)));
+        }
+        Ok(proposal)
+    }
+
+    /// Proposes edits of a service, in their order.
+    pub async fn propose_hotfix(&self, service: &ServiceId, edits: &[Hotfix]) -> Result<Proposal, DockerError> {
+        let now = self.get_for_update(service).await?;
+        let mut spec = now.spec.clone();
+        for edit in edits {
+            match edit {
+                Hotfix::SetVariable { name, value } => set_variable(&mut spec, name, Some(value)),
+                Hotfix::RemoveVariable(name) => set_variable(&mut spec, name, None),
+                Hotfix::LimitMemory(bytes) => set(&mut spec, MEMORY_LIMIT, (*bytes > 0).then(|| json!(bytes))),
+                Hotfix::LimitCpu(shares) => set(&mut spec, CPU_LIMIT, (*shares > 0).then(|| json!(shares))),
+            }
+        }
+        Ok(Proposal { services: vec![self.propose(Some(&now), spec)?], ..Proposal::default() })
+    }
+
+    fn propose(&self, now: Option<&ServiceRevision>, mut spec: Value) -> Result<ProposedService, DockerError> {
+        let rewrite = now.and_then(|now| rewrite::between(&now.spec, &mut spec));
+        // Until it is created, its name stands for its id.
+        let id = now.map(|now| now.service.id.as_str()).or(spec["Name"].as_str());
+        let raw = serde_json::value::to_raw_value(&json!({ "ID": id, "Spec": spec })).ok();
+        let read = raw.and_then(|raw| json_decoder::service(&raw, self.clock_offset()));
+        let read = read.ok_or_else(|| DockerError::bad("reading a proposed spec", "it is not a service"))?;
+        let (after, fate) = match (now, rewrite) {
+            (None, _) => (read, ServiceFate::Created(creation_hash(&spec))),
+            (Some(now), None) => (now.service.clone(), ServiceFate::Unchanged),
+            (Some(ServiceRevision { service, .. }), Some(rewrite)) => {
+                // Checks of a rollout that is under way read its state.
+                let update = service
+                    .update
+                    .clone()
+                    .filter(|update| update.state.is_in_progress() || service.is_rollout_paused());
+                let after = Service { update, previous: service.previous.clone(), ..read };
+                (after, ServiceFate::Changed { before: Box::new(service.clone()), rewrite: Box::new(rewrite) })
+            }
+        };
+        let proposed = ProposedService { content: content(&spec), after, fate, names_replicas: true, has_login: false };
+        let mut held = self.held();
+        let specs = held.services.entry(proposed.after.name.clone()).or_default();
+        specs.extend(now.map(|now| now.spec.clone()).into_iter().chain([spec]));
+        specs.drain(..specs.len().saturating_sub(KEPT));
+        Ok(proposed)
+    }
+
+    /// Returns whether this process has all values that a step posts.
+    pub(crate) fn has_values(&self, step: &Step) -> bool {
+        let specs = self.held().specs(&step.name);
+        self.has_values_in(step, &specs)
+    }
+
+    /// Returns whether the newest proposal has the same values as a step.
+    pub fn proposes(&self, step: &Step) -> bool {
+        let newest = self.held().specs(&step.name).pop();
+        self.has_values_in(step, newest.as_slice())
+    }
+
+    fn has_values_in(&self, step: &Step, specs: &[Value]) -> bool {
+        match (step.rewrite(), step.object()) {
+            (Some(rewrite), _) => {
+                specs.iter().any(|spec| rewrite::end_of(spec, rewrite).labelled == rewrite.to.labelled)
+            }
+            (_, Some(ObjectStep::CreateService { spec, .. })) => {
+                specs.last().is_some_and(|own| creation_hash(own) == *spec)
+            }
+            (_, Some(ObjectStep::Create { resource } | ObjectStep::Relabel { resource })) => {
+                self.held().resources.contains_key(&(*resource, step.name.clone()))
+            }
+            (_, Some(ObjectStep::Login { .. })) => self.proposed_login(&step.name).is_some(),
+            _ => true,
+        }
+    }
+
+    /// Returns the login that Docker would have sent with a service.
+    pub(crate) fn proposed_login(&self, service: &str) -> Option<Redacted> {
+        self.held().logins.get(service).cloned()
+    }
+}
+
+fn creation_hash(spec: &Value) -> String {
+    sorted_hash(&without_new_ids(spec, &[]))
+}
+
+/// Docker also sends the header for a registry to which nobody is logged in.
+fn has_credentials(header: &Redacted) -> bool {
+    let text = base64::engine::general_purpose::URL_SAFE.decode(header.reveal()).unwrap_or_default();
+    let Ok(login) = serde_json::from_slice::<BTreeMap<String, Value>>(&text) else { return true };
+    login.iter().any(|(member, value)| member != "serveraddress" && *value != "")
+}
+
+fn set_variable(spec: &mut Value, name: &str, value: Option<&Redacted>) {
+    let mut variables = spec.pointer(ENVIRONMENT).and_then(Value::as_array).cloned().unwrap_or_default();
+    variables.retain(|entry| entry.as_str().and_then(|text| text.split('=').next()) != Some(name));
+    if let Some(entry) = value.map(|value| format!("{name}={}", value.reveal())) {
+        // A stack file's are sorted, and Docker would restart the tasks for another order.
+        let at = variables.iter().position(|other| other.as_str() > Some(&entry)).unwrap_or(variables.len());
+        variables.insert(at, entry.into());
+    }
+    set(spec, ENVIRONMENT, (!variables.is_empty()).then(|| variables.into()));
+}

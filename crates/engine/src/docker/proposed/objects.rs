@@ -1,0 +1,129 @@
+//! The reads and writes of a deploy that edit no spec. Each write may be repeated: names are unique, and ids are not used twice.
+
+use bytes::Bytes;
+use http::Method;
+use serde_json::Value;
+
+use super::stack_client::MADE_UP;
+use super::stored_form::{REFERENCES, objects};
+use crate::docker::client::{Docker, encoded};
+use crate::docker::error::DockerError;
+use crate::docker::service_update::{ServiceRevision, UpdateCredentials};
+use pinnace_core::plan::{ObjectStep, Resource};
+use pinnace_core::text::sanitize::clean;
+
+fn if_found<T>(read: Result<T, DockerError>) -> Result<Option<T>, DockerError> {
+    match read {
+        Err(fault) if fault.is_not_found() => Ok(None),
+        read => read.map(Some),
+    }
+}
+
+impl Docker {
+    pub(super) async fn resource(&self, kind: Resource, name: &str) -> Result<Option<Value>, DockerError> {
+        // `host` and `bridge` have another id on each node.
+        let (word, scope) = (kind.word(), if kind == Resource::Network { "?scope=swarm" } else { "" });
+        let found: Option<Value> =
+            if_found(self.get(&format!("reading a {word}"), &format!("/{word}s/{}{scope}", encoded(name))).await)?;
+        // The engine also takes a name for the beginning of an id.
+        Ok(found.filter(|found| found.get("Spec").unwrap_or(found)["Name"] == name))
+    }
+
+    pub(crate) async fn service_named(&self, name: &str) -> Result<Option<ServiceRevision>, DockerError> {
+        Ok(if_found(self.get_for_update(&name.into()).await)?.filter(|found| found.service.name == name))
+    }
+
+    /// Gives a spec the ids of the networks, secrets and configs that exist by now.
+    pub(super) async fn resolve_ids(&self, spec: &mut Value) -> Result<(), DockerError> {
+        for ((path, member), kind) in
+            REFERENCES.into_iter().zip([Resource::Network, Resource::Secret, Resource::Config])
+        {
+            for entry in objects(spec, path) {
+                let id = entry[member].as_str().unwrap_or_default();
+                let name = if kind == Resource::Network { Some(id) } else { id.strip_prefix(MADE_UP) };
+                if let Some(name) = name
+                    && let Some(found) = self.resource(kind, name).await?
+                {
+                    entry[member] = found.get("Id").unwrap_or(&found["ID"]).clone();
+                }
+            }
+        }
+        for credentials in objects(spec, super::stored_form::CREDENTIALS) {
+            let name = credentials["Config"].as_str().and_then(|id| id.strip_prefix(MADE_UP));
+            if let Some(name) = name
+                && let Some(found) = self.resource(Resource::Config, name).await?
+            {
+                credentials["Config"] = found["ID"].clone();
+            }
+        }
+        Ok(())
+    }
+
+    /// Has the engine compare a proposed secret with the one that it has. That is a write which changes nothing.
+    ///
+    /// # Errors
+    /// A final fault if the content differs.
+    pub async fn compare_secret(&self, name: &str) -> Result<(), DockerError> {
+        self.update_resource(Resource::Secret, name, false).await
+    }
+
+    async fn update_resource(&self, kind: Resource, name: &str, sets_labels: bool) -> Result<(), DockerError> {
+        let what = format!("updating {} {}", kind.word(), clean(name));
+        let spec = self.held().resources.get(&(kind, name.to_owned())).cloned();
+        let (mut spec, found) = spec
+            .zip(self.resource(kind, name).await?)
+            .ok_or_else(|| DockerError::http(&what, 404, b"it was removed"))?;
+        if !sets_labels {
+            spec["Labels"] = found["Spec"]["Labels"].clone();
+        }
+        let id = encoded(found["ID"].as_str().unwrap_or_default());
+        let path = format!("/{}s/{id}/update?version={}", kind.word(), found["Version"]["Index"].as_u64().unwrap_or(0));
+        self.write(&what, Method::POST, &path, spec.to_string().into(), &[]).await.map(drop)
+    }
+
+    /// Returns whether the swarm shows the result of a step. It shows no login, and labels are just written again.
+    pub(crate) async fn shows(&self, name: &str, step: &ObjectStep) -> Result<bool, DockerError> {
+        Ok(match step {
+            ObjectStep::Create { resource } => self.resource(*resource, name).await?.is_some(),
+            ObjectStep::CreateService { .. } => self.service_named(name).await?.is_some(),
+            ObjectStep::RemoveService { service } => if_found(self.get_for_update(service).await)?.is_none(),
+            ObjectStep::Relabel { .. } | ObjectStep::Login { .. } => false,
+        })
+    }
+
+    /// Makes the write of a step whose values this process has.
+    pub(crate) async fn write_object(&self, name: &str, step: &ObjectStep) -> Result<(), DockerError> {
+        let what = |doing: &str| format!("{doing} {}", clean(name));
+        match step {
+            ObjectStep::Create { resource } => {
+                let mut spec = self.held().resources.get(&(*resource, name.to_owned())).cloned().unwrap_or_default();
+                if *resource == Resource::Network {
+                    // Engines before 25 would otherwise make a second one.
+                    spec["CheckDuplicate"] = true.into();
+                }
+                let path = format!("/{}s/create", resource.word());
+                self.write(&what("creating"), Method::POST, &path, spec.to_string().into(), &[]).await.map(drop)
+            }
+            ObjectStep::Relabel { resource } => self.update_resource(*resource, name, true).await,
+            ObjectStep::CreateService { .. } => {
+                let mut spec = self.held().specs(name).pop().unwrap_or_default();
+                self.resolve_ids(&mut spec).await?;
+                let login = Vec::from_iter(
+                    self.proposed_login(name).map(|login| ("x-registry-auth", login.reveal().to_owned())),
+                );
+                self.write(&what("creating"), Method::POST, "/services/create", spec.to_string().into(), &login)
+                    .await
+                    .map(drop)
+            }
+            ObjectStep::Login { service } => {
+                let now = self.get_for_update(service).await?;
+                let login = self.proposed_login(name).map_or(UpdateCredentials::Stored, UpdateCredentials::Operator);
+                self.post_body(&what("sending the login to"), &now, now.raw.clone(), &login, "").await.map(drop)
+            }
+            ObjectStep::RemoveService { service } => {
+                let path = format!("/services/{}", encoded(service));
+                if_found(self.write(&what("removing"), Method::DELETE, &path, Bytes::new(), &[]).await).map(drop)
+            }
+        }
+    }
+}

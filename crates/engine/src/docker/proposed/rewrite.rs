@@ -1,0 +1,147 @@
+//! The step from one spec to another: how it is described, recognised in a service, and made in either direction.
+//!
+//! It writes the whole template, and of the rest only what differs. What another client edits there is kept.
+
+use serde_json::{Value, json};
+
+use super::difference;
+use super::stored_form::{canonical, ids, without_new_ids};
+use crate::docker::client::Docker;
+use crate::docker::error::DockerError;
+use crate::docker::restore::{SourceSpec, content};
+use crate::docker::service_update::{ServiceRevision, SpecEditState};
+use crate::docker::spec_parts::{LABELS, copy_part, set};
+use crate::docker::splice;
+use pinnace_core::journal::{Direction, sorted_hash};
+use pinnace_core::plan::{PartChange, Replaced, Rewrite, RewriteEnd, SpecEdit};
+use pinnace_core::swarm::{
+    MODE, PLACEMENT, PORTS, PartsHash, ROLLBACK_POLICY, STACK_IMAGE_LABEL, SpecCopy, TEMPLATE, UPDATE_POLICY,
+};
+
+/// All fields of a spec beside its name, its labels and its template; and one label.
+const SETTINGS: [&str; 6] = [MODE, UPDATE_POLICY, ROLLBACK_POLICY, PORTS, "/Networks", STACK_IMAGE_LABEL];
+
+/// Describes the step to a spec; `None` if that means the same. Unless tasks have to restart, `to` gets the present text of the
+/// template: the engine would replace them for an empty list, or for another order of variables.
+pub(super) fn between(from: &Value, to: &mut Value) -> Option<Rewrite> {
+    let (mut old, mut new) = (canonical(from), canonical(to));
+    let changes = Some(difference::changes(&old, &new)).filter(|changes| !changes.is_empty())?;
+    let differs = |path: &&str| old.pointer(path) != new.pointer(path);
+    let edit = |path: &str| SpecEdit {
+        path: path.to_owned(),
+        before: from.pointer(path).cloned(),
+        after: to.pointer(path).cloned(),
+        kept: false,
+    };
+    let settings: Vec<SpecEdit> = SETTINGS.into_iter().filter(differs).map(edit).collect();
+    let (moves, has_other_ports) = (differs(&PLACEMENT), differs(&PORTS));
+    set(&mut old, PLACEMENT, None);
+    set(&mut new, PLACEMENT, None);
+    let replaces = match (old.pointer(TEMPLATE) != new.pointer(TEMPLATE), moves, has_other_ports) {
+        (true, ..) => Replaced::ForTemplate,
+        // The engine then does not look at the ports.
+        (_, true, _) => Replaced::Misplaced,
+        (.., true) => Replaced::ForPorts,
+        _ => Replaced::None,
+    };
+    if replaces != Replaced::ForTemplate {
+        let placement = if moves { &*to } else { from }.pointer(PLACEMENT).cloned();
+        set(to, TEMPLATE, from.pointer(TEMPLATE).cloned());
+        set(to, PLACEMENT, placement);
+    }
+    let known_ids = ids(from);
+    let [from, to] = [from, &*to].map(|spec| end(spec, &changes, &settings, &known_ids));
+    Some(Rewrite { changes, settings, replaces, from, to, known_ids, origin_worked: None })
+}
+
+fn labels(changes: &[PartChange]) -> impl Iterator<Item = &PartChange> {
+    changes.iter().filter(|change| change.key.path == LABELS)
+}
+
+fn end(spec: &Value, changes: &[PartChange], settings: &[SpecEdit], known_ids: &[String]) -> RewriteEnd {
+    let form = without_new_ids(spec, known_ids);
+    let fields: Vec<_> =
+        settings.iter().map(|edit| edit.path.as_str()).chain([TEMPLATE]).map(|path| form.pointer(path)).collect();
+    let mut changed_labels = json!({});
+    labels(changes).for_each(|label| copy_part(&mut changed_labels, spec, &label.key));
+    let content = content(spec);
+    let has_outer = changes.iter().any(|change| [LABELS, PORTS].contains(&change.key.path.as_str()));
+    RewriteEnd {
+        spec: sorted_hash(&json!(fields)),
+        labelled: sorted_hash(&json!([fields, changed_labels])),
+        revision: SpecCopy {
+            template: PartsHash::of(&content.template.parts),
+            outer: has_outer.then(|| PartsHash::of(&content.outer.parts)),
+            text: Some(content.text),
+        },
+    }
+}
+
+pub(super) fn end_of(spec: &Value, rewrite: &Rewrite) -> RewriteEnd {
+    end(spec, &rewrite.changes, &rewrite.settings, &rewrite.known_ids)
+}
+
+/// Labels decide only if nothing else changes: a service is better back without them than not at all.
+fn is_at(own: &RewriteEnd, rewrite: &Rewrite, direction: Direction) -> bool {
+    let wanted = rewrite.toward(direction);
+    if rewrite.from.spec == rewrite.to.spec { own.labelled == wanted.labelled } else { own.spec == wanted.spec }
+}
+
+impl ServiceRevision {
+    pub(in crate::docker) fn rewrite_state(&self, rewrite: &Rewrite) -> SpecEditState {
+        let own = end_of(&self.spec, rewrite);
+        match [Direction::Forward, Direction::Back].map(|direction| is_at(&own, rewrite, direction)) {
+            [true, _] => SpecEditState::After,
+            [_, true] => SpecEditState::Before,
+            _ => SpecEditState::Diverged,
+        }
+    }
+
+    pub(crate) fn has_labels_from_before(&self, rewrite: &Rewrite) -> bool {
+        end_of(&self.spec, rewrite).labelled == rewrite.from.labelled
+    }
+
+    /// Returns the spec with the template and the changed labels of `source`, and the step's settings.
+    pub(in crate::docker) fn rewritten(&self, rewrite: &Rewrite, direction: Direction, source: &Value) -> Value {
+        let mut spec = self.spec.clone();
+        set(&mut spec, TEMPLATE, source.pointer(TEMPLATE).cloned());
+        for label in labels(&rewrite.changes).filter(|_| source.pointer(LABELS).is_some()) {
+            copy_part(&mut spec, source, &label.key);
+        }
+        for edit in &rewrite.settings {
+            set(&mut spec, &edit.path, splice::ends(edit, direction).1.cloned());
+        }
+        spec
+    }
+}
+
+impl Docker {
+    /// Finds the values that a step needs: in this process, or for the way back also among the engine's copies.
+    pub(crate) async fn rewrite_source(
+        &self,
+        now: &ServiceRevision,
+        rewrite: &Rewrite,
+        direction: Direction,
+    ) -> Result<Option<SourceSpec>, DockerError> {
+        let mut copies = Vec::new();
+        if direction == Direction::Back {
+            copies.extend(
+                self.task_specs(&now.service.id)
+                    .await?
+                    .into_iter()
+                    .chain([now.spec.clone()])
+                    .chain(now.previous_spec()),
+            );
+        }
+        copies.extend(self.held().specs(&now.service.name));
+        let wanted = rewrite.toward(direction);
+        let ranked = copies.into_iter().filter_map(|copy| {
+            let own = end_of(&now.rewritten(rewrite, direction, &copy), rewrite);
+            let rank = (own.labelled == wanted.labelled, own.revision.text == wanted.revision.text);
+            is_at(&own, rewrite, direction).then_some((rank, copy))
+        });
+        let Some((_, mut spec)) = ranked.max_by_key(|(rank, _)| *rank) else { return Ok(None) };
+        self.resolve_ids(&mut spec).await?;
+        Ok(Some(SourceSpec(spec)))
+    }
+}

@@ -1,0 +1,207 @@
+//! Runs the user's `docker stack deploy` against a private socket, which passes reads on to the engine and keeps all writes.
+//!
+//! Those writes are exactly what Docker would have done, so pinnace needs to know nothing of Compose.
+
+use std::collections::BTreeMap;
+use std::convert::Infallible;
+use std::io;
+use std::os::unix::fs::PermissionsExt as _;
+use std::path::PathBuf;
+use std::process::{Command, Stdio};
+use std::sync::{Arc, Mutex};
+
+use bytes::Bytes;
+use http::{Method, Request, Response, StatusCode};
+use http_body_util::Full;
+use hyper::body::Incoming;
+use hyper_util::rt::TokioIo;
+use serde_json::{Value, json};
+use tokio::net::UnixListener;
+
+use crate::credentials::Redacted;
+use crate::docker::client::{Docker, LOOKUP, READ, build};
+use crate::docker::error::{DockerError, without_values};
+use crate::docker::http_client::read_body;
+use crate::lock;
+use pinnace_core::plan::Resource;
+use pinnace_core::swarm::id::ServiceId;
+use pinnace_core::text::sanitize::clean;
+
+/// The largest write, in bytes; the swarm takes less.
+const LARGEST: usize = 4 << 20;
+/// The longest temporary folder that leaves room in the 104 bytes of a socket's path.
+const LONGEST_FOLDER: usize = 70;
+/// The beginning of the id of something that is not created yet; its name follows.
+pub(super) const MADE_UP: &str = "new:";
+const WHAT: &str = "answering `docker stack deploy`";
+
+/// The arguments of `docker stack deploy`.
+#[derive(Clone, Debug)]
+pub struct StackCommand {
+    pub stack: String,
+    pub files: Vec<PathBuf>,
+    pub prune: bool,
+    pub with_registry_auth: bool,
+    pub resolve_image: String,
+}
+
+/// What `docker stack deploy` would have written, by name.
+#[derive(Default)]
+pub struct StackWrites {
+    pub(super) resources: BTreeMap<(Resource, String), Value>,
+    pub(super) services: BTreeMap<String, (Value, Option<Redacted>)>,
+    pub(super) removed: Vec<ServiceId>,
+    /// What Docker said about the files, such as the options that it ignores.
+    pub warnings: Vec<String>,
+    fault: Option<DockerError>,
+}
+
+#[derive(Debug)]
+pub enum StackError {
+    NoDocker,
+    NotRun(io::Error),
+    /// Docker ended with this message.
+    Refused(String),
+    Engine(DockerError),
+}
+
+impl Docker {
+    /// Finds out what a deploy would write. Nothing reaches the engine but reads.
+    pub async fn rehearse(&self, command: &StackCommand) -> Result<StackWrites, StackError> {
+        let parent = Some(std::env::temp_dir())
+            .filter(|folder| folder.as_os_str().len() <= LONGEST_FOLDER)
+            .unwrap_or_else(|| "/tmp".into());
+        let private = std::fs::Permissions::from_mode(0o700);
+        let folder = tempfile::Builder::new()
+            .prefix("pinnace-")
+            .permissions(private.clone())
+            .tempdir_in(parent)
+            .map_err(StackError::NotRun)?;
+        let socket = folder.path().join("docker.sock");
+        let listener = UnixListener::bind(&socket).map_err(StackError::NotRun)?;
+        std::fs::set_permissions(&socket, private).map_err(StackError::NotRun)?;
+
+        let mut docker = Command::new("docker");
+        docker.arg("--host").arg(format!("unix://{}", socket.display()));
+        docker.args(["stack", "deploy", "--resolve-image", &command.resolve_image]);
+        docker
+            .args(command.prune.then_some("--prune"))
+            .args(command.with_registry_auth.then_some("--with-registry-auth"));
+        for file in &command.files {
+            docker.arg("--compose-file").arg(file);
+        }
+        docker.args(["--", &command.stack]).stdin(Stdio::inherit()).stdout(Stdio::null());
+        for variable in ["DOCKER_CONTEXT", "DOCKER_TLS", "DOCKER_TLS_VERIFY", "DOCKER_CERT_PATH"] {
+            docker.env_remove(variable);
+        }
+        // A wrapper that drops `--host` must not reach the real engine.
+        docker.env("DOCKER_HOST", format!("unix://{}", socket.display()));
+
+        let writes = Arc::default();
+        let ended = tokio::select! {
+            ended = tokio::task::spawn_blocking(move || docker.output()) => ended.unwrap_or_else(|error| Err(error.into())),
+            error = self.serve(&listener, &writes) => Err(error),
+        };
+        let ended = ended.map_err(|error| {
+            if error.kind() == io::ErrorKind::NotFound { StackError::NoDocker } else { StackError::NotRun(error) }
+        })?;
+        let mut writes: StackWrites = std::mem::take(&mut lock(&writes));
+        let said = without_values(&String::from_utf8_lossy(&ended.stderr));
+        let lines = said.lines().filter(|line| !line.trim().is_empty() && !line.contains("--detach=false"));
+        writes.warnings = lines.map(clean).collect();
+        match writes.fault.take() {
+            // Docker goes on after some failed reads, and would leave something out.
+            Some(fault) => Err(StackError::Engine(fault)),
+            None if ended.status.success() => Ok(writes),
+            None if writes.warnings.is_empty() => Err(StackError::Refused(ended.status.to_string())),
+            None => Err(StackError::Refused(writes.warnings.join(" "))),
+        }
+    }
+
+    async fn serve(&self, listener: &UnixListener, writes: &Arc<Mutex<StackWrites>>) -> io::Error {
+        let mut connections = tokio::task::JoinSet::new();
+        loop {
+            let stream = match listener.accept().await {
+                Ok((stream, _)) => TokioIo::new(stream),
+                Err(error) => return error,
+            };
+            let (docker, writes) = (self.clone(), Arc::clone(writes));
+            let answer = hyper::service::service_fn(move |request| {
+                let (docker, writes) = (docker.clone(), Arc::clone(&writes));
+                async move {
+                    Ok::<_, Infallible>(docker.answer(request, &writes).await.unwrap_or_else(|fault| {
+                        let message = fault.why();
+                        lock(&writes).fault.get_or_insert(fault);
+                        reply(StatusCode::BAD_GATEWAY, &json!({ "message": message }))
+                    }))
+                }
+            });
+            connections.spawn(hyper::server::conn::http1::Builder::new().serve_connection(stream, answer));
+        }
+    }
+
+    async fn answer(
+        &self,
+        request: Request<Incoming>,
+        writes: &Mutex<StackWrites>,
+    ) -> Result<Response<Full<Bytes>>, DockerError> {
+        let (head, body) = request.into_parts();
+        let path: Vec<&str> = head.uri.path().split('/').skip(1).skip_while(|part| part.starts_with("v1.")).collect();
+        let login = head.headers.get("x-registry-auth").and_then(|login| login.to_str().ok());
+        let resource = [Resource::Network, Resource::Secret, Resource::Config]
+            .into_iter()
+            .find(|kind| path.first().and_then(|first| first.strip_suffix('s')) == Some(kind.word()));
+
+        if head.method != Method::GET && head.method != Method::HEAD {
+            let spec: Value =
+                serde_json::from_slice(&read_body(WHAT, "docker", body, LARGEST).await?).unwrap_or_default();
+            let name = spec["Name"].as_str().unwrap_or_default().to_owned();
+            let made = json!({ "ID": format!("{MADE_UP}{name}") });
+            let mut writes = lock(writes);
+            match (head.method.as_str(), &path[..], resource) {
+                ("DELETE", ["services", id], _) => writes.removed.push((*id).into()),
+                ("POST", ["services", "create"] | ["services", _, "update"], _) if spec.is_object() => {
+                    writes.services.insert(name, (spec, login.map(Redacted::new)));
+                }
+                ("POST", [_, "create"] | [_, _, "update"], Some(kind)) if spec.is_object() => {
+                    writes.resources.insert((kind, name), spec);
+                }
+                (method, ..) => {
+                    return Err(DockerError::bad(
+                        WHAT,
+                        format!("pinnace does not know its write {method} {}", head.uri.path()),
+                    ));
+                }
+            }
+            return Ok(reply(StatusCode::OK, &made));
+        }
+
+        let url = format!("{}{}", self.base(), head.uri.path_and_query().map_or("/", |path| path.as_str()));
+        let headers = Vec::from_iter(login.map(|login| ("x-registry-auth", login.to_owned())));
+        let limits = if path.first() == Some(&"distribution") { LOOKUP } else { READ };
+        let answer = self.http().call(WHAT, build(WHAT, Method::GET, &url, Bytes::new(), &headers)?, limits).await?;
+        // Docker looks up the ids of what it believes to have created.
+        if let (Some(kind @ (Resource::Secret | Resource::Config)), [_]) = (resource, &path[..])
+            && let Ok(listed) = serde_json::from_slice::<Option<Vec<Value>>>(&answer.body)
+        {
+            let mut listed = listed.unwrap_or_default();
+            for (_, name) in lock(writes).resources.keys().filter(|(own, _)| *own == kind) {
+                if listed.iter().all(|one| one["Spec"]["Name"] != **name) {
+                    listed.push(json!({ "ID": format!("{MADE_UP}{name}"), "Spec": { "Name": name } }));
+                }
+            }
+            return Ok(reply(StatusCode::OK, &listed.into()));
+        }
+        let mut response = Response::new(Full::new(answer.body));
+        (*response.status_mut(), *response.headers_mut()) = (answer.status, answer.headers);
+        response.headers_mut().remove(http::header::TRANSFER_ENCODING);
+        Ok(response)
+    }
+}
+
+fn reply(status: StatusCode, body: &Value) -> Response<Full<Bytes>> {
+    let mut response = Response::new(Full::from(body.to_string()));
+    *response.status_mut() = status;
+    response.headers_mut().insert(http::header::CONTENT_TYPE, http::HeaderValue::from_static("application/json"));
+    response
+}

@@ -1,0 +1,137 @@
+//! The driver of the steps of a deploy that edit no spec. Their writes have no version, so the step's state announces them, and a
+//! takeover looks whether they were made.
+
+use std::collections::BTreeSet;
+
+use futures_util::future::{BoxFuture, FutureExt as _};
+
+use super::service::{self, Aim, Reading, ServiceMemory};
+use super::spec_edit::watch::{Observer, Posted, Watch, WatchEnd};
+use super::spec_edit::{RETRY, Revision as _, TRIES, not_posted};
+use super::{Begun, Driver, image};
+use crate::docker::ServiceRevision;
+use crate::execute::gates::{Gates, Proof, Sight};
+use crate::execute::lease::LeaseLost;
+use crate::execute::run::{ChangeRun, Turn};
+use pinnace_core::change::{ChangeEventKind, StepPhase};
+use pinnace_core::journal::StepState;
+use pinnace_core::plan::{ObjectStep, assess_start};
+use pinnace_core::swarm::{HealthCheck, Service};
+use pinnace_core::text::problem::Problem;
+
+impl Driver for ObjectStep {
+    fn begin<'a: 'r, 'r>(&'a self, run: &'r mut ChangeRun, turn: Turn<'a>) -> Begun<'a, 'r> {
+        Box::pin(async move {
+            if let Some(end) = write(self, run, turn).await? {
+                return not_posted(run, turn, end).await.map(|()| None);
+            }
+            if !turn.step.creates_service() {
+                return run.mark(turn.at, StepState::Done, None).await.map(|()| None);
+            }
+            let docker = run.cluster.docker.clone();
+            let Some(ServiceRevision { service, .. }) = run.insist(|| docker.service_named(&turn.step.name)).await?
+            else {
+                return not_posted(run, turn, WatchEnd::Superseded(ServiceRevision::removed())).await.map(|()| None);
+            };
+            let mut watch = Watch::begin(run, turn);
+            // The engine watches only the tasks of an update.
+            watch.settle = watch.settle.max(service.policy.monitor);
+            let start =
+                FirstStart { service, memory: ServiceMemory::new(Some(BTreeSet::new())), gates: Gates::of(turn.step) };
+            Ok(Some(Posted { watch, observer: Box::new(start) }))
+        })
+    }
+}
+
+/// Writes until the swarm has the result; returns the end of the step if it does not get it.
+async fn write(step: &ObjectStep, run: &mut ChangeRun, turn: Turn<'_>) -> Result<Option<WatchEnd>, LeaseLost> {
+    let (docker, name) = (run.cluster.docker.clone(), &turn.step.name);
+    for attempt in 0..TRIES {
+        let is_announced = run.state_of(turn.at) == StepState::Updating;
+        if run.insist(|| docker.shows(name, step)).await? {
+            let is_foreign = !is_announced && !matches!(step, ObjectStep::RemoveService { .. });
+            let hint = "rename it in the file; a network, secret or config can also be `external`";
+            return Ok(is_foreign
+                .then(|| WatchEnd::Failed(Problem::new("it exists, and this deploy did not create it", hint))));
+        }
+        if attempt == 0 {
+            if run.stops_for_values(turn) {
+                return Ok(Some(WatchEnd::Interrupted));
+            }
+            if let Some(end) = Gates::before(run, turn).await? {
+                return Ok(Some(end));
+            }
+            run.mark(turn.at, StepState::Updating, None).await?;
+            run.emit(ChangeEventKind::Phase { unit: turn.at, phase: StepPhase::Update, direction: turn.direction });
+        }
+        run.keeper.fresh().await?;
+        match docker.write_object(name, step).await {
+            Ok(()) => return Ok(None),
+            // An earlier attempt may have come late.
+            Err(fault) if fault.is_final() && !(is_announced && docker.shows(name, step).await == Ok(true)) => {
+                return Ok(Some(WatchEnd::Failed(Problem::new(
+                    fault.to_string(),
+                    "correct the file, and deploy it again",
+                ))));
+            }
+            Err(fault) => run.report_fault(&fault),
+        }
+        tokio::time::sleep(RETRY).await;
+    }
+    Err(LeaseLost::Stuck(format!("the engine neither accepts nor refuses the write of {name}")))
+}
+
+/// The watch over a service that was created.
+struct FirstStart {
+    service: Service,
+    memory: ServiceMemory,
+    gates: Gates,
+}
+
+impl Observer for FirstStart {
+    fn observe<'a>(&'a mut self, run: &'a mut ChangeRun, watch: &'a mut Watch<'_>) -> BoxFuture<'a, Option<WatchEnd>> {
+        Box::pin(async move {
+            let seen = match Reading::take(run, watch, &self.service.id).await {
+                Ok(seen) => seen,
+                Err(end) => return end,
+            };
+            let at = watch.turn.at;
+            let mut others = run
+                .progress
+                .steps
+                .iter()
+                .enumerate()
+                .filter(|(other, step)| *other != at && step.state == StepState::Updating);
+            let others_start = others.any(|(_, step)| {
+                step.tasks.iter().all(|task| !task.fresh || (task.error.is_empty() && !task.is_over()))
+            });
+            let look = self.memory.take_in(
+                watch,
+                &seen,
+                Aim { image: seen.revision.service.image(), scaling: None, since: None },
+            );
+            let mut sight = Sight {
+                revision: &seen.revision,
+                look,
+                verdict: assess_start(&look, others_start),
+                proof: Proof::default(),
+            };
+            let ruled = self.gates.after(run, watch, &mut sight).await;
+            let Sight { verdict, proof, .. } = sight;
+            service::show(run, watch, &look, &verdict, |_| true);
+            if let Err(end) = ruled {
+                return end;
+            }
+            let end = self.memory.follow(run, watch, &seen, verdict).await?;
+            if matches!(end, WatchEnd::Converged) && !watch.up.value.is_empty() {
+                let has_check = matches!(self.service.health_check, HealthCheck::Defined { .. }).then_some(true);
+                run.emit(ChangeEventKind::Checked { unit: at, text: image::checked(has_check, watch, &seen, &proof) });
+            }
+            Some(end)
+        })
+    }
+
+    fn explain<'a>(&'a self, run: &'a ChangeRun, _: Turn<'a>, problem: Problem) -> BoxFuture<'a, Problem> {
+        self.memory.explain(&run.cluster, self.service.image(), problem).boxed()
+    }
+}

@@ -1,0 +1,92 @@
+//! The arguments of `deploy`, `set` and `wait`.
+
+use std::path::PathBuf;
+
+use clap::ArgGroup;
+
+use super::{AckArgs, CareArgs, SharedApplyArgs, not_blank, parse_seconds};
+use pinnace_core::plan::finding::Code;
+use pinnace_core::plan::{GUESSES, Hotfix};
+
+#[derive(Clone, Debug, clap::Args)]
+pub struct DeployArgs {
+    /// Name of the stack
+    pub stack: String,
+    /// Stack file; `-` is standard input; a later file overrides the earlier ones
+    #[arg(long, short = 'f', alias = "compose-file", value_name = "FILE", required = true)]
+    pub stack_file: Vec<PathBuf>,
+    /// Remove the services that the file does not have, once the rest works
+    #[arg(long)]
+    pub prune: bool,
+    /// Give the services your login for their registry
+    #[arg(long)]
+    pub with_registry_auth: bool,
+    /// When Docker asks the registry for an image's digest and platforms
+    #[arg(long, value_name = "WHEN", default_value = "always", value_parser = ["always", "changed", "never"])]
+    pub resolve_image: String,
+    #[command(flatten)]
+    pub how: ProposalArgs,
+}
+
+#[derive(Clone, Debug, clap::Args)]
+#[command(group(ArgGroup::new("edit").required(true).multiple(true)))]
+pub struct SetArgs {
+    /// GROUP/SERVICE, or the name of a service
+    pub service: String,
+    /// Add or change a variable; a NAME alone takes its value from your environment; can be repeated
+    #[arg(long, group = "edit", value_name = "NAME=VALUE")]
+    pub env_add: Vec<String>,
+    /// Remove a variable; can be repeated
+    #[arg(long, group = "edit", value_name = "NAME", value_parser = not_blank)]
+    pub env_rm: Vec<String>,
+    /// Memory limit of each task, such as `512M`; 0 removes it
+    #[arg(long, group = "edit", value_name = "SIZE", value_parser = Hotfix::memory)]
+    pub limit_memory: Option<Hotfix>,
+    /// CPU limit of each task, such as `0.5`; 0 removes it
+    #[arg(long, group = "edit", value_name = "CPUS", value_parser = Hotfix::cpu)]
+    pub limit_cpu: Option<Hotfix>,
+    #[command(flatten)]
+    pub how: ProposalArgs,
+}
+
+/// How new specs are planned and applied.
+#[derive(Clone, Debug, clap::Args)]
+pub struct ProposalArgs {
+    /// Print the plan, and do not apply it
+    #[arg(long, help_heading = "Output")]
+    pub dry_run: bool,
+    /// Override an error that rests on a guess from names, or accept the risk to a database; the reason of the change records it
+    #[arg(long, value_name = "CODE", value_delimiter = ',', help_heading = "Plan")]
+    #[arg(value_parser = clap::builder::PossibleValuesParser::new(GUESSES.into_iter().chain([Code::SimilarStack]).map(Code::name)))]
+    pub allow: Vec<String>,
+    #[command(flatten)]
+    pub care: CareArgs,
+    #[command(flatten)]
+    pub apply: SharedApplyArgs,
+    /// Print JSON
+    #[arg(long, help_heading = "Output")]
+    pub json: bool,
+}
+
+#[derive(Clone, Debug, clap::Args)]
+pub struct WaitArgs {
+    /// GROUP, GROUP/SERVICE, or the name of a service
+    pub target: String,
+    /// End with exit code 1 after this time
+    #[arg(long, value_name = "TIME", default_value = "10m", value_parser = parse_seconds)]
+    pub timeout: u64,
+    /// Time that tasks have to stay up; default: `settle_seconds` of the configuration, or 10
+    #[arg(long, value_name = "TIME", value_parser = parse_seconds)]
+    pub settle: Option<u64>,
+    /// Take the deploy back if it fails or the time is over; the exit code stays 1
+    #[arg(long, alias = "roll-back")]
+    pub rollback: bool,
+    #[command(flatten)]
+    pub ack: AckArgs,
+    /// Reason for that rollback, shown in the history
+    #[arg(long, value_name = "TEXT", default_value = "the deploy failed", hide_default_value = true)]
+    pub reason: String,
+    /// Print JSON
+    #[arg(long, help_heading = "Output")]
+    pub json: bool,
+}

@@ -1,0 +1,243 @@
+//! `pinnace wait`: waits until another client's deploy has worked or failed.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use serde_json::json;
+
+use super::apply;
+use super::planning::{self, PlanWithInput};
+use crate::cli::args::{SharedApplyArgs, WaitArgs};
+use crate::cli::connect::cluster_guard::admit_journal_write;
+use crate::cli::connect::session::{CliContext, Session};
+use crate::cli::live::diagnoses;
+use crate::cli::past::record;
+use crate::cli::{Exit, Failure, usage};
+use crate::out::Out;
+use pinnace_core::change::awaited::{AwaitedDeploy, Standing};
+use pinnace_core::change::{Probe, ProbeAnswer, Wait};
+use pinnace_core::image::registry::{FactQuery, Facts};
+use pinnace_core::plan::{Goal, PartChoice, PlanOptions, RollbackOptions, Scope};
+use pinnace_core::swarm::id::ServiceId;
+use pinnace_core::swarm::world::World;
+use pinnace_core::swarm::{GroupKey, Service, selector};
+use pinnace_core::text::sanitize::clean;
+use pinnace_core::time::{Time, span};
+
+const LOOK: Duration = Duration::from_secs(1);
+
+/// How one service stands.
+#[derive(Default)]
+struct Row {
+    name: String,
+    outcome: Outcome,
+    text: String,
+    probed: Probed,
+}
+
+#[derive(Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
+enum Outcome {
+    Done,
+    #[default]
+    Open,
+    Failed,
+}
+
+impl Outcome {
+    fn label(self) -> &'static str {
+        match self {
+            Self::Done => "done",
+            Self::Open => "timed-out",
+            Self::Failed => "failed",
+        }
+    }
+}
+
+/// The answers of the tasks that are up.
+#[derive(Clone, Copy, Default)]
+enum Probed {
+    #[default]
+    Unasked,
+    Passed,
+    Wrong {
+        answer: ProbeAnswer,
+        rounds: u32,
+        since: Time,
+    },
+}
+
+pub async fn run(cli: &CliContext, args: &WaitArgs) -> Result<Exit, Failure> {
+    let session = Session::open(cli)?;
+    let (clock, settle) = (session.cluster.docker.clock(), planning::settle(&session, args.settle));
+    let deadline = clock.boottime().saturating_add(Duration::from_secs(args.timeout));
+    let mut world = session.world().await?;
+    let (group, scope) = selector::target(&world, &args.target)?;
+    let row = |service: &Service| (service.id.clone(), Row { name: service.name.clone(), ..Row::default() });
+    let mut rows: BTreeMap<ServiceId, Row> =
+        world.members(&group).filter(|service| scope.holds(service)).map(row).collect();
+    if rows.is_empty() {
+        return Err(usage(format!("{group} has no service to wait for"), "deploy it first"));
+    }
+    let tasks = rows.keys().cloned().map(FactQuery::Tasks).collect();
+    session.cluster.learn(&tasks, &mut world, &mut Facts::default()).await?;
+    let services: Vec<&Service> = rows.keys().filter_map(|id| world.services.get(id)).collect();
+    let mut deploy = AwaitedDeploy::new(&world, &services, settle, clock.now());
+
+    let outcome = loop {
+        let read = clock.now();
+        for (id, row) in &mut rows {
+            let standing = deploy.judge(&world, id, read);
+            let probe = world.services.get(id).and_then(Probe::of_label);
+            let (outcome, text) = judge(&session, id, standing, probe.as_ref(), &mut row.probed, settle).await;
+            if !args.json && text != row.text && (outcome != row.outcome || row.text.is_empty() || session.is_verbose) {
+                session.out.entry(10, &clean(&format!("{}  {}: {text}", clock.now().clock(0), row.name)));
+            }
+            (row.outcome, row.text) = (outcome, text);
+        }
+        let outcome = rows.values().map(|row| row.outcome).max().unwrap_or_default();
+        if outcome != Outcome::Open || clock.boottime() >= deadline {
+            break outcome;
+        }
+        // A manager that does not answer for a moment says nothing about the deploy.
+        world = loop {
+            tokio::time::sleep(LOOK).await;
+            let read = async {
+                let mut world = session.world().await?;
+                session.cluster.learn(&tasks, &mut world, &mut Facts::default()).await?;
+                Ok::<_, Failure>(world)
+            };
+            match read.await {
+                Err(_) if clock.boottime() < deadline => {}
+                read => break read?,
+            }
+        };
+    };
+
+    rows.retain(|_, row| row.outcome == outcome);
+    let ids: Vec<ServiceId> = rows.keys().cloned().collect();
+    let mut report =
+        json!({ "group": group, "outcome": outcome.label(), "failures": [], "recorded": [], "rollback": null });
+    if outcome == Outcome::Done {
+        match record_what_worked(&session, &mut world, &group, &ids, args).await {
+            Ok(names) => report["recorded"] = json!(names),
+            Err(failure) => {
+                session.out.note(&format!("warning: it is not recorded ({}); {}", failure.message, failure.hint));
+            }
+        }
+    } else {
+        let diagnosed = Box::pin(diagnoses::after_failure(&session, &ids)).await;
+        let diagnosis = |row: &Row| diagnosed.iter().find(|(name, _)| *name == row.name).map(|(_, found)| found);
+        report["failures"] = rows
+            .values()
+            .map(|row| json!({ "service": row.name, "why": row.text, "diagnosis": diagnosis(row) }))
+            .collect();
+        if args.rollback {
+            report["rollback"] = Box::pin(roll_back(cli, &session, group.clone(), scope, args)).await?;
+        }
+        for row in rows.values().filter(|_| !args.json) {
+            session.out.entry(2, &clean(&format!("{}: {}", row.name, row.text)));
+            if let Some(mut found) = diagnosis(row).cloned() {
+                found.next.take_if(|_| args.rollback);
+                diagnoses::print(&session, &found.lines());
+            }
+        }
+    }
+    if args.json {
+        session.out.json(&report);
+    } else {
+        session.out.line(&format!("{group}: {}", outcome.label()));
+    }
+    Ok(if outcome == Outcome::Done { Exit::Done } else { Exit::Trouble })
+}
+
+/// Adds the probe to the standing of a service, and words the result.
+async fn judge(
+    session: &Session,
+    id: &ServiceId,
+    standing: Standing,
+    probe: Option<&Probe>,
+    probed: &mut Probed,
+    settle: Duration,
+) -> (Outcome, String) {
+    let (settings, now) = (&session.config.settings, session.cluster.docker.clock().now());
+    if !matches!(standing, Standing::Works | Standing::Settles | Standing::Waits(Wait::MonitorPeriod)) {
+        *probed = Probed::Unasked;
+    } else if let Some(probe) = probe.filter(|_| !matches!(probed, Probed::Passed)) {
+        match session.cluster.probe_service(probe, id, &settings.probe_image).await {
+            Err(why) => return (Outcome::Open, format!("probe {probe}: {why}")),
+            Ok(None) => *probed = Probed::Passed,
+            Ok(Some(answer)) => {
+                let (rounds, since) = match *probed {
+                    Probed::Wrong { answer: last, rounds, since } => {
+                        (if last == answer { rounds + 1 } else { 1 }, since)
+                    }
+                    _ => (1, now),
+                };
+                *probed = Probed::Wrong { answer, rounds, since };
+                let is_final = answer.is_final(rounds, now.since(since), Some(settings.stuck()));
+                return if is_final {
+                    (Outcome::Failed, format!("it fails its probe {probe}: {answer}"))
+                } else {
+                    (Outcome::Open, format!("probe {probe}: {answer}"))
+                };
+            }
+        }
+    }
+    match standing {
+        Standing::Waits(wait) => (Outcome::Open, wait.standalone()),
+        Standing::Settles => (Outcome::Open, format!("watching its tasks for {}", span(settle))),
+        Standing::Failed(why) => (Outcome::Failed, why),
+        Standing::Works => {
+            let probe = probe.map(|probe| format!(", and probe {probe} passed")).unwrap_or_default();
+            (Outcome::Done, format!("done: no task has failed for {}{probe}", span(settle)))
+        }
+    }
+}
+
+async fn record_what_worked(
+    session: &Session,
+    world: &mut World,
+    group: &GroupKey,
+    ids: &[ServiceId],
+    args: &WaitArgs,
+) -> Result<Vec<String>, Failure> {
+    let (mut found, _) = record::unrecorded(session, world, group, planning::settle(session, args.settle)).await?;
+    found.retain(|seen| ids.contains(&seen.service_id));
+    if !found.is_empty() {
+        admit_journal_write(session, args.ack.cluster.as_deref()).await?;
+        record::write(session, world, group, &found).await?;
+        let _ = session.cluster.journal.prune().await;
+    }
+    Ok(found.into_iter().map(|seen| seen.service).collect())
+}
+
+/// Takes the whole deploy back; with `--json`, returns what `rollback` would have printed.
+async fn roll_back(
+    cli: &CliContext,
+    session: &Session,
+    group: GroupKey,
+    scope: Scope,
+    args: &WaitArgs,
+) -> Result<serde_json::Value, Failure> {
+    let kept = std::sync::Arc::default();
+    let out = if args.json { Out::Kept(std::sync::Arc::clone(&kept)) } else { session.out.clone() };
+    let inner = Session::configured(&CliContext { out, ..cli.clone() }, session.config.clone())?;
+    // A service that only fails its probe looks healthy, and would keep all but its image.
+    let parts = vec![PartChoice { name: "all".to_owned(), is_taken: true }];
+    let rollback = RollbackOptions { whole_deploy: true, parts, ..RollbackOptions::default() };
+    let (goal, options) =
+        (Goal::Back { group, scope, to: None }, PlanOptions { rollback, parallel: true, ..PlanOptions::default() });
+    let drawn = PlanWithInput::with_options(&inner, &mut inner.world().await?, goal, options).await?;
+    let how = SharedApplyArgs {
+        ack: args.ack.clone(),
+        settle: args.settle,
+        reason: args.reason.clone(),
+        ..SharedApplyArgs::default()
+    };
+    if let Err(failure) = apply::show_or_apply(&inner, drawn, &how, false, None, args.json).await {
+        failure.report(&session.out);
+    }
+    let (printed, notes) = kept.lock().map(|texts| texts.clone()).unwrap_or_default();
+    notes.lines().for_each(|note| session.out.note(note));
+    Ok(serde_json::from_str(&printed).unwrap_or_default())
+}

@@ -1,0 +1,69 @@
+"""The time of a deploy beside that of `docker stack deploy`, on the lab."""
+import json
+import os
+import statistics
+import subprocess
+import time
+
+from benchmark.figures import OPTIONS, ROOT, duration, ratio_of, row, verdict
+from benchmark.programs import environment
+from benchmark.rollbacks import SETTLE, docker
+
+
+def stack_file(count: int, image: str) -> str:
+    # The engine removes a network from a node with its last task there, which can kill a task that starts on it.
+    keeper = {"image": image.rpartition(":")[0] + ":0", "deploy": {"mode": "global"}}
+    return json.dumps({"version": "3.8", "services": {"keeper": keeper, **{f"s{nth}": {"image": image} for nth in range(count)}}})
+
+
+def by_docker(stack: str, count: int, image: str) -> None:
+    subprocess.run(["docker", "stack", "deploy", "-c", "-", stack], input=stack_file(count, image), text=True, check=True, capture_output=True)
+    ask = ["service", "inspect", "--format", "{{with .UpdateStatus}}{{.State}}{{end}}", *(f"{stack}_s{nth}" for nth in range(count))]
+    until = time.monotonic() + 300
+    while docker(*ask).split() != ["completed"] * count:
+        assert time.monotonic() < until, f"the updates of {stack} do not complete"
+        time.sleep(0.25)
+
+
+def pinnace(*command: str, given: str = "") -> None:
+    env = {**environment(os.environ["DOCKER_HOST"].removeprefix("unix://")), "PATH": os.environ["PATH"]}
+    subprocess.run([OPTIONS.program, *command, "--ack"], env=env, input=given, text=True, check=True, stdout=subprocess.DEVNULL)
+
+
+def by_deploy(stack: str, count: int, image: str) -> None:
+    pinnace("deploy", stack, "--stack-file", "-", given=stack_file(count, image))
+
+
+def by_apply(stack: str, count: int, image: str) -> None:
+    pinnace("apply", stack, "--parallel", *(f"--pin=s{nth}={image}" for nth in range(count)))
+
+
+def build(tag: int) -> str:
+    image = f"{os.environ['PINNACE_LAB_REGISTRY']}/bench/deploy:{tag}"
+    subprocess.run([os.path.join(ROOT, "tests/lab/images.py"), "push", image], check=True, stdout=subprocess.DEVNULL)
+    return image
+
+
+def deploys() -> list[object]:
+    """A new image for services of one replica, until the command has ended or Docker's updates are complete."""
+    rows, tags = [], iter(range(1, 1000))
+    for count, services in [(8, "8 services"), (1, "1 service")]:
+        stack = f"bench-{os.getpid()}-{count}"
+        sides = {"docker": by_docker, "`deploy`": by_deploy, "`apply --parallel`": by_apply}
+        times: dict[str, list[float]] = {name: [] for name in sides}
+        try:
+            by_deploy(stack, count, build(0))
+            for _ in range(min(OPTIONS.turns, 3)):
+                for name, side in sides.items():
+                    image = build(next(tags))
+                    begun = time.monotonic()
+                    side(stack, count, image)
+                    times[name].append(time.monotonic() - begun)
+        finally:
+            docker("stack", "rm", stack)
+        rival = times.pop("docker")
+        for name, ours in times.items():
+            own, other = statistics.median(ours), statistics.median(rival)
+            rows.append(row(f"New image for {services}, by {name}", duration(own), f"`docker stack deploy` {duration(other)}",
+                            ratio_of(ours, rival), verdict("at most the settle time longer", own <= other + SETTLE)))
+    return rows

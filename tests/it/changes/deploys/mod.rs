@@ -1,0 +1,241 @@
+//! Stack files on a real swarm, with the real `docker`. `scripts/deploys/` has more cases on the simulator.
+
+mod every_key;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::process::Command;
+
+use serde_json::{Value, json};
+
+use crate::lab::{Group, Lab, Program, Running, Said, name};
+use crate::support::proxy::{Act, Proxy, When};
+
+/// A stack whose files name the repository of their images `$IMAGE`.
+struct Stack {
+    name: String,
+    lab: Lab,
+    path: String,
+    program: Program,
+}
+
+impl Stack {
+    fn with_cli(lab: &Lab, version: u32) -> Self {
+        let folder = Command::new(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/lab/docker-cli"))
+            .arg(version.to_string())
+            .output()
+            .unwrap();
+        assert!(folder.status.success(), "{folder:?}");
+        Self::with_path(lab, String::from_utf8(folder.stdout).unwrap().trim().to_owned())
+    }
+
+    fn new(lab: &Lab) -> Self {
+        Self::with_path(lab, std::env::var("PATH").unwrap())
+    }
+
+    fn with_path(lab: &Lab, path: String) -> Self {
+        for (tag, behaviour) in
+            [("1", "http:200"), ("2", "http:200"), ("3", "http:200"), ("crash", "exit:3"), ("500", "http:500")]
+        {
+            lab.push(&format!("deploys/app:{tag}"), behaviour, &[]);
+        }
+        let program = lab.program(1).with("PATH", &path);
+        program.configure("config.toml", &format!("probe_image = '{}/deploys/app:1'\n", lab.registry));
+        for file in ["one", "two"] {
+            std::fs::write(program.home().join(file), format!("{file}=hunter2\n")).unwrap();
+        }
+        Self { name: name("dep"), lab: lab.clone(), path, program }
+    }
+
+    fn write(&self, file: &Value) -> String {
+        self.program.file(&file.to_string().replace("$IMAGE", &format!("{}/deploys/app", self.lab.registry)))
+    }
+
+    fn start(&self, program: &Program, file: &Value, options: &[&str]) -> Running {
+        program.start(&[&["deploy", &self.name, "--stack-file", &self.write(file), "--settle", "2"], options].concat())
+    }
+
+    fn deploy(&self, file: &Value, options: &[&str]) -> Said {
+        self.start(&self.program, file, options).end()
+    }
+
+    fn docker(&self, args: &[&str]) -> std::process::Output {
+        let host = format!("unix://{}", self.lab.socket(1).display());
+        Command::new("docker")
+            .env("PATH", &self.path)
+            .args(["-H", &host, "stack"])
+            .args(args)
+            .arg(&self.name)
+            .output()
+            .unwrap()
+    }
+
+    fn docker_deploy(&self, file: &Value) {
+        let done = self.docker(&["deploy", "-c", &self.write(file)]);
+        assert!(done.status.success(), "{done:?}");
+    }
+
+    fn list(&self, what: &str) -> Vec<Value> {
+        self.lab.engine(1).list(what, &[("label", &format!("com.docker.stack.namespace={}", self.name))])
+    }
+
+    /// Returns the specs of its services by name, and those of its other objects by kind and name.
+    fn specs(&self) -> BTreeMap<String, Value> {
+        let named = |kind: &str, one: Value| {
+            (format!("{}{}", kind.replace("services", ""), one["Spec"]["Name"].as_str().unwrap()), one["Spec"].clone())
+        };
+        ["services", "secrets", "configs"]
+            .iter()
+            .flat_map(|kind| self.list(kind).into_iter().map(|one| named(kind, one)))
+            .collect()
+    }
+
+    /// Returns the tasks that each service wants to run.
+    fn tasks(&self) -> BTreeMap<String, BTreeSet<String>> {
+        let tasks = self.list("tasks");
+        let of = |service: &Value| {
+            let own =
+                tasks.iter().filter(|task| task["ServiceID"] == service["ID"] && task["DesiredState"] == "running");
+            (service["Spec"]["Name"].as_str().unwrap().to_owned(), own.map(|task| task["ID"].to_string()).collect())
+        };
+        self.list("services").iter().map(of).collect()
+    }
+}
+
+impl Drop for Stack {
+    fn drop(&mut self) {
+        self.docker(&["rm"]);
+        drop(Group::known(&self.lab, "stack", &self.name, Vec::new()));
+    }
+}
+
+/// A file whose `api` ends if it has the variable `BAD`. `keeper` holds the network on their node.
+fn shop() -> Value {
+    let service =
+        json!({ "image": "$IMAGE:1", "deploy": { "placement": { "constraints": ["node.hostname == node-1"] } } });
+    let mut file = json!({ "version": "3.8", "services": { "api": service, "web": service, "keeper": service } });
+    file["services"]["api"]["command"] =
+        json!(["sh", "-c", "[ -z \"$$BAD\" ] && exec /behave; echo FATAL: no such mode; exit 2"]);
+    file
+}
+
+/// Edits `api` so that it fails, beside a good edit of `web`.
+fn goes_back(edit: impl Fn(&mut Value), cause: &str) {
+    let stack = Stack::new(&Lab::get());
+    stack.deploy(&shop(), &[]).exit(0);
+    let (before, mut file) = (stack.specs(), shop());
+    file["services"]["web"]["image"] = json!("$IMAGE:2");
+    // A busy node reports a crash late.
+    file["services"]["api"]["deploy"]["update_config"]["monitor"] = json!("60s");
+    edit(&mut file["services"]["api"]);
+    let said = stack.deploy(&file, &[]).exit(1);
+    assert!(said.has(cause), "{said:?}");
+    assert_eq!(stack.specs(), before);
+    assert!(stack.tasks().values().all(|tasks| tasks.len() == 1));
+}
+
+#[test]
+#[ignore = "needs the lab"]
+fn a_bad_variable_goes_back_with_its_last_words() {
+    goes_back(|api| api["environment"] = json!({ "BAD": "yes" }), "FATAL: no such mode");
+}
+
+#[test]
+#[ignore = "belongs to `tests/run lab-more`"]
+fn a_crashing_build_goes_back() {
+    goes_back(|api| api["image"] = json!("$IMAGE:crash"), "non-zero exit (3)");
+}
+
+#[test]
+#[ignore = "belongs to `tests/run lab-more`"]
+fn a_build_that_fails_its_probe_goes_back() {
+    let edit = |api: &mut Value| {
+        api["image"] = json!("$IMAGE:500");
+        api["deploy"]["labels"] = json!({ "pinnace.probe": "http://:8080/cgi-bin/up" });
+    };
+    goes_back(edit, "status 500");
+}
+
+fn rolled_back_by_engine(api: &mut Value) {
+    api["image"] = json!("$IMAGE:crash");
+    api["deploy"]["update_config"] = json!({ "failure_action": "rollback", "monitor": "60s" });
+}
+
+#[test]
+#[ignore = "belongs to `tests/run lab-more`"]
+fn the_engines_rollback_takes_the_rest_back() {
+    goes_back(rolled_back_by_engine, "the engine rolled it back");
+}
+
+#[test]
+#[ignore = "belongs to `tests/run lab-more`"]
+fn a_wait_fails_for_the_engines_rollback_until_the_next_deploy() {
+    let (stack, mut bad) = (Stack::new(&Lab::get()), shop());
+    let wait = || stack.program.run(&["wait", &stack.name, "--settle", "2"]);
+    stack.docker_deploy(&shop());
+    wait().exit(0);
+    rolled_back_by_engine(&mut bad["services"]["api"]);
+    stack.docker_deploy(&bad);
+    for _during_and_after in 0..2 {
+        assert!(wait().exit(1).has("Docker rolled back the failed update (image crash)"));
+    }
+    stack.docker_deploy(&shop());
+    wait().exit(0);
+}
+
+#[test]
+#[ignore = "belongs to `tests/run lab-more`"]
+fn the_login_reaches_new_and_unchanged_services() {
+    let lab = Lab::get();
+    let (stack, proxy) = (Stack::new(&lab), Proxy::watching(&lab.socket(1)));
+    let [registry, user, password] =
+        ["REGISTRY", "USER", "PASSWORD"].map(|key| std::env::var(format!("PINNACE_LAB_AUTH_{key}")).unwrap());
+    let image = crate::lab::Image::push(
+        &format!("{registry}/{}/app:1", stack.name),
+        "sleep",
+        &["--auth", &format!("{user}:{password}")],
+    );
+    let (program, mut file) = (Program::new(&proxy.socket()), shop());
+    program.login(&registry, &user, &password);
+    file["services"]["web"]["image"] = json!(image.text);
+    stack.start(&program, &file, &["--with-registry-auth"]).end().exit(0);
+    let tasks = stack.tasks();
+    let said = stack.start(&program, &file, &["--with-registry-auth"]).end().exit(0);
+    assert!(said.has("overwrites the previous spec"), "{said:?}");
+    let updates: Vec<String> =
+        proxy.writes().into_iter().filter(|call| call.service().is_some()).map(|call| call.auth).collect();
+    assert_eq!((updates, stack.tasks()), (vec!["spec, sent".to_owned()], tasks));
+}
+
+#[test]
+#[ignore = "belongs to `tests/run kills`"]
+fn the_same_command_finishes_a_deploy_that_was_killed_at_any_write() {
+    let lab = Lab::get();
+    let mut old = shop();
+    old["services"]
+        .as_object_mut()
+        .unwrap()
+        .values_mut()
+        .for_each(|service| service["deploy"] = json!({ "replicas": 0, "update_config": { "monitor": "1ms" } }));
+    let mut new = old.clone();
+    new["services"]["mail"] = new["services"].as_object_mut().unwrap().remove("web").unwrap();
+    (new["networks"], new["secrets"]) = (json!({ "back": {} }), json!({ "one": { "file": "one" } }));
+    (new["services"]["api"]["networks"], new["services"]["api"]["secrets"]) = (json!(["back"]), json!(["one"]));
+    for (nth, at) in (1..).flat_map(|nth| [(nth, When::Before), (nth, When::After)]) {
+        let stack = Stack::new(&lab);
+        stack.docker_deploy(&old);
+        let proxy = Proxy::new(
+            &lab.socket(1),
+            move |call, when| if call.nth == Some(nth) && when == at { Act::Kill } else { Act::Pass },
+        );
+        let first = Program::new(&proxy.socket());
+        let running = stack.start(&first, &new, &["--prune", "--ack"]);
+        proxy.may_kill(&running);
+        if let Some(code) = running.end().code {
+            return assert!(code == 0 && nth > 15, "exit code {code} with a kill at write {nth}");
+        }
+        stack.start(&lab.program(2), &new, &["--prune", "--ack"]).end().exit(0);
+        let specs = stack.specs();
+        stack.docker_deploy(&new);
+        assert_eq!((stack.specs(), specs.len(), stack.list("networks").len()), (specs, 4, 2), "{at:?} write {nth}");
+    }
+}

@@ -1,0 +1,75 @@
+//! `pinnace set`.
+
+use super::*;
+
+const VARIABLES: &str = "spec.TaskTemplate.ContainerSpec.Env = ['A=1', 'OLD=1']\n";
+
+#[tokio::test(start_paused = true)]
+async fn a_hotfix_is_set_told_and_undone() {
+    for target in ["shop_api", "shop"] {
+        let swarm = swarm(&["api", "web"], VARIABLES);
+        let (operator, before) = (swarm.at("node-1"), specs(&swarm).await);
+        let set = [
+            "set",
+            "shop/api",
+            "--env-add",
+            &format!("B={MARKER}"),
+            "--env-rm",
+            "OLD",
+            "--limit-memory",
+            "1.25g",
+            "--limit-cpu",
+            ".5",
+        ];
+        says(
+            &run(&operator, &set).await.exit(0),
+            &["environment B added, OLD removed", "memory none → 1280 MiB", "CPUs none → 0.5"],
+        );
+        let template = &specs(&swarm).await["shop_api"]["TaskTemplate"];
+        assert_eq!(template["ContainerSpec"]["Env"], json!(["A=1", format!("B={MARKER}")]));
+        assert_eq!(template["Resources"]["Limits"], json!({ "MemoryBytes": 1280 << 20, "NanoCPUs": 500_000_000 }));
+        says(&run(&operator, &set).await.exit(0), &["nothing to do", "has no variable OLD"]);
+        let lines = r#"services: api: environment: B: ${B?} # remove OLD deploy: resources: limits: memory: "1280MiB" cpus: "0.5""#;
+        says(&run(&operator, &["pins", "shop", "--permanent"]).await, &[lines]);
+        run(&swarm.at("node-2"), &["rollback", target]).await.exit(0);
+        assert_eq!(specs(&swarm).await, before);
+        assert_no_marker(&swarm, &operator).await;
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_bad_hotfix_goes_back_and_keeps_what_others_edited_meanwhile() {
+    let swarm = swarm(&["api"], VARIABLES);
+    let (operator, mut before) = (swarm.at("node-1"), specs(&swarm).await);
+    let label = async {
+        pass(3).await;
+        meddle(&swarm, "shop_api", |spec| spec["Labels"]["theirs"] = json!("1"));
+    };
+    tokio::join!(run(&operator, &["set", "shop_api", "--env-add", "SIM_BEHAVIOUR=exit-after:6:1"]), label).0.exit(1);
+    before.get_mut("shop_api").unwrap()["Labels"]["theirs"] = json!("1");
+    assert_eq!(specs(&swarm).await, before);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_hotfix_mends_a_paused_rollout_without_a_warning() {
+    let swarm = swarm(&["api"], VARIABLES);
+    meddle(&swarm, "shop_api", |spec| spec["TaskTemplate"]["ContainerSpec"]["Env"] = json!(["SIM_BEHAVIOUR=exit:1"]));
+    pass(120).await;
+    run(&swarm.at("node-1"), &["set", "shop_api", "--env-rm", "SIM_BEHAVIOUR"]).await.exit(0);
+    assert_eq!(swarm.tasks(&["shop_api"]).await.len(), 2);
+}
+
+#[tokio::test(start_paused = true)]
+async fn bad_input_and_read_only_mode_write_nothing() {
+    let operator = swarm(&["api", "web"], "").at("node-1");
+    for args in [
+        &["shop_api"][..],
+        &["shop_api", "--env-add", MARKER],
+        &["shop_api", "--env-rm", &format!("A={MARKER}")],
+        &["shop", "--env-add", "A=1"],
+    ] {
+        run(&operator, &[&["set"], args].concat()).await.exit(2);
+    }
+    run(&operator, &["set", "shop_api", "--env-add", "A=1", "--read-only"]).await.exit(3);
+    assert!(operator.writes().is_empty());
+}

@@ -1,0 +1,102 @@
+//! Kills before and after each write of a deploy, and what another manager can do then.
+
+use super::*;
+
+const OPTIONS: [&str; 2] = ["--prune", "--ack"];
+
+fn release(tag: &str) -> Value {
+    let mut file =
+        json!({ "api": service(tag), "web": service("1"), "mailer": service("1"), "secrets": { "pw": MARKER } });
+    file["api"]["secrets"] = json!(["pw"]);
+    file["web"]["environment"]["NEW"] = json!(MARKER);
+    file["web"]["deploy"] = json!({ "replicas": 3, "labels": { "pinnace.probe": "http://:8080/" } });
+    file
+}
+
+/// Calls `then` with the swarm and its specs from before, after each kill.
+async fn after_each_kill(file: &Value, then: impl AsyncFn(&Swarm, BTreeMap<String, Value>)) {
+    let mut old = shop();
+    // A canary overwrites the previous spec.
+    old["web"]["deploy"]["labels"] = json!({ "pinnace.probe": "http://:8080/" });
+    for (nth, at) in (1..).flat_map(|nth| [(nth, When::Before), (nth, When::After)]) {
+        println!("killed {at:?} write {nth}");
+        let (swarm, _) = deployed(&old).await;
+        let before = specs(&swarm).await;
+        let first = swarm.behind(
+            "node-1",
+            move |call, when| if call.nth == Some(nth) && when == at { Act::Kill } else { Act::Pass },
+        );
+        if deploy(&first, file, &OPTIONS).await.code.is_some() {
+            return assert!(nth > 15);
+        }
+        then(&swarm, before).await;
+        assert_no_marker(&swarm, &first).await;
+    }
+}
+
+/// Ends the open change, if there is one.
+async fn resume(swarm: &Swarm, choice: &str) -> Said {
+    let operator = swarm.at("node-2");
+    let change = newest_change(&operator, "shop").await.unwrap();
+    run(&operator, &["resume", change["id"].as_str().unwrap(), choice]).await
+}
+
+async fn is_finished_by_the_command(swarm: &Swarm) {
+    deploy(&swarm.at("node-2"), &release("2"), &OPTIONS).await.exit(0);
+    says(&deploy(&swarm.at("node-3"), &release("2"), &OPTIONS).await.exit(0), &["nothing to do"]);
+    assert_eq!(specs(swarm).await.into_keys().collect::<Vec<_>>(), ["shop_api", "shop_mailer", "shop_web"]);
+}
+
+#[tokio::test(start_paused = true)]
+#[ignore = "needs docker"]
+async fn the_same_command_finishes_it() {
+    after_each_kill(&release("2"), async |swarm, _| is_finished_by_the_command(swarm).await).await;
+}
+
+#[tokio::test(start_paused = true)]
+#[ignore = "belongs to `tests/run kills`"]
+async fn another_manager_keeps_it() {
+    after_each_kill(&release("2"), async |swarm, _| {
+        let templates = async || {
+            specs(swarm)
+                .await
+                .into_iter()
+                .filter(|(name, _)| name.starts_with("shop"))
+                .map(|(_, mut spec)| spec["TaskTemplate"].take())
+                .collect::<Vec<_>>()
+        };
+        let before = templates().await;
+        let said = resume(swarm, "--keep").await;
+        assert_eq!(templates().await, before);
+        // A canary cannot be kept.
+        if said.has("stack/shop: held") {
+            resume(swarm, "--continue").await;
+        }
+        is_finished_by_the_command(swarm).await;
+    })
+    .await;
+}
+
+#[tokio::test(start_paused = true)]
+#[ignore = "belongs to `tests/run kills`"]
+async fn another_manager_rolls_it_back() {
+    after_each_kill(&release("2"), async |swarm, before| {
+        let said = resume(swarm, "--roll-back").await;
+        let now = specs(swarm).await;
+        let was_done = said.has("has ended: done") && !now.contains_key("shop_worker");
+        assert!(was_done || ["shop_api", "shop_web"].iter().all(|name| now[*name] == before[*name]), "{said:?}");
+    })
+    .await;
+}
+
+#[tokio::test(start_paused = true)]
+#[ignore = "belongs to `tests/run kills`"]
+async fn the_same_command_does_not_pass_over_a_failure() {
+    after_each_kill(&release("crash"), async |swarm, before| {
+        deploy(&swarm.at("node-2"), &release("crash"), &OPTIONS).await.exit(1);
+        let mut now = specs(swarm).await;
+        now.remove("shop_mailer");
+        assert_eq!(now, before);
+    })
+    .await;
+}
