@@ -235,7 +235,7 @@ impl RollbackArgs {
         let choice = |is_taken| move |name: &String| PartChoice { name: name.trim().to_owned(), is_taken };
         let parts = self.with.iter().map(choice(true)).chain(self.without.iter().map(choice(false))).collect();
         let Self { image_only, all_at_once, whole_deploy, .. } = *self;
-        RollbackOptions { image_only, all_at_once, whole_deploy, parts }
+        RollbackOptions { image_only, all_at_once, whole_deploy, parts, failed: Vec::new() }
     }
 }
 

@@ -33,6 +33,9 @@ pub struct DeployArgs {
 pub struct SetArgs {
     /// GROUP/SERVICE, or the name of a service
     pub service: String,
+    /// Taken only to be refused without an echo: it is likely a value
+    #[arg(hide = true)]
+    pub stray: Vec<String>,
     /// Add or change a variable; a NAME alone takes its value from your environment; can be repeated
     #[arg(long, group = "edit", value_name = "NAME=VALUE")]
     pub env_add: Vec<String>,

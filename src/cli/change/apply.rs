@@ -228,6 +228,14 @@ pub async fn follow(
         if !created.is_empty() && matches!(outcome, RunOutcome::Ended(state) if state != ChangeState::Done) {
             session.out.entry(2, &format!("what this deploy created stays: {}", created.join(", ")));
         }
+        // A pipeline shows the last lines, and a failed probe leaves nothing to diagnose.
+        for (step, progress) in plan.steps.iter().zip(&progress.steps).filter(|_| plan.deploy.is_some()) {
+            if let Some(failure) = &progress.failure
+                && diagnosed.iter().all(|(name, _)| *name != step.name)
+            {
+                session.out.entry(2, &format!("{}: {}", step.name, failure.why));
+            }
+        }
         for (name, diagnosis) in diagnosed {
             session.out.entry(2, &format!("{name}: {}", diagnosis.symptom));
             // What to do about the change follows below.

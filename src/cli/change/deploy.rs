@@ -6,7 +6,7 @@ use super::planning::PlanWithInput;
 use super::{apply, resume, scale, stack_file};
 use crate::cli::args::{DeployArgs, PlanArgs, ProposalArgs, SetArgs};
 use crate::cli::connect::session::{CliContext, Session};
-use crate::cli::{Exit, Failure, usage};
+use crate::cli::{Exit, Failure, trouble, usage};
 use pinnace_core::change::admission::Request;
 use pinnace_core::change::{OperatorCommand, Progress};
 use pinnace_core::image::registry::{FactQuery, Facts};
@@ -50,11 +50,17 @@ pub async fn deploy(cli: &CliContext, args: &DeployArgs) -> Result<Exit, Failure
 }
 
 pub async fn set(cli: &CliContext, args: &SetArgs) -> Result<Exit, Failure> {
+    if !args.stray.is_empty() {
+        return Err(usage(
+            "`set` takes one service",
+            "give each variable its own `--env-add`, and quote a value with blanks",
+        ));
+    }
     let mut edits: Vec<Hotfix> = args.env_rm.iter().cloned().map(Hotfix::RemoveVariable).collect();
     for text in &args.env_add {
         let inherited = if text.is_empty() || text.contains('=') { None } else { std::env::var(text).ok() };
         let text = inherited.map_or_else(|| text.clone(), |value| format!("{text}={value}"));
-        let hint = "a NAME alone takes the value that it has in your environment";
+        let hint = "a NAME alone has to be set and exported in your environment";
         edits.push(Hotfix::variable(&text).map_err(|why| usage(format!("`--env-add`: {why}"), hint))?);
     }
     edits.extend(args.limit_memory.iter().chain(&args.limit_cpu).cloned());
@@ -99,7 +105,14 @@ where
     if is_rest && drawn.draft.plan.has_nothing_to_do() && drawn.draft.plan.count(Severity::Error) == 0 {
         return Ok(Exit::Done);
     }
-    apply::show_or_apply(session, drawn, &how.apply, how.dry_run, None, how.json).await
+    let failing = drawn.draft.plan.deploy.as_ref().map(|source| source.failing.join(", ")).unwrap_or_default();
+    match apply::show_or_apply(session, drawn, &how.apply, how.dry_run, None, how.json).await? {
+        Exit::Trouble if !failing.is_empty() => Err(trouble(
+            format!("still failing since an earlier deploy: {failing}"),
+            "`pinnace why SERVICE` shows the cause",
+        )),
+        exit => Ok(exit),
+    }
 }
 
 /// Takes over the group's unfinished change if the proposal asks for all that it does.

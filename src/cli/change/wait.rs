@@ -132,7 +132,15 @@ pub async fn run(cli: &CliContext, args: &WaitArgs) -> Result<Exit, Failure> {
             .map(|row| json!({ "service": row.name, "why": row.text, "diagnosis": diagnosis(row) }))
             .collect();
         if args.rollback {
-            report["rollback"] = Box::pin(roll_back(cli, &session, group.clone(), scope, args)).await?;
+            report["rollback"] = Box::pin(roll_back(
+                cli,
+                &session,
+                group.clone(),
+                scope,
+                rows.values().map(|row| row.name.clone()).collect(),
+                args,
+            ))
+            .await?;
         }
         for row in rows.values().filter(|_| !args.json) {
             session.out.entry(2, &clean(&format!("{}: {}", row.name, row.text)));
@@ -217,6 +225,7 @@ async fn roll_back(
     session: &Session,
     group: GroupKey,
     scope: Scope,
+    failed: Vec<String>,
     args: &WaitArgs,
 ) -> Result<serde_json::Value, Failure> {
     let kept = std::sync::Arc::default();
@@ -224,7 +233,7 @@ async fn roll_back(
     let inner = Session::configured(&CliContext { out, ..cli.clone() }, session.config.clone())?;
     // A service that only fails its probe looks healthy, and would keep all but its image.
     let parts = vec![PartChoice { name: "all".to_owned(), is_taken: true }];
-    let rollback = RollbackOptions { whole_deploy: true, parts, ..RollbackOptions::default() };
+    let rollback = RollbackOptions { whole_deploy: true, parts, failed, ..RollbackOptions::default() };
     let (goal, options) =
         (Goal::Back { group, scope, to: None }, PlanOptions { rollback, parallel: true, ..PlanOptions::default() });
     let drawn = PlanWithInput::with_options(&inner, &mut inner.world().await?, goal, options).await?;

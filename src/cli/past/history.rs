@@ -133,6 +133,11 @@ fn unit(step: &Step, state: StepState) -> HistoryUnit {
         value_before,
         value_after,
         restored: step.image().and_then(ImageStep::restored_parts),
+        changes: if step.replicas().is_some() {
+            Vec::new()
+        } else {
+            step.changes().iter().map(|row| format!("{} {}", row.word, row.detail).trim_end().to_owned()).collect()
+        },
         outcome: state.label().to_owned(),
     }
 }
@@ -184,6 +189,7 @@ fn details(out: &Out, change: &HistoryChange, offset: i32) {
             format!("    {}", step.outcome),
             step.service.clone(),
             match (&step.value_before, &step.value_after, &step.restored) {
+                _ if !step.changes.is_empty() => step.changes.join(" · "),
                 (Some(before), Some(after), _) => format!("{before} → {after}"),
                 (.., Some(parts)) if step.from == step.to => format!("restores {parts}"),
                 (.., Some(parts)) => format!("{} with the earlier {parts}", images(step)),

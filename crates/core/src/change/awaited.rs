@@ -70,6 +70,11 @@ impl AwaitedDeploy {
         let Some((service, awaited)) = world.services.get(id).zip(self.services.get_mut(id)) else {
             return Standing::Failed("it was removed".to_owned());
         };
+        if service.is_held() {
+            return Standing::Failed(
+                "its rollout is held after a canary; `pinnace status` says how to go on".to_owned(),
+            );
+        }
         let mut seen = service.clone();
         seen.view_rollback_as_update();
         if service.rollback() == Some(RollbackOrigin::Engine) && !service.is_rollout_paused() {

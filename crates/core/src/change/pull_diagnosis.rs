@@ -28,7 +28,7 @@ pub struct AssignedNode {
 }
 
 /// The engine keeps the credentials that a service was given, also after they expire: a login alone changes nothing.
-const SEND: &str = "plan again with `--send-credentials` (`c` in the console), so that yours replace the service's";
+const SEND: &str = "plan again with `--send-credentials` (`c` in the console, `--with-registry-auth` in a deploy), so that yours replace the service's";
 
 /// Returns the likely cause and its remediation; `None` if nothing is known about the image.
 pub fn cause(image: &ImageRef, asked: &ImageLookups, node: &AssignedNode) -> Option<Problem> {

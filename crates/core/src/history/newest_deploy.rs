@@ -9,7 +9,7 @@ use std::time::Duration;
 use super::candidates::replaced_targets;
 use super::docker_rollback::DockerRollback;
 use crate::image::registry::FactQuery;
-use crate::journal::{ChangeEntry, StepState};
+use crate::journal::{ChangeEntry, ChangeState, StepState};
 use crate::swarm::id::ChangeId;
 use crate::swarm::world::World;
 use crate::swarm::{GroupKey, STACK_IMAGE, Service};
@@ -53,8 +53,17 @@ impl<'a> NewestDeploy<'a> {
                 return Err([FactQuery::Record(entry.slot.change.clone())].into());
             }
             if let Some(found) = Self::of_change(world, entry) {
-                (deploy, ended) = (found, entry.slot.written);
-                break;
+                if deploy.change.is_none() {
+                    (deploy, ended) = (found, entry.slot.written);
+                } else if found.is_proposed {
+                    deploy = found;
+                }
+                // A rollback that did not finish leaves the rest of a stack file's deploy to the next one.
+                if entry.slot.labels.state == ChangeState::Done
+                    || entry.record.as_ref().is_some_and(|record| !record.plan.is_rollback())
+                {
+                    break;
+                }
             }
         }
         let written: Vec<&Service> = world.members(group).filter(|service| service.last_update() >= ended).collect();

@@ -4,8 +4,8 @@ use super::revision::Revision;
 use super::revisions::revisions;
 use super::rollback_target::RollbackTarget;
 use super::service_steps::{CandidateSource, undone, unit_of};
-use crate::journal::{ChangeEntry, DEPLOY_VERSION, StepState};
-use crate::plan::{ImageStep, PartChange};
+use crate::journal::{ChangeEntry, DEPLOY_VERSION, GroupHistory, StepState};
+use crate::plan::{ImageStep, PartChange, Plan, Step};
 use crate::swarm::world::World;
 use crate::swarm::{GroupKey, Service, SpecCopy};
 use crate::time::Time;
@@ -45,7 +45,7 @@ pub(crate) fn before_rewrite(
 }
 
 /// Returns the hotfixes that a service still has, as far as their records were read.
-pub fn standing_hotfixes<'a>(world: &'a World, group: &GroupKey, service: &Service) -> Vec<&'a PartChange> {
+pub(crate) fn standing_hotfixes<'a>(world: &'a World, group: &GroupKey, service: &Service) -> Vec<&'a PartChange> {
     let mut found: Vec<&PartChange> = Vec::new();
     let mut before: Option<&SpecCopy> = None;
     for entry in world
@@ -77,5 +77,17 @@ pub(super) fn is_by_deploy(world: &World, group: &GroupKey, service: &str, at: T
             && record.as_ref().map_or(slot.v >= DEPLOY_VERSION, |record| {
                 record.plan.active().any(|(_, step)| step.name == service && step.object().is_some())
             })
+    })
+}
+
+/// Returns the last plan that created a service or gave it a spec, with the state of that step.
+pub(crate) fn last_step_on<'a>(history: &'a GroupHistory, service: &Service) -> Option<(&'a Plan, StepState)> {
+    let is_meant = |step: &Step| step.name == service.name && (step.image().is_some() || step.creates_service());
+    history.newest_first().find_map(|entry| {
+        let plan = &entry.record.as_ref()?.plan;
+        let (at, step) = plan.steps.iter().enumerate().find(|(_, step)| is_meant(step))?;
+        // To pin what runs is a decision too.
+        let state = if step.action.is_active() { entry.step_state(at) } else { StepState::Done };
+        (!matches!(state, StepState::Untouched | StepState::RolledBack)).then_some((plan, state))
     })
 }

@@ -262,6 +262,9 @@ fn describe_change(entry: &ChangeEntry, of: impl Fn(&str) -> String) -> String {
     if record.plan.kind == PlanKind::Nodes {
         return clean(&record.plan.describe_nodes());
     }
+    if let Some(summary) = record.plan.deploy_summary() {
+        return summary;
+    }
     let active: Vec<&Step> = record.plan.active().map(|(_, step)| step).collect();
     let Some(first) = active.first() else {
         let plan = &record.plan;

@@ -61,7 +61,7 @@ impl SlotContent {
     }
 
     /// Returns whether a step's own tasks failed. Its letter is the same if it only went back with another one.
-    pub(super) fn has_failed(&self, step: usize) -> bool {
+    pub fn has_failed(&self, step: usize) -> bool {
         self.json::<BTreeSet<usize>>(FAILED).is_some_and(|steps| steps.contains(&step))
     }
 

@@ -195,9 +195,10 @@ impl Plan {
         self.dead_ends().next().is_some()
     }
 
-    /// Returns whether such a service has no step at all.
+    /// Returns whether such a service has no step at all, or one that an earlier deploy left failing.
     pub fn leaves_service_down(&self) -> bool {
-        self.dead_ends().any(|name| self.active().all(|(_, step)| step.name != *name))
+        self.deploy.as_ref().is_some_and(|source| !source.failing.is_empty())
+            || self.dead_ends().any(|name| self.active().all(|(_, step)| step.name != *name))
     }
 
     fn dead_ends(&self) -> impl Iterator<Item = &String> {

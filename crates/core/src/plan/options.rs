@@ -79,6 +79,9 @@ pub struct RollbackOptions {
     pub whole_deploy: bool,
     /// The parts that are taken or left out against the default; a later one wins.
     pub parts: Vec<PartChoice>,
+    /// The services that were seen to fail, by name. If there are any, the others only go along.
+    #[serde(skip)]
+    pub failed: Vec<String>,
 }
 
 impl RollbackOptions {

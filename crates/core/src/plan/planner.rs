@@ -103,6 +103,8 @@ pub(super) struct Planner<'a> {
     pub(super) source: Option<DeploySource>,
     /// Set if independent services go together.
     pub(super) is_parallel: bool,
+    /// The ports of the routing mesh that services have afterwards, by their names, if a deploy or its rollback sets them.
+    pub(super) claimed_ports: BTreeMap<String, BTreeSet<String>>,
     pub(super) image_places: std::cell::OnceCell<crate::history::ImagePlaces>,
 }
 
@@ -141,6 +143,7 @@ impl<'a> Planner<'a> {
             ends_hold: None,
             proposal: if let Goal::Deploy { proposal, .. } = goal { Some(proposal) } else { None },
             source: None,
+            claimed_ports: BTreeMap::new(),
             is_parallel: options.parallel || matches!(goal, Goal::Deploy { .. }),
             image_places: std::cell::OnceCell::new(),
         };
@@ -284,8 +287,7 @@ impl<'a> Planner<'a> {
         let concurrent = self.concurrent_changes();
         self.check_steps();
         if self.deploys_file() {
-            // The file is what would overwrite it.
-            self.findings.retain(|finding| !finding.is(Code::WillBeOverwritten));
+            self.fit_findings_to_file();
         }
         // A step that an error blocks still says what it would do.
         let planned: Vec<usize> = (0..self.steps.len()).filter(|at| self.steps[*at].action.is_active()).collect();
@@ -337,6 +339,9 @@ impl<'a> Planner<'a> {
             && self.ends_hold.is_none()
         {
             let message = match self.kind {
+                _ if self.proposal.is_some_and(|proposal| !proposal.kept_secrets.is_empty()) => {
+                    "nothing to do, as far as the swarm can be read"
+                }
                 _ if self.deploys_file() => "nothing to do: the swarm has what the file says",
                 _ if self.proposal.is_some() => "nothing to do: the service has that already",
                 PlanKind::Redeploy => "no task to restart: every service of the plan is stopped",

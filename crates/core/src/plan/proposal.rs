@@ -57,6 +57,9 @@ pub struct DeploySource {
     pub files: Vec<String>,
     /// The services of the files that keep their specs.
     pub unchanged: Vec<String>,
+    /// Those of them that have not worked since an earlier deploy left them. To repeat that deploy is no success.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub failing: Vec<String>,
 }
 
 impl Proposal {

@@ -74,7 +74,12 @@ impl<'a> Planner<'a> {
         let mut weighed: Vec<Voters<'a>> = Vec::new();
         for one in &all {
             let exposure = Exposure::of(self.world, one.service);
-            let ends = (one.at_once > 0 && exposure.runs() && exposure.data_ends()).then(|| data_ends(one.service));
+            let is_waived = self
+                .projected
+                .get(&one.service.id)
+                .is_some_and(|after| after.safety_label(DATA_LABEL) == Some(DISPOSABLE));
+            let ends = (one.at_once > 0 && exposure.runs() && exposure.data_ends() && !is_waived)
+                .then(|| data_ends(one.service));
             let found = [ends, self.left_data(one), self.unguarded_primary(one, &all)];
             let step = &self.steps[one.at];
             for mut finding in found.into_iter().flatten() {

@@ -72,7 +72,15 @@ impl Planner<'_> {
                 ..found
             }
         } else {
-            planned_update::rollout(service, tasks, self.kind == PlanKind::Rollback, world.heard.unwrap_or_default())?
+            // Another template is the usual way out of a pause.
+            let mends = service.is_rollout_paused()
+                && step.rewrite().is_some_and(|rewrite| rewrite.replaces == super::Replaced::ForTemplate);
+            planned_update::rollout(
+                service,
+                tasks,
+                mends || self.kind == PlanKind::Rollback,
+                world.heard.unwrap_or_default(),
+            )?
         };
         Some(found.about(&[service], world))
     }

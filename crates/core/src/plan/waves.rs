@@ -30,14 +30,18 @@ impl Planner<'_> {
             // New services may need each other in ways that no spec shows.
             (self.steps[at].creates_service() && self.steps[other].creates_service())
                 || (alone[at] && alone[other])
+                || self.takes_port(&self.steps[at], &self.steps[other])
                 || (is_interrupted && used.names.aliases.iter().any(|name| client.names.hosts.contains(name)))
         };
         let all = 0..self.steps.len();
         let depths = depths(
             &all.clone().map(|at| all.clone().filter(|other| follows(at, *other)).collect()).collect::<Vec<_>>(),
         );
+        // Within a circle too, a port is given up before it is taken.
+        let takers: Vec<bool> =
+            self.steps.iter().map(|step| self.steps.iter().any(|other| self.takes_port(step, other))).collect();
         let mut steps: Vec<_> = std::mem::take(&mut self.steps).into_iter().enumerate().collect();
-        steps.sort_by_key(|(at, step)| (step.stage(), depths[*at], alone[*at]));
+        steps.sort_by_key(|(at, step)| (step.stage(), depths[*at], alone[*at], takers[*at] && !alone[*at]));
         for (at, mut step) in steps {
             step.wave =
                 (step.stage() == Stage::Services && step.action.is_active() && !alone[at]).then_some(depths[at] + 1);

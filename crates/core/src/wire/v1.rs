@@ -329,6 +329,9 @@ pub struct HistoryUnit {
     /// The parts besides the image that a rollback was to restore, in words: `environment DB_URL`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub restored: Option<String>,
+    /// What a deploy or a hotfix was to change, in words: `environment DB_URL changed`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub changes: Vec<String>,
     /// The state of the unit: `untouched`, `updating`, `done`, `rolling-back`, `rolled-back`, `failed` or `superseded`.
     pub outcome: String,
 }

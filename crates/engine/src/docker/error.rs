@@ -139,6 +139,11 @@ impl DockerError {
         self.status() == Some(400) && self.says("client version") && (self.says("too old") || self.says("too new"))
     }
 
+    /// Returns whether another service has a port. The engine frees one a moment after the update that gives it up.
+    pub(crate) fn is_port_taken(&self) -> bool {
+        self.says("is already in use by service")
+    }
+
     /// Returns whether a write came too late: the version index had moved. The engine answers 500, not 409.
     pub fn is_out_of_sequence(&self) -> bool {
         self.says("update out of sequence")

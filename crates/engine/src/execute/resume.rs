@@ -12,7 +12,7 @@ use crate::docker::DockerError;
 use crate::journal::Liveness;
 use pinnace_core::change::admission::Takeover;
 use pinnace_core::change::{ChangeEventKind, ExecutionPolicy, OnFailure, OperatorCommand, PolicyChoice, Progress};
-use pinnace_core::journal::{ChangeSlot, ChangeState, Direction, OperatorCommandEntry, TAKEOVER};
+use pinnace_core::journal::{ChangeSlot, ChangeState, Direction, OperatorCommandEntry, StepState, TAKEOVER};
 use pinnace_core::plan::{ChangeRecord, EndedHold, Plan};
 use pinnace_core::text::problem::Problem;
 use pinnace_core::text::sanitize::clean;
@@ -245,6 +245,17 @@ impl ChangeRun {
         if self.options.is_rerun {
             // Whatever halted the change does so again if it still holds.
             self.progress.halt = None;
+            for (at, _) in self.steps_in(|state| state != StepState::Updating) {
+                if self.keeper.stored().has_failed(at) {
+                    self.fail(
+                        at,
+                        Problem::new(
+                            "its new tasks failed before the interruption",
+                            "`pinnace logs` shows what they said",
+                        ),
+                    );
+                }
+            }
         } else {
             self.obey(order.into());
         }

@@ -21,7 +21,7 @@ fn release() -> Value {
 #[ignore = "needs docker"]
 async fn the_difference_comes_first_and_only_that_is_posted() {
     let (swarm, operator) = deployed(&shop()).await;
-    says(&deploy(&operator, &shop(), &[]).await.exit(0), &["nothing to do"]);
+    says(&deploy(&operator, &shop(), &["--with-registry-auth"]).await.exit(0), &["nothing to do", "info login-sent"]);
     says(
         &deploy(&operator, &release(), &["--dry-run", "--prune"]).await.exit(0),
         &[
@@ -194,4 +194,53 @@ async fn a_new_service_may_crash_once_while_it_starts() {
         swarm.sim.with(|world| world.crash_tasks("shop_api"));
     };
     tokio::join!(deploy(&operator, &file, &[]), crash).0.exit(0);
+}
+
+#[tokio::test(start_paused = true)]
+#[ignore = "needs docker"]
+async fn a_failed_first_deploy_does_not_pass_by_being_repeated() {
+    let (operator, file) = (swarm(&[], "").at("node-1"), json!({ "api": service("crash") }));
+    deploy(&operator, &file, &[]).await.exit(1);
+    for _ in 0..8 {
+        says(&deploy(&operator, &file, &[]).await.exit(1), &["still failing since an earlier deploy: shop_api"]);
+        pass(1).await;
+    }
+    deploy(&operator, &json!({ "api": service("1") }), &[]).await.exit(0);
+}
+
+#[tokio::test(start_paused = true)]
+#[ignore = "needs docker"]
+async fn a_port_is_given_up_before_it_is_taken() {
+    let with_ports = |ports: [(&str, u16); 2]| -> Value {
+        ports
+            .into_iter()
+            .map(|(name, port)| (name, json!({ "image": format!("{HUB}/app:1"), "ports": [format!("{port}:80")] })))
+            .collect()
+    };
+    let (swarm, operator) = deployed(&with_ports([("a", 81), ("b", 82)])).await;
+    let before = specs(&swarm).await;
+    for ports in [[("a", 82), ("b", 81)], [("a", 83), ("b", 83)], [("a", 81), ("renamed", 82)]] {
+        says(&deploy(&operator, &with_ports(ports), &["--prune", "--ack"]).await.exit(1), &["error engine-refuses"]);
+    }
+    for (ports, giver, taker) in [([("a", 82), ("b", 83)], "b", "a"), ([("a", 83), ("b", 81)], "a", "b")] {
+        let is_first = |said: Said, one, other| {
+            said.out.find(&format!("shop_{one}: done")) < said.out.find(&format!("shop_{other}: updating"))
+        };
+        assert!(is_first(deploy(&operator, &with_ports(ports), &["--ack"]).await.exit(0), giver, taker));
+        assert!(is_first(run(&operator, &["rollback", "shop", "--ack"]).await.exit(0), taker, giver));
+        assert_eq!(specs(&swarm).await, before);
+    }
+}
+
+#[tokio::test(start_paused = true)]
+#[ignore = "needs docker"]
+async fn a_second_rollback_does_what_the_first_could_not() {
+    let (swarm, operator) = deployed(&shop()).await;
+    let before = specs(&swarm).await;
+    deploy(&operator, &json!({ "api": service("2"), "web": service("2") }), &[]).await.exit(0);
+    let refused = swarm
+        .filtered("node-1", |call| (call.service().is_some() && call.body.contains("shop_web")).then_some((400, "no")));
+    run(&refused, &["rollback", "shop"]).await.exit(5);
+    run(&operator, &["rollback", "shop"]).await.exit(0);
+    assert_eq!(specs(&swarm).await, before);
 }

@@ -65,6 +65,7 @@ async fn bad_input_and_read_only_mode_write_nothing() {
     for args in [
         &["shop_api"][..],
         &["shop_api", "--env-add", MARKER],
+        &["shop_api", "--env-add", "A=1", MARKER],
         &["shop_api", "--env-rm", &format!("A={MARKER}")],
         &["shop", "--env-add", "A=1"],
     ] {

@@ -44,6 +44,8 @@ async fn each_failure_is_told_and_taken_back_also_if_it_was_over() {
         pass(delay).await;
         let said = wait(&swarm, &["--rollback"]).await.exit(1);
         says(&said, &[cause]);
+        let again = run(&swarm.at("node-1"), &["plan", "shop", &format!("--pin=web={HUB}/app:2")]).await;
+        assert!(!again.has("failed-here"), "{again:?}");
         let tasks = swarm.tasks(&["shop_api", "shop_web"]).await;
         assert!(
             tasks.len() == 4 && tasks.iter().all(|task| task.2.contains("app:1@")),

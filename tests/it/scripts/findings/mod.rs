@@ -248,7 +248,7 @@ async fn every_finding_is_told_in_full_and_only_where_it_is_so() {
 fn no_finding_is_left_out() {
     let told = |code: &&Code| cases::all().any(|case| case.code == code.name());
     // The first needs a stack of hundreds of services and has its own test below; the others are in `run_evidence`,
-    // `unreadable_records`, `filtered`, `journal_faults`, `scale`, `databases`, `other_edits`, `revisions` and `versions`,
+    // `unreadable_records`, `filtered`, `journal_faults`, `scale`, `databases`, `deploys`, `other_edits`, `revisions` and `versions`,
     // those about nodes in the planner's own tests.
     let elsewhere = [
         Code::PlanTooLarge,
@@ -274,6 +274,12 @@ fn no_finding_is_left_out() {
         Code::SecretMissing,
         Code::PartMissing,
         Code::NewCombination,
+        Code::UndoesHotfix,
+        Code::ReplicasReset,
+        Code::ServiceRemoval,
+        Code::EngineRefuses,
+        Code::SecretUnread,
+        Code::LoginSent,
         Code::DatabaseMounts,
         Code::SameDeploy,
         Code::AlreadyFailing,

@@ -20,7 +20,7 @@ pub enum Reversal {
     Ordered,
     /// Its update failed, and pinnace or Docker took that back.
     AfterFailure,
-    /// It was taken out together with other edits, any of which may have been the fault.
+    /// Docker took it out together with other edits, any of which may have been the fault.
     WithOtherEdits,
     /// Its tasks failed, and a later deploy replaced it.
     Replaced,
@@ -78,13 +78,9 @@ impl RolledBack {
                     if entry.slot.labels.state == ChangeState::RolledBackByUser {
                         words.entry(to).or_insert(Some(Reversal::Ordered));
                     } else if let Some(is_culprit) = entry.is_culprit(placed.at) {
-                        let has_others = placed.step.rewrite().is_some_and(Rewrite::has_other_parts);
-                        if is_culprit {
-                            words.entry(to).or_insert(Some(if has_others {
-                                Reversal::WithOtherEdits
-                            } else {
-                                Reversal::AfterFailure
-                            }));
+                        // After a bad variable, the next file rightly has the same image.
+                        if is_culprit && !placed.step.rewrite().is_some_and(Rewrite::has_other_parts) {
+                            words.entry(to).or_insert(Some(Reversal::AfterFailure));
                         }
                     } else if failed.is_some_and(|failed| {
                         failed.image.to.image == to || entry.step_state(failed.at) == StepState::Done

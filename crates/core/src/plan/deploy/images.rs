@@ -1,14 +1,14 @@
 //! The images of a stack file: they get the checks of pins and of the gate, and the pins follow them.
 
-use crate::history::RolledBack;
+use crate::history::{RolledBack, last_step_on};
 use crate::image::registry::{FactQuery, LookupError};
-use crate::image::{ImageRef, is_named, same};
+use crate::image::{ImageRef, same};
 use crate::pins::stack_file::{self, FileImage};
 use crate::pins::{self, PinDoc, PinScope};
 use crate::plan::finding::{Code, Severity};
 use crate::plan::planner::Planner;
 use crate::plan::{Proposal, ServiceFate, check};
-use crate::swarm::{STACK_IMAGE, Service, member_of};
+use crate::swarm::{Service, member_of};
 
 impl Planner<'_> {
     pub(super) fn check_file_images(&mut self, proposal: &Proposal) {
@@ -44,8 +44,10 @@ impl Planner<'_> {
         for file in &images {
             let service = world.service_named(&file.service);
             // A pin that the last file named too is no decision against the file.
-            let is_from_file =
-                |service: &Service| service.label(STACK_IMAGE).is_some_and(|text| is_named(text, service.image()));
+            let is_from_file = |service: &Service| {
+                last_step_on(world.history(group), service)
+                    .is_some_and(|(plan, _)| plan.deploy.is_some() && !plan.is_hotfix())
+            };
             let pins = if service.is_some_and(is_from_file) { &PinDoc::default() } else { &in_force };
             for mut finding in stack_file::check(group, std::slice::from_ref(file), pins, world, facts) {
                 // The gate can only refuse. Here somebody reads the plan, and may acknowledge it.

@@ -2,6 +2,7 @@
 
 mod decisions;
 mod images;
+mod ports;
 mod undo;
 mod words;
 
@@ -17,7 +18,8 @@ use super::{
     CredentialOrigin, ImageStep, ObjectStep, PartChange, PartEdit, PlannedGate, Remark, Replaced, ReplicaTarget,
     Replicas, Rewrite, SpecImage, Step, StepAction, StepKind, TaskImpact, ignored_labels,
 };
-use crate::history::{RunVerdict, is_failing, revisions};
+use crate::history::{RunVerdict, is_failing, last_step_on, revisions, unread};
+use crate::journal::StepState;
 use crate::swarm::{
     Database, EditableFields, FailureAction, GroupKey, MOUNTS, Service, ServiceMode, TaskState, admits, candidates,
     member_of,
@@ -28,7 +30,7 @@ use crate::text::sanitize::{clean, quoted};
 impl<'a> Planner<'a> {
     pub(super) fn deploy(&mut self, proposal: &'a Proposal) {
         self.resources(proposal);
-        let (mut unchanged, mut numbers) = (Vec::new(), BTreeMap::new());
+        let (mut unchanged, mut failing, mut numbers) = (Vec::new(), Vec::new(), BTreeMap::new());
         for proposed in &proposal.services {
             let after = &proposed.after;
             if let ServiceFate::Created(spec) = &proposed.fate {
@@ -45,10 +47,8 @@ impl<'a> Planner<'a> {
                 numbers.insert(service.name.clone(), ReplicaTarget::Count(count.to));
             } else {
                 unchanged.push(service.name.clone());
-                if self.world.state(&service.id).is_trouble() {
-                    let finding =
-                        about(service, Severity::Info, Code::AlreadyFailing, "it is in trouble, and stays as it is");
-                    self.findings.push(finding.service_hint(|name| format!("`pinnace why {name}` shows the cause")));
+                if self.note_trouble(service) {
+                    failing.push(service.name.clone());
                 }
             }
             if proposed.has_login {
@@ -72,8 +72,58 @@ impl<'a> Planner<'a> {
         if self.deploys_file() {
             self.check_file_images(proposal);
             self.pin_file_images(proposal);
+            self.check_ports(proposal);
         }
-        self.source = Some(DeploySource { files: proposal.files.clone(), unchanged });
+        self.source = Some(DeploySource { files: proposal.files.clone(), unchanged, failing });
+    }
+
+    /// Says that an unchanged service is in trouble. Returns whether a deploy gave it this spec, and did not see it work.
+    fn note_trouble(&mut self, service: &Service) -> bool {
+        if !self.world.state(&service.id).is_trouble() {
+            return false;
+        }
+        let history = self.world.history(self.group);
+        self.wants.extend(unread(history, history.newest_first()));
+        let is_left = last_step_on(history, service)
+            .is_some_and(|(plan, state)| plan.deploy.is_some() && state != StepState::Done);
+        let message =
+            if is_left { "it has not worked since it was deployed" } else { "it is in trouble, and stays as it is" };
+        let finding = about(service, Severity::Info, Code::AlreadyFailing, message);
+        self.findings.push(finding.service_hint(|name| format!("`pinnace why {name}` shows the cause")));
+        is_left
+    }
+
+    /// Fits the findings of the checks that all plans share to a stack file, which would overwrite a remedy by hand.
+    pub(super) fn fit_findings_to_file(&mut self) {
+        const REMEDIES: [(Code, &str); 7] = [
+            (Code::DatabaseStartFirst, "write `order: stop-first` under its `update_config` and `rollback_config`"),
+            (Code::DangerousPolicy, "write `parallelism: 1` and `failure_action: pause` under its `update_config`"),
+            (Code::OneWayUpdate, "write `failure_action: pause` under its `update_config`"),
+            (Code::NoNodeFits, "correct its `placement` in the file, or give a node what it asks for"),
+            (
+                Code::NoRoom,
+                "ask for fewer replicas or resources in the file; `order: start-first` needs room for one more task",
+            ),
+            (
+                Code::DataStays,
+                "keep it on its node by a constraint in the file, or make sure that this is shared storage",
+            ),
+            (
+                Code::DataEnds,
+                "save the data first, and give it a volume; if the data may go, add `pinnace.data: disposable` to its `deploy.labels`",
+            ),
+        ];
+        self.findings.retain(|finding| !finding.is(Code::WillBeOverwritten));
+        for finding in &mut self.findings {
+            if finding.is(Code::WillRunAgain) {
+                // That is why a file changes a job.
+                (finding.severity, finding.hint) = (Severity::Info, String::new());
+            } else if let Some((_, remedy)) =
+                REMEDIES.iter().find(|(code, _)| finding.is(*code) && !finding.hint.is_empty())
+            {
+                (finding.hint, finding.shared_hint) = ((*remedy).to_owned(), None);
+            }
+        }
     }
 
     fn resources(&mut self, proposal: &Proposal) {

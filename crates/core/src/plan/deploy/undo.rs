@@ -2,12 +2,13 @@
 
 use serde_json::json;
 
-use crate::history::{RollbackTarget, field_word};
+use super::ports::published_in;
+use crate::history::{CandidateSource, RollbackTarget, field_word};
 use crate::journal::{ChangeEntry, StepState};
 use crate::plan::finding::{Code, Finding, Severity};
 use crate::plan::options::{forbids_start_first, has_start_first};
 use crate::plan::planner::{Planner, about};
-use crate::plan::{ObjectStep, PartChange, Replicas, Scope, SpecEdit, Step, StepAction, TaskImpact};
+use crate::plan::{ObjectStep, PartChange, Replaced, Replicas, Scope, SpecEdit, Step, StepAction, TaskImpact};
 use crate::swarm::{
     EditableFields, MODE, PORTS, REPLICAS, ROLLBACK_POLICY, STACK_IMAGE, STACK_IMAGE_LABEL, Service, ServiceMode,
     SpecField, UPDATE_POLICY,
@@ -55,6 +56,10 @@ impl Planner<'_> {
         let Some(rewrite) = rewrite.filter(|_| !self.options.rollback.image_only) else { return };
         let Some(step) = self.steps.last_mut() else { return };
         for setting in &rewrite.settings {
+            if setting.path == PORTS {
+                self.claimed_ports
+                    .insert(service.name.clone(), setting.before.as_ref().map(published_in).unwrap_or_default());
+            }
             if !can_restore(service, step, setting) {
                 continue;
             }
@@ -79,6 +84,13 @@ impl Planner<'_> {
                 _ if setting.path == STACK_IMAGE_LABEL => {}
                 _ => step.reasons.push(format!("the {} goes back", field_word(&setting.path))),
             }
+        }
+        let is_back = way
+            .revision
+            .as_ref()
+            .is_some_and(|one| one.source == CandidateSource::Now && one.is(service.image(), &rewrite.from.revision));
+        if is_back && rewrite.replaces != Replaced::None {
+            return;
         }
         let is_lost = |change: &&PartChange| {
             let path = if change.key.path == REPLICAS { MODE } else { &change.key.path };

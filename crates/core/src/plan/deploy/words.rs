@@ -11,7 +11,7 @@ impl Plan {
     }
 
     /// Returns `deploy stack.yml: api, worker` or `set memory of api`; `None` for any other plan.
-    pub(in crate::plan) fn deploy_summary(&self) -> Option<String> {
+    pub(crate) fn deploy_summary(&self) -> Option<String> {
         let files = join_names(&self.deploy.as_ref()?.files, 2);
         let mut steps: Vec<&Step> =
             self.steps.iter().filter(|step| matches!(step.stage(), Stage::Services | Stage::Removals)).collect();

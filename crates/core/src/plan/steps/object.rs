@@ -9,6 +9,7 @@ use super::rewrite::ChangeRow;
 use super::{Describe, EditedObject, HeldValues, Inverse, Step, StepAction, StepKind, Target, Values};
 use crate::change::{ServiceObservation, Verdict};
 use crate::image::short;
+use crate::journal::StepState;
 use crate::swarm::id::ServiceId;
 use crate::swarm::{Task, TaskState, share_slot};
 use crate::text::sanitize::{clean, quoted};
@@ -137,6 +138,16 @@ impl Describe for ObjectStep {
 impl Step {
     pub fn object(&self) -> Option<&ObjectStep> {
         if let StepKind::Object(object) = &self.kind { Some(object) } else { None }
+    }
+
+    /// Returns the word for one of its states.
+    pub fn state_word(&self, state: StepState) -> &'static str {
+        match (self.object(), state) {
+            (Some(ObjectStep::Create { .. } | ObjectStep::CreateService { .. }), StepState::Updating) => "creating",
+            (Some(ObjectStep::RemoveService { .. }), StepState::Updating) => "removing",
+            (Some(_), StepState::RolledBack) => "refused",
+            _ => state.label(),
+        }
     }
 
     pub fn creates_service(&self) -> bool {

@@ -8,7 +8,7 @@ use crate::docker::json_decoder;
 use crate::docker::spec_fields::{DEEP, entries};
 use crate::docker::spec_parts::{CONTAINER_LABELS, LABELS, named_entries};
 use pinnace_core::history::field_word;
-use pinnace_core::image::apart;
+use pinnace_core::image::{ImageRef, apart};
 use pinnace_core::plan::{PartChange, PartEdit};
 use pinnace_core::swarm::{
     CPU_LIMIT, IMAGE, MEMORY_LIMIT, MODE, PLATFORMS, PORTS, PartKey, REPLICAS, STACK_IMAGE_LABEL,
@@ -106,7 +106,13 @@ fn values(path: &str, from: &Value, to: &Value) -> Option<[String; 2]> {
     let numbers =
         |words: fn(u64) -> String| [from, to].map(|value| value.as_u64().map_or_else(|| "none".to_owned(), words));
     Some(match path {
-        IMAGE => <[String; 2]>::from(apart(from.as_str()?, to.as_str()?)).map(|image| clean(&image)),
+        IMAGE => {
+            let (from, to) = (from.as_str()?, to.as_str()?);
+            match ImageRef::parse(from).ok().zip(ImageRef::parse(to).ok()) {
+                Some((from, to)) if !from.same_repository(&to) => [from, to].map(|image| clean(image.without_digest())),
+                _ => <[String; 2]>::from(apart(from, to)).map(|image| clean(&image)),
+            }
+        }
         REPLICAS => numbers(|count| count.to_string()),
         PORTS => [from, to].map(|endpoint| {
             let ports: Vec<String> =

@@ -7,11 +7,10 @@ use crate::docker::spec_parts::{CONFIGS, ENVIRONMENT, NETWORKS, SECRETS};
 use pinnace_core::swarm::PLATFORMS;
 
 /// What the engine fills in: in which objects, which member, and its value. It writes these words in lower case.
-const DEFAULTS: [(&str, &str, &str); 12] = [
+const DEFAULTS: [(&str, &str, &str); 11] = [
     ("/TaskTemplate", "Runtime", "container"),
     ("/TaskTemplate/ContainerSpec", "Isolation", "default"),
     ("/TaskTemplate/ContainerSpec/Mounts", "Type", "bind"),
-    ("/TaskTemplate/ContainerSpec/Mounts/BindOptions", "Propagation", "rprivate"),
     ("/TaskTemplate/RestartPolicy", "Condition", "any"),
     ("/UpdateConfig", "FailureAction", "pause"),
     ("/UpdateConfig", "Order", "stop-first"),

@@ -7,7 +7,7 @@ use futures_util::future::{BoxFuture, FutureExt as _};
 
 use super::service::{self, Aim, Reading, ServiceMemory};
 use super::spec_edit::watch::{Observer, Posted, Watch, WatchEnd};
-use super::spec_edit::{RETRY, Revision as _, TRIES, not_posted};
+use super::spec_edit::{PORT_TRIES, RETRY, Revision as _, TRIES, not_posted};
 use super::{Begun, Driver, image};
 use crate::docker::ServiceRevision;
 use crate::execute::gates::{Gates, Proof, Sight};
@@ -67,6 +67,7 @@ async fn write(step: &ObjectStep, run: &mut ChangeRun, turn: Turn<'_>) -> Result
         run.keeper.fresh().await?;
         match docker.write_object(name, step).await {
             Ok(()) => return Ok(None),
+            Err(fault) if fault.is_port_taken() && attempt < PORT_TRIES => {}
             // An earlier attempt may have come late.
             Err(fault) if fault.is_final() && !(is_announced && docker.shows(name, step).await == Ok(true)) => {
                 return Ok(Some(WatchEnd::Failed(Problem::new(

@@ -88,6 +88,15 @@ impl Planner<'_> {
             self.join_failing();
         }
         self.check_choices();
+        let failed = &self.options.rollback.failed;
+        let others: Vec<String> =
+            self.steps.iter().map(|step| step.name.clone()).filter(|name| !failed.contains(name)).collect();
+        if !failed.is_empty() && !others.is_empty() {
+            self.findings.retain(|finding| !finding.is(Code::SameDeploy));
+            let message = "what goes back only with the rest of the deploy does not count as failed";
+            self.findings
+                .push(Finding::new(Severity::Info, Code::SameDeploy, self.group.to_string(), message).on(others));
+        }
         // A pin goes back only with its image.
         for step in self.steps.iter().filter_map(Step::image).filter(|step| step.keeps_image()) {
             ways.retain(|(service, _)| service.id != step.service);

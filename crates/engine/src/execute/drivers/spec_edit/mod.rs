@@ -26,6 +26,8 @@ use pinnace_core::text::problem::Problem;
 pub(crate) const RETRY: Duration = Duration::from_millis(300);
 /// The maximum number of attempts of an update that the engine neither accepts nor finally refuses.
 pub(crate) const TRIES: u32 = 60;
+/// The same while the engine says that a port is taken.
+pub(crate) const PORT_TRIES: u32 = 5;
 /// The time after which a hanging update is reported: the engine answers reads within a second even then.
 const SLOW: Duration = Duration::from_secs(5);
 
@@ -374,6 +376,10 @@ async fn bring<K: SpecEditor>(kind: &K, run: &mut ChangeRun, turn: Turn<'_>) -> 
         }
         tries += 1;
         if let Err(fault) = post(run, turn, &revision, &prepared).await? {
+            if fault.is_port_taken() && tries < PORT_TRIES {
+                ready = Some(prepared);
+                continue;
+            }
             if fault.is_final() {
                 let hint = "read the message: the engine refused the update; nothing was changed";
                 return Ok(UpdateResult::refused(Problem::new(fault.to_string(), hint)));
