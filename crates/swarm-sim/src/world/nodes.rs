@@ -222,7 +222,7 @@ impl World {
         let Some(task) = self.tasks.get(id) else { return };
         let bad = task.desired <= TaskState::Running
             && task.state >= TaskState::Assigned
-            && node.availability != "drain"
+            && node.availability == "active"
             && node.state == NodeState::Ready
             && !Self::meets(node, &task.spec.constraints);
         if bad {
