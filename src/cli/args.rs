@@ -871,19 +871,42 @@ pub enum NodeVerb {
     Promote(NodeArgs),
     /// Make managers workers
     Demote(NodeArgs),
+    /// Set or remove labels of a node: the tasks that come or go are shown first
+    Label(NodeLabelArgs),
     /// Remove nodes that are down and never come back; a manager has to be demoted first
     #[command(alias = "remove")]
     Rm(NodeArgs),
+}
+
+#[derive(Clone, Debug, clap::Args)]
+pub struct NodeArgs {
+    /// Host name of a node, or its id or the beginning of it; several nodes are changed one after another
+    #[arg(value_name = "NODE", required = true)]
+    pub nodes: Vec<String>,
+    #[command(flatten)]
+    pub options: NodeOptions,
+}
+
+#[derive(Clone, Debug, clap::Args)]
+pub struct NodeLabelArgs {
+    /// Host name of the node, or its id or the beginning of it
+    #[arg(value_name = "NODE")]
+    pub node: String,
+    /// Label to set; key and value have at most 255 bytes each, and a change edits at most 32 labels
+    #[arg(value_name = "KEY=VALUE", required_unless_present = "rm")]
+    pub labels: Vec<String>,
+    /// Remove the label with this key; can be repeated
+    #[arg(long, value_name = "KEY")]
+    pub rm: Vec<String>,
+    #[command(flatten)]
+    pub options: NodeOptions,
 }
 
 /// Options for verbs that change nodes.
 #[derive(Clone, Debug, clap::Args)]
 // It is about images, and kept so that scripts can pass the same options everywhere.
 #[command(mut_arg("unverified", |arg| arg.hide(true)))]
-pub struct NodeArgs {
-    /// Host name of a node, or its id or the beginning of it; several nodes are changed one after another
-    #[arg(value_name = "NODE", required = true)]
-    pub nodes: Vec<String>,
+pub struct NodeOptions {
     /// Stop a member of a cluster in spite of this error; the reason of the change records it
     #[arg(long, value_name = "CODE", value_delimiter = ',', value_parser = [Code::NoReplicaStreams, Code::ClusterNotWhole, Code::DcsDown].map(Code::name), help_heading = "Plan")]
     pub allow: Vec<String>,

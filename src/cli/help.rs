@@ -101,6 +101,7 @@ Examples:
   pinnace node drain worker-3 --dry-run     show what stops, what moves and what does not come back
   pinnace node drain worker-3 --ack --reason \"new disk\"
   pinnace node activate worker-3
+  pinnace node label worker-3 disk=ssd --rm spare
   pinnace rollback swarm/nodes              undo the last change of nodes";
 pub(super) const SCALE: &str = "\
 Examples:

@@ -39,7 +39,7 @@ actions! {
     ScaleUp, "scale-up", "scale up", "Opens the plan that adds a replica to this service, or starts it again with its last number; in that plan, adds one more.";
     ScaleDown, "scale-down", "scale down", "Opens the plan that removes a replica from this service, or stops it; in that plan, removes one more.";
     SetReplicas, "set-replicas", "replicas", "Plans the number of replicas that you type for this service; 0 stops it.";
-    NodeActions, "node-actions", "drain, pause …", "Lists what can be done with this node: drain, pause, activate, promote, demote or remove it; the picked action opens its plan.";
+    NodeActions, "node-actions", "drain, pause …", "Lists what can be done with this node: drain, pause, activate, label, promote, demote or remove it; the picked action opens its plan.";
     Outdated, "outdated", "outdated", "Lists the services that have a newer build or version, and plans their updates.";
     Open, "open", "open", "Opens the selected row, or confirms the choice.";
     Logs, "logs", "logs", "Shows the logs of the selected task, service or group.";

@@ -47,6 +47,8 @@ pub enum FooterInputPurpose {
     ClusterName(ActionToConfirm),
     /// The number of replicas to plan.
     Replicas,
+    /// The label to set on a node.
+    NodeLabel,
     /// The text that the shown lines of a log must have.
     LogFilter,
     /// The text to search in a log.
@@ -62,7 +64,7 @@ impl FooterInputPurpose {
 
     /// Returns whether the text is used only once it is entered, and not while it is typed.
     pub(crate) fn counts_once_complete(self) -> bool {
-        matches!(self, Self::Replicas | Self::LogSince | Self::ClusterName(_))
+        matches!(self, Self::Replicas | Self::NodeLabel | Self::LogSince | Self::ClusterName(_))
     }
 
     /// Returns the label before the line, and a hint for typing it.
@@ -74,6 +76,7 @@ impl FooterInputPurpose {
             // The footer's hint names the cluster.
             Self::ClusterName(_) => ("cluster ", ""),
             Self::Replicas => ("replicas ", "a number, +N or -N, then enter; 0 stops the service"),
+            Self::NodeLabel => ("label ", "KEY=VALUE, then enter for the plan"),
             Self::LogFilter => {
                 ("only lines with ", "a ! before the text hides them instead; lines marked ! are from stderr")
             }

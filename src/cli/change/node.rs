@@ -2,12 +2,14 @@
 
 use super::apply;
 use super::planning::PlanWithInput;
-use crate::cli::args::{NodeVerb, PlanArgs};
+use crate::cli::args::{NodeLabelArgs, NodeOptions, NodeVerb, PlanArgs};
 use crate::cli::connect::session::{CliContext, Session};
+use crate::cli::failure::usage;
 use crate::cli::{Exit, Failure};
-use pinnace_core::plan::{Goal, NodeAction};
+use pinnace_core::plan::{Goal, NodeAction, NodeLabels};
 use pinnace_core::swarm::id::NodeId;
 use pinnace_core::swarm::selector;
+use pinnace_core::swarm::world::World;
 
 /// Plans a change of nodes, and applies it unless it has only to be shown or saved.
 pub async fn run(cli: &CliContext, verb: &NodeVerb) -> Result<Exit, Failure> {
@@ -18,9 +20,10 @@ pub async fn run(cli: &CliContext, verb: &NodeVerb) -> Result<Exit, Failure> {
         NodeVerb::Promote(how) => (NodeAction::Promote, how),
         NodeVerb::Demote(how) => (NodeAction::Demote, how),
         NodeVerb::Rm(how) => (NodeAction::Remove, how),
+        NodeVerb::Label(how) => return label(cli, how).await,
     };
     let session = Session::open(cli)?;
-    let mut world = session.world().await?;
+    let world = session.world().await?;
     let mut ids: Vec<NodeId> = Vec::new();
     for name in &how.nodes {
         let id = selector::node(&world, name)?;
@@ -28,7 +31,20 @@ pub async fn run(cli: &CliContext, verb: &NodeVerb) -> Result<Exit, Failure> {
             ids.push(id);
         }
     }
+    change(&session, world, Goal::nodes(ids, action), &how.options).await
+}
+
+async fn label(cli: &CliContext, how: &NodeLabelArgs) -> Result<Exit, Failure> {
+    let labels = NodeLabels::read(&how.labels, &how.rm)
+        .map_err(|why| usage(why, "for example: `pinnace node label worker-3 disk=ssd --rm spare`"))?;
+    let session = Session::open(cli)?;
+    let world = session.world().await?;
+    let goal = Goal::labels(selector::node(&world, &how.node)?, labels);
+    change(&session, world, goal, &how.options).await
+}
+
+async fn change(session: &Session, mut world: World, goal: Goal, how: &NodeOptions) -> Result<Exit, Failure> {
     let ways = PlanArgs { allow: how.allow.clone(), ..PlanArgs::default() };
-    let drawn = PlanWithInput::up(&session, &mut world, Goal::nodes(ids, action), &ways).await?;
-    apply::show_or_apply(&session, drawn, &how.apply, how.dry_run, how.out.as_deref(), how.json).await
+    let drawn = PlanWithInput::up(session, &mut world, goal, &ways).await?;
+    apply::show_or_apply(session, drawn, &how.apply, how.dry_run, how.out.as_deref(), how.json).await
 }

@@ -8,7 +8,7 @@ use pinnace_core::diagnosis::cause::{causes, diagnose_node};
 use pinnace_core::diagnosis::health_check;
 use pinnace_core::diagnosis::node_report::{describe_moves, node_report};
 use pinnace_core::diagnosis::placement::{
-    ConditionState, NodeVerdict, PlacementDiagnosis, diagnose, waits_for_placement,
+    ConditionState, NodeVerdict, PlacementDiagnosis, RemedyAction, diagnose, waits_for_placement,
 };
 use pinnace_core::history::{DockerRollback, TargetSearch, way_back};
 use pinnace_core::image::registry::{FactQuery, Facts};
@@ -217,7 +217,10 @@ fn text(out: &Out, service: &Service, found: &PlacementDiagnosis) {
     }
     for remedy in &found.remedies {
         out.line(&format!("  {}", remedy.text));
-        if !remedy.command.is_empty() {
+        if let RemedyAction::LabelNode { verb, .. } = &remedy.action {
+            out.line(&format!("    {verb}"));
+            out.line(&format!("    or, without a plan: {}", remedy.command));
+        } else if !remedy.command.is_empty() {
             out.line(&format!("    {}", remedy.command));
         }
     }

@@ -81,7 +81,7 @@ fn command() -> Command {
         }
         let command = command.mut_args(|arg| match arg.get_id().as_str() {
             id if IMAGES.contains(&id) => arg.add(ArgValueCompleter::new(images)),
-            "nodes" => arg.add(ArgValueCandidates::new(|| candidates(nodes))),
+            "node" | "nodes" => arg.add(ArgValueCandidates::new(|| candidates(nodes))),
             // Hidden where a verb does not use it.
             "context" if !arg.is_hide_set() => arg.add(ArgValueCandidates::new(contexts)),
             id if TARGETS.contains(&id) => arg.add(ArgValueCandidates::new(|| candidates(groups_and_services))),

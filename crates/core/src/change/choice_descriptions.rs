@@ -110,6 +110,11 @@ pub fn offer(order: OperatorCommand, offered: CommandContext<'_>) -> String {
             } else if back.is_empty() {
                 let is_image = plan.active().all(|(_, step)| step.image().is_some_and(|image| !image.edits_parts()));
                 format!("end the change: nothing has the new {}", if is_image { "image" } else { "value" })
+            } else if back.iter().any(|step| step.labels_node() && !step.forecast().is_empty()) {
+                format!(
+                    "{}; what started there stops, and what moved away stays",
+                    listed(Direction::Back, &back, offered)
+                )
             } else if plan.active().any(|(_, step)| step.node_action() == Some(NodeAction::Drain)) {
                 format!("{}; what moved away stays there", listed(Direction::Back, &back, offered))
             } else {

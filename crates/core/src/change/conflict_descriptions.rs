@@ -1,7 +1,7 @@
 //! Conflicts with other clients that change a service during its update: what they did, and who they likely
 //! are.
 
-use crate::plan::counted_replicas;
+use crate::plan::{NodeStep, counted_replicas};
 use crate::swarm::{COMPONENT, Node, STACK_IMAGE, Service, ServiceMode};
 
 /// Says that another client changed a service and left its image.
@@ -29,7 +29,10 @@ pub fn overtaken(service: &Service, target: &str) -> String {
 }
 
 /// Describes what another client did to a node whose edited field has neither the original nor the target value.
-pub fn node_overtaken(node: &Node) -> String {
+pub fn node_overtaken(node: &Node, step: &NodeStep) -> String {
+    if step.edits_labels() {
+        return "another client changed these labels".to_owned();
+    }
     format!("another client changed it: it is a {}, and its availability is `{}`", node.role, node.availability)
 }
 

@@ -181,6 +181,7 @@ pub(super) fn is_explained(world: &World, event: &ExternalEvent, early: Duration
         "active" => (AVAILABILITY, "active"),
         "promoted" => (NODE_ROLE, "manager"),
         "demoted" => (NODE_ROLE, "worker"),
+        "labelled" => return was_being_labelled(world, id, event.at),
         _ => return false,
     };
     if condition == "active" && was_down_before(world, id, event.at) {
@@ -205,6 +206,18 @@ pub(super) fn is_explained(world: &World, event: &ExternalEvent, early: Duration
         }
     }
     false
+}
+
+/// Returns whether a change of a node's labels was under way at this time.
+fn was_being_labelled(world: &World, node: &NodeId, at: Time) -> bool {
+    world.history(&GroupKey::nodes()).newest_first().any(|entry| {
+        let slot = &entry.slot;
+        let had_begun = !slot.is_unbegun() && slot.created.or(slot.labels.at).is_some_and(|began| began <= at);
+        let mut steps = entry.record.iter().flat_map(|record| record.plan.active()).filter_map(|(_, step)| step.node());
+        had_begun
+            && slot.ended().is_none_or(|ended| at.since(ended) <= TOLERANCE)
+            && steps.any(|step| step.node == *node && step.edits_labels())
+    })
 }
 
 /// Returns whether a node was last found down before this time: then it came back, whatever a change had made of it.

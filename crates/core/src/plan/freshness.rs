@@ -3,7 +3,7 @@
 use super::steps::node::task_forecast::risks;
 use crate::image::{digest_of, short};
 use crate::plan::finding::Severity;
-use crate::plan::{Plan, PlanKind, Step, StepAction, TaskFate, TaskForecast, Values, identity};
+use crate::plan::{Plan, PlanKind, Step, StepAction, TaskForecast, Values, identity};
 use crate::swarm::world::World;
 use crate::text::sanitize::clean;
 
@@ -55,9 +55,13 @@ fn id_as_update(plan: &Plan) -> Option<String> {
 /// plan's id: those of a service that is named come and go.
 fn also_stopped(step: &Step, now: &Step) -> Option<String> {
     let is_named = |task: &TaskForecast| step.forecast().iter().any(|known| known.service_id == task.service_id);
-    let stops = |task: &&TaskForecast| task.fate != TaskFate::Stays && !task.was_failing;
+    let stops = |task: &&TaskForecast| task.fate.stops() && !task.was_failing;
     let task = now.forecast().iter().filter(stops).find(|task| !is_named(task))?;
-    Some(format!("a drain of {} would also stop {} now", clean(&step.name), clean(&task.service)))
+    Some(format!("{} of {} would also stop {} now", node_edit(step), clean(&step.name), clean(&task.service)))
+}
+
+fn node_edit(step: &Step) -> &'static str {
+    if step.labels_node() { "the new labels" } else { "a drain" }
 }
 
 fn step_difference(step: &Step, now: &Step, new: &Plan) -> Option<String> {
@@ -88,7 +92,7 @@ fn step_difference(step: &Step, now: &Step, new: &Plan) -> Option<String> {
         return Some(what);
     }
     if risks(now.forecast()) != risks(step.forecast()) {
-        return Some(format!("a drain of {name} would do something else to its tasks now"));
+        return Some(format!("{} of {name} would do something else to its tasks now", node_edit(step)));
     }
     if now.image().map(|image| image.credentials) != step.image().map(|image| image.credentials) {
         return Some(format!("the credentials for {name} changed"));

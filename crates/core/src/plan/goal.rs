@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use super::NodeAction;
+use super::{NodeAction, NodeLabels};
 use super::proposal::Proposal;
 use crate::history::is_revision_id;
 use crate::journal::GroupHistory;
@@ -71,12 +71,18 @@ pub enum Goal {
         /// The action on each of them.
         action: NodeAction,
     },
+    /// Other labels of a node.
+    Labels { group: GroupKey, node: NodeId, labels: NodeLabels },
 }
 
 impl Goal {
     /// Makes the goal of an action on nodes, by their ids.
     pub fn nodes(nodes: Vec<NodeId>, action: NodeAction) -> Self {
         Self::Nodes { group: GroupKey::nodes(), nodes, action }
+    }
+
+    pub fn labels(node: NodeId, labels: NodeLabels) -> Self {
+        Self::Labels { group: GroupKey::nodes(), node, labels }
     }
 
     pub fn group(&self) -> &GroupKey {
@@ -88,6 +94,7 @@ impl Goal {
             | Self::Permanent { group }
             | Self::Deploy { group, .. }
             | Self::Nodes { group, .. }
+            | Self::Labels { group, .. }
             | Self::Scale { group, .. } => group,
         }
     }

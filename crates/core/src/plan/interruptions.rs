@@ -1,7 +1,7 @@
 //! The tasks that a plan stops or starts, whatever its verb. Stakes and the gates of clusters are all found from this one list.
 
 use super::planner::Planner;
-use super::{NodeAction, Replicas, Rewrite, Stage, Step, TaskFate};
+use super::{Replicas, Rewrite, Stage, Step, TaskFate};
 use crate::swarm::Service;
 
 /// What a step does to the tasks of one service.
@@ -19,7 +19,7 @@ pub(super) struct Interruption<'a> {
 pub(super) enum How {
     /// They are replaced.
     Restart,
-    /// Their node is drained; `moves` is set if one may start on another node.
+    /// Their node is drained, or no longer fits them; `moves` is set if one may start on another node.
     Drain { moves: bool },
     /// Some of them end.
     Shrink,
@@ -55,10 +55,12 @@ impl<'a> Planner<'a> {
                 Some(Replicas { from, to }) if to < from => {
                     (if to == 0 { How::Stop } else { How::Shrink }, step.effect.ends)
                 }
-                None if step.node_action() == Some(NodeAction::Drain) => {
-                    let tasks = || step.forecast().iter().filter(|task| task.service_id == service.id);
+                None if step.node().is_some() => {
+                    let tasks =
+                        || step.forecast().iter().filter(|task| task.service_id == service.id && task.fate.stops());
+                    tasks().next()?;
                     let moves = tasks().any(|task| matches!(task.fate, TaskFate::Moves | TaskFate::MayStrand));
-                    (How::Drain { moves }, tasks().filter(|task| task.fate != TaskFate::Stays).count() as u64)
+                    (How::Drain { moves }, tasks().count() as u64)
                 }
                 None if step.effect.restarts > 0 => {
                     let batch = step

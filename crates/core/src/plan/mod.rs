@@ -60,6 +60,7 @@ pub use steps::image::pace::{Pace, PaceChoice, PaceMeans};
 pub use steps::image::{CredentialOrigin, ImageStep};
 pub(crate) use steps::node::drain_forecast::{DrainForecast, queries as drain_queries, tasks_on};
 pub use steps::node::judge::{NodeObservation, assess_node};
+pub use steps::node::labels::NodeLabels;
 pub(crate) use steps::node::manager_votes::ManagerVotes;
 pub use steps::node::planning::{REJOIN, removal_obstacle};
 pub use steps::node::task_forecast::{ForecastLine, OtherInstances, TaskFate, TaskForecast};

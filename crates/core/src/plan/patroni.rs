@@ -211,6 +211,9 @@ impl<'a> Planner<'a> {
             return Finding::new(Severity::Warning, Code::PatroniUnreachable, subject, message).hint(hint);
         }
         let rule = match self.kind {
+            PlanKind::Nodes if self.steps.iter().any(Step::labels_node) => {
+                "the primary is switched over to a replica that streams; if that fails, the labels stay"
+            }
             PlanKind::Nodes => {
                 "the primary is switched over to a replica that streams; if that fails, nothing is drained"
             }

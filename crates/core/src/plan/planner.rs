@@ -63,6 +63,7 @@ pub fn plan(goal: &Goal, options: &PlanOptions, world: &World, facts: &Facts, no
         Goal::Redeploy { scope, by, .. } => planner.redeploy(scope, *by),
         Goal::Drift { scope, how, .. } => planner.resolve_drift(scope, *how),
         Goal::Nodes { nodes, action, .. } => planner.nodes(nodes, *action),
+        Goal::Labels { node, labels, .. } => planner.label_node(node, labels),
         Goal::Scale { replicas, .. } => planner.scale(replicas),
         Goal::Deploy { proposal, .. } => planner.deploy(proposal),
         Goal::Permanent { .. } => {}
@@ -118,7 +119,7 @@ impl<'a> Planner<'a> {
             | Goal::Drift { how: DriftResolution::Accept, .. } => PlanKind::Pin,
             Goal::Back { .. } | Goal::Drift { how: DriftResolution::Back, .. } => PlanKind::Rollback,
             Goal::Redeploy { .. } => PlanKind::Redeploy,
-            Goal::Nodes { .. } => PlanKind::Nodes,
+            Goal::Nodes { .. } | Goal::Labels { .. } => PlanKind::Nodes,
             Goal::Scale { .. } => PlanKind::Scale,
         };
         let group = goal.group();

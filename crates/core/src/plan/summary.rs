@@ -119,6 +119,9 @@ impl Plan {
 
     /// Describes what happens to which nodes: `drain node-2, node-3`. The pause before a drain goes without saying.
     pub(crate) fn describe_nodes(&self) -> String {
+        if let Some((_, step)) = self.active().find(|(_, step)| step.labels_node()) {
+            return format!("label {}: {:.200}", step.member, step.values(clean).to);
+        }
         let is_last = |(at, step): &(usize, &Step)| {
             !self.active().any(|(later, other)| later > *at && other.target() == step.target())
         };
@@ -127,7 +130,7 @@ impl Plan {
     }
 }
 
-/// Describes how many tasks have to leave the nodes of a drain; empty for any other change of nodes.
+/// Describes how many tasks have to leave the nodes, or start on them; empty if none is affected.
 fn leaving(steps: &[&Step]) -> String {
     if steps.iter().all(|step| step.forecast().is_empty()) {
         return String::new();
@@ -137,7 +140,11 @@ fn leaving(steps: &[&Step]) -> String {
     let noun = plural(usize::try_from(stop).unwrap_or(2), "task");
     let stay = if stay == 0 { String::new() } else { format!(", {stay} of jobs run on") };
     let most = steps.iter().map(|step| at_most(step.forecast())).max().unwrap_or_default();
-    format!("{most}{stop} {noun} to stop{stay}")
+    match (stop, sum(|step| step.effect.starts)) {
+        (_, 0) => format!("{most}{stop} {noun} to stop{stay}"),
+        (0, start) => format!("{start} {} to start", plural(usize::try_from(start).unwrap_or(2), "task")),
+        (_, start) => format!("{most}{stop} {noun} to stop, {start} to start"),
+    }
 }
 
 /// Groups the members of steps by what happens to them, in the order of the plan.

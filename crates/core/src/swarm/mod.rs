@@ -50,7 +50,7 @@ pub use placement::{
     EnginePlugin, HostModePort, NodeDescription, NodeLoads, OwnTasks, Refusal, ResourceKind, Resources, Shortage,
     TaskNeeds, candidates,
 };
-pub(crate) use placement::{admits, admitted_platforms, compared_value, impossible};
+pub(crate) use placement::{admits, admitted_platforms, compared_value, impossible, satisfies};
 pub use servers::HealthCheck;
 pub use spec_difference::SpecDifference;
 pub use spec_names::{Clustering, CommandSigns, NameList, SpecNames};

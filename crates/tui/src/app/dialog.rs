@@ -1,7 +1,7 @@
 //! The open dialog: opening it, its actions, typing into it, and drawing it.
 
 use pinnace_core::plan::finding::Severity;
-use pinnace_core::plan::{Goal, ReplicaTarget};
+use pinnace_core::plan::{Goal, NodeLabels, ReplicaTarget};
 use ratatui::Frame;
 use ratatui::layout::Rect;
 
@@ -147,6 +147,10 @@ fn enter_line(state: &mut State, effects: &mut Vec<Effect>) {
     let text = input.line.text();
     let taken = match input.what {
         FooterInputPurpose::Replicas => take_number(state, &input, effects),
+        FooterInputPurpose::NodeLabel => NodeLabels::read(&[text.trim()], &[]).map(|labels| {
+            let goal = input.node.clone().map(|node| (state.model.active, Goal::labels(node, labels)));
+            stack::open_plans(state, Vec::from_iter(goal));
+        }),
         FooterInputPurpose::ReasonFor(what) => {
             asks(state, what);
             Ok(())
@@ -247,6 +251,16 @@ fn pick(state: &mut State, action: Action) {
     let chosen: Option<PickerChoice> = PickerState::chosen(palette).map(|item| item.pick.clone());
     match chosen {
         Some(PickerChoice::Theme(_)) => state.set_dialog(None),
+        Some(PickerChoice::SetLabel(node)) => {
+            input_line::open(state, FooterInputPurpose::NodeLabel, None);
+            if let Some(Dialog::FooterInput(input)) = &mut state.modal {
+                input.node = Some(node);
+            }
+        }
+        Some(PickerChoice::RemoveLabel(node, labels)) => {
+            state.set_dialog(None);
+            stack::open_plans(state, vec![(state.model.active, Goal::labels(node, labels))]);
+        }
         Some(PickerChoice::Nodes(nodes, action)) => {
             state.set_dialog(None);
             let plan = vec![(state.model.active, Goal::nodes(nodes, action))];

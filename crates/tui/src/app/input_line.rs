@@ -21,6 +21,7 @@ pub(super) fn open(state: &mut State, what: FooterInputPurpose, before: Option<S
         before,
         help: FilterHelp::default(),
         services,
+        node: None,
     })));
     help_with_filter(state);
 }

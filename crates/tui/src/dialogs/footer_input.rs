@@ -1,5 +1,6 @@
 //! The line in the footer that takes a typed text, with help for it.
 
+use pinnace_core::swarm::id::NodeId;
 use pinnace_core::text::sanitize::clean;
 use ratatui::style::Modifier;
 
@@ -23,6 +24,8 @@ pub struct FooterInput {
     pub help: FilterHelp,
     /// The services that the text is for, as they were when the line was opened; empty for the other purposes.
     pub services: Vec<String>,
+    /// The node that a label is for.
+    pub node: Option<NodeId>,
 }
 
 /// Writes the label, the text with its cursor, and the help at the end of the line.

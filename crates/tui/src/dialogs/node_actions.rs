@@ -1,7 +1,7 @@
 //! The list of what can be done with nodes; the picked action opens its plan.
 
 use pinnace_core::diagnosis::cause::is_suspect_node;
-use pinnace_core::plan::{NodeAction, removal_obstacle};
+use pinnace_core::plan::{NodeAction, NodeLabels, removal_obstacle};
 use pinnace_core::swarm::world::World;
 use pinnace_core::swarm::{Availability, Node};
 use pinnace_core::text::sanitize::clean;
@@ -20,7 +20,10 @@ pub(crate) fn list(world: &World, nodes: &[&Node]) -> (PickerState, String) {
         help: action.help().to_owned(),
         why_not: why_not(nodes, action),
     };
-    let items: Vec<PickerItem> = NodeAction::ALL.into_iter().map(item).collect();
+    let mut items: Vec<PickerItem> = NodeAction::ALL.into_iter().map(item).collect();
+    if let [node] = nodes {
+        items.extend(label_items(node));
+    }
     let is_active = nodes.iter().all(|node| node.availability == Availability::Active);
     let are_suspects = nodes.iter().all(|node| is_suspect_node(world, &node.id));
     let advised = if is_active { are_suspects.then_some(NodeAction::Pause) } else { Some(NodeAction::Activate) };
@@ -36,6 +39,20 @@ pub(crate) fn list(world: &World, nodes: &[&Node]) -> (PickerState, String) {
         }
     };
     (PickerState { line: LineInput::default(), at, items }, title)
+}
+
+/// Returns the item that sets a label, and one for the removal of each label that the node has.
+fn label_items(node: &Node) -> Vec<PickerItem> {
+    let item = |pick, name, help| PickerItem { pick, name, help, why_not: None };
+    let help = "Sets a label; the plan says which tasks come or go.";
+    let mut items = vec![item(PickerChoice::SetLabel(node.id.clone()), "label".to_owned(), help.to_owned())];
+    for (key, value) in &node.labels {
+        if let Ok(labels) = NodeLabels::read(&[], &[key]) {
+            let help = format!("Takes the label {} away.", middle(&format!("{key}={value}"), 40));
+            items.push(item(PickerChoice::RemoveLabel(node.id.clone(), labels), "unlabel".to_owned(), help));
+        }
+    }
+    items
 }
 
 /// Returns the reason why an action is not offered for these nodes; `None` if it is. A removal must be possible for each of

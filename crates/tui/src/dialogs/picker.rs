@@ -1,6 +1,6 @@
 //! Lists that are filtered by typing: themes, and actions on a node.
 
-use pinnace_core::plan::NodeAction;
+use pinnace_core::plan::{NodeAction, NodeLabels};
 use pinnace_core::swarm::id::NodeId;
 use pinnace_core::text::fuzzy::Fuzzy;
 use ratatui::Frame;
@@ -45,6 +45,10 @@ pub enum PickerChoice {
     Theme(String),
     /// Plans an action on the nodes with these ids.
     Nodes(Vec<NodeId>, NodeAction),
+    /// Asks for a label to set on this node.
+    SetLabel(NodeId),
+    /// Plans the removal of a label from this node.
+    RemoveLabel(NodeId, NodeLabels),
 }
 
 impl PickerState {

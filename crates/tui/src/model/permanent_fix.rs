@@ -13,6 +13,9 @@ use crate::model::selection::{FixSource, Selection};
 use crate::model::unavailable::Unavailable;
 
 fn can_keep(plan: &Plan) -> bool {
+    if plan.active().any(|(_, step)| step.labels_node()) {
+        return true;
+    }
     // No file describes a swarm's nodes, and the spec of a database has no number of replicas.
     if plan.group.kind == GroupKind::Nodes || (plan.kind == PlanKind::Scale && plan.group.kind == GroupKind::Database) {
         return false;

@@ -253,7 +253,8 @@ pub fn drained_by_ann(tasks: Vec<Task>) -> Vec<Observation> {
         record.plan.kind = PlanKind::Nodes;
         let (edit, rest) =
             (SpecEdit { path, before, after, kept: false }, pinnace_core::swarm::UntouchedHash("rest".into()));
-        record.plan.steps[0].kind = StepKind::Node(NodeStep { node: "wrk-3-id".into(), edit, rest, tasks: Vec::new() });
+        record.plan.steps[0].kind =
+            StepKind::Node(NodeStep { node: "wrk-3-id".into(), edits: vec![edit], rest, tasks: Vec::new() });
     }
     seen.push(Observation::OnNode { node: "wrk-3-id".into(), tasks });
     seen

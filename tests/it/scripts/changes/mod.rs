@@ -7,6 +7,7 @@ mod heartbeats;
 mod jobs;
 mod kills;
 mod marks;
+mod node_labels;
 mod node_screen;
 pub(crate) mod nodes;
 mod one_shots;

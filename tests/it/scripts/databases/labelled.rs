@@ -83,6 +83,24 @@ async fn a_good_update_needs_no_acknowledgement_and_stores_no_command() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_label_that_evicts_a_member_has_the_gates_of_a_drain() {
+    let swarm = usual();
+    for name in NAMES {
+        meddle(&swarm, name, |spec| {
+            spec["TaskTemplate"]["Placement"]["Constraints"].as_array_mut().unwrap().push(json!("node.labels.kv!=no"));
+        });
+    }
+    pass(60).await;
+    let operator = swarm.at("node-1");
+    operator.run(&["node", "label", "node-2", "kv=no", "--ack"]).await.exit(0);
+    assert_eq!(stepped_down(&swarm), ["kv_b"]);
+    let second = operator.run(&["node", "label", "node-3", "kv=no", "--ack"]).await;
+    says(&second, "the cluster would not be whole");
+    says(&second, "no majority");
+    assert_eq!(swarm.tasks(&NAMES).await.len(), 2);
+}
+
+#[tokio::test(start_paused = true)]
 async fn a_build_that_does_not_join_or_does_not_stay_reaches_one_member() {
     let options: [&[&str]; 3] = [&[], &["--on-failure", "continue"], &["--allow", "cluster-not-whole"]];
     for (options, tag) in sample::pairs(options, ["deaf", "leaves"], 3) {

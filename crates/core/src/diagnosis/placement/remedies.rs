@@ -8,6 +8,7 @@ use crate::diagnosis::cause::is_suspect_node;
 use crate::history::{TargetSearch, node_conditions, way_back};
 use crate::image::registry::Facts;
 use crate::image::short;
+use crate::plan::NodeLabels;
 use crate::swarm::id::{NodeId, ServiceId};
 use crate::swarm::{
     GroupKey, GroupKind, Node, NodeState, OwnTasks, Refusal, ResourceKind, Service, Shortage, TaskState, impossible,
@@ -38,6 +39,8 @@ pub enum RemedyAction {
     PinImage,
     /// A node that becomes active again; holds its id.
     ActivateNode(NodeId),
+    /// Labels for a node; `verb` is the command that plans them.
+    LabelNode { node: NodeId, labels: NodeLabels, verb: String },
     /// Anything else, for which pinnace has no plan.
     Other,
 }
@@ -49,7 +52,7 @@ impl RemedyAction {
             Self::Rollback => "rollback",
             Self::PinImage => "pin-image",
             Self::ActivateNode(_) => "activate-node",
-            Self::Other => "other",
+            Self::LabelNode { .. } | Self::Other => "other",
         }
     }
 }
@@ -323,6 +326,7 @@ impl<'a> RemedySearch<'a> {
             });
             let labels: Vec<String> = labels.collect();
             let options: Vec<_> = labels.iter().map(|label| format!("--label-add {}", quoted(label))).collect();
+            let planned = NodeLabels::read(&labels, &[]);
             let (labels, host) = (labels.join(", "), &judged.name);
             let update = format!("docker node update {}", options.join(" "));
             // A command that can be pasted must not guess where the data is.
@@ -337,7 +341,12 @@ impl<'a> RemedySearch<'a> {
             } else {
                 format!("if {host} is meant for it, add the label {labels}")
             };
-            found.push(other(text, format!("{update} {}", node_argument(judged))).on([judged]));
+            let mut remedy = other(text, format!("{update} {}", node_argument(judged)));
+            if let Ok(labels) = planned {
+                let verb = format!("pinnace node label {} {}", node_argument(judged), labels.arguments("", "--rm "));
+                remedy.action = RemedyAction::LabelNode { node: judged.node.id.clone(), labels, verb };
+            }
+            found.push(remedy.on([judged]));
             return found;
         }
         for (constraint, _) in &impossible {

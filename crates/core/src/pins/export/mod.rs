@@ -134,6 +134,15 @@ pub fn of_plan(plan: &Plan, world: &World, facts: &Facts) -> Option<PermanentFix
     if plan.kind == PlanKind::Scale {
         return replicas::fix(plan, world);
     }
+    if let Some((_, step)) = plan.active().find(|(_, step)| step.labels_node()) {
+        let notes = vec!["a machine that joins the swarm again has no labels".to_owned()];
+        return Some(PermanentFix {
+            form: FixFormat::Docker,
+            holds: vec![clean(&step.member)],
+            text: step.command(),
+            notes,
+        });
+    }
     let read = |text: &Option<String>| text.as_deref().map(pins::read).unwrap_or_default();
     let (doc, before) = (read(&plan.pins_after), read(&plan.pins_before));
     let parts = plan.image_updates().filter(|placed| !placed.image.undoes_rollback).filter_map(|placed| {

@@ -95,7 +95,7 @@ fn removal(service: &Service, impossible: &[(&str, Option<String>)]) -> String {
     match label.and_then(|label| label.split_once("==")) {
         Some((key, value)) => {
             let label = quoted(&format!("{}={}", key.trim(), value.trim()));
-            let add = format!("`docker node update --label-add {label} NODE`");
+            let add = format!("`pinnace node label NODE {label}`");
             format!("remove the constraint: {remove}; or label a node: {add}")
         }
         None => format!("remove the constraint: {remove}"),
@@ -244,7 +244,7 @@ mod tests {
         assert_eq!((finding.severity, finding.is(Code::NoNodeFits)), (Severity::Error, true));
         let hint = &finding.hint;
         assert!(hint.contains("`docker service update --constraint-rm node.labels.disk==nvme pay_worker`"), "{hint}");
-        assert!(hint.contains("`docker node update --label-add disk=nvme NODE`"), "{hint}");
+        assert!(hint.contains("`pinnace node label NODE disk=nvme`"), "{hint}");
     }
 
     #[test]

@@ -73,7 +73,7 @@ pub enum StepKind {
     ControlPlane(DelegatedStep),
     /// Sets the number of replicas of a service.
     Scale(ScaleStep),
-    /// Sets the availability or the role of a node, or removes it.
+    /// Sets the availability, the role or labels of a node, or removes it.
     Node(NodeStep),
     /// Creates or removes something for a stack file.
     Object(object::ObjectStep),

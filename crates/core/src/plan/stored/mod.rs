@@ -116,7 +116,7 @@ pub(super) struct Unit {
     extra: UnknownKeys,
 }
 
-const KINDS: [&str; 7] = ["image", "revision", "rewrite", "object", "control-plane", "scale", "node"];
+const KINDS: [&str; 8] = ["image", "revision", "rewrite", "object", "control-plane", "scale", "node", "node-labels"];
 
 fn kind(step: &Step) -> &str {
     match &step.kind {
@@ -126,6 +126,7 @@ fn kind(step: &Step) -> &str {
         StepKind::Image(_) => "image",
         StepKind::ControlPlane(_) => "control-plane",
         StepKind::Scale(_) => "scale",
+        StepKind::Node(node) if node.edits_labels() => "node-labels",
         StepKind::Node(_) => "node",
         StepKind::Unknown(step) => &step.kind,
     }
@@ -148,7 +149,7 @@ impl Step {
 
 /// Returns the oldest format whose programs do the same with a step as this one.
 pub(super) fn oldest_format(step: &Step) -> u32 {
-    if step.wave.is_some() || step.image().is_some_and(ImageStep::restores_settings) {
+    if step.wave.is_some() || step.labels_node() || step.image().is_some_and(ImageStep::restores_settings) {
         DEPLOY_VERSION
     } else if !step.gates.iter().all(format_3::holds) {
         GATED_VERSION
@@ -284,7 +285,12 @@ impl TryFrom<Unit> for Step {
         let kind = match unit.object {
             _ if let Some(object) = unit.operation => StepKind::Object(object),
             UnitObject::Node => {
-                StepKind::Node(NodeStep { node: id.into(), edit: only(edits)?, rest, tasks: unit.tasks })
+                let step = NodeStep { node: id.into(), edits, rest, tasks: unit.tasks };
+                StepKind::Node(if step.edits_labels() {
+                    step
+                } else {
+                    NodeStep { edits: vec![only(step.edits)?], ..step }
+                })
             }
             UnitObject::Service if edits.iter().any(|edit| edit.path == REPLICAS) => {
                 StepKind::Scale(ScaleStep { service: id.into(), edit: only(edits)?, rest, image: from, fared, lands })

@@ -19,7 +19,11 @@ pub use resources::{EnginePlugin, HostModePort, NodeDescription, ResourceKind, R
 
 /// Returns the nodes that satisfy a service's constraints, ready or not.
 pub fn candidates<'a>(service: &Service, nodes: impl Iterator<Item = &'a Node>) -> Vec<&'a Node> {
-    nodes.filter(|node| service.constraints.iter().all(|text| constraint::holds(node, text))).collect()
+    nodes.filter(|node| satisfies(node, service)).collect()
+}
+
+pub(crate) fn satisfies(node: &Node, service: &Service) -> bool {
+    service.constraints.iter().all(|text| constraint::holds(node, text))
 }
 
 /// Returns the constraints of a service that no node satisfies, each with the spelling that a node does satisfy, if

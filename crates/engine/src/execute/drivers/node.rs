@@ -1,4 +1,4 @@
-//! The driver of a step on a node. In a drain its tasks have to leave it, and to run elsewhere.
+//! The driver of a step on a node. Tasks that a drain or its labels move have to run in their new places.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -70,12 +70,12 @@ impl SpecEditor for NodeStep {
         if is_before && !self.removes() {
             return None;
         }
-        let why = if is_before { removal_obstacle(&now.node)?.why } else { node_overtaken(&now.node) };
+        let why = if is_before { removal_obstacle(&now.node)?.why } else { node_overtaken(&now.node, self) };
         Some(format!("node {name}: {why}"))
     }
 
     fn overtaken(&self, now: &NodeRevision, _: Direction) -> String {
-        node_overtaken(&now.node)
+        node_overtaken(&now.node, self)
     }
 
     fn removal(&self) -> Option<Problem> {
@@ -124,10 +124,10 @@ impl SpecEditor for NodeStep {
         match verdict {
             Verdict::Converged => {
                 watch.moves_on(run, None, now);
+                if !watch.up.value.is_empty() && !watch.has_settled::<NodeRevision>(run, &self.node, now).await {
+                    return None;
+                }
                 if look.is_drain() {
-                    if !watch.up.value.is_empty() && !watch.has_settled::<NodeRevision>(run, &self.node, now).await {
-                        return None;
-                    }
                     watch.note(run, look.describe_rest());
                 }
                 Some(WatchEnd::Converged)
@@ -174,7 +174,7 @@ impl Reading {
         let services = services?.into_iter().map(|service| (service.id.clone(), service)).collect();
         let mut read = Self { revision, services, nodes: nodes_by_id(nodes?), on_it: on_it?, moved: Vec::new() };
         learn_names(docker, names, &read.on_it, &ids).await?;
-        if read.look(step, turn, names).is_drain() && !read.services.is_empty() {
+        if read.look(step, turn, names).moves_tasks() && !read.services.is_empty() {
             let ids: Vec<ServiceId> = read.services.keys().cloned().collect();
             read.moved = docker.tasks(TaskFilter::RunningOf(&ids)).await?;
             // A successor that may not start yet, or that failed, is in no list of running tasks.

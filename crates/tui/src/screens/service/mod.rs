@@ -174,6 +174,9 @@ impl Screen for ServiceState {
             Action::History => Ok(commands::open_change(model, self.cluster, &self.group)
                 .unwrap_or_else(|| commands::open_history(model, selection))),
             Action::Open if self.tab == ServiceTab::Changes => Ok(commands::open_history(model, selection)),
+            Action::NodeActions if let Some(goal) = placement::missing_labels(model, self) => {
+                Ok(Intent::plan(self.cluster, goal))
+            }
             Action::Why if self.tab == ServiceTab::Placement => {
                 Err(Unavailable::Obstacle("it is shown already".to_owned()))
             }
@@ -231,6 +234,7 @@ impl Screen for ServiceState {
 
     fn label(&self, model: &Model, selection: &Selection<'_>, action: Action) -> Option<String> {
         match action {
+            Action::NodeActions if placement::missing_labels(model, self).is_some() => Some("add the label".to_owned()),
             Action::Copy if self.shell_command(model).is_some() => Some("copy shell command".to_owned()),
             Action::Copy => placement::command(model, self).map(|_| "copy the command".to_owned()),
             _ => commands::service_label(model, selection, action),

@@ -3,6 +3,7 @@
 use pinnace_core::diagnosis::placement::{
     ConditionState, NodeVerdict, PlacementCondition, PlacementDiagnosis, PlacementRemedy, RemedyAction,
 };
+use pinnace_core::plan::Goal;
 use pinnace_core::text::name_list::plural;
 use pinnace_core::text::sanitize::clean;
 
@@ -43,6 +44,17 @@ impl PlacementLine {
     }
 }
 
+/// Returns the goal of the remedy that labels a node, while it is shown and the key for nodes has no other use.
+pub(super) fn missing_labels(model: &Model, screen: &ServiceState) -> Option<Goal> {
+    if screen.tab != ServiceTab::Placement || commands::selected_node(model, &screen.selection(model)).is_ok() {
+        return None;
+    }
+    screen.placement.as_ref()?.remedies.iter().find_map(|remedy| match &remedy.action {
+        RemedyAction::LabelNode { node, labels, .. } => Some(Goal::labels(node.clone(), labels.clone())),
+        _ => None,
+    })
+}
+
 /// Returns the key of a remedy's plan, if pinnace has one.
 fn plan_key(model: &Model, screen: &ServiceState, remedy: &PlacementRemedy) -> Option<String> {
     let action = match &remedy.action {
@@ -53,7 +65,8 @@ fn plan_key(model: &Model, screen: &ServiceState, remedy: &PlacementRemedy) -> O
         {
             Action::NodeActions
         }
-        RemedyAction::ActivateNode(_) | RemedyAction::Other => return None,
+        RemedyAction::LabelNode { .. } if missing_labels(model, screen).is_some() => Action::NodeActions,
+        RemedyAction::ActivateNode(_) | RemedyAction::LabelNode { .. } | RemedyAction::Other => return None,
     };
     model.config.keymap.keys_for(KeyContext::Service, action).map(ToString::to_string)
 }

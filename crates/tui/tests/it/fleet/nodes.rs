@@ -176,7 +176,8 @@ fn what_was_taken_back_is_not_offered_again() {
     {
         back.plan.kind = drain.plan.kind;
         back.plan.steps = drain.plan.steps.clone();
-        let StepKind::Node(NodeStep { edit, .. }) = &mut back.plan.steps[0].kind else { panic!("no node") };
+        let StepKind::Node(NodeStep { edits, .. }) = &mut back.plan.steps[0].kind else { panic!("no node") };
+        let edit = &mut edits[0];
         std::mem::swap(&mut edit.before, &mut edit.after);
     }
     undone.extend(back);
@@ -195,7 +196,7 @@ fn no_key_takes_back_a_removal() {
     for one in &mut seen {
         if let Observation::Record { record: Some(record), .. } = one {
             let StepKind::Node(step) = &mut record.plan.steps[0].kind else { panic!("no node") };
-            step.edit = SpecEdit { path: String::new(), before: Some("drain".into()), after: None, kept: false };
+            step.edits[0] = SpecEdit { path: String::new(), before: Some("drain".into()), after: None, kept: false };
         }
     }
     observe(&mut state, seen);

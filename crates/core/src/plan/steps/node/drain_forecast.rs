@@ -1,4 +1,4 @@
-//! The prediction of what a drain does to each task.
+//! The prediction of what a drain, or the loss of a label, does to each task.
 //!
 //! Everything on the node stops at once, and each task before its successor starts, whatever the update policies say. A
 //! successor gets the service's present spec, and the scheduler chooses its node. Observed on Docker Engine 28.5.2; the
@@ -15,7 +15,7 @@ use crate::swarm::id::{NodeId, ServiceId};
 use crate::swarm::world::World;
 use crate::swarm::{
     GroupKey, HealthState, Node, NodeLoads, NodeState, OwnTasks, ROLE, Service, ServiceMode, Task, TaskState,
-    UpdateState, is_postgres, member_of, share_slot,
+    UpdateState, is_postgres, member_of, satisfies, share_slot,
 };
 use crate::time::{Time, age};
 
@@ -27,6 +27,8 @@ pub(crate) struct DrainForecast<'a> {
     world: &'a World,
     now: Time,
     leaving: &'a BTreeSet<NodeId>,
+    /// The node with its new labels, if only the tasks leave that do not fit those.
+    labelled: Option<&'a Node>,
     loads: NodeLoads<'a>,
     /// The services of the tasks that need another node, one entry for each task.
     movers: Vec<&'a Service>,
@@ -37,9 +39,19 @@ pub(crate) struct DrainForecast<'a> {
 impl<'a> DrainForecast<'a> {
     /// Prepares the forecast for nodes that leave together, by id.
     pub fn new(world: &'a World, leaving: &'a BTreeSet<NodeId>, now: Time) -> Self {
+        Self::of_evictions(world, leaving, None, now)
+    }
+
+    pub(super) fn of_evictions(
+        world: &'a World,
+        leaving: &'a BTreeSet<NodeId>,
+        labelled: Option<&'a Node>,
+        now: Time,
+    ) -> Self {
         let (loads, fits) = (world.loads(), BTreeMap::new());
-        let mut forecast = Self { world, now, leaving, loads, movers: Vec::new(), fits };
-        let tasks = leaving.iter().flat_map(|node| tasks_on(world, node));
+        let mut forecast = Self { world, now, leaving, labelled, loads, movers: Vec::new(), fits };
+        let tasks =
+            leaving.iter().flat_map(|node| tasks_on(world, node)).filter(|(service, _)| forecast.leaves(service));
         let moves = |fate| matches!(fate, TaskFate::Moves | TaskFate::MayBeLost);
         let moving = tasks.filter(|(service, task)| moves(forecast.without_room(service, task).0));
         forecast.movers = moving.map(|(service, _)| service).collect();
@@ -51,7 +63,12 @@ impl<'a> DrainForecast<'a> {
 
     /// Returns the tasks of a node with their fates.
     pub fn of_node(&self, node: &Node) -> Vec<TaskForecast> {
-        tasks_on(self.world, &node.id).map(|(service, task)| self.of_task(service, task)).collect()
+        let tasks = tasks_on(self.world, &node.id).filter(|(service, _)| self.leaves(service));
+        tasks.map(|(service, task)| self.of_task(service, task)).collect()
+    }
+
+    fn leaves(&self, service: &Service) -> bool {
+        self.labelled.is_none_or(|node| !satisfies(node, service))
     }
 
     fn of_task(&self, service: &Service, task: &Task) -> TaskForecast {
@@ -64,7 +81,10 @@ impl<'a> DrainForecast<'a> {
         let has_successor = matches!(fate, TaskFate::Moves | TaskFate::MayStrand | TaskFate::Stranded);
         let is_last = has_successor && self.is_last(service);
         if is_last && fate == TaskFate::Moves {
-            why = format!("stop ≤ {} + pull unless cached + start", age(service.stop_grace));
+            why = match self.labelled {
+                Some(_) => "restart delay + pull unless cached + start".to_owned(),
+                None => format!("stop ≤ {} + pull unless cached + start", age(service.stop_grace)),
+            };
         }
         let was_failing = keeps_failing(self.world, service) || is_next_try(self.world, service, task);
         if was_failing && fate == TaskFate::Moves {
@@ -90,6 +110,9 @@ impl<'a> DrainForecast<'a> {
 
     /// Returns the fate of a task if there was room for everything.
     fn without_room(&self, service: &Service, task: &Task) -> (TaskFate, String) {
+        if self.labelled.is_some() && !matches!(service.mode, ServiceMode::Replicated(_)) {
+            return (TaskFate::Ends, if service.mode.is_job() { "a job is broken off" } else { "global" }.to_owned());
+        }
         if service.mode.is_job() || task.desired == TaskState::Complete {
             return (TaskFate::Stays, "a job runs on to its end".to_owned());
         }
@@ -208,7 +231,7 @@ pub(crate) fn tasks_on<'a>(world: &'a World, node: &'a NodeId) -> impl Iterator<
 }
 
 /// Returns whether the tasks of a service fail one after another, also if its rollout is paused for that.
-fn keeps_failing(world: &World, service: &Service) -> bool {
+pub(super) fn keeps_failing(world: &World, service: &Service) -> bool {
     let Some(health) = world.health(&service.id) else { return false };
     let is_loop = health.crashes.as_ref().is_some_and(|crashes| crashes.count > 1);
     is_loop || health.state.is_loop() || health.state == HealthState::Failing

@@ -1,11 +1,12 @@
 //! The judgement of a step that changes a node, by the node and by the tasks that have to leave it.
 //!
 //! A drain is over when nothing that has to leave is left on the node, and every task that the plan expected elsewhere
-//! runs there. What the plan called lost or stranded is not waited for.
+//! runs there. What the plan called lost or stranded is not waited for. An edit of labels waits likewise, and also for the tasks
+//! that are to start on the node.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::change::{EditedFieldsState, NAMED, Successor, TaskLine, Verdict, Wait, node_overtaken};
+use crate::change::{EditedFieldsState, NAMED, NextTask, Successor, TaskLine, Verdict, Wait, node_overtaken};
 use crate::journal::Direction;
 use crate::plan::{NodeAction, NodeStep, TaskFate, TaskForecast};
 use crate::swarm::id::{NodeId, ServiceId};
@@ -35,12 +36,12 @@ pub struct NodeObservation<'a> {
 /// Judges a step that changes a node from one observation.
 pub fn assess_node(look: &NodeObservation<'_>) -> Verdict {
     if look.spot != EditedFieldsState::Target {
-        return Verdict::Superseded { what: node_overtaken(look.node) };
+        return Verdict::Superseded { what: node_overtaken(look.node, look.step) };
     }
     match look.action() {
         Some(NodeAction::Promote) if !look.node.is_reachable_manager() => return Verdict::Pending(Wait::Promotion),
         Some(NodeAction::Demote) if look.node.reachability.is_some() => return Verdict::Pending(Wait::Demotion),
-        _ if !look.is_drain() => return Verdict::Converged,
+        _ if !look.moves_tasks() => return Verdict::Converged,
         _ => {}
     }
     let leaving = look.leaving();
@@ -53,8 +54,21 @@ pub fn assess_node(look: &NodeObservation<'_>) -> Verdict {
     let mut others: BTreeSet<String> = missing.iter().map(|(other, _)| other.service.clone()).collect();
     others.remove(&forecast.service);
     let wanted = look.expected().count();
+    if forecast.fate == TaskFate::Starts {
+        return Verdict::Pending(match successor {
+            Some(task) if !task.error.is_empty() => Wait::Scheduler(format!("{}: {}", forecast.service, task.error)),
+            _ => Wait::Tasks {
+                up: (wanted - missing.len()) as u64,
+                wanted: wanted as u64,
+                next: successor
+                    .map(|task| NextTask::In { state: task.state.clone(), host: look.node.hostname.clone() }),
+            },
+        });
+    }
     Verdict::Pending(Wait::Moved {
-        is_empty: look.node.state == NodeState::Ready && !look.on_it.iter().any(Task::is_on_its_node),
+        is_empty: look.is_drain()
+            && look.node.state == NodeState::Ready
+            && !look.on_it.iter().any(Task::is_on_its_node),
         up: wanted - missing.len(),
         wanted,
         service: forecast.service.clone(),
@@ -72,13 +86,23 @@ pub fn assess_node(look: &NodeObservation<'_>) -> Verdict {
     })
 }
 
+/// Returns whether a task is expected on the step's own node, or on another one. A pending replica may find any node.
+fn is_destination(forecast: &TaskForecast, is_own: bool) -> bool {
+    if forecast.fate == TaskFate::Starts { is_own || forecast.slot.is_some() } else { !is_own }
+}
+
 impl<'a> NodeObservation<'a> {
     /// Returns what is done with the node in this direction; `None` if it is not known.
     fn action(&self) -> Option<NodeAction> {
         self.step.sets(self.direction)
     }
 
-    /// Returns whether tasks have to leave the node.
+    /// Returns whether any tasks have to leave the node, or to start on it.
+    pub fn moves_tasks(&self) -> bool {
+        self.is_drain() || (self.direction == Direction::Forward && !self.step.tasks.is_empty())
+    }
+
+    /// Returns whether all tasks have to leave the node.
     pub fn is_drain(&self) -> bool {
         self.direction == Direction::Forward && self.action() == Some(NodeAction::Drain)
     }
@@ -90,7 +114,12 @@ impl<'a> NodeObservation<'a> {
         if self.node.state != NodeState::Ready {
             return Vec::new();
         }
-        self.on_it.iter().filter(|task| task.is_on_its_node() && !stays(task)).collect()
+        let is_evicted =
+            |task: &Task| self.step.tasks.iter().any(|one| one.fate.stops() && one.service_id == task.service);
+        self.on_it
+            .iter()
+            .filter(|task| task.is_on_its_node() && !stays(task) && (self.is_drain() || is_evicted(task)))
+            .collect()
     }
 
     /// Returns the forecasts of tasks that have to run elsewhere; not of services that were removed meanwhile.
@@ -99,15 +128,16 @@ impl<'a> NodeObservation<'a> {
         self.step.tasks.iter().filter(|task| task.has_to_move() && services.contains_key(&task.service_id))
     }
 
-    /// Returns the tasks of a service that run on other nodes, which respond.
-    fn elsewhere(&self, service: &ServiceId) -> impl Iterator<Item = &'a Task> {
+    /// Returns the tasks of a forecast's service that run where it expects them, on nodes that respond.
+    fn arrived(&self, forecast: &TaskForecast) -> impl Iterator<Item = &'a Task> {
         let (own, nodes) = (&self.node.id, self.nodes);
         let responds = move |task: &&Task| {
-            let node = task.node.as_ref().filter(|id| *id != own).and_then(|id| nodes.get(id));
+            let node =
+                task.node.as_ref().filter(|id| is_destination(forecast, *id == own)).and_then(|id| nodes.get(id));
             node.is_some_and(|node| node.state == NodeState::Ready)
         };
         let runs = |task: &&Task| task.state == TaskState::Running && task.desired == TaskState::Running;
-        self.moved.iter().filter(move |task| task.service == *service).filter(runs).filter(responds)
+        self.moved.iter().filter(move |task| task.service == forecast.service_id).filter(runs).filter(responds)
     }
 
     /// Returns the tasks that have to run elsewhere and do not, each with the newest task of its slot.
@@ -118,12 +148,17 @@ impl<'a> NodeObservation<'a> {
                 Some(ServiceMode::Replicated(replicas)) => *replicas,
                 _ => u64::MAX,
             };
-            let running: Vec<&Task> = self.elsewhere(&forecast.service_id).collect();
+            let running: Vec<&Task> = self.arrived(forecast).collect();
             !running.iter().any(|task| task.slot == forecast.slot) && (running.len() as u64) < wanted
         };
         let newest = |forecast: &'a TaskForecast| {
             let of_slot = self.moved.iter().filter(|task| {
                 task.service == forecast.service_id && task.slot == forecast.slot && task.id != forecast.task
+            });
+            // What other labels evicted earlier says nothing about these.
+            let of_slot = of_slot.filter(|task| {
+                let is_meant = task.node.as_ref().is_none_or(|id| is_destination(forecast, *id == self.node.id));
+                self.is_drain() || (is_meant && (!task.state.is_over() || task.since >= self.node.written))
             });
             (
                 forecast,
@@ -146,7 +181,7 @@ impl<'a> NodeObservation<'a> {
     /// Returns the ids of the successors that run.
     pub fn up(&self) -> Vec<&'a str> {
         let successor = |forecast: &TaskForecast| {
-            let mut running = self.elsewhere(&forecast.service_id);
+            let mut running = self.arrived(forecast);
             running.find(|task| task.slot == forecast.slot).map(|task| task.id.as_str())
         };
         self.expected().filter_map(successor).collect()

@@ -1,7 +1,9 @@
-//! The step that sets the availability or the role of a node, or removes it.
+//! The step that sets the availability, the role or labels of a node, or removes it.
 
 pub(crate) mod drain_forecast;
 pub mod judge;
+mod label_planning;
+pub(crate) mod labels;
 pub(crate) mod manager_votes;
 pub(crate) mod planning;
 pub(crate) mod task_forecast;
@@ -9,6 +11,7 @@ pub(crate) mod task_forecast;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
+use self::labels::NodeLabels;
 use self::task_forecast::{TaskFate, TaskForecast, at_most};
 use super::{
     Describe, EditedObject, HeldValues, Inverse, SpecChange, Step, StepAction, StepKind, Target, TaskImpact, TaskWords,
@@ -24,18 +27,28 @@ use crate::text::sanitize::{clean, quoted};
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct NodeStep {
     pub node: NodeId,
-    /// The edit of its availability or role; a removal edits the whole node.
-    pub edit: SpecEdit,
-    /// The hash of all other fields of its spec.
+    /// One edit of its availability or role, or one for each label; a removal edits the whole node.
+    pub edits: Vec<SpecEdit>,
+    /// The hash of its spec without availability and role.
     pub rest: UntouchedHash,
-    /// The tasks on a node that is drained, with their predicted fates.
+    /// The tasks that a drain or the labels affect, with their predicted fates.
     pub tasks: Vec<TaskForecast>,
 }
 
 impl NodeStep {
-    /// Returns what is done with the node; `None` for a value that this version does not know.
+    /// Returns what is done with the node; `None` for labels, and for a value that this version does not know.
     pub fn action(&self) -> Option<NodeAction> {
-        NodeAction::of_edit(&self.edit.path, self.edit.after.as_ref().map_or(Some(""), Value::as_str)?)
+        let edit = self.edits.first()?;
+        NodeAction::of_edit(&edit.path, edit.after.as_ref().map_or(Some(""), Value::as_str)?)
+    }
+
+    /// Returns the labels that the step leads to in a direction; `None` if it edits something else.
+    pub(crate) fn labels(&self, direction: Direction) -> Option<NodeLabels> {
+        NodeLabels::of_edits(&self.edits, direction)
+    }
+
+    pub fn edits_labels(&self) -> bool {
+        self.labels(Direction::Forward).is_some()
     }
 
     /// Returns whether the step removes the node from the swarm, which nothing takes back.
@@ -45,8 +58,9 @@ impl NodeStep {
 
     /// Returns what the step sets in a direction; `None` for a removal.
     fn sets(&self, direction: Direction) -> Option<NodeAction> {
-        let value = if direction == Direction::Forward { &self.edit.after } else { &self.edit.before };
-        NodeAction::of_edit(&self.edit.path, value.as_ref()?.as_str()?).filter(|action| *action != NodeAction::Remove)
+        let edit = self.edits.first()?;
+        let value = if direction == Direction::Forward { &edit.after } else { &edit.before };
+        NodeAction::of_edit(&edit.path, value.as_ref()?.as_str()?).filter(|action| *action != NodeAction::Remove)
     }
 }
 
@@ -56,15 +70,18 @@ impl Describe for NodeStep {
     }
 
     fn label(&self, action: StepAction) -> &'static str {
-        self.action().map_or(action.label(), NodeAction::label)
+        self.action().map_or(if self.edits_labels() { "label" } else { action.label() }, NodeAction::label)
     }
 
     fn values(&self, _: &dyn Fn(&str) -> String) -> Values {
-        if self.edit.path == WHOLE_NODE {
-            return Values { from: "in the swarm".to_owned(), to: "removed".to_owned() };
+        if let Some((from, to)) = self.labels(Direction::Back).zip(self.labels(Direction::Forward)) {
+            return Values { from: from.describe(), to: to.describe() };
         }
+        let Some(edit) = self.edits.first().filter(|edit| edit.path != WHOLE_NODE) else {
+            return Values { from: "in the swarm".to_owned(), to: "removed".to_owned() };
+        };
         let text = |value: &Option<Value>| value.as_ref().and_then(Value::as_str).map(clean).unwrap_or_default();
-        Values { from: text(&self.edit.before), to: text(&self.edit.after) }
+        Values { from: text(&edit.before), to: text(&edit.after) }
     }
 
     fn inverse(&self) -> Inverse {
@@ -79,6 +96,9 @@ impl Describe for NodeStep {
                 format!("docker node {} {node}", action.label())
             }
             Some(NodeAction::Remove) => format!("docker node rm {node}"),
+            _ if let Some(labels) = self.labels(Direction::Forward) => {
+                format!("docker node update {} {node}", labels.arguments("--label-add ", "--label-rm "))
+            }
             _ => format!("docker node update --availability {} {node}", quoted(&self.values(&clean).to)),
         }
     }
@@ -88,7 +108,10 @@ impl Describe for NodeStep {
     }
 
     fn effect(&self, step: &Step) -> String {
-        let TaskImpact { restarts, stays, .. } = step.effect;
+        let TaskImpact { restarts, stays, starts, .. } = step.effect;
+        if self.edits_labels() {
+            return format!("{}{restarts} stop, {starts} start", at_most(&self.tasks));
+        }
         let is_drain = self.action() == Some(NodeAction::Drain);
         if is_drain { format!("{}{restarts} stop, {stays} stay", at_most(&self.tasks)) } else { String::new() }
     }
@@ -102,18 +125,21 @@ impl Describe for NodeStep {
     }
 
     fn spec(&self) -> Option<SpecChange<'_>> {
-        Some(SpecChange { edits: std::slice::from_ref(&self.edit), rest: &self.rest })
+        Some(SpecChange { edits: &self.edits, rest: &self.rest })
     }
 
     fn held_by(&self, object: EditedObject<'_>) -> HeldValues {
-        let EditedObject::Node(node) = object else { return HeldValues::default() };
-        let has = |value: &Option<Value>| match self.edit.path.as_str() {
+        let (EditedObject::Node(node), Some(edit)) = (object, self.edits.first()) else { return HeldValues::default() };
+        if let Some((from, to)) = self.labels(Direction::Back).zip(self.labels(Direction::Forward)) {
+            return HeldValues { before: from.are_on(node), after: to.are_on(node) };
+        }
+        let has = |value: &Option<Value>| match edit.path.as_str() {
             AVAILABILITY => value.as_ref().is_some_and(|value| value == node.availability.as_str()),
             NODE_ROLE => value.as_ref().is_some_and(|value| value == node.role.as_str()),
             // A node that exists is at the start of its removal.
             _ => value.is_some(),
         };
-        HeldValues { before: has(&self.edit.before), after: has(&self.edit.after) }
+        HeldValues { before: has(&edit.before), after: has(&edit.after) }
     }
 }
 
@@ -127,7 +153,11 @@ impl Step {
         self.node()?.action()
     }
 
-    /// Returns the tasks on a node that the step drains, with their predicted fates.
+    pub fn labels_node(&self) -> bool {
+        self.node().is_some_and(NodeStep::edits_labels)
+    }
+
+    /// Returns the tasks that leave or reach the step's node, with their predicted fates.
     pub fn forecast(&self) -> &[TaskForecast] {
         self.node().map_or(&[], |node| &node.tasks)
     }

@@ -9,11 +9,12 @@ use super::task_forecast::at_most;
 use crate::history::landings;
 use crate::image::registry::FactQuery;
 use crate::image::short;
+use crate::journal::Direction;
 use crate::plan::finding::{Code, Finding, Severity};
 use crate::plan::planner::Planner;
 use crate::plan::{
-    CandidateNode, NodeAction, NodeStep, OtherInstances, RollbackChoice, Step, StepAction, StepKind, TaskFate,
-    TaskForecast, TaskImpact,
+    CandidateNode, NodeAction, NodeStep, OtherInstances, RollbackChoice, SpecEdit, Step, StepAction, StepKind,
+    TaskFate, TaskForecast, TaskImpact,
 };
 use crate::swarm::id::NodeId;
 use crate::swarm::{
@@ -40,7 +41,7 @@ impl<'a> Planner<'a> {
         self.change_nodes(&targets);
     }
 
-    /// Plans the way back from a change of nodes: each gets the availability and the role that it had before.
+    /// Plans the way back from a change of nodes: each gets the availability, the role and the labels that it had before.
     pub(crate) fn nodes_back(&mut self, to: Option<&RollbackChoice>) {
         let history = self.world.history(self.group);
         let entry = match to {
@@ -67,11 +68,15 @@ impl<'a> Planner<'a> {
                 self.findings.push(finding.hint(REJOIN));
                 continue;
             }
+            if let Some(labels) = step.labels(Direction::Back) {
+                self.label_node(&step.node, &labels);
+                continue;
+            }
             // Of several edits of a node, the first has the value from before the change.
             if !seen.insert(&step.node) {
                 continue;
             }
-            let edit = &step.edit;
+            let Some(edit) = step.edits.first() else { continue };
             let before = edit.before.as_ref().and_then(|value| value.as_str()).unwrap_or_default();
             match (self.world.nodes.get(&step.node), NodeAction::of_edit(&edit.path, before)) {
                 (Some(node), Some(action)) => targets.push((node, action)),
@@ -81,7 +86,7 @@ impl<'a> Planner<'a> {
         self.change_nodes(&targets);
     }
 
-    fn missing_node(&mut self, name: &str) {
+    pub(super) fn missing_node(&mut self, name: &str) {
         let finding = Finding::new(Severity::Error, Code::NodeUnusable, clean(name), "the swarm has no such node");
         self.findings.push(finding.hint("run `pinnace status` to list the nodes"));
     }
@@ -124,7 +129,7 @@ impl<'a> Planner<'a> {
             for task in &mut tasks {
                 self.miss_image(task, node);
             }
-            self.task_findings(node, &tasks);
+            self.task_findings(node, &tasks, "is active");
             let mut step = self.node_step(node, action, before, tasks);
             if action == NodeAction::Drain {
                 self.note_drain(&mut step, node, &leaving);
@@ -137,7 +142,7 @@ impl<'a> Planner<'a> {
     }
 
     /// Corrects the fate of a task whose successor may find no image: its registry has none, and no other node is known to.
-    fn miss_image(&mut self, task: &mut TaskForecast, node: &Node) {
+    pub(super) fn miss_image(&mut self, task: &mut TaskForecast, node: &Node) {
         let Some(service) = self.world.services.get(&task.service_id) else {
             return;
         };
@@ -159,9 +164,18 @@ impl<'a> Planner<'a> {
 
     /// Builds the step of one edit of a node, whose value is `before` until then.
     fn node_step(&self, node: &Node, action: NodeAction, before: &str, tasks: Vec<TaskForecast>) -> Step {
-        let stays = tasks.iter().filter(|task| task.fate == TaskFate::Stays).count() as u64;
-        let effect = TaskImpact { restarts: tasks.len() as u64 - stays, stays, ..TaskImpact::default() };
-        let step = NodeStep { node: node.id.clone(), edit: action.spec_edit(before), rest: node.rest.clone(), tasks };
+        self.edit_step(node, vec![action.spec_edit(before)], tasks)
+    }
+
+    pub(super) fn edit_step(&self, node: &Node, edits: Vec<SpecEdit>, tasks: Vec<TaskForecast>) -> Step {
+        let count = |is_meant: fn(TaskFate) -> bool| tasks.iter().filter(|task| is_meant(task.fate)).count() as u64;
+        let effect = TaskImpact {
+            restarts: count(TaskFate::stops),
+            stays: count(|fate| fate == TaskFate::Stays),
+            starts: count(|fate| fate == TaskFate::Starts),
+            ..TaskImpact::default()
+        };
+        let step = NodeStep { node: node.id.clone(), edits, rest: node.rest.clone(), tasks };
         let step = Step::new(&node.hostname, StepAction::Update, StepKind::Node(step));
         Step { member: self.node_name(node), effect, ..step }
     }
@@ -170,15 +184,15 @@ impl<'a> Planner<'a> {
 // What an operator has to know before a change of a node: warnings about its tasks, and the effects in notes.
 
 impl Planner<'_> {
-    /// Adds the warnings about tasks that a drain does not just move.
-    fn task_findings(&mut self, node: &Node, tasks: &[TaskForecast]) {
+    /// Adds the warnings about tasks that do not just move. `as_before` says what lets the node take them again: `is active`.
+    pub(super) fn task_findings(&mut self, node: &Node, tasks: &[TaskForecast], as_before: &str) {
         for task in tasks {
             let member = if task.member.is_empty() { String::new() } else { format!(" ({})", task.member) };
             let subject = format!("{}{member}", task.service);
             let about = |code, message: String, hint: &str| {
                 Finding::new(Severity::Warning, code, subject.clone(), message).hint(hint).on([node.hostname.clone()])
             };
-            let of_member = self.member_hint(task);
+            let of_member = self.member_hint(task, as_before);
             let is_gone =
                 |id: &str| self.world.services.get(id).is_some_and(|service| self.facts.is_gone(service.image()));
             self.findings.extend(match task.fate {
@@ -190,17 +204,17 @@ impl Planner<'_> {
                     let hint = match task.fate {
                         _ if !of_member.is_empty() => &of_member,
                         TaskFate::Stranded if task.is_last => {
-                            "the service is down until this node is active again, or another one accepts it"
+                            &format!("the service is down until this node {as_before} again, or another one accepts it")
                         }
-                        TaskFate::Stranded => {
-                            "this task stays pending until this node is active again, or another one accepts it"
-                        }
+                        TaskFate::Stranded => &format!(
+                            "this task stays pending until this node {as_before} again, or another one accepts it"
+                        ),
                         _ if is_gone(&task.service_id) => "push its image again, or load it on another node first",
                         _ => "look after it: it may stay pending; or make room on the other nodes first",
                     };
                     Some(about(Code::TaskStranded, task.why.clone(), hint))
                 }
-                TaskFate::Moves | TaskFate::Ends | TaskFate::Stays => None,
+                TaskFate::Moves | TaskFate::Ends | TaskFate::Stays | TaskFate::Starts | TaskFate::MayStart => None,
             });
             if let Some(image) = &task.returns_with {
                 let message = format!("its successor runs the service's present spec, {}", short(image));
@@ -212,7 +226,7 @@ impl Planner<'_> {
     }
 
     /// Returns what the stop of a stranded instance means for its db node; empty for a task of no database.
-    fn member_hint(&self, task: &TaskForecast) -> String {
+    fn member_hint(&self, task: &TaskForecast, as_before: &str) -> String {
         let service = self.world.services.get(&task.service_id);
         let Some((service, others)) = service.zip(task.other_instances) else {
             let Some((service, database)) = service.and_then(|one| Some((one, Database::of(one)?))) else {
@@ -220,7 +234,7 @@ impl Planner<'_> {
             };
             let group = GroupKey::of(service);
             if self.world.survey(&group).is_some_and(|survey| survey.find(&service.id).is_some()) {
-                return "its cluster lacks this member until the node is active again".to_owned();
+                return format!("its cluster lacks this member until the node {as_before} again");
             }
             let mut others = self.world.members(&group).filter(|other| other.id != service.id).filter_map(Database::of);
             let hint = "it seems to be a member of a database: fail over first if it is the primary";
@@ -228,7 +242,7 @@ impl Planner<'_> {
         };
         let member = member_of(service);
         let until = match task.fate {
-            TaskFate::Stranded => "until this node is active again",
+            TaskFate::Stranded => &format!("until this node {as_before} again"),
             _ => "until its task runs again",
         };
         match others {
@@ -393,7 +407,7 @@ fn even(votes: ManagerVotes) -> Option<String> {
 // remove a node that responds, or a manager, unless it is forced; pinnace never forces it. Observed on Docker Engine 28.5.2.
 
 /// The most services or labels that a note names.
-const NAMED: usize = 5;
+pub(super) const NAMED: usize = 5;
 
 /// The way of a removed node's machine back into the swarm.
 pub const REJOIN: &str =
@@ -434,7 +448,7 @@ impl Planner<'_> {
                 let rules = service.constraints.iter().map(|rule| clean(rule)).collect::<Vec<_>>().join(", ");
                 let rules = if rules.is_empty() { "platform".to_owned() } else { rules };
                 let message = format!("no remaining node satisfies its placement ({rules})");
-                let hint = "change its constraint, or give another node the label: `docker node update --label-add`";
+                let hint = "change its constraint, or give another node the label: `pinnace node label`";
                 let subject = clean(&service.name);
                 self.findings.push(about(Severity::Warning, Code::TaskStranded, subject, message, hint.to_owned()));
             }

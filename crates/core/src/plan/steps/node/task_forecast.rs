@@ -14,7 +14,7 @@ use crate::text::sanitize::clean;
 /// The most services that a line names.
 const NAMED: usize = 8;
 
-/// The fate of a task when its node is drained; the order of the variants is by urgency, the most urgent first.
+/// The fate of a task when its node is drained or labelled; the order of the variants is by urgency, the most urgent first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum TaskFate {
@@ -32,6 +32,16 @@ pub enum TaskFate {
     Ends,
     /// A task of a job, which runs on to its end.
     Stays,
+    /// A pending or global task that the node accepts with its new labels; since format version 5.
+    Starts,
+    /// The same, unless other tasks take its place first. Nobody waits for it.
+    MayStart,
+}
+
+impl TaskFate {
+    pub(crate) fn stops(self) -> bool {
+        !matches!(self, Self::Stays | Self::Starts | Self::MayStart)
+    }
 }
 
 /// What runs of a db node when an instance of it stops.
@@ -60,7 +70,7 @@ impl OtherInstances {
 /// A task on a node that is drained, with its predicted fate; since format version 2.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct TaskForecast {
-    /// The engine's id of the task.
+    /// The engine's id of the task; empty for one that is to start.
     pub task: String,
     /// The name of its service.
     pub service: String,
@@ -97,7 +107,7 @@ pub struct TaskForecast {
 /// Returns the words before the number of tasks that stop: of a service that keeps failing, nobody knows whether a task runs at
 /// that moment.
 pub(crate) fn at_most(tasks: &[TaskForecast]) -> &'static str {
-    if tasks.iter().any(|task| task.was_failing && task.fate != TaskFate::Stays) { "up to " } else { "" }
+    if tasks.iter().any(|task| task.was_failing && task.fate.stops()) { "up to " } else { "" }
 }
 
 impl TaskForecast {
@@ -107,9 +117,9 @@ impl TaskForecast {
         [self.member.as_str()].into_iter().chain(warning).collect::<Vec<_>>().join(", ")
     }
 
-    /// Returns whether a successor has to run on another node before the drain is over.
+    /// Returns whether the task, or its successor, has to run in its new place before the step is done.
     pub(crate) fn has_to_move(&self) -> bool {
-        matches!(self.fate, TaskFate::Moves | TaskFate::MayStrand) && !self.was_failing
+        matches!(self.fate, TaskFate::Moves | TaskFate::MayStrand | TaskFate::Starts) && !self.was_failing
     }
 }
 
@@ -140,6 +150,8 @@ impl TaskForecast {
             TaskFate::Moves => ("moves", false),
             TaskFate::Ends => ("ends", false),
             TaskFate::Stays => ("stays", false),
+            TaskFate::Starts => ("starts here", false),
+            TaskFate::MayStart => ("may start here", false),
         }
     }
 

@@ -26,6 +26,7 @@ impl<'a> ChangeView<'a> {
     /// Returns the outcome in a few words, and what to press next.
     fn outcome(&self, state: ChangeState) -> (&'static str, String) {
         let is_of_nodes = self.noun() == "node";
+        let is_of_labels = self.unit_of(0).is_some_and(Step::labels_node);
         let is_removal = self.seen.plan.is_some_and(Plan::is_irreversible);
         let has_rolled_back = self.seen.progress.steps.iter().any(|step| step.state == StepState::RolledBack);
         // A change in several clusters has a way back in each.
@@ -33,6 +34,13 @@ impl<'a> ChangeView<'a> {
         let place = if self.model.all_clusters { format!(" in {cluster}") } else { String::new() };
         let (word, next) = match state {
             ChangeState::Failed if is_of_nodes => ("Failed: no node was changed", "press D for the cause"),
+            ChangeState::RolledBackByUser if is_of_labels => {
+                ("Taken back: the node has its former labels", "press esc to close")
+            }
+            ChangeState::Partial if is_of_labels && !self.is_replaced() => (
+                "Partial: the labels may be set, but not all tasks run as planned",
+                "press R to plan the way back, or D for the cause",
+            ),
             ChangeState::RolledBackByUser if is_of_nodes => {
                 ("Taken back: each node has its former availability and role", "press esc to close")
             }

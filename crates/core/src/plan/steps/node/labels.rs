@@ -1,0 +1,122 @@
+//! Edits of a node's labels: as an operator types them, and as a step holds them.
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+
+use crate::journal::Direction;
+use crate::plan::SpecEdit;
+use crate::swarm::Node;
+use crate::text::sanitize::{clean, quoted};
+
+/// The beginning of the JSON pointer of a label in a node's spec.
+const LABEL: &str = "/Labels/";
+
+/// The most labels that one change edits.
+const MOST: usize = 32;
+
+/// The longest key, and the longest value, in bytes.
+const LONGEST: usize = 255;
+
+/// What some labels of a node should be, by their keys; `None` if it should not have one.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct NodeLabels(BTreeMap<String, Option<String>>);
+
+impl NodeLabels {
+    /// Parses the labels to set, each `KEY=VALUE`, and the keys to remove.
+    ///
+    /// # Errors
+    /// A sentence for the operator, if one is malformed, too long or named twice, or if there are too many.
+    pub fn read<S: AsRef<str>>(set: &[S], removed: &[S]) -> Result<Self, String> {
+        if set.len() + removed.len() > MOST {
+            return Err(format!("one change edits at most {MOST} labels"));
+        }
+        let mut labels = Self::default();
+        for text in set.iter().map(AsRef::as_ref) {
+            let (key, value) = text.split_once('=').ok_or_else(|| format!("`{:.40}` is not KEY=VALUE", clean(text)))?;
+            if key.contains(char::is_whitespace) {
+                return Err(format!("the key `{:.40}` has a blank, so no constraint could name it", clean(key)));
+            }
+            if key.starts_with("node.labels.") || value.starts_with('=') {
+                return Err(format!("`{:.40}` reads like a constraint; a label is KEY=VALUE", clean(text)));
+            }
+            labels.add(key, Some(value))?;
+        }
+        for key in removed.iter().map(AsRef::as_ref) {
+            if key.contains('=') {
+                return Err(format!("a label is removed by its key alone, not by `{:.40}`", clean(key)));
+            }
+            labels.add(key, None)?;
+        }
+        Ok(labels)
+    }
+
+    fn add(&mut self, key: &str, value: Option<&str>) -> Result<(), String> {
+        if key.is_empty() {
+            return Err("a label needs a key".to_owned());
+        }
+        for text in [key].into_iter().chain(value) {
+            if text.len() > LONGEST {
+                return Err(format!("the key and the value of a label have at most {LONGEST} bytes each"));
+            }
+            if clean(text) != text {
+                return Err("a label cannot have control characters".to_owned());
+            }
+        }
+        match self.0.insert(key.to_owned(), value.map(str::to_owned)) {
+            Some(_) => Err(format!("the label `{key}` is named twice")),
+            None => Ok(()),
+        }
+    }
+
+    /// Returns the labels that edits lead to in a direction; `None` unless they are all edits of labels.
+    pub(crate) fn of_edits(edits: &[SpecEdit], direction: Direction) -> Option<Self> {
+        let mut labels = BTreeMap::new();
+        for edit in edits {
+            let key = edit.path.strip_prefix(LABEL)?.replace("~1", "/").replace("~0", "~");
+            let value = if direction == Direction::Forward { &edit.after } else { &edit.before };
+            labels.insert(key, value.as_ref().and_then(Value::as_str).map(str::to_owned));
+        }
+        (!labels.is_empty()).then_some(Self(labels))
+    }
+
+    /// Returns an edit for each label, also if the node has it already.
+    pub(super) fn edits(&self, node: &Node) -> Vec<SpecEdit> {
+        let edit = |(key, value): (&String, &Option<String>)| {
+            let path = format!("{LABEL}{}", key.replace('~', "~0").replace('/', "~1"));
+            SpecEdit::new(&path, node.labels.get(key).cloned().map(Value::from), value.clone().map(Value::from))
+        };
+        self.0.iter().map(edit).collect()
+    }
+
+    pub(super) fn are_on(&self, node: &Node) -> bool {
+        self.0.iter().all(|(key, value)| node.labels.get(key) == value.as_ref())
+    }
+
+    /// Returns a node as it is with these labels.
+    pub(super) fn put_on(&self, node: &Node) -> Node {
+        let mut node = node.clone();
+        node.labels.retain(|key, _| !self.0.contains_key(key));
+        node.labels.extend(self.0.iter().filter_map(|(key, value)| Some((key.clone(), value.clone()?))));
+        node
+    }
+
+    /// Describes them: `disk=ssd, no zone`.
+    pub(crate) fn describe(&self) -> String {
+        let words = self.0.iter().map(|(key, value)| match value {
+            Some(value) => format!("{key}={value}"),
+            None => format!("no {key}"),
+        });
+        clean(&words.collect::<Vec<_>>().join(", "))
+    }
+
+    /// Returns them as arguments of a command, each behind the option that sets or removes a label.
+    pub(crate) fn arguments(&self, set: &str, remove: &str) -> String {
+        let arguments = self.0.iter().map(|(key, value)| match value {
+            Some(value) => format!("{set}{}", quoted(&format!("{key}={value}"))),
+            None => format!("{remove}{}", quoted(key)),
+        });
+        arguments.collect::<Vec<_>>().join(" ")
+    }
+}
