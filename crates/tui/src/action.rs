@@ -59,6 +59,7 @@ actions! {
 
     // The plan.
     Apply, "apply", "apply", "Applies the plan.";
+    EndWatch, "end-watch", "end watch, apply", "Ends the change that this plan waits for, if that is only being watched, and then applies the plan, unless it has something new to say.";
     Acknowledge, "acknowledge", "acknowledge", "Acknowledges the warnings, so that the plan can be applied.";
     AcceptUnverified, "accept-unverified", "use unverified", "Accepts images that no registry confirms: they ran here, or are local.";
     StopFirst, "stop-first", "set stop-first", "Switches start-first services whose tasks could clash, such as databases, to stop-first, or back.";

@@ -8,7 +8,7 @@ use super::event::{ChangeEvent, ChangeEventKind, StepPhase, TaskLine};
 use super::question::{Concern, OpenQuestion, OperatorCommand, Question};
 use super::wait::Wait;
 use crate::journal::{ChangeSlot, ChangeState, Direction, StepState};
-use crate::plan::{NoWayBack, Plan, Step};
+use crate::plan::{NoWayBack, Plan, PlannedGate, Step};
 use crate::swarm::has_started;
 use crate::text::problem::Problem;
 use crate::time::Time;
@@ -164,6 +164,25 @@ impl Progress {
 
     fn is_done(&self, step: usize) -> bool {
         self.state(step) == StepState::Done
+    }
+
+    /// Returns whether all is posted and up, no gate has anything left to decide, and only time has to pass.
+    pub fn is_only_watched(&self, plan: &Plan) -> bool {
+        let is_watched = |(at, planned): (usize, &Step)| {
+            let Some(step) = self.steps.get(at).filter(|step| step.state == StepState::Updating) else { return false };
+            let settles = step.wait.is_none() && matches!(step.phases.last(), Some((StepPhase::Settle, _)));
+            // A probe is asked after the monitor period, and is a wait until it has passed.
+            let has_passed = |gate: &PlannedGate| {
+                matches!((gate, settles), (PlannedGate::Pull(_), _) | (PlannedGate::Probe(_), true))
+            };
+            (settles || step.wait == Some(Wait::MonitorPeriod))
+                && planned.service().is_some()
+                && planned.via().is_none()
+                && planned.gates.iter().all(has_passed)
+        };
+        let mut open = plan.active().filter(|(at, _)| !self.is_done(*at)).peekable();
+        let is_calm = self.asking.is_none() && self.order.is_none() && !self.going_back && self.ended.is_none();
+        is_calm && open.peek().is_some() && open.all(is_watched)
     }
 
     /// Returns whether a step that is not done has gone too far for an automatic rollback.
@@ -359,7 +378,7 @@ impl Progress {
             }
             OperatorCommand::KeepAsIs => self.halt = None,
             OperatorCommand::Detach if asked.is_some() => self.left_open = asked,
-            OperatorCommand::Stop | OperatorCommand::Detach => {}
+            OperatorCommand::Stop | OperatorCommand::Detach | OperatorCommand::EndWatch => {}
         }
     }
 }

@@ -122,6 +122,8 @@ pub enum OperatorCommand {
     KeepAsIs,
     /// Releases the change unfinished, so that any manager can resume it.
     Detach,
+    /// Ends a change that is only being watched, as done. It is in no event, which an older program could not read.
+    EndWatch,
 }
 
 impl OperatorCommand {
@@ -139,6 +141,7 @@ impl OperatorCommand {
             Self::RollBack => "roll back",
             Self::KeepAsIs => "keep as is",
             Self::Detach => "detach",
+            Self::EndWatch => "end the watch",
         }
     }
 }

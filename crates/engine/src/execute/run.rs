@@ -61,8 +61,8 @@ pub(crate) struct ChangeRun {
     pub(super) policies: Vec<TemporaryPolicy>,
     /// Set if the operator of a takeover accepts what it costs.
     pub(super) is_acknowledged: bool,
-    /// Set once an operator has ordered to keep everything as it is.
-    pub(super) is_kept_by_order: bool,
+    /// The orders that came from an operator or a signal, and not from the executor itself.
+    pub(super) obeyed: BTreeSet<OperatorCommand>,
     pub(super) told: BTreeSet<Told>,
     /// Set once nobody will answer a question any more.
     pub(super) is_unattended: bool,
@@ -91,7 +91,7 @@ impl ChangeRun {
             doubt: None,
             policies: Vec::new(),
             is_acknowledged: false,
-            is_kept_by_order: false,
+            obeyed: BTreeSet::new(),
             told: BTreeSet::new(),
             is_unattended: false,
             pressed: Vec::new(),
@@ -104,10 +104,12 @@ impl ChangeRun {
     pub(super) fn obey(&mut self, order: SentCommand) {
         let by = order.signal.map_or_else(|| clean(&self.options.by), str::to_owned);
         self.is_unattended |= order.is_last;
-        self.is_kept_by_order |= order.command == OperatorCommand::KeepAsIs;
+        self.obeyed.insert(order.command);
         let (at, order) = (self.cluster.docker.clock().now(), order.command);
         self.pressed.push(OperatorCommandEntry { at, order: order.label().to_owned(), by });
-        self.emit(ChangeEventKind::Ordered { order });
+        if order != OperatorCommand::EndWatch {
+            self.emit(ChangeEventKind::Ordered { order });
+        }
     }
 
     /// Applies an event to the progress, and sends it.

@@ -24,6 +24,25 @@ pub(super) fn begin(state: &mut State, what: ActionToConfirm, effects: &mut Vec<
     }
 }
 
+/// Applies the plan for which a watch was ended, once it is its turn. Whoever has looked elsewhere since applies it by hand.
+pub(super) fn follow_ended_watch(state: &mut State, effects: &mut Vec<Effect>) {
+    let mut is_shown = state.modal.is_none();
+    let mut turn = None;
+    for screen in state.screens.iter_mut().rev() {
+        match screen {
+            OpenScreen::Plan(plan) if is_shown => turn = plan.take_turn(&state.model),
+            OpenScreen::Plan(plan) => plan.follows = None,
+            _ => {}
+        }
+        is_shown = false;
+    }
+    match turn {
+        Some(Ok(())) => begin(state, ActionToConfirm::Apply, effects),
+        Some(Err(why)) => state.model.say(Severity::Warning, format!("not applied yet: {why}"), ""),
+        None => {}
+    }
+}
+
 /// Asks the question of the top screen; acts at once if it has none.
 fn ask(state: &mut State, what: ActionToConfirm, is_first_question: bool, effects: &mut Vec<Effect>) {
     let question = match (state.screens.last(), what) {

@@ -213,7 +213,9 @@ fn resolve_on_screen(state: &State, selection: &Selection<'_>, action: Action) -
         Action::Tour | Action::Forward => Ok(Intent::Console(action)),
         Action::ClearFilter if !state.screens.is_empty() && !is_narrowed(state) => Ok(Intent::Console(Action::Back)),
         _ => match state.top().resolve(&state.model, selection, action)? {
-            Intent::Confirm(ActionToConfirm::Apply) if reading_time::ends_at(state).is_some() => {
+            Intent::Confirm(ActionToConfirm::Apply) | Intent::Local(Action::EndWatch)
+                if reading_time::ends_at(state).is_some() =>
+            {
                 Err(Unavailable::ShownJustNow)
             }
             intent => Ok(intent),

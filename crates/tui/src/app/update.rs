@@ -172,6 +172,7 @@ fn catch_up(state: &mut State) -> Vec<Effect> {
         let news = News { knowledge: due.knowledge, image: due.image, is_on_top: at + 1 == count };
         screen.get_mut().follow_up(&mut state.model, news, &mut effects);
     }
+    super::confirmation::follow_ended_watch(state, &mut effects);
     state.refocus();
     if let Some(Dialog::Images(picker)) = &mut state.modal {
         picker.follow_up(&state.model, due.knowledge);

@@ -16,7 +16,7 @@ use crate::wrap::{width, wrapped};
 const PURPOSES: [(&str, &[Action]); 8] = {
     [
         ("CHANGE", &[
-            Action::Apply, Action::Acknowledge, Action::AcceptUnverified, Action::Override, Action::ContinuePastFailure, Action::Rollback, Action::ResumeKeep,
+            Action::Apply, Action::EndWatch, Action::Acknowledge, Action::AcceptUnverified, Action::Override, Action::ContinuePastFailure, Action::Rollback, Action::ResumeKeep,
             Action::Stop, Action::Candidates, Action::PickImage, Action::Pins, Action::Edit, Action::Plan, Action::Revert, Action::ToPin, Action::AcceptDrift,
             Action::MakePermanent, Action::Redeploy, Action::ScaleUp, Action::ScaleDown, Action::SetReplicas, Action::NodeActions,
         ]),

@@ -2,6 +2,7 @@
 
 mod canary;
 mod console;
+mod ended_watch;
 mod leftover_holds;
 mod probes;
 mod pulls;

@@ -1,10 +1,11 @@
 //! What changes and recorded deploys show.
 
 use super::{Clues, ProvenRun};
+use crate::change::OperatorCommand;
 use crate::history::revision::Revision;
 use crate::history::service_steps::{CandidateSource, unit_of};
 use crate::image::same;
-use crate::journal::{ChangeState, StepState};
+use crate::journal::{ChangeEntry, ChangeState, StepState};
 use crate::plan::finding::Code;
 use crate::plan::{ImageRecord, PlacedImageStep, Replaced, RewriteEnd, Step};
 use crate::swarm::world::World;
@@ -76,11 +77,16 @@ impl Clues<'_> {
                         && service.compared.as_ref().is_some_and(|specs| specs.previous_rest == step.rest)
                 }
             };
-            if brought_it && state == StepState::Done {
+            if brought_it && state == StepState::Done && was_watched(entry) {
                 return self.runs.push(ProvenRun::seen(entry.slot.created));
             }
         }
     }
+}
+
+/// A step is also done if an operator ended its watch, and proves nothing then.
+fn was_watched(entry: &ChangeEntry) -> bool {
+    entry.slot.labels.orders().iter().all(|one| one.order != OperatorCommand::EndWatch.label())
 }
 
 /// Returns the steps of changes that replaced this image in a service, with the start of the change. They say how it ran then.
@@ -141,7 +147,7 @@ fn journal_says(
             state => state,
         };
         match (entry.step_state(at), change) {
-            (StepState::Done, _) if tasks > 0 => return Some((JournalVerdict::Ran, began)),
+            (StepState::Done, _) if tasks > 0 && was_watched(entry) => return Some((JournalVerdict::Ran, began)),
             _ if plan.finds(Code::OtherEdit, &service.name) || entry.slot.labels.is_refused(at) => {}
             // Of a change that the operator took back or left in part, a step can have failed on its way back.
             (StepState::Failed | StepState::RolledBack, ChangeState::Failed) if is_culprit => {

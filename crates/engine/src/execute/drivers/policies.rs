@@ -60,7 +60,7 @@ impl ChangeRun {
                 });
                 continue;
             }
-            let is_answered = self.is_kept_by_order
+            let is_answered = self.obeyed.contains(&OperatorCommand::KeepAsIs)
                 || self.progress.passed.contains(&at)
                 || (has_hold && state == StepState::Superseded);
             if !is_answered && let Some(harm) = self.harm_of_restoring(at, &step).await? {

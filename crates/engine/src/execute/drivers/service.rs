@@ -11,7 +11,8 @@ use crate::cluster::Cluster;
 use crate::docker::{Docker, DockerError, ServiceRevision, SpecEditState, UpdateCredentials};
 use crate::execute::run::{ChangeRun, Told, Turn};
 use pinnace_core::change::{
-    AssignedNode, EditedFieldsState, ImageLookups, ReplicaChange, ServiceObservation, TaskLine, Verdict, cause, meddled,
+    AssignedNode, EditedFieldsState, ImageLookups, OperatorCommand, ReplicaChange, ServiceObservation, TaskLine,
+    Verdict, Wait, cause, meddled,
 };
 use pinnace_core::image::ImageRef;
 use pinnace_core::image::registry::{Fact, LookupError, ResolvedImage};
@@ -266,6 +267,15 @@ impl ServiceMemory {
         seen: &Reading,
         verdict: Verdict,
     ) -> Option<WatchEnd> {
+        if run.obeyed.contains(&OperatorCommand::EndWatch)
+            && matches!(verdict, Verdict::Converged | Verdict::Pending(Wait::MonitorPeriod))
+            && run.progress.is_only_watched(&run.record.plan)
+        {
+            // The line about what was checked names this time.
+            watch.settle = Duration::from_secs(seen.now.saturating_sub(watch.up.since).as_secs());
+            watch.note(run, "the watch was ended early: it is not known whether its tasks stay up".to_owned());
+            return Some(WatchEnd::Converged);
+        }
         match verdict {
             Verdict::Converged => {
                 watch.moves_on(run, None, seen.now);

@@ -300,6 +300,7 @@ fn place(state: &State, selection: &Selection<'_>, key: FooterKey, has_target: b
         Action::Copy if !key.possible && state.modal.is_some() => {}
         // Hidden while not possible, because few plans and services need these keys.
         Action::AcceptUnverified
+        | Action::EndWatch
         | Action::StopFirst
         | Action::Override
         | Action::WholeDeploy

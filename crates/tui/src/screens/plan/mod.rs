@@ -4,6 +4,7 @@ mod groups;
 mod parts;
 pub(crate) mod readiness;
 mod view;
+mod waiting;
 
 use crate::widgets::unit_details::effects;
 use std::collections::BTreeSet;
@@ -75,6 +76,7 @@ pub struct PlanState {
     pub second: BTreeSet<FactQuery>,
     /// The plans of the same action for other groups.
     pub others: OtherGroups,
+    pub(crate) follows: Option<waiting::EndedWatch>,
 }
 
 /// The state of an acknowledgement by the operator.
@@ -119,6 +121,7 @@ impl PlanState {
             unfolded: BTreeSet::new(),
             second: BTreeSet::new(),
             others: OtherGroups::default(),
+            follows: None,
         };
         state.completed();
         state
@@ -177,7 +180,13 @@ impl PlanState {
     /// Plans again on the operator's request; keeps the options, the reason and the cursor.
     pub fn again(&mut self, one: &ClusterState, now: Time) {
         let (options, why) = (self.options.clone(), std::mem::take(&mut self.why));
-        *self = Self { at: self.at, part: self.part, why, ..Self::new(self.cluster, self.goal.clone(), one, now) };
+        *self = Self {
+            at: self.at,
+            part: self.part,
+            why,
+            follows: self.follows.take(),
+            ..Self::new(self.cluster, self.goal.clone(), one, now)
+        };
         if options != self.options {
             self.options = options;
             self.choose(one, now);
@@ -309,6 +318,7 @@ pub(crate) fn forget_old(goal: &Goal, one: &mut ClusterState, now: Time) {
 /// The actions that only this screen has, without cursor movement.
 pub(crate) const ACTIONS: &[Action] = &[
     Action::Apply,
+    Action::EndWatch,
     Action::Copy,
     Action::Details,
     Action::Acknowledge,
@@ -337,7 +347,7 @@ pub(crate) const ACTIONS: &[Action] = &[
 ];
 
 /// The keys that lead out of a plan that changes nothing.
-const WAYS_OUT: &[Action] = &[Action::Rollback, Action::Candidates, Action::PickImage];
+const WAYS_OUT: &[Action] = &[Action::EndWatch, Action::Rollback, Action::Candidates, Action::PickImage];
 
 /// The keys that stay in front of the one that chooses a part.
 const DECISIONS: &[Action] = &[Action::Apply, Action::Acknowledge];
@@ -419,6 +429,7 @@ impl Screen for PlanState {
                 copy(model, &text, effects);
             }
             Action::Details => return ActionOutcome::show(details(model, self)),
+            Action::EndWatch => self.end_watch(model, effects),
             Action::Acknowledge => acknowledge(model, self),
             // What is decided here is decided for all groups on the screen.
             Action::AcceptUnverified => {
@@ -497,6 +508,7 @@ impl Screen for PlanState {
             (Action::Apply | Action::Acknowledge, false) if is_idle() => FooterPlace::Hidden,
             (Action::ToggleFold, true) if self.chosen_part().is_some() => FooterPlace::Leading(DECISIONS),
             (Action::MarkAll, true) => FooterPlace::Leading(&[Action::Apply, Action::Acknowledge, Action::ToggleFold]),
+            (Action::EndWatch, true) => FooterPlace::Leading(&[]),
             (Action::MarkAll, false) => FooterPlace::Hidden,
             // With one task to replace, it changes nothing.
             (Action::AllAtOnce, true) if !self.options.rollback.all_at_once && !self.each().any(replaces_several) => {

@@ -109,6 +109,7 @@ pub(crate) fn check_action(model: &Model, screen: &PlanState, action: Action) ->
         Action::WholeDeploy | Action::AllAtOnce | Action::Values | Action::ToggleFold | Action::MarkAll => {
             parts::check(model, screen, action)
         }
+        Action::EndWatch => screen.watched_change(model).map(drop),
         Action::Via => check_via(model, screen),
         Action::Newest if !matches!(screen.goal, Goal::Redeploy { .. }) => Err(Unavailable::NoRedeploy),
         Action::SavePlan if model.guard(screen.cluster).read_only().is_some() => Err(Unavailable::ReadOnly),

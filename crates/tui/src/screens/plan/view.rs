@@ -267,7 +267,7 @@ impl<'a> PlanView<'a> {
         if !is_tight {
             paragraph(lines);
         }
-        for remark in plan.remarks() {
+        for remark in self.screen.in_its_turn().remarks() {
             lines.extend(wrapped_lines(self.theme, self.room, 4, remark_role(&remark), &remark.text));
         }
         findings(&|finding| finding.severity == Severity::Info, lines);
@@ -281,8 +281,9 @@ impl<'a> PlanView<'a> {
     fn steps(&self, lines: &mut Vec<Line<'static>>, items: &mut [Range<usize>]) {
         let plan = &self.screen.shown.plan;
         let mut row = 0;
+        let in_its_turn = self.screen.in_its_turn();
         for (at, step) in plan.steps.iter().enumerate() {
-            for line in plan.prelude(at) {
+            for line in in_its_turn.prelude(at) {
                 self.text(StyleRole::Accent, &line.replace('→', symbols::arrow(ascii(self.model))), lines);
             }
             let (from, parts) = (lines.len(), step.parts().len());

@@ -29,6 +29,15 @@ impl PlanView<'_> {
         pen.gap(1);
         if let Some(name) = self.silent_cluster() {
             pen.put(StyleRole::Waiting, &format!("cluster {name} does not answer; nothing can be applied now"));
+        } else if self.screen.follows.is_some() {
+            pen.put(StyleRole::Waiting, "ending the watch; this plan follows …");
+        } else if self.screen.watched_change(self.model).is_ok()
+            && let Some(key) = self.model.config.keymap.keys_for(KeyContext::Plan, Action::EndWatch)
+        {
+            pen.put(
+                StyleRole::Hint,
+                &format!("the change before it is only being watched: {key} ends that, and applies this"),
+            );
         } else if let Freshness::Stale(_) = self.worst().fresh {
             pen.put(StyleRole::Hint, "press ctrl-r to plan again; a stale plan cannot be applied");
         } else if has_others {
