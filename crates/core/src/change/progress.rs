@@ -171,7 +171,7 @@ impl Progress {
         let is_watched = |(at, planned): (usize, &Step)| {
             let Some(step) = self.steps.get(at).filter(|step| step.state == StepState::Updating) else { return false };
             let settles = step.wait.is_none() && matches!(step.phases.last(), Some((StepPhase::Settle, _)));
-            // A probe is asked after the monitor period, and is a wait until it has passed.
+            // A probe has its last word after the monitor period, and is a wait until it has passed.
             let has_passed = |gate: &PlannedGate| {
                 matches!((gate, settles), (PlannedGate::Pull(_), _) | (PlannedGate::Probe(_), true))
             };

@@ -5,8 +5,8 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use super::{NodeAction, NodeLabels};
 use super::proposal::Proposal;
+use super::{NodeAction, NodeLabels};
 use crate::history::is_revision_id;
 use crate::journal::GroupHistory;
 use crate::pins::PinScope;

@@ -58,6 +58,11 @@ pub struct Task {
 }
 
 impl Task {
+    /// Returns whether the engine rejected it because its node stopped satisfying its constraints.
+    pub(crate) fn was_evicted(&self) -> bool {
+        self.state == TaskState::Rejected && self.error.contains("no longer meets constraints")
+    }
+
     /// How long the engine waits for the stop of a task before it starts the next one (61 s on 28.5). Its rollback waits that long
     /// for a task that has no node; an update ends such a task at once, because it raises the version of the spec.
     pub(crate) const AWAITED_STOP: Duration = Duration::from_secs(60);

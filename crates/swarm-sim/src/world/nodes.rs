@@ -220,11 +220,13 @@ impl World {
     /// Rejects a task whose node no longer meets its constraints (the constraint enforcer).
     fn enforce(&mut self, node: &Node, id: &Id) {
         let Some(task) = self.tasks.get(id) else { return };
+        // A task that outlived an edit of the constraints is held to the new ones.
+        let constraints = self.services.get(&task.service).map_or(&task.spec.constraints, |one| &one.spec.constraints);
         let bad = task.desired <= TaskState::Running
             && task.state >= TaskState::Assigned
             && node.availability == "active"
             && node.state == NodeState::Ready
-            && !Self::meets(node, &task.spec.constraints);
+            && !Self::meets(node, constraints);
         if bad {
             let err = "assigned node no longer meets constraints";
             self.set_state(id, TaskState::Rejected, "task rejected by constraint enforcer", err);

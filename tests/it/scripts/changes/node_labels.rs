@@ -136,7 +136,7 @@ async fn killed_at_every_write() {
             let kill = move |call: &Call, when| if call.nth == Some(nth) && when == at { Act::Kill } else { Act::Pass };
             assert_eq!(swarm.behind("node-1", kill).run(&SWAP).await.code, None);
             let second = swarm.at("node-3");
-            let change = second.run(&["history", "--json"]).await.json()["changes"][0].take();
+            let change = second.run(&["history", "--json"]).await.json()["changes"][0].clone();
             let mut is_set = change["outcome"] == "done";
             if change["outcome"] == "running" {
                 let order = if goes_on { "--continue" } else { "--roll-back" };

@@ -107,7 +107,7 @@ fn has_run(task: &Task) -> bool {
     match task.state {
         TaskState::Running | TaskState::Complete => true,
         // The engine rejects a running task when its node loses a label.
-        TaskState::Rejected => task.error.contains("no longer meets constraints"),
+        TaskState::Rejected => task.was_evicted(),
         TaskState::Failed => !task.error.contains("starting container failed"),
         _ => task.state.is_over() && (task.exit_code.is_some() || task.container.is_some()),
     }

@@ -128,7 +128,8 @@ fn arrivals(world: &World, node: &Node, labelled: &Node) -> Vec<TaskForecast> {
             why: why.to_owned(),
             returns_with: None,
             is_last: false,
-            was_failing: keeps_failing(world, service),
+            was_failing: keeps_failing(world, service)
+                && world.tasks(&service.id).iter().any(|task| task.failed() && !task.was_evicted()),
             member: String::new(),
             other_instances: None,
             leaves: Vec::new(),
