@@ -51,6 +51,7 @@ pub struct EffectRunner {
     files: Option<JoinHandle<()>>,
     pub(super) values: ScreenValues,
     reading_values: Option<JoinHandle<()>>,
+    proposing: Option<JoinHandle<()>>,
     keeping: mpsc::UnboundedSender<DraftOrder>,
     keeper: JoinHandle<()>,
 }
@@ -79,6 +80,7 @@ impl EffectRunner {
             files: None,
             values: ScreenValues::default(),
             reading_values: None,
+            proposing: None,
             keeping,
             keeper,
         }
@@ -132,6 +134,25 @@ impl EffectRunner {
                 self.reading_values = Some(self.handle.spawn(async move {
                     let result = values.read(&docker, &step).await;
                     inbox.send(Msg::ValuesRead { service: step.service, result });
+                }));
+            }
+            Effect::ReadVariables { cluster, service, with_values } => {
+                stop(&mut self.reading_values);
+                let Some(docker) = self.docker(cluster) else { return };
+                let values = self.values.clone();
+                self.reading_values = Some(self.handle.spawn(async move {
+                    let result = values.read_variables(&docker, &service, with_values).await;
+                    inbox.send(Msg::VariablesRead { service, result });
+                }));
+            }
+            Effect::ProposeHotfix { cluster, service, hotfix } => {
+                // The answer to an edit that was cancelled must not pass for that of this one.
+                stop(&mut self.proposing);
+                let Some(docker) = self.docker(cluster) else { return };
+                self.proposing = Some(self.handle.spawn(async move {
+                    let proposed = docker.propose_hotfix(&service, &[hotfix]).await;
+                    let result = proposed.map(Arc::new).map_err(|fault| fault.to_string());
+                    inbox.send(Msg::HotfixProposed { service, result });
                 }));
             }
             Effect::StopLogs => stop(&mut self.logs),

@@ -2,7 +2,7 @@
 //!
 //! The format is asciicast v2 (<https://docs.asciinema.org/manual/asciicast/v2/>): a line of JSON for each frame. Only what is
 //! drawn is recorded: no keys, no copied texts, no title. A typed password is masked on the screen, so no frame has it. The
-//! values of a rollback's parts are drawn on the terminal alone.
+//! values of variables and of a rollback's parts are drawn on the terminal alone.
 //!
 //! Frames rather than messages keep it small, and a colleague can play it without this version of pinnace.
 

@@ -1,9 +1,10 @@
-//! The values of a rollback's parts, on their way from the engine to the terminal. They go past the messages and the state.
+//! The values of variables and parts, on their way from the engine to the terminal. They go past the messages and the state.
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use pinnace_core::plan::ImageStep;
-use pinnace_engine::docker::{Docker, PartValues};
+use pinnace_core::plan::{HotfixTargets, ImageStep};
+use pinnace_core::swarm::id::ServiceId;
+use pinnace_engine::docker::{Docker, PartValues, ServiceVariables};
 use pinnace_tui::dialogs::part_values::ShownValues;
 
 /// The values that were read last; all clones share them.
@@ -23,6 +24,22 @@ impl ScreenValues {
         };
         *self.lock() = values.into_iter().map(shown).collect();
         Ok(())
+    }
+
+    /// Reads the limits and variables of a service, and keeps their values only if they are asked for.
+    pub(super) async fn read_variables(
+        &self,
+        docker: &Docker,
+        service: &ServiceId,
+        with_values: bool,
+    ) -> Result<HotfixTargets, String> {
+        let ServiceVariables { targets, values } =
+            docker.variables(service).await.map_err(|fault| fault.to_string())?;
+        if with_values {
+            let shown = |(key, value)| ShownValues { service: service.clone(), key, now: Some(value), earlier: None };
+            *self.lock() = values.into_iter().map(shown).collect();
+        }
+        Ok(targets)
     }
 
     pub(super) fn lock(&self) -> MutexGuard<'_, Vec<ShownValues>> {

@@ -132,7 +132,7 @@ impl ConsoleTerminal {
         }
         let values = self.values.clone();
         // They are kept only as long as they are shown.
-        if !matches!(state.modal, Some(Dialog::Values(_))) {
+        if !state.modal.as_ref().is_some_and(Dialog::shows_values) {
             values.lock().clear();
         }
         self.draw_frame(size, |frame| {

@@ -39,6 +39,9 @@ actions! {
     ScaleUp, "scale-up", "scale up", "Opens the plan that adds a replica to this service, or starts it again with its last number; in that plan, adds one more.";
     ScaleDown, "scale-down", "scale down", "Opens the plan that removes a replica from this service, or stops it; in that plan, removes one more.";
     SetReplicas, "set-replicas", "replicas", "Plans the number of replicas that you type for this service; 0 stops it.";
+    Variables, "variables", "variables, limits", "Shows the memory and CPU limits and the environment variables of this service; an edit of one opens the plan of that hotfix.";
+    AddVariable, "add-variable", "add a variable", "Plans the variable that you type as NAME=VALUE.";
+    Unset, "unset", "remove", "Plans the removal of the selected variable or limit.";
     NodeActions, "node-actions", "drain, pause …", "Lists what can be done with this node: drain, pause, activate, label, promote, demote or remove it; the picked action opens its plan.";
     Outdated, "outdated", "outdated", "Lists the services that have a newer build or version, and plans their updates.";
     Open, "open", "open", "Opens the selected row, or confirms the choice.";
@@ -66,7 +69,7 @@ actions! {
     Override, "override", "override", "Allows an error that rests on a guess from names, or a risk to a database, or takes that back; the reason of the change records it.";
     WholeDeploy, "whole-deploy", "whole deploy", "Adds the healthy services that were deployed with the failing ones to this rollback, or leaves them out again.";
     AllAtOnce, "all-at-once", "all at once", "Switches between replacing all bad tasks of a service together, never those of a database, and its rollback policy.";
-    Values, "values", "values", "Shows the values of the parts of this rollback, read from the engine now; they are never recorded or copied.";
+    Values, "values", "values", "Shows the values of these variables, or of the parts of this rollback, read from the engine now; they are never recorded or copied.";
     StepMode, "step-mode", "pause after each", "Switches between pauses after each service and no pauses.";
     MoveUnitDown, "move-unit-down", "move down", "Moves this service after the next one.";
     MoveUnitUp, "move-unit-up", "move up", "Moves this service before the previous one.";
@@ -175,6 +178,7 @@ named! {
         Outdated, "outdated", "The services that have a newer build or version.";
         Logs, "logs", "The logs of a task, a service or a group.";
         Image, "image", "The details of an image.";
+        Variables, "variables", "The limits and variables of a service.";
         Messages, "messages", "The messages of this session.";
         Help, "help", "The keys that work here.";
         Ask, "ask", "A question that waits for an answer.";

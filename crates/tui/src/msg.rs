@@ -8,7 +8,7 @@ use pinnace_core::change::{ChangeEvent, ExecutionPolicy, OperatorCommand};
 use pinnace_core::history::recording::Recording;
 use pinnace_core::image::Digest;
 use pinnace_core::image::registry::{FactQuery, FactUpdate, ImageFilesState, ImageInfo};
-use pinnace_core::plan::ImageStep;
+use pinnace_core::plan::{Hotfix, HotfixTargets, ImageStep, Proposal};
 use pinnace_core::swarm::GroupKey;
 use pinnace_core::swarm::id::{ChangeId, NodeId, ServiceId};
 use pinnace_core::swarm::logs::{LogEntry, LogNews};
@@ -99,6 +99,10 @@ pub enum Msg {
     },
     /// The end of reading the values of a service's parts, with the reason if it failed. The values are in no message.
     ValuesRead { service: ServiceId, result: Result<(), String> },
+    /// The limits of a service and the names of its variables, or why they cannot be read.
+    VariablesRead { service: ServiceId, result: Result<HotfixTargets, String> },
+    /// What a hotfix makes of a service, or why that is not known.
+    HotfixProposed { service: ServiceId, result: Result<Arc<Proposal>, String> },
     /// Files of an image, complete or after some more of its layers.
     Files {
         cluster: ClusterId,
@@ -210,6 +214,10 @@ pub enum Effect {
     },
     /// Reads the values of the parts of a step, for the terminal alone; answered by [`Msg::ValuesRead`].
     ReadValues { cluster: ClusterId, step: Box<ImageStep> },
+    /// Reads the limits and variables of a service, the values for the terminal alone; answered by [`Msg::VariablesRead`].
+    ReadVariables { cluster: ClusterId, service: ServiceId, with_values: bool },
+    /// Hands a hotfix to the engine's client, which writes nothing yet; answered by [`Msg::HotfixProposed`].
+    ProposeHotfix { cluster: ClusterId, service: ServiceId, hotfix: Hotfix },
     /// Saves lines of a log to a file; answered by a notice.
     SaveLog {
         /// The name of the file, without its extension.

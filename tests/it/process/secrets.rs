@@ -291,7 +291,7 @@ fn console(seen: &mut Seen, simulated: &Simulated, home: &Path) {
 }
 
 #[test]
-fn the_values_of_a_rollback_reach_the_terminal_and_nothing_else() {
+fn the_values_of_a_hotfix_and_a_rollback_reach_the_terminal_and_nothing_else() {
     let simulated = Simulated::start();
     let engine = Engine::new(&simulated.socket());
     let (earlier, now) = (PLANTED[3].1, PLANTED[2].1);
@@ -319,6 +319,12 @@ fn the_values_of_a_rollback_reach_the_terminal_and_nothing_else() {
     };
     at(&mut terminal, "", "shop");
     at(&mut terminal, "/shop_a\rggG", "1 shown");
+    at(&mut terminal, "e", "(hidden)");
+    assert_eq!(found(&terminal.text()), None);
+    at(&mut terminal, "v", now);
+    at(&mut terminal, &format!("aTYPED={earlier}"), earlier);
+    at(&mut terminal, "\r", "TYPED added");
+    at(&mut terminal, "q", "1 shown");
     at(&mut terminal, "B", "rev-");
     at(&mut terminal, "j\r", "up to date");
     at(&mut terminal, "v", now);

@@ -23,6 +23,14 @@ pub enum Hotfix {
     LimitCpu(u64),
 }
 
+/// What hotfixes can edit in a service: the names of its variables, and its limits in their units.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct HotfixTargets {
+    pub variables: Vec<String>,
+    pub memory: u64,
+    pub cpu: u64,
+}
+
 impl Hotfix {
     /// Reads `NAME=VALUE`.
     pub fn variable(text: &str) -> Result<Self, String> {

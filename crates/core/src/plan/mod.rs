@@ -41,7 +41,7 @@ pub use edits::{SpecEdit, edits};
 pub use ended_hold::EndedHold;
 pub use freshness::moved;
 pub use goal::{DriftResolution, Goal, RedeployImage, ReplicaTarget, RollbackChoice, Scope};
-pub use hotfix::Hotfix;
+pub use hotfix::{Hotfix, HotfixTargets};
 pub use model::{Acceptance, PlacedImageStep, Plan, PlanKind, identity};
 pub use options::{
     CareOptions, CredentialPolicy, PartChoice, PlanOptions, RollbackOptions, UpdateOrderOption, Via,

@@ -42,6 +42,7 @@ mod task_build;
 mod task_health;
 mod task_postmortem;
 mod tls;
+mod variables;
 
 pub use client::Docker;
 pub(crate) use configs::ConfigObject;
@@ -61,6 +62,7 @@ pub use rollback_pace::PacedUpdate;
 pub(crate) use service_lists::{KnownServices, ServiceList};
 pub use service_update::{ServiceRevision, SpecEditState, UpdateCredentials};
 pub(crate) use tls::CertificatePaths;
+pub use variables::ServiceVariables;
 
 use std::hash::{BuildHasher as _, BuildHasherDefault, DefaultHasher, Hash};
 

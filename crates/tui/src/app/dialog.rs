@@ -1,7 +1,10 @@
 //! The open dialog: opening it, its actions, typing into it, and drawing it.
 
+use std::sync::Arc;
+
 use pinnace_core::plan::finding::Severity;
-use pinnace_core::plan::{Goal, NodeLabels, ReplicaTarget};
+use pinnace_core::plan::{Goal, NodeLabels, Proposal, ReplicaTarget};
+use pinnace_core::swarm::id::ServiceId;
 use ratatui::Frame;
 use ratatui::layout::Rect;
 
@@ -16,7 +19,7 @@ use crate::dialogs::help::Help;
 use crate::dialogs::palette::view;
 use crate::dialogs::picker::{self, PickerChoice, PickerState};
 use crate::dialogs::texts::{self, ask, text};
-use crate::dialogs::{image_picker, login, part_values};
+use crate::dialogs::{image_picker, login, part_values, variables};
 use crate::model::unavailable::Unavailable;
 use crate::motion;
 use crate::motion::ListState;
@@ -59,6 +62,7 @@ pub(super) fn resolve_in_dialog(state: &State, dialog: &Dialog, action: Action) 
         {
             Err(Unavailable::NotHere)
         }
+        (Dialog::Variables(dialog), _) => dialog.check(&state.model, action).map(|()| Intent::Local(action)),
         (Dialog::Messages(_), Action::Details | Action::Copy) if state.model.messages.is_empty() => {
             Err(Unavailable::NoRow)
         }
@@ -86,6 +90,12 @@ pub(super) fn open(state: &mut State, action: Action) {
 }
 
 pub(super) fn run(state: &mut State, action: Action, effects: &mut Vec<Effect>) {
+    if let Some(Dialog::Variables(dialog)) = &mut state.modal {
+        if !dialog.run(action, effects) {
+            close(state);
+        }
+        return;
+    }
     if let Some(change) = editing(action)
         && matches!(
             state.modal,
@@ -137,6 +147,21 @@ pub(super) fn run(state: &mut State, action: Action, effects: &mut Vec<Effect>) 
             dialog.top = motion::moved(action, dialog.top, dialog.parts.len(), 1).unwrap_or(dialog.top);
         }
         _ => {}
+    }
+}
+
+/// Opens the plan of a hotfix, unless the operator no longer waits for it.
+pub(super) fn plan_hotfix(state: &mut State, service: &ServiceId, result: Result<Arc<Proposal>, String>) {
+    let Some(Dialog::Variables(dialog)) = &mut state.modal else { return };
+    match result {
+        _ if dialog.service != *service || !dialog.is_proposing => {}
+        Err(why) => dialog.fail(&why),
+        Ok(proposal) => {
+            let goals = vec![(dialog.cluster, Goal::Deploy { group: dialog.group.clone(), proposal })];
+            state.set_dialog(None);
+            state.closed.clear();
+            stack::open_plans(state, goals);
+        }
     }
 }
 
@@ -211,6 +236,7 @@ pub(super) fn edit(state: &mut State, change: impl FnOnce(&mut LineInput)) {
         }
         Some(Dialog::Images(picker)) => change(&mut picker.line),
         Some(Dialog::Login(form)) => login::edit(form, change),
+        Some(Dialog::Variables(dialog)) => dialog.edit(change),
         _ => {}
     }
 }
@@ -322,6 +348,7 @@ pub fn view(frame: &mut Frame<'_>, area: Rect, state: &State, theme: &Theme) {
         Some(Dialog::Messages(scroll)) => texts::messages(frame, area, &state.model, theme, *scroll),
         Some(Dialog::Detail(detail)) => text(frame, area, &state.model, theme, detail),
         Some(Dialog::Values(dialog)) => part_values::view(frame, area, (&state.model, theme), dialog, &[]),
+        Some(Dialog::Variables(dialog)) => variables::view::view(frame, area, (&state.model, theme), dialog, None),
         Some(Dialog::Images(picker)) => image_picker::view(frame, area, &state.model, theme, picker),
         Some(Dialog::Login(form)) => login::view(frame, area, &state.model, theme, form),
         Some(Dialog::Ask(question)) => ask(frame, area, &state.model, theme, question),

@@ -47,6 +47,7 @@ use crate::dialogs::node_actions;
 use crate::dialogs::palette::Palette;
 use crate::dialogs::part_values::ValuesDialog;
 use crate::dialogs::picker::PickerState;
+use crate::dialogs::variables::VariablesDialog;
 use crate::layout::TerminalSize;
 use crate::model::banner::problem;
 use crate::model::clusters::{ClusterId, ClusterState};
@@ -107,6 +108,8 @@ pub enum Dialog {
     Detail(TextDialog),
     /// The values of the parts of a rollback.
     Values(ValuesDialog),
+    /// The limits and variables of a service.
+    Variables(Box<VariablesDialog>),
     /// An input line.
     FooterInput(FooterInput),
     /// A question to confirm.
@@ -118,6 +121,11 @@ pub enum Dialog {
 }
 
 impl Dialog {
+    /// Returns whether it shows values that are kept outside of the state.
+    pub fn shows_values(&self) -> bool {
+        matches!(self, Self::Values(_)) || matches!(self, Self::Variables(dialog) if dialog.shows_values)
+    }
+
     /// Returns the section of the keymap for this dialog.
     pub fn context(&self) -> KeyContext {
         match self {
@@ -126,6 +134,7 @@ impl Dialog {
             Self::Messages(_) => KeyContext::Messages,
             Self::FooterInput(_) | Self::Login(_) => KeyContext::FooterInput,
             Self::Ask(_) => KeyContext::Ask,
+            Self::Variables(dialog) => dialog.context(),
         }
     }
 }
@@ -261,6 +270,10 @@ fn perform(state: &mut State, intent: Intent, effects: &mut Vec<Effect>) {
             state.set_dialog(ValuesDialog::of(&step).map(Dialog::Values));
             effects.extend(step.image().map(|image| Effect::ReadValues { cluster, step: Box::new(image.clone()) }));
         }
+        Intent::ShowVariables { cluster, service } => {
+            let dialog = VariablesDialog::open(&state.model, cluster, &service, effects);
+            state.set_dialog(dialog.map(|dialog| Dialog::Variables(Box::new(dialog))));
+        }
         Intent::PickImage { targets, name } => {
             let picker = ImagePicker::open(&mut state.model, targets, name);
             state.set_dialog(picker.map(|picker| Dialog::Images(Box::new(picker))));
@@ -362,6 +375,7 @@ fn refuse(state: &mut State, action: Action, reason: &Unavailable) {
     let hint = hint(state, reason, action);
     let label = match &state.modal {
         Some(Dialog::Ask(question)) if question.what.is_confirmed_by(action) => question.what.label(),
+        Some(Dialog::Variables(dialog)) => dialog.label(action),
         _ => action.label(),
     };
     state.model.say(Severity::Info, format!("{label}: {reason}"), hint);

@@ -87,6 +87,7 @@ const fn own(context: KeyContext) -> &'static [Action] {
         KeyContext::Logs => logs::ACTIONS,
         KeyContext::Image => image_details::ACTIONS,
         KeyContext::Messages
+        | KeyContext::Variables
         | KeyContext::Help
         | KeyContext::Ask
         | KeyContext::FooterInput

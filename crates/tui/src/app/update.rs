@@ -120,6 +120,11 @@ pub fn take_in(state: &mut State, mut stamped: ArrivedMsg) -> Vec<Effect> {
             Some(Dialog::Values(dialog)) if dialog.service == service => dialog.read = Some(result),
             _ => {}
         },
+        Msg::VariablesRead { service, result } => match &mut state.modal {
+            Some(Dialog::Variables(dialog)) if dialog.service == service => dialog.take(result),
+            _ => {}
+        },
+        Msg::HotfixProposed { service, result } => dialog::plan_hotfix(state, &service, result),
         Msg::Notice(notice) => state.model.note(notice),
         Msg::CopyKept(path) => crate::clipboard::note_file(&mut state.model, &path),
     }

@@ -19,6 +19,7 @@ use ratatui::text::Line;
 use crate::app::{Dialog, State, dialog, footer, header, tour};
 use crate::config::{StyleRole, Theme};
 use crate::dialogs::part_values::{self, ShownValues};
+use crate::dialogs::variables;
 use crate::layout::{FrameLayout, LEAST};
 use crate::widgets::line_builder;
 use crate::wrap::wrapped;
@@ -39,11 +40,19 @@ pub fn view(frame: &mut Frame<'_>, state: &State, theme: &Theme) {
     footer::view(frame, footer, state, theme);
 }
 
-/// Draws the values of a rollback's parts over the blanks that [`view`] left, if their window is open. Only for a frame that goes
+/// Draws the values of variables and parts over the blanks that [`view`] left, if their window is open. Only for a frame that goes
 /// to the terminal and nowhere else.
 pub fn reveal(frame: &mut Frame<'_>, state: &State, theme: &Theme, values: &[ShownValues]) {
-    if let (Some(Dialog::Values(dialog)), true) = (&state.modal, state.model.size.is_enough()) {
-        part_values::view(frame, state.model.frame_layout().body, (&state.model, theme), dialog, values);
+    let model = &state.model;
+    match &state.modal {
+        _ if !model.size.is_enough() => {}
+        Some(Dialog::Values(dialog)) => {
+            part_values::view(frame, model.frame_layout().body, (model, theme), dialog, values);
+        }
+        Some(Dialog::Variables(dialog)) => {
+            variables::view::view(frame, model.frame_layout().body, (model, theme), dialog, Some(values));
+        }
+        _ => {}
     }
 }
 

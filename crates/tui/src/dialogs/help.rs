@@ -18,7 +18,7 @@ const PURPOSES: [(&str, &[Action]); 8] = {
         ("CHANGE", &[
             Action::Apply, Action::EndWatch, Action::Acknowledge, Action::AcceptUnverified, Action::Override, Action::ContinuePastFailure, Action::Rollback, Action::ResumeKeep,
             Action::Stop, Action::Candidates, Action::PickImage, Action::Pins, Action::Edit, Action::Plan, Action::Revert, Action::ToPin, Action::AcceptDrift,
-            Action::MakePermanent, Action::Redeploy, Action::ScaleUp, Action::ScaleDown, Action::SetReplicas, Action::NodeActions,
+            Action::Variables, Action::MakePermanent, Action::Redeploy, Action::ScaleUp, Action::ScaleDown, Action::SetReplicas, Action::NodeActions,
         ]),
         ("OPTIONS", &[
             Action::Canary, Action::PullFirst, Action::WholeDeploy, Action::AllAtOnce, Action::StepMode, Action::Via, Action::StopFirst, Action::StartFirst,

@@ -59,7 +59,7 @@ impl LoginField {
 
 /// A line with a secret: `Debug` shows three stars, however long it is.
 #[derive(Clone, Default, PartialEq, Eq)]
-pub struct SecretInput(LineInput);
+pub struct SecretInput(pub(super) LineInput);
 
 impl fmt::Debug for SecretInput {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {

@@ -21,7 +21,7 @@ use crate::wrap::{end, wrapped};
 const LABEL: usize = 11;
 
 /// What stands in the place of a value everywhere but on the terminal.
-const BLANK: &str = "(shown on the screen only)";
+pub(super) const BLANK: &str = "(shown on the screen only)";
 
 /// The window, without the values.
 #[derive(Clone, Debug)]
@@ -106,7 +106,7 @@ pub(crate) fn view(
 }
 
 /// Wraps a value into `most` lines; the last one says so if there are more.
-fn pieces(text: &str, cells: usize, most: usize) -> Vec<String> {
+pub(super) fn pieces(text: &str, cells: usize, most: usize) -> Vec<String> {
     let mut pieces = wrapped(text, cells);
     if pieces.len() > most {
         let more = pieces.len() - most + 1;

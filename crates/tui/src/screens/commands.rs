@@ -1,6 +1,6 @@
 //! What the actions on the selection mean, on whichever screen it was made.
 
-use pinnace_core::diagnosis::cause::causes;
+use pinnace_core::diagnosis::cause::{causes, outgrows_memory_limit};
 use pinnace_core::diagnosis::spread::UnevenSpread;
 use std::collections::BTreeSet;
 
@@ -316,6 +316,13 @@ pub(crate) fn selected_node<'a>(model: &'a Model, selection: &Selection<'_>) -> 
         .ok_or(Unavailable::NoNode)
 }
 
+/// Returns whether the selected service likely needs a higher memory limit, and may get one here.
+pub(crate) fn offers_memory_limit(model: &Model, selection: &Selection<'_>) -> bool {
+    let world = &model.clusters[selection.cluster].world;
+    let service = selection.service_id().ok().and_then(|id| world.services.get(id));
+    model.guard(selection.cluster).read_only().is_none() && service.is_some_and(|one| outgrows_memory_limit(world, one))
+}
+
 /// Returns the labels that the keys have on the row or the screen of a service.
 pub(crate) fn service_label(model: &Model, selection: &Selection<'_>, action: Action) -> Option<String> {
     match action {
@@ -323,6 +330,7 @@ pub(crate) fn service_label(model: &Model, selection: &Selection<'_>, action: Ac
         Action::NodeActions if let Some(node) = suspect_node(model, selection) => {
             Some(format!("pause, drain {} …", clean(&node.hostname)))
         }
+        Action::Variables if offers_memory_limit(model, selection) => Some("memory limit".to_owned()),
         Action::Rollback if is_choice(model, selection) => Some("choose a rollback".to_owned()),
         Action::Rollback if selected_rollback(model, selection)?.offers_parts => Some("choose what to undo".to_owned()),
         // It stands behind the key that rolls back to its target, and reads on from there.

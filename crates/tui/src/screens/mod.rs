@@ -166,6 +166,11 @@ pub enum Intent {
         cluster: ClusterId,
         step: Box<Step>,
     },
+    /// Reads the limits and variables of a service, and shows them.
+    ShowVariables {
+        cluster: ClusterId,
+        service: ServiceId,
+    },
     /// Lists the images to pin; `name` says what the pins cover.
     PickImage {
         targets: Vec<PinTarget>,
@@ -312,6 +317,9 @@ pub(crate) fn resolve_common(model: &Model, selection: &Selection<'_>, action: A
         Action::ToPin => commands::drift(model, selection, DriftResolution::Back),
         Action::AcceptDrift => commands::drift(model, selection, DriftResolution::Accept),
         Action::ScaleUp | Action::ScaleDown | Action::SetReplicas => commands::scale(model, selection, action),
+        Action::Variables => {
+            Ok(Intent::ShowVariables { cluster: selection.cluster, service: selection.service_id()?.clone() })
+        }
         Action::PickImage => commands::pick_image(model, selection),
         Action::NodeActions => Ok(Intent::PickNodeAction(vec![commands::selected_node(model, selection)?.id.clone()])),
         Action::AskDatabase => commands::patroni_query(model, selection).map(|_| Intent::Console(action)),

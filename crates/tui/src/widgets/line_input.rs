@@ -5,6 +5,7 @@ use ratatui::text::Line;
 use crate::action::Action;
 use crate::config::{StyleRole, Theme};
 use crate::widgets::line_builder::LineBuilder;
+use crate::wrap::width;
 
 /// The longest text of a line, in bytes: tokens of registries have several thousand.
 const LONGEST: usize = 16_000;
@@ -130,13 +131,20 @@ impl LineInput {
     }
 }
 
-/// Builds the line of the text that filters a list.
+/// Builds the line of a typed text. The beginning of a long one gives way to the cursor.
 pub(crate) fn typed(line: &LineInput, theme: &Theme, room: usize) -> Line<'static> {
     let (before, after) = line.parts();
+    let mut cells = 0;
+    let hidden = before.char_indices().rfind(|(at, letter)| {
+        cells += width(&before[*at..at + letter.len_utf8()]);
+        cells + 5 > room
+    });
+    let before =
+        hidden.map_or_else(|| before.to_owned(), |(at, letter)| format!("…{}", &before[at + letter.len_utf8()..]));
     let mut rest = after.chars();
     let under = rest.next().map_or(" ".to_owned(), String::from);
     let mut pen = LineBuilder::new(theme, room);
-    pen.put(StyleRole::Key, "> ").put(StyleRole::Text, before);
+    pen.put(StyleRole::Key, "> ").put(StyleRole::Text, &before);
     pen.put(StyleRole::Cursor, &under).put(StyleRole::Text, rest.as_str());
     pen.line()
 }

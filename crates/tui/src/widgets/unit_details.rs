@@ -17,8 +17,8 @@ use crate::layout::{DetailsPlace, take_details};
 use crate::model::Model;
 use crate::model::clusters::ClusterId;
 use crate::widgets::detail_lines::{DetailLines, GAP};
-use crate::widgets::finding;
 use crate::widgets::tasks::add_tasks;
+use crate::widgets::{finding, symbols};
 
 /// The most steps of a plan whose findings are surely on the screen already.
 const FEW: usize = 6;
@@ -62,11 +62,18 @@ pub(crate) fn remark_role(remark: &Remark) -> StyleRole {
     if remark.is_risk { StyleRole::Waiting } else { StyleRole::Text }
 }
 
+/// Lists what a stack file or a hotfix changes in a service, a field each: `memory 256 MiB → 512 MiB`.
+pub(crate) fn rewritten(step: &Step) -> Vec<String> {
+    let rows = if step.rewrite().is_some() { step.changes() } else { Vec::new() };
+    rows.iter().map(|row| format!("{} {}", row.word, row.detail)).collect()
+}
+
 /// Lists the effects of a step, and the fields of the spec that it edits: the full text that is one key away.
 pub(crate) fn effects(step: &Step, now: Time) -> Vec<String> {
     let notes = step.notes.iter().map(|note| clean(note)).chain(step.notable_lands().map(|lands| describe(lands, now)));
     let edits = step.edits().iter().map(|edit| format!("edits    {}{}", clean(&edit.path), in_short(edit)));
-    notes.map(|note| format!("effect   {note}")).chain(edits).collect()
+    let changes = rewritten(step).into_iter().map(|change| format!("changes  {change}"));
+    changes.chain(notes.map(|note| format!("effect   {note}"))).chain(edits).collect()
 }
 
 /// Adds what a step changes, and why.
@@ -89,6 +96,14 @@ pub(crate) fn add_unit(page: &mut DetailLines<'_>, model: &Model, plan: &Plan, s
     // A plan has a row for each part.
     if let Some(parts) = step.image().and_then(ImageStep::restored_parts).filter(|_| view == StepView::Applied) {
         page.fact("restores", &[(StyleRole::Text, clean(&parts))]);
+    }
+    if view == StepView::Applied {
+        for (at, change) in rewritten(step).iter().enumerate() {
+            page.fact(
+                if at == 0 { "changes" } else { "" },
+                &[(StyleRole::Text, change.replace('→', symbols::arrow(ascii(model))))],
+            );
+        }
     }
     for (at, reason) in step.reasons.iter().enumerate() {
         page.fact(if at == 0 { "why" } else { "" }, &[(StyleRole::Text, clean(reason))]);

@@ -21,6 +21,22 @@ async fn wait_for_footer(desk: &mut Desk, words: &str) {
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_lack_of_memory_offers_the_limit() {
+    let mut incident = Incident::of(SHOP);
+    injection::Cause::LowerLimit.inject(&mut incident, "shop_files").await;
+    pass(30).await;
+    let (operator, mut desk) = open(&incident, "ran out of memory").await;
+    wait_for_footer(&mut desk, "e memory limit").await;
+    desk.press("e");
+    desk.wait("the line", 10, |text| text.contains("the new memory limit")).await;
+    desk.key_in("512M\n");
+    desk.wait("the plan", 10, |text| text.contains("64 MiB → 512 MiB") && text.contains("up to date")).await;
+    desk.press("w a");
+    desk.wait("the outcome", 120, |text| text.contains("Done.")).await;
+    operator.run(&["status", "shop_files"]).await.exit(0);
+}
+
+#[tokio::test(start_paused = true)]
 async fn the_root_stands_above_its_victims_and_names_them() {
     let incident = Incident::deaf_redis().await;
     incident.swarm.sim.with(|world| world.remove_service(WEB)).unwrap();

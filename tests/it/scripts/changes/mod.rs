@@ -4,6 +4,7 @@ mod automatic_rollback;
 mod clocks;
 mod follow_change;
 mod heartbeats;
+mod hotfix_keys;
 mod jobs;
 mod kills;
 mod marks;

@@ -41,6 +41,14 @@ pub fn is_suspect_node(world: &World, node: &NodeId) -> bool {
     causes(world).nodes.contains_key(node)
 }
 
+/// Returns whether a service has a memory limit, and a lack of memory is among its suspects.
+pub fn outgrows_memory_limit(world: &World, service: &Service) -> bool {
+    service.memory_limit.is_some()
+        && Trouble::of(world, service).is_some_and(|trouble| {
+            !trouble.is_replaced && rank(&trouble).iter().any(|one| matches!(one.cause, Cause::Memory { .. }))
+        })
+}
+
 /// Returns whether others likely fail for the last deploy of a service.
 pub(crate) fn breaks_others(world: &World, service: &Service) -> bool {
     causes(world).roots.get(&service.id).is_some_and(|root| root.remedy == Some(RootRemedy::RollBack))

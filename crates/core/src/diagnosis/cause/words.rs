@@ -193,7 +193,7 @@ impl Trouble<'_> {
         let (limit, next) = match self.service.memory_limit {
             Some(limit) => (
                 format!(" (limit {})", memory(limit)),
-                step("raise the limit", "docker service update --limit-memory SIZE", name),
+                step("raise the limit", "pinnace set --limit-memory SIZE", name),
             ),
             None => (
                 " (no limit)".to_owned(),

@@ -102,7 +102,7 @@ impl ResourceKind {
     }
 
     /// Formats an amount with its noun: `0.5 CPUs`, `512 MiB of memory`, `1 gpu`.
-    pub(crate) fn describe(&self, amount: u64) -> String {
+    pub fn describe(&self, amount: u64) -> String {
         let quantity = self.quantity(amount);
         match self {
             Self::Cpu => format!("{quantity} CPUs"),

@@ -215,6 +215,7 @@ fn dialog_label(state: &State, dialog: &Dialog, action: Action) -> String {
         (Dialog::Ask(_), Action::Back) => "cancel",
         (Dialog::Images(_) | Dialog::NodeActions(..), Action::Open) => "plan it",
         (Dialog::Detail(TextDialog { copy: Some(text), .. }), Action::Copy) => return format!("copy {}", text.what),
+        (Dialog::Variables(dialog), _) => dialog.label(action),
         (Dialog::Login(_), Action::Open) => "log in",
         (Dialog::Themes(..), Action::Open) => "use this theme",
         (Dialog::Palette(_), Action::Open) => "go",
@@ -297,6 +298,8 @@ fn place(state: &State, selection: &Selection<'_>, key: FooterKey, has_target: b
         // Near the front if a registry refuses something; otherwise nobody needs this key.
         Action::Login if login::is_needed(state.model.cluster()) => wanted.insert(wanted.len().min(1), key),
         Action::Login => {}
+        _ if !key.possible && state.context() == KeyContext::Variables => {}
+        Action::Variables if commands::offers_memory_limit(&state.model, selection) => wanted.insert(0, key),
         Action::Copy if !key.possible && state.modal.is_some() => {}
         // Hidden while not possible, because few plans and services need these keys.
         Action::AcceptUnverified
@@ -306,6 +309,7 @@ fn place(state: &State, selection: &Selection<'_>, key: FooterKey, has_target: b
         | Action::WholeDeploy
         | Action::AllAtOnce
         | Action::Values
+        | Action::Variables
         | Action::ToPin
         | Action::AcceptDrift
         | Action::Why

@@ -30,7 +30,8 @@ const OF_ALL_ROWS: [Action; 8] = [
 ];
 
 /// The keys that depend on the row, beside them.
-const OF_THE_ROW: [Action; 13] = [
+const OF_THE_ROW: [Action; 14] = [
+    Action::Variables,
     Action::Rollback,
     Action::Candidates,
     Action::Why,

@@ -216,6 +216,7 @@ pub(crate) const ACTIONS: &[Action] = &[
     Action::Details,
     Action::Why,
     Action::NodeActions,
+    Action::Variables,
     Action::Mark,
     Action::MarkAll,
     Action::AllClusters,

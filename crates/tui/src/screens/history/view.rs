@@ -20,6 +20,7 @@ use crate::model::timeline::HistoryScope;
 use crate::screens::history::{HISTORY_SUMMARY, HistoryRow, HistoryState, items};
 use crate::widgets::line_builder::{LineBuilder, ascii, draw, draw_lines, plain_line, select};
 use crate::widgets::symbols;
+use crate::widgets::unit_details::rewritten;
 use crate::wrap::{middle, width};
 
 /// Counts the changes and the events of a list, in words.
@@ -151,6 +152,14 @@ fn unit_line(entry: &ChangeEntry, at: usize, step: &Step, model: &Model, theme: 
         pen.put(StyleRole::Text, &to);
         return pen.line();
     };
+    if image.rewrite.is_some() {
+        pen.put(StyleRole::Text, &rewritten(step).join(" · ").replace('→', symbols::arrow(ascii(model))));
+        return pen.line();
+    }
+    if let Some(parts) = step.parts_alone() {
+        pen.put(StyleRole::Text, &format!("the earlier {}", clean(&parts)));
+        return pen.line();
+    }
     if image.keeps_image() {
         pen.put(StyleRole::Text, &format!("redeploy {}", middle(&clean(&short(&image.to.image)), images)));
         return pen.line();

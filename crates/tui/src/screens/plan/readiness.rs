@@ -110,6 +110,12 @@ pub(crate) fn check_action(model: &Model, screen: &PlanState, action: Action) ->
             parts::check(model, screen, action)
         }
         Action::EndWatch => screen.watched_change(model).map(drop),
+        Action::SavePlan if plan.deploy.is_some() => {
+            Err(Unavailable::Obstacle("a hotfix cannot be saved: no file gets its values".to_owned()))
+        }
+        Action::StartFirst | Action::StopFirst | Action::Credentials if plan.deploy.is_some() => {
+            Err(Unavailable::Obstacle("a hotfix keeps the service's update order and login".to_owned()))
+        }
         Action::Via => check_via(model, screen),
         Action::Newest if !matches!(screen.goal, Goal::Redeploy { .. }) => Err(Unavailable::NoRedeploy),
         Action::SavePlan if model.guard(screen.cluster).read_only().is_some() => Err(Unavailable::ReadOnly),

@@ -290,6 +290,9 @@ impl<'a> PlanView<'a> {
             let (line, before) = self.step_line(at, step);
             lines.push(line);
             self.parts(step.parts(), lines);
+            for change in unit_details::rewritten(step) {
+                self.text(StyleRole::Title, &change.replace('→', symbols::arrow(ascii(self.model))), lines);
+            }
             if let Some(before) = before.filter(|_| self.is_short) {
                 self.text(StyleRole::Removed, &format!("instead of {before}"), lines);
             }
@@ -328,7 +331,7 @@ impl<'a> PlanView<'a> {
             pen.put(StyleRole::Dim, &middle(&from, pen.room()));
             return (pen.line(), None);
         }
-        if step.parts_alone().is_some() {
+        if step.parts_alone().is_some() || (step.rewrite().is_some() && from == to) {
             pen.put(StyleRole::Dim, &middle(&format!("image {from} stays"), pen.room()));
             return (pen.line(), None);
         }

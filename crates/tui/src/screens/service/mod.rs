@@ -126,6 +126,7 @@ pub(crate) const ACTIONS: &[Action] = &[
     Action::Details,
     Action::Why,
     Action::NodeActions,
+    Action::Variables,
     Action::PickImage,
     Action::NextTrouble,
     Action::PreviousTrouble,

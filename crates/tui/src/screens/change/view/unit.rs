@@ -21,7 +21,7 @@ use crate::widgets::detail_lines::DetailLines;
 use crate::widgets::line_builder::{ascii, plain_line, wrapped_lines};
 use crate::widgets::symbols;
 use crate::widgets::unit_details::{self, StepView};
-use crate::wrap::{middle, right, width};
+use crate::wrap::{end, middle, right, width};
 
 /// The height from which the details have room for the last changes of a service.
 const TALL: u16 = 45;
@@ -194,6 +194,10 @@ impl ChangeView<'_> {
 
         let Values { from, to } = planned.values(image_at);
         let (from, to) = if step.direction == Direction::Forward { (from, to) } else { (to, from) };
+        if planned.rewrite().is_some() {
+            let undo = if step.direction == Direction::Forward { "" } else { "undo: " };
+            return end(&format!("{undo}{}", unit_details::rewritten(planned).join(" · ").replace('→', arrow)), room);
+        }
         if let Some(parts) = planned.parts_alone() {
             let which = if step.direction == Direction::Forward { "earlier" } else { "replaced" };
             return middle(&format!("{which} {parts}"), room);

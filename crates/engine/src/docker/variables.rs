@@ -1,0 +1,46 @@
+//! The variables and limits of a service, read for an operator who may edit one.
+
+use std::collections::BTreeMap;
+
+use serde_json::Value;
+
+use super::client::Docker;
+use super::error::DockerError;
+use super::spec_parts::ENVIRONMENT;
+use pinnace_core::plan::HotfixTargets;
+use pinnace_core::swarm::PartKey;
+use pinnace_core::swarm::id::ServiceId;
+use pinnace_core::text::redacted::Redacted;
+use pinnace_core::text::sanitize::clean;
+
+#[derive(Clone, Debug)]
+pub struct ServiceVariables {
+    pub targets: HotfixTargets,
+    /// For the screen alone.
+    pub values: BTreeMap<PartKey, Redacted>,
+}
+
+impl Docker {
+    /// Reads the variables and limits that a service has now.
+    ///
+    /// # Errors
+    /// A fault if the service cannot be read.
+    pub async fn variables(&self, service: &ServiceId) -> Result<ServiceVariables, DockerError> {
+        let spec = self.get_for_update(service).await?.spec;
+        let entries = spec.pointer(ENVIRONMENT).and_then(Value::as_array).into_iter().flatten();
+        // An entry without `=` may be the rest of a secret. Of two with one name, the container gets the last.
+        let values: BTreeMap<_, _> = entries
+            .filter_map(|entry| entry.as_str()?.split_once('='))
+            .map(|(name, value)| {
+                (PartKey { path: ENVIRONMENT.to_owned(), name: clean(name) }, Redacted::new(clean(value)))
+            })
+            .collect();
+        let limits = &spec["TaskTemplate"]["Resources"]["Limits"];
+        let targets = HotfixTargets {
+            variables: values.keys().map(|key| key.name.clone()).collect(),
+            memory: limits["MemoryBytes"].as_u64().unwrap_or(0),
+            cpu: limits["NanoCPUs"].as_u64().unwrap_or(0),
+        };
+        Ok(ServiceVariables { targets, values })
+    }
+}

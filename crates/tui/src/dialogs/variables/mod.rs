@@ -1,0 +1,192 @@
+//! The window with a service's limits and variables, in which one of them is edited.
+//!
+//! The values of variables take the way of those in [`super::part_values`]. What is typed for one is drawn on the terminal alone too.
+
+pub(crate) mod view;
+
+use pinnace_core::diagnosis::cause::outgrows_memory_limit;
+use pinnace_core::plan::{Hotfix, HotfixTargets};
+use pinnace_core::swarm::GroupKey;
+use pinnace_core::swarm::id::ServiceId;
+use pinnace_core::text::sanitize::clean;
+
+use super::login::SecretInput;
+use crate::action::{Action, KeyContext};
+use crate::model::Model;
+use crate::model::clusters::ClusterId;
+use crate::model::unavailable::Unavailable;
+use crate::motion;
+use crate::msg::Effect;
+use crate::widgets::line_input::{LineInput, editing};
+use crate::widgets::popup::PICKS;
+
+#[derive(Clone, Debug)]
+pub struct VariablesDialog {
+    pub(crate) cluster: ClusterId,
+    pub(crate) group: GroupKey,
+    pub(crate) service: ServiceId,
+    name: String,
+    /// `None` until they are read.
+    targets: Option<HotfixTargets>,
+    at: usize,
+    pub(crate) shows_values: bool,
+    editor: Option<Editor>,
+    /// Set while the engine is asked what the edit makes of the service.
+    pub(crate) is_proposing: bool,
+    /// Why the last reading or edit failed.
+    problem: Option<String>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+enum Row {
+    Memory,
+    Cpu,
+    Variable(String),
+}
+
+#[derive(Clone, Debug)]
+struct Editor {
+    /// `None` for a new variable.
+    row: Option<Row>,
+    line: SecretInput,
+}
+
+impl Editor {
+    fn of(row: Option<Row>) -> Self {
+        Self { row, line: SecretInput::default() }
+    }
+
+    fn hotfix(&self) -> Result<Hotfix, String> {
+        let text = self.line.0.text();
+        match &self.row {
+            Some(Row::Memory) => Hotfix::memory(text),
+            Some(Row::Cpu) => Hotfix::cpu(text),
+            // The key that opened the line may have been pressed twice.
+            Some(Row::Variable(name)) if text.is_empty() => {
+                Err(format!("type a value; for an empty one, add `{name}=`"))
+            }
+            Some(Row::Variable(name)) => Hotfix::variable(&format!("{name}={text}")),
+            None => Hotfix::variable(text),
+        }
+    }
+}
+
+impl VariablesDialog {
+    /// Opens the window; for a service that lacks memory, with the line for that limit.
+    pub(crate) fn open(model: &Model, cluster: ClusterId, id: &ServiceId, effects: &mut Vec<Effect>) -> Option<Self> {
+        let world = &model.clusters[cluster].world;
+        let service = world.services.get(id)?;
+        let raises_limit = model.guard(cluster).read_only().is_none() && outgrows_memory_limit(world, service);
+        let dialog = Self {
+            cluster,
+            group: GroupKey::of(service),
+            service: id.clone(),
+            name: clean(&service.name),
+            targets: None,
+            at: 0,
+            shows_values: false,
+            editor: raises_limit.then(|| Editor::of(Some(Row::Memory))),
+            is_proposing: false,
+            problem: None,
+        };
+        effects.push(dialog.reading());
+        Some(dialog)
+    }
+
+    fn reading(&self) -> Effect {
+        Effect::ReadVariables { cluster: self.cluster, service: self.service.clone(), with_values: self.shows_values }
+    }
+
+    pub(crate) fn context(&self) -> KeyContext {
+        if self.editor.is_some() { KeyContext::FooterInput } else { KeyContext::Variables }
+    }
+
+    fn rows(&self) -> Vec<Row> {
+        let Some(targets) = &self.targets else { return Vec::new() };
+        [Row::Memory, Row::Cpu].into_iter().chain(targets.variables.iter().cloned().map(Row::Variable)).collect()
+    }
+
+    fn row(&self) -> Option<Row> {
+        self.rows().into_iter().nth(self.at)
+    }
+
+    /// Takes a reading in. The cursor stays on its row, also if another client has added variables.
+    pub(crate) fn take(&mut self, read: Result<HotfixTargets, String>) {
+        let chosen = self.row();
+        match read {
+            Ok(targets) => self.targets = Some(targets),
+            Err(why) => self.fail(&why),
+        }
+        self.at = self.rows().iter().position(|row| Some(row) == chosen.as_ref()).unwrap_or(0);
+    }
+
+    pub(crate) fn fail(&mut self, why: &str) {
+        (self.problem, self.is_proposing) = (Some(clean(why)), false);
+    }
+
+    /// Returns the edit that removes the chosen variable or limit; `None` if that is not set.
+    fn removal(&self) -> Option<Hotfix> {
+        let targets = self.targets.as_ref()?;
+        match self.row()? {
+            Row::Memory => (targets.memory > 0).then_some(Hotfix::LimitMemory(0)),
+            Row::Cpu => (targets.cpu > 0).then_some(Hotfix::LimitCpu(0)),
+            Row::Variable(name) => Some(Hotfix::RemoveVariable(name)),
+        }
+    }
+
+    pub(crate) fn check(&self, model: &Model, action: Action) -> Result<(), Unavailable> {
+        let edits = matches!(action, Action::Open | Action::AddVariable | Action::Unset);
+        match action {
+            _ if edits && model.guard(self.cluster).read_only().is_some() => Err(Unavailable::ReadOnly),
+            _ if edits && (self.targets.is_none() || self.is_proposing) => Err(Unavailable::Reading),
+            Action::Unset if self.removal().is_none() => Err(Unavailable::Obstacle("no such limit is set".to_owned())),
+            _ => Ok(()),
+        }
+    }
+
+    pub(crate) fn label(&self, action: Action) -> &'static str {
+        match action {
+            Action::Open if self.editor.is_some() => "plan it",
+            Action::Back if self.editor.is_some() => "cancel",
+            Action::Open => "edit",
+            Action::Values if self.shows_values => "hide values",
+            Action::Values => "show values",
+            _ => action.label(),
+        }
+    }
+
+    pub(crate) fn edit(&mut self, change: impl FnOnce(&mut LineInput)) {
+        if let (Some(editor), false) = (&mut self.editor, self.is_proposing) {
+            change(&mut editor.line.0);
+            self.problem = None;
+        }
+    }
+
+    /// Carries out an action; returns whether the window stays open.
+    pub(crate) fn run(&mut self, action: Action, effects: &mut Vec<Effect>) -> bool {
+        match (&self.editor, action) {
+            (None, Action::Back) => return false,
+            (Some(_), Action::Back) => (self.editor, self.problem, self.is_proposing) = (None, None, false),
+            (Some(editor), Action::Open) => match editor.hotfix() {
+                Ok(hotfix) => self.propose(hotfix, effects),
+                Err(why) => self.fail(&why),
+            },
+            (Some(_), _) if let Some(change) = editing(action) => self.edit(change),
+            (Some(_), _) => {}
+            (None, Action::Open) => self.editor = Some(Editor::of(self.row())),
+            (None, Action::AddVariable) => self.editor = Some(Editor::of(None)),
+            (None, Action::Unset) if let Some(hotfix) = self.removal() => self.propose(hotfix, effects),
+            (None, Action::Values) => {
+                (self.shows_values, self.problem) = (!self.shows_values, None);
+                effects.push(self.reading());
+            }
+            (None, _) => self.at = motion::moved(action, self.at, self.rows().len(), PICKS).unwrap_or(self.at),
+        }
+        true
+    }
+
+    fn propose(&mut self, hotfix: Hotfix, effects: &mut Vec<Effect>) {
+        (self.is_proposing, self.problem) = (true, None);
+        effects.push(Effect::ProposeHotfix { cluster: self.cluster, service: self.service.clone(), hotfix });
+    }
+}

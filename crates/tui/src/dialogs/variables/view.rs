@@ -1,0 +1,113 @@
+//! The view of a service's limits and variables. Its size does not depend on the values, so that a recording does not tell their length.
+
+use pinnace_core::swarm::ResourceKind;
+use pinnace_core::text::size::memory;
+use ratatui::Frame;
+use ratatui::layout::Rect;
+use ratatui::text::Line;
+
+use super::{Editor, Row, VariablesDialog};
+use crate::config::{StyleRole, Theme};
+use crate::dialogs::part_values::{BLANK, ShownValues, pieces};
+use crate::model::Model;
+use crate::widgets::line_builder::{LineBuilder, draw, draw_lines, plain_line, select, wrapped_lines};
+use crate::widgets::line_input::typed;
+use crate::widgets::popup::window;
+use crate::wrap::{end, middle, width};
+
+/// The lines below the list, for the input line or a long value.
+const BELOW: usize = 3;
+
+impl Row {
+    fn name(&self) -> &str {
+        match self {
+            Self::Memory => "memory limit",
+            Self::Cpu => "CPU limit",
+            Self::Variable(name) => name,
+        }
+    }
+}
+
+/// Draws the window. `values` is `None` for a frame that may be recorded.
+pub(crate) fn view(
+    frame: &mut Frame<'_>,
+    area: Rect,
+    (model, theme): (&Model, &Theme),
+    dialog: &VariablesDialog,
+    values: Option<&[ShownValues]>,
+) {
+    let rows = dialog.rows();
+    let title = end(&format!("limits and variables of {}", dialog.name), usize::from(area.width).saturating_sub(6));
+    let inner = window(frame, area, model, theme, &title, (96, rows.len().max(2) + 1 + BELOW));
+    let (room, page) = (usize::from(inner.width), usize::from(inner.height).saturating_sub(1 + BELOW).max(1));
+    let names = rows.iter().map(|row| width(row.name())).max().unwrap_or(0).min(room / 2);
+    let top = (dialog.at + 1).saturating_sub(page);
+    let mut below = Vec::new();
+    for (at, row) in rows.iter().enumerate().skip(top).take(page) {
+        let (role, text) = value(dialog, row, values.unwrap_or_default());
+        let mut pen = LineBuilder::new(theme, room);
+        pen.gap(1).column(StyleRole::Text, &middle(row.name(), names), names + 3);
+        if at == dialog.at && width(&text) > pen.room() {
+            below.extend(pieces(&text, room, BELOW).iter().map(|piece| plain_line(theme, room, 0, role, piece)));
+        }
+        pen.put(role, &end(&text, pen.room()));
+        draw(frame, inner, at - top, &pen.line());
+        if at == dialog.at && dialog.editor.as_ref().is_none_or(|editor| editor.row.is_some()) {
+            select(frame, inner, at - top, 1, theme, true);
+        }
+    }
+    if rows.len() > page {
+        let text = format!("rows {} to {} of {}", top + 1, top + page, rows.len());
+        draw(frame, inner, page, &plain_line(theme, room, 1, StyleRole::Key, &text));
+    }
+    if let Some((role, text)) = note(dialog) {
+        below = Vec::from_iter(dialog.editor.as_ref().map(|editor| input(editor, theme, room, values.is_some())));
+        below.extend(wrapped_lines(theme, room, 0, role, &text));
+    }
+    draw_lines(frame, inner, page + 1, &below);
+}
+
+fn value(dialog: &VariablesDialog, row: &Row, values: &[ShownValues]) -> (StyleRole, String) {
+    let absent = match (row, &dialog.targets) {
+        (Row::Memory, Some(limits)) if limits.memory > 0 => return (StyleRole::Title, memory(limits.memory)),
+        (Row::Cpu, Some(limits)) if limits.cpu > 0 => {
+            return (StyleRole::Title, ResourceKind::Cpu.describe(limits.cpu));
+        }
+        (Row::Memory | Row::Cpu, _) => "none",
+        (Row::Variable(_), _) if !dialog.shows_values => "(hidden)",
+        (Row::Variable(name), _) => {
+            let known = values.iter().find(|one| one.service == dialog.service && one.key.name == *name);
+            match known.and_then(|one| Some(one.now.as_ref()?.reveal())) {
+                None => BLANK,
+                Some("") => "(empty)",
+                Some(text) => return (StyleRole::Title, text.to_owned()),
+            }
+        }
+    };
+    (StyleRole::Dim, absent.to_owned())
+}
+
+fn input(editor: &Editor, theme: &Theme, room: usize, is_terminal: bool) -> Line<'static> {
+    if is_terminal || matches!(editor.row, Some(Row::Memory | Row::Cpu)) {
+        typed(&editor.line.0, theme, room)
+    } else {
+        plain_line(theme, room, 2, StyleRole::Dim, BLANK)
+    }
+}
+
+/// Says what went wrong, what is waited for, or what to type.
+fn note(dialog: &VariablesDialog) -> Option<(StyleRole, String)> {
+    if let Some(why) = &dialog.problem {
+        return Some((StyleRole::Failing, why.clone()));
+    }
+    if dialog.targets.is_none() || dialog.is_proposing {
+        return Some((StyleRole::Waiting, "reading the service …".to_owned()));
+    }
+    let hint = match &dialog.editor.as_ref()?.row {
+        Some(Row::Memory) => "the new memory limit, such as 512M or 1.5G".to_owned(),
+        Some(Row::Cpu) => "the new limit in CPUs, such as 0.5 or 2".to_owned(),
+        Some(Row::Variable(name)) => format!("the new value of {name}, without quotes"),
+        None => "the new variable as NAME=VALUE, without quotes".to_owned(),
+    };
+    Some((StyleRole::Hint, hint))
+}
