@@ -174,6 +174,15 @@ fn format_4_has_the_gates_of_clusters() {
 }
 
 #[test]
+fn the_labels_of_a_node_keep_their_keys_and_their_id() {
+    let written = config(include_str!("../../journal/v5/node-labels.json"));
+    let record: ChangeRecord = serde_json::from_value(written.data.clone()).unwrap();
+    assert!(keeps(&written.data, &serde_json::to_value(&record).unwrap()) && !is_newer(&record));
+    assert_eq!((record.v, identity(&record.plan)), (5, record.plan.id.clone()));
+    assert_eq!(record.plan.steps[0].command(), "docker node update --label-add gpu=yes --label-rm web node-2");
+}
+
+#[test]
 fn format_4_holds_every_earlier_plan_with_its_id() {
     for sample in [RECORD, DRAIN, REVISION, PATRONI, DELEGATED, CANARY] {
         let old: ChangeRecord = serde_json::from_value(config(sample).data).unwrap();

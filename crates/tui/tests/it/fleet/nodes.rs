@@ -32,7 +32,7 @@ fn the_list_opens_the_plan_of_what_is_picked() {
     let mut state = on_node(120, 40, 2);
     press(&mut state, "o");
     let Some(Dialog::NodeActions(list, title)) = &state.modal else { panic!("{:?}", state.modal) };
-    assert_eq!((title.as_str(), list.items.len(), list.at), ("node mgr-1", 6, 0));
+    assert_eq!((title.as_str(), list.items.len(), list.at), ("node mgr-1", 7, 0));
     let refused: Vec<&str> = list.items.iter().filter_map(|item| item.why_not.as_deref()).collect();
     let ready = "the node is ready: only a node that is down can be removed";
     assert_eq!(refused, ["already active", "already a manager", ready]);

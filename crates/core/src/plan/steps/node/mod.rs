@@ -47,7 +47,7 @@ impl NodeStep {
         NodeLabels::of_edits(&self.edits, direction)
     }
 
-    pub fn edits_labels(&self) -> bool {
+    pub(crate) fn edits_labels(&self) -> bool {
         self.labels(Direction::Forward).is_some()
     }
 
