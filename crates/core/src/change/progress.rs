@@ -172,8 +172,14 @@ impl Progress {
             let Some(step) = self.steps.get(at).filter(|step| step.state == StepState::Updating) else { return false };
             let settles = step.wait.is_none() && matches!(step.phases.last(), Some((StepPhase::Settle, _)));
             // A probe has its last word after the monitor period, and is a wait until it has passed.
-            let has_passed = |gate: &PlannedGate| {
-                matches!((gate, settles), (PlannedGate::Pull(_), _) | (PlannedGate::Probe(_), true))
+            let has_passed = |gate: &PlannedGate| match gate {
+                PlannedGate::Pull(_) => true,
+                PlannedGate::Probe(_) => settles,
+                // At the moment of its release, only the canary has settled.
+                PlannedGate::Canary(_) => {
+                    settles && step.hold.is_released() && step.tasks.iter().all(|task| task.fresh || task.is_over())
+                }
+                _ => false,
             };
             (settles || step.wait == Some(Wait::MonitorPeriod))
                 && planned.service().is_some()

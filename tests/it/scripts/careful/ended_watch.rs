@@ -6,7 +6,7 @@ const OFFER: &str = "E end watch, apply";
 
 /// Starts the redeploy of `web`, and opens the plan of a service of the same stack.
 async fn second_fix(operator: &Operator, service: &str) -> Desk {
-    let settings = format!("settle_seconds = 300\nprobe_image = '{HUB}/busybox:1'\n");
+    let settings = format!("settle_seconds = 30\nprobe_image = '{HUB}/busybox:1'\n");
     let mut desk = Desk::configured(&operator.given, (120, 40), &settings);
     desk.wait("the first screen", 10, |text| text.contains("shop")).await;
     desk.press("/ w e b enter end d");
@@ -16,7 +16,7 @@ async fn second_fix(operator: &Operator, service: &str) -> Desk {
     desk.press("esc esc /");
     desk.type_in(service);
     desk.press("enter end d");
-    desk.wait("the second plan", 10, |text| text.contains("is not finished") && text.contains("up to date")).await;
+    desk.wait("the second plan", 10, |text| text.contains("h open the change") && text.contains("up to date")).await;
     desk
 }
 
@@ -33,25 +33,32 @@ async fn a_key_ends_the_watch_and_the_waiting_plan_follows() {
         desk.press("E");
         assert!(desk.text().contains("still has tasks or a gate"), "{}", desk.text());
         desk.wait("the key", 90, |text| text.contains(OFFER)).await;
-        desk.idle(8).await;
         desk.press("E");
         desk.wait("the second change", 10, |text| text.contains("starting") && !text.contains("› plan")).await;
         let all = changes(&operator).await;
         let told = [&all[0]["outcome"], &all[1]["outcome"], &all[1]["orders"][0]["order"]];
         assert_eq!(told, ["running", "done", "end the watch"], "{all:#}");
-        let state = desk.state();
-        let step = &state.model.clusters[state.model.active].local_changes[0].progress.steps[0];
-        assert!(step.checked.as_ref().unwrap().starts_with("6 tasks stayed up for 8 s"), "{step:?}");
-        assert!(step.notes[0].contains("ended early"), "{step:?}");
     }
 }
 
 #[tokio::test(start_paused = true)]
-async fn no_gate_is_skipped() {
-    let probed = "labels = { 'pinnace.probe' = 'http://:8080/healthz' }\nspec.UpdateConfig = { Parallelism = 0, Monitor = 200_000_000_000 }";
-    let operator = shop(&format!("{NETWORK}{probed}")).at("node-1");
+async fn the_change_says_how_long_it_watched_and_no_plan_follows_out_of_sight() {
+    let operator = shop("").at("node-1");
     let mut desk = second_fix(&operator, "api").await;
-    let is_probed = || operator.writes().iter().any(|call| call.path.ends_with("/services/create"));
-    desk.wait("the key", 260, |text| text.contains(OFFER)).await;
-    assert!(is_probed(), "{}", desk.text());
+    desk.wait("the key", 90, |text| text.contains(OFFER)).await;
+    desk.idle(8).await;
+    desk.press("E h");
+    desk.wait("the end", 3, |text| text.contains("6 tasks stayed up for 8 s") && text.contains("ended early")).await;
+    desk.press("esc");
+    desk.wait("the free plan", 10, |text| text.contains("a apply")).await;
+    assert_eq!(changes(&operator).await.as_array().unwrap().len(), 1);
+}
+
+#[tokio::test(start_paused = true)]
+async fn neither_the_canary_nor_the_probe_is_skipped() {
+    let operator = shop(&format!("{NETWORK}labels = {{ 'pinnace.probe' = 'http://:8080/healthz' }}")).at("node-1");
+    let mut desk = second_fix(&operator, "api").await;
+    desk.wait("the key", 120, |text| text.contains(OFFER)).await;
+    desk.press("E h");
+    desk.wait("the end", 3, |text| text.contains("6 tasks stayed up") && text.contains("healthz passed")).await;
 }

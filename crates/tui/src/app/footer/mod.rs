@@ -325,7 +325,9 @@ fn place(state: &State, selection: &Selection<'_>, key: FooterKey, has_target: b
         Action::ScaleUp if shares_entry() => place_scaling(state, &key, wanted),
         Action::ScaleUp if state.context() != KeyContext::Plan => wanted.insert(0, key),
         // First while the group has an unfinished change: nothing else can be done about it.
-        Action::History if key.opens_change => wanted.insert(0, key),
+        Action::History if key.opens_change => {
+            wanted.insert(wanted.iter().take_while(|known| known.action == Action::EndWatch).count(), key);
+        }
         // Another image does not help a task that only lacks a node.
         Action::NodeActions | Action::Why if commands::is_misplaced(&state.model, selection) => wanted.insert(0, key),
         // The list to choose from belongs to the target that is proposed.

@@ -13,7 +13,7 @@ use crate::model::Model;
 use crate::model::changes::{ChangeKey, LocalChange, find};
 use crate::model::unavailable::Unavailable;
 use crate::msg::Effect;
-use crate::screens::plan::{PlanState, readiness};
+use crate::screens::plan::{AcknowledgementState, PlanState, readiness};
 
 /// The change whose watch was ended, and the plan that the operator saw then.
 #[derive(Clone, Debug)]
@@ -71,16 +71,27 @@ impl PlanState {
             return None;
         }
         let key = ChangeKey::Change(self.follows.as_ref()?.change.clone());
-        let (outcome, _) = find(&model.clusters[self.cluster].local_changes, &key)?.progress.ended.as_ref()?;
+        let before = find(&model.clusters[self.cluster].local_changes, &key)?;
+        let (outcome, _) = before.progress.ended.as_ref()?;
         let seen = self.follows.take()?.seen;
         Some(if *outcome != ChangeState::Done {
             Err(format!("the change before it ended as {}", outcome.label()))
         } else if has_news(&self.shown.plan, &seen) {
             Err("the plan reads differently now".to_owned())
         } else {
+            if only_warns_of_rollout(&self.shown.plan, &before.plan) {
+                self.warnings = AcknowledgementState::Given;
+            }
             readiness::obstacle(model, self).map_or(Ok(()), Err)
         })
     }
+}
+
+/// Returns whether a plan's only warning is that the engine still monitors the change before it. Who ends the watch accepts that.
+fn only_warns_of_rollout(plan: &Plan, before: &Plan) -> bool {
+    let was_changed = |name: &String| before.active().any(|(_, step)| step.name == *name);
+    let mut warnings = plan.findings.iter().filter(|one| one.severity == Severity::Warning);
+    warnings.all(|one| one.is(Code::RolloutActive) && one.services.iter().all(was_changed))
 }
 
 /// Returns whether a plan does or risks anything that the operator has not seen.
