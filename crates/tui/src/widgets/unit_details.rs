@@ -64,7 +64,7 @@ pub(crate) fn remark_role(remark: &Remark) -> StyleRole {
 
 /// Lists what a stack file or a hotfix changes in a service, a field each: `memory 256 MiB → 512 MiB`.
 pub(crate) fn rewritten(step: &Step) -> Vec<String> {
-    let rows = if step.rewrite().is_some() { step.changes() } else { Vec::new() };
+    let rows = if step.rewrite().is_some() || step.object().is_some() { step.changes() } else { Vec::new() };
     rows.iter().map(|row| format!("{} {}", row.word, row.detail)).collect()
 }
 

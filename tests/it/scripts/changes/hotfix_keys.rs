@@ -39,7 +39,9 @@ async fn each_edit_is_planned_applied_and_undone() {
             desk.press("enter");
         }
         desk.wait("the plan", 10, |text| text.contains(said) && text.contains("up to date")).await;
-        for (key, answer) in [("W", "cannot be saved"), ("S", "keeps the service's update order"), ("Y", "copied")] {
+        for (key, answer) in
+            [("W", "cannot be saved"), ("S", "keeps the service's update order"), ("Y", "as a docker command: whole")]
+        {
             desk.press(key);
             assert!(desk.text().contains(answer), "{}", desk.text());
         }

@@ -509,7 +509,7 @@ fn changed_services(entry: &ChangeEntry, plan: &Plan) -> Vec<String> {
     for step in touched.values() {
         let Values { from, to } = step.values(clean);
         lines.extend([String::new(), clean(&step.name), format!("  from   {from}"), format!("  to     {to}")]);
-        lines.extend(rewritten(step).iter().map(|change| format!("  with   {change}")));
+        lines.extend(rewritten(step).iter().map(|change| format!("  change {change}")));
     }
     let others = plan.steps.iter().enumerate().filter(|(at, _)| !touched.contains_key(at));
     let others: Vec<String> = others.map(|(_, step)| clean(&step.name)).collect();

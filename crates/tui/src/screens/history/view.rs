@@ -147,7 +147,7 @@ fn unit_line(entry: &ChangeEntry, at: usize, step: &Step, model: &Model, theme: 
     pen.column(StyleRole::Text, &middle(&step.short_name(), 21), 22);
     let images = (pen.room().saturating_sub(3) / 2).min(40);
     let Some(image) = step.image() else {
-        let Values { from, to } = step.values(clean);
+        let Values { from, to } = step.values(|image| clean(&short(image)));
         pen.put(StyleRole::Dim, &from).gap(1).put(StyleRole::Dim, symbols::arrow(ascii(model))).gap(1);
         pen.put(StyleRole::Text, &to);
         return pen.line();

@@ -509,7 +509,7 @@ impl Screen for PlanState {
             (Action::ToggleFold, true) if self.chosen_part().is_some() => FooterPlace::Leading(DECISIONS),
             (Action::MarkAll, true) => FooterPlace::Leading(&[Action::Apply, Action::Acknowledge, Action::ToggleFold]),
             (Action::EndWatch, true) => FooterPlace::Leading(&[]),
-            (Action::SavePlan, false) if self.shown.plan.deploy.is_some() => FooterPlace::Hidden,
+            (Action::SavePlan | Action::Copy, false) if self.shown.plan.deploy.is_some() => FooterPlace::Hidden,
             (Action::MarkAll, false) => FooterPlace::Hidden,
             // With one task to replace, it changes nothing.
             (Action::AllAtOnce, true) if !self.options.rollback.all_at_once && !self.each().any(replaces_several) => {

@@ -110,8 +110,8 @@ pub(crate) fn check_action(model: &Model, screen: &PlanState, action: Action) ->
             parts::check(model, screen, action)
         }
         Action::EndWatch => screen.watched_change(model).map(drop),
-        Action::SavePlan if plan.deploy.is_some() => {
-            Err(Unavailable::Obstacle("a hotfix cannot be saved: no file gets its values".to_owned()))
+        Action::SavePlan | Action::Copy if plan.deploy.is_some() => {
+            Err(Unavailable::Obstacle("a hotfix cannot be saved or copied: its plan has no values".to_owned()))
         }
         Action::StartFirst | Action::StopFirst | Action::Credentials if plan.deploy.is_some() => {
             Err(Unavailable::Obstacle("a hotfix keeps the service's update order and login".to_owned()))

@@ -33,7 +33,7 @@ use crate::motion::{ListState, to_next};
 use crate::msg::{Effect, Msg};
 use crate::prompts::TextDialog;
 use crate::screens::{
-    ActionOutcome, Click, Closed, Intent, News, Resolution, Screen, commands, local_if, resolve_common,
+    ActionOutcome, Click, Closed, FooterPlace, Intent, News, Resolution, Screen, commands, local_if, resolve_common,
 };
 use crate::widgets::detail_lines::{StyledText, SummaryLine, wrapped_parts};
 use crate::widgets::service_facts::facts;
@@ -240,6 +240,11 @@ impl Screen for ServiceState {
             Action::Copy => placement::command(model, self).map(|_| "copy the command".to_owned()),
             _ => commands::service_label(model, selection, action),
         }
+    }
+
+    fn footer_place(&self, _: &Model, action: Action, is_possible: bool) -> FooterPlace {
+        let leads = action == Action::Variables && is_possible && self.tab == ServiceTab::Settings;
+        if leads { FooterPlace::Leading(&[Action::Rollback]) } else { FooterPlace::Usual }
     }
 
     fn names_rollback_target(&self, _: &Model) -> bool {

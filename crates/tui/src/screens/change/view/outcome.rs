@@ -91,7 +91,7 @@ impl<'a> ChangeView<'a> {
             return None;
         }
         let (mut new, mut unsure, mut others) = (Vec::new(), Vec::new(), Vec::new());
-        for (at, step) in plan.active().filter(|(at, _)| !self.seen.edited.contains(at)) {
+        for (at, step) in plan.active().filter(|(at, step)| !self.seen.edited.contains(at) && step.object().is_none()) {
             match self.seen.progress.steps.get(at)?.state {
                 StepState::Done => new.push(clean(&step.name)),
                 StepState::Updating | StepState::Failed | StepState::RollingBack => unsure.push(clean(&step.name)),

@@ -194,7 +194,7 @@ impl ChangeView<'_> {
 
         let Values { from, to } = planned.values(image_at);
         let (from, to) = if step.direction == Direction::Forward { (from, to) } else { (to, from) };
-        if planned.rewrite().is_some() {
+        if planned.rewrite().is_some() || planned.object().is_some() {
             let undo = if step.direction == Direction::Forward { "" } else { "undo: " };
             return end(&format!("{undo}{}", unit_details::rewritten(planned).join(" · ").replace('→', arrow)), room);
         }

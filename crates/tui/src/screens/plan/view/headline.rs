@@ -177,7 +177,7 @@ impl PlanView<'_> {
         if plan.active().next().is_some() {
             if self.screen.stepping == PauseMode::On {
                 pen.separate().put(StyleRole::Text, "pauses after each step");
-            } else if plan.active().all(|(_, step)| step.goes_together()) {
+            } else if plan.active().count() > 1 && plan.active().all(|(_, step)| step.goes_together()) {
                 pen.separate().put(StyleRole::Text, "watched together");
             }
             let images = || plan.image_updates().map(|placed| placed.image);
