@@ -33,7 +33,11 @@ pub fn print(out: &Out, plan: &Plan, settle: Duration, is_verbose: bool) {
         if plan.deploy.is_none() {
             plan.prelude(at).iter().for_each(|line| below(line));
         }
-        lines.by_ref().take(rows.len()).for_each(|line| out.paragraph(BELOW, &line));
+        for (cells, line) in rows.iter().zip(&mut lines) {
+            // A long difference goes on in its own column.
+            let column = line.len().saturating_sub(cells.last().map_or(0, String::len)).min(40);
+            out.paragraph(if plan.deploy.is_some() { column } else { BELOW }, &line);
+        }
         let rows = step.parts().iter().map(part).chain(step.forecast_lines().into_iter().map(forecast));
         for line in aligned(&rows.collect::<Vec<_>>()) {
             out.paragraph(BELOW + 2, &line);
@@ -72,8 +76,8 @@ fn change_rows(plan: &Plan, at: usize, step: &Step) -> Vec<Vec<String>> {
             .chain(plan.prelude(at))
             .map(|text| [String::new(), text]),
     );
-    let names =
-        [step.member.as_str(), step.role().map_or("", |role| role.label())].into_iter().chain(std::iter::repeat(""));
+    let role = step.role().map(|role| format!("({})", role.label())).unwrap_or_default();
+    let names = [step.member.as_str(), &role].into_iter().chain(std::iter::repeat(""));
     names.zip(rows).map(|(name, [word, detail])| vec![format!("  {name}"), word, detail]).collect()
 }
 

@@ -242,3 +242,19 @@ fn a_login_that_fails_says_why() {
     let unknown = hosts.program(&lab).run(&["status"]).exit(4);
     assert!(unknown.err.contains("Host key verification failed"), "{}", unknown.err);
 }
+
+#[test]
+#[ignore = "belongs to `tests/run lab-more`"]
+fn a_stack_file_is_deployed_over_ssh() {
+    let lab = Lab::get();
+    let (hosts, stack) = (SshHosts::start(&lab, 35), crate::lab::name("ssh"));
+    let (program, image) = (hosts.program(&lab), lab.push("it/ssh/app:1", "sleep", &[]));
+    let group = Group::known(&lab, "stack", &stack, vec![format!("{stack}_remote")]);
+    let file = format!(
+        "version: '3.8'\nnetworks: {{host: {{external: true}}}}\nservices: {{remote: {{image: '{}', networks: [host]}}}}",
+        image.text
+    );
+    program.run(&["deploy", &stack, "--stack-file", &program.file(&file), "--settle", "0"]).exit(0);
+    assert_eq!(group.tasks()[0][0].1, image.pinned());
+    assert!(hosts.channels() > 0);
+}

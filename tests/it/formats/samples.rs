@@ -293,3 +293,12 @@ fn what_a_newer_pinnace_made_is_shown_and_left_alone() {
     let gone = doomed(&all).concat();
     assert!(gone.len() == 30 && !gone.contains(&"3".to_owned()), "{gone:?}");
 }
+
+#[test]
+fn a_deploy_keeps_its_keys_and_its_id() {
+    let written = config(include_str!("../../journal/v5/deploy.json"));
+    let record: ChangeRecord = serde_json::from_value(written.data.clone()).unwrap();
+    assert!(keeps(&written.data, &serde_json::to_value(&record).unwrap()) && !is_newer(&record));
+    assert_eq!((record.v, identity(&record.plan)), (5, record.plan.id.clone()));
+    assert_eq!(record.plan.title(), "Deploy stack.yml to mall: 2 changed, 1 new, 1 removed");
+}

@@ -12,6 +12,7 @@ use crate::history::redone;
 use crate::image::registry::{FactQuery, Facts};
 use crate::image::{ImageRef, same};
 use crate::swarm::{GroupKind, HealthState, NodeLoads, STACK_IMAGE, Service};
+use crate::text::sanitize::quoted;
 
 impl Planner<'_> {
     pub(super) fn check_steps(&mut self) {
@@ -107,6 +108,13 @@ impl Planner<'_> {
         let mut found = planned_update::check(&update, self.world, loads);
         if restarts {
             found.extend(database_order::check(service, starts_first, self.world));
+        }
+        // A hotfix has no option for the order.
+        for finding in
+            found.iter_mut().filter(|one| image.rewrite.is_some() && starts_first && one.is(Code::DatabaseStartFirst))
+        {
+            finding.hint =
+                format!("first run `docker service update --update-order stop-first {}`", quoted(&service.name));
         }
         // The control plane does not overwrite what it was asked for.
         if step.via().is_none() {

@@ -380,9 +380,13 @@ impl Service {
         self.policy.delay >= Duration::from_nanos(HOLD_DELAY / 2)
     }
 
-    /// Returns whether a task has the image and the force counter of the spec.
+    /// Returns whether a task has the image, the force counter and the template of the spec. Until the history is read, only its age
+    /// tells the canary of another template from the tasks that wait.
     pub fn is_up_to_date(&self, task: &Task) -> bool {
-        task.image == self.image() && task.places.force_count() == self.places.force_count()
+        let waits = || self.is_held() && self.previous_template.is_some() && task.created < self.last_update();
+        self.is_revision_of(task)
+            && task.places.force_count() == self.places.force_count()
+            && (task.rest.is_some() || !waits())
     }
 
     /// Returns whether a task has the image and, as far as that is known, the template of the spec.

@@ -51,7 +51,11 @@ impl Stack {
     }
 
     fn start(&self, program: &Program, file: &Value, options: &[&str]) -> Running {
-        program.start(&[&["deploy", &self.name, "--stack-file", &self.write(file), "--settle", "2"], options].concat())
+        // The stacks of other tests have nearly the same name.
+        program.start(
+            &[&["deploy", &self.name, "-f", &self.write(file), "--settle=2", "--allow=similar-stack"], options]
+                .concat(),
+        )
     }
 
     fn deploy(&self, file: &Value, options: &[&str]) -> Said {
@@ -238,4 +242,11 @@ fn the_same_command_finishes_a_deploy_that_was_killed_at_any_write() {
         stack.docker_deploy(&new);
         assert_eq!((stack.specs(), specs.len(), stack.list("networks").len()), (specs, 4, 2), "{at:?} write {nth}");
     }
+}
+
+#[test]
+#[ignore = "needs the lab"]
+fn a_missing_docker_program_is_named() {
+    let program = Lab::get().program(1).with("PATH", "/nowhere");
+    assert!(program.run(&["deploy", "shop", "-f", "-"]).exit(2).err.contains("needs the `docker` program"));
 }

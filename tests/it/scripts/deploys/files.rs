@@ -33,7 +33,7 @@ async fn the_difference_comes_first_and_only_that_is_posted() {
             "labels auth added",
             "2 tasks restart, 1 starts",
             "worker replicas 2 → 4",
-            "mailer new service",
+            "mailer new service app:1",
         ],
     );
     assert!(operator.writes().is_empty());

@@ -74,3 +74,15 @@ async fn bad_input_and_read_only_mode_write_nothing() {
     run(&operator, &["set", "shop_api", "--env-add", "A=1", "--read-only"]).await.exit(3);
     assert!(operator.writes().is_empty());
 }
+
+#[tokio::test(start_paused = true)]
+async fn the_canary_of_a_variable_is_told_from_the_old_tasks() {
+    let swarm = swarm(&["api"], VARIABLES);
+    let (operator, before) = (swarm.at("node-1"), specs(&swarm).await);
+    let held = run(&operator, &["set", "shop_api", "--env-add", "A=2", "--canary", "1", "--json"]).await.exit(5).json();
+    assert_eq!((&held["outcome"], &held["notes"]), (&json!("held"), &json!([])));
+    run(&operator, &["status", "shop"]).await.exit(0);
+    says(&run(&operator, &["wait", "shop"]).await.exit(1), &["held after a canary"]);
+    run(&swarm.at("node-2"), &["rollback", "shop_api"]).await.exit(0);
+    assert_eq!(specs(&swarm).await, before);
+}

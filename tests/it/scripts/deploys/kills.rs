@@ -14,23 +14,31 @@ fn release(tag: &str) -> Value {
 }
 
 /// Calls `then` with the swarm and its specs from before, after each kill.
-async fn after_each_kill(file: &Value, then: impl AsyncFn(&Swarm, BTreeMap<String, Value>)) {
+fn after_each_kill(file: &Value, then: impl AsyncFn(&Swarm, BTreeMap<String, Value>)) {
     let mut old = shop();
     // A canary overwrites the previous spec.
     old["web"]["deploy"]["labels"] = json!({ "pinnace.probe": "http://:8080/" });
     for (nth, at) in (1..).flat_map(|nth| [(nth, When::Before), (nth, When::After)]) {
         println!("killed {at:?} write {nth}");
-        let (swarm, _) = deployed(&old).await;
-        let before = specs(&swarm).await;
-        let first = swarm.behind(
-            "node-1",
-            move |call, when| if call.nth == Some(nth) && when == at { Act::Kill } else { Act::Pass },
-        );
-        if deploy(&first, file, &OPTIONS).await.code.is_some() {
+        // The swarms and the killed programs of earlier rounds would go on in a shared runtime.
+        let runtime = tokio::runtime::Builder::new_current_thread().enable_all().start_paused(true).build().unwrap();
+        let was_killed = runtime.block_on(async {
+            let (swarm, _) = deployed(&old).await;
+            let before = specs(&swarm).await;
+            let first = swarm.behind(
+                "node-1",
+                move |call, when| if call.nth == Some(nth) && when == at { Act::Kill } else { Act::Pass },
+            );
+            if deploy(&first, file, &OPTIONS).await.code.is_some() {
+                return false;
+            }
+            then(&swarm, before).await;
+            assert_no_marker(&swarm, &first).await;
+            true
+        });
+        if !was_killed {
             return assert!(nth > 15);
         }
-        then(&swarm, before).await;
-        assert_no_marker(&swarm, &first).await;
     }
 }
 
@@ -47,15 +55,15 @@ async fn is_finished_by_the_command(swarm: &Swarm) {
     assert_eq!(specs(swarm).await.into_keys().collect::<Vec<_>>(), ["shop_api", "shop_mailer", "shop_web"]);
 }
 
-#[tokio::test(start_paused = true)]
-#[ignore = "needs docker"]
-async fn the_same_command_finishes_it() {
-    after_each_kill(&release("2"), async |swarm, _| is_finished_by_the_command(swarm).await).await;
+#[test]
+#[ignore = "belongs to `tests/run kills`"]
+fn the_same_command_finishes_it() {
+    after_each_kill(&release("2"), async |swarm, _| is_finished_by_the_command(swarm).await);
 }
 
-#[tokio::test(start_paused = true)]
+#[test]
 #[ignore = "belongs to `tests/run kills`"]
-async fn another_manager_keeps_it() {
+fn another_manager_keeps_it() {
     after_each_kill(&release("2"), async |swarm, _| {
         let templates = async || {
             specs(swarm)
@@ -73,30 +81,27 @@ async fn another_manager_keeps_it() {
             resume(swarm, "--continue").await;
         }
         is_finished_by_the_command(swarm).await;
-    })
-    .await;
+    });
 }
 
-#[tokio::test(start_paused = true)]
+#[test]
 #[ignore = "belongs to `tests/run kills`"]
-async fn another_manager_rolls_it_back() {
+fn another_manager_rolls_it_back() {
     after_each_kill(&release("2"), async |swarm, before| {
         let said = resume(swarm, "--roll-back").await;
         let now = specs(swarm).await;
         let was_done = said.has("has ended: done") && !now.contains_key("shop_worker");
         assert!(was_done || ["shop_api", "shop_web"].iter().all(|name| now[*name] == before[*name]), "{said:?}");
-    })
-    .await;
+    });
 }
 
-#[tokio::test(start_paused = true)]
+#[test]
 #[ignore = "belongs to `tests/run kills`"]
-async fn the_same_command_does_not_pass_over_a_failure() {
+fn the_same_command_does_not_pass_over_a_failure() {
     after_each_kill(&release("crash"), async |swarm, before| {
         deploy(&swarm.at("node-2"), &release("crash"), &OPTIONS).await.exit(1);
         let mut now = specs(swarm).await;
         now.remove("shop_mailer");
         assert_eq!(now, before);
-    })
-    .await;
+    });
 }

@@ -31,7 +31,6 @@ pub(super) fn is_left_over(service: &Service, tasks: &[Task], now: Time) -> bool
     let is_done = |task: &Task| {
         task.state == TaskState::Running
             && service.is_up_to_date(task)
-            && task.rest.as_ref().is_none_or(|rest| **rest == service.template)
             && task.since.is_some_and(|since| now.since(since) > watched)
     };
     let mut wanted = tasks.iter().filter(|task| task.desired <= TaskState::Running).peekable();

@@ -8,7 +8,7 @@ use super::image::judge::assess_image;
 use super::rewrite::ChangeRow;
 use super::{Describe, EditedObject, HeldValues, Inverse, Step, StepAction, StepKind, Target, Values};
 use crate::change::{ServiceObservation, Verdict};
-use crate::image::short;
+use crate::image::ImageRef;
 use crate::journal::StepState;
 use crate::swarm::id::ServiceId;
 use crate::swarm::{Task, TaskState, share_slot};
@@ -74,7 +74,10 @@ impl ObjectStep {
         let (word, detail) = match self {
             Self::Create { resource } => (format!("new {}", resource.word()), String::new()),
             Self::Relabel { resource } => (format!("{} labels", resource.word()), "changed".to_owned()),
-            Self::CreateService { image, .. } => ("new service".to_owned(), clean(&short(image))),
+            Self::CreateService { image, .. } => (
+                "new service".to_owned(),
+                clean(&ImageRef::parse(image).map_or_else(|_| image.clone(), |image| image.short(true))),
+            ),
             Self::Login { .. } => ("login".to_owned(), "yours is sent".to_owned()),
             Self::RemoveService { .. } => ("removed".to_owned(), "once the rest works".to_owned()),
         };

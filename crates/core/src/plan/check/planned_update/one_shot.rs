@@ -46,11 +46,8 @@ pub(crate) fn runs_once(service: &Service, tasks: &[Task]) -> bool {
 /// Returns whether the engine's `paused` only stands for the end of a one-shot: every slot has run the present template, or
 /// still does, so that an edit has nothing to resume.
 pub fn is_paused_by_its_end(service: &Service, tasks: &[Task]) -> bool {
-    let is_done = |task: &Task| {
-        matches!(task.state, TaskState::Running | TaskState::Complete)
-            && service.is_up_to_date(task)
-            && task.rest.as_ref().is_none_or(|rest| **rest == service.template)
-    };
+    let is_done =
+        |task: &Task| matches!(task.state, TaskState::Running | TaskState::Complete) && service.is_up_to_date(task);
     service.is_rollout_paused()
         && may_end(service)
         && has_completed(service, tasks)
