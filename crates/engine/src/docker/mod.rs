@@ -19,6 +19,7 @@ mod error;
 mod events;
 #[cfg(test)]
 pub(crate) mod fake_engine;
+mod held_specs;
 mod http_client;
 mod json_decoder;
 mod json_list_splitter;

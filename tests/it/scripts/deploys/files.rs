@@ -244,3 +244,15 @@ async fn a_second_rollback_does_what_the_first_could_not() {
     run(&operator, &["rollback", "shop"]).await.exit(0);
     assert_eq!(specs(&swarm).await, before);
 }
+
+#[tokio::test(start_paused = true)]
+#[ignore = "needs docker"]
+async fn read_only_mode_does_not_even_compare_a_secret() {
+    let mut file = shop();
+    file["secrets"] = json!({ "pw": MARKER });
+    let (_swarm, operator) = deployed(&file).await;
+    for file in [file, release()] {
+        says(&deploy(&operator, &file, &["--read-only"]).await.exit(3), &["read-only"]);
+    }
+    assert!(operator.writes().is_empty());
+}

@@ -39,6 +39,8 @@ const VERBS: &[&[&str]] = &[
     &["node", "drain", "node-3", "--ack"],
     &["node", "demote", "node-3", "--ack"],
     &["scale", "shop_a=3", "--ack"],
+    &["set", "shop_a", "--env-add", "A=1", "--ack"],
+    &["wait", "shop", "--rollback"],
     &["resume"],
     &["record"],
     &["journal", "check"],
@@ -79,7 +81,8 @@ async fn no_verb_changes_anything() {
     let help = String::from_utf8(help.stdout).unwrap();
     let listed = help.lines().skip_while(|line| *line != "Commands:").skip(1).take_while(|line| !line.is_empty());
     for verb in listed.filter_map(|line| line.split_whitespace().next()).filter(|verb| *verb != "help") {
-        let is_tried = VERBS.iter().any(|args| args[0] == verb);
+        // `deploys/files.rs` tries that one, because it needs the `docker` program.
+        let is_tried = verb == "deploy" || VERBS.iter().any(|args| args[0] == verb);
         assert!(is_tried || WITHOUT_SWARM.contains(&verb), "{verb} is not tried in read-only mode");
     }
     let swarm = Swarm::start();
@@ -99,6 +102,8 @@ const CHANGING: &[(&[&str], &[&str])] = &[
     (&["apply", "shop", "--pin", "a=r.example:5000/app:2", "--ack", "--settle", "0"], &["rollback", "shop"]),
     (&[], &["redeploy", "shop"]),
     (&[], &["scale", "shop_a=3"]),
+    (&[], &["set", "shop_a", "--env-add", "A=1"]),
+    (&[], &["node", "label", "node-3", "disk=ssd"]),
     (&[], &["node", "drain", "node-3"]),
     (&[], &["node", "pause", "node-3"]),
     (&["node", "pause", "node-3", "--ack"], &["node", "activate", "node-3"]),

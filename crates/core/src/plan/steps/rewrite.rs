@@ -97,7 +97,7 @@ impl Rewrite {
         if direction == Direction::Forward { &self.to } else { &self.from }
     }
 
-    pub fn beside_image(&self) -> impl Iterator<Item = &PartChange> {
+    pub(crate) fn beside_image(&self) -> impl Iterator<Item = &PartChange> {
         self.changes.iter().filter(|change| change.key.path != IMAGE && change.key.path != PLATFORMS)
     }
 

@@ -27,24 +27,6 @@ use pinnace_core::text::sanitize::clean;
 pub use stack_client::{StackCommand, StackError, StackWrites};
 use stored_form::{as_stored, canonical, without_new_ids};
 
-/// The most specs that are kept of one service, in a console that proposes again and again.
-const KEPT: usize = 32;
-
-/// The values of proposals, by name.
-#[derive(Default)]
-pub(super) struct HeldSpecs {
-    /// The proposed specs and those that they would replace, the newest last.
-    services: BTreeMap<String, Vec<Value>>,
-    logins: BTreeMap<String, Redacted>,
-    resources: BTreeMap<(Resource, String), Value>,
-}
-
-impl HeldSpecs {
-    fn specs(&self, service: &str) -> Vec<Value> {
-        self.services.get(service).cloned().unwrap_or_default()
-    }
-}
-
 impl Docker {
     /// Compares the writes of a deploy with the swarm as it is now.
     pub async fn propose_stack(&self, command: &StackCommand, writes: &StackWrites) -> Result<Proposal, DockerError> {
@@ -140,10 +122,7 @@ impl Docker {
             }
         };
         let proposed = ProposedService { content: content(&spec), after, fate, names_replicas: true, has_login: false };
-        let mut held = self.held();
-        let specs = held.services.entry(proposed.after.name.clone()).or_default();
-        specs.extend(now.map(|now| now.spec.clone()).into_iter().chain([spec]));
-        specs.drain(..specs.len().saturating_sub(KEPT));
+        self.held().add(&proposed.after.name, now.map(|now| now.spec.clone()), spec);
         Ok(proposed)
     }
 

@@ -60,7 +60,7 @@ impl Gate for ProbeGate {
             let now = run.now();
             let fails = self.last.wait.is_some();
             let interval = if fails && run.progress.asking.is_none() { FAILING } else { HELD };
-            // A failure needs not wait for the end of the monitor period; an answer from its beginning is too old to pass.
+            // A failure need not wait for the end of the monitor period. After a long one, the tasks are asked again.
             let is_due =
                 now >= self.last.at + interval && (hold.stands() || fails || (self.last.is_early && !is_monitored));
             if applies && (is_due || self.last.tasks != watch.up.value) {

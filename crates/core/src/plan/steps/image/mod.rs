@@ -136,7 +136,7 @@ impl ImageStep {
         self.edits.iter().any(|edit| [MODE, ROLLBACK_POLICY, STACK_IMAGE_LABEL].contains(&edit.path.as_str()))
     }
 
-    pub fn only_restarts(&self) -> bool {
+    pub(crate) fn only_restarts(&self) -> bool {
         self.keeps_image() && !self.edits_parts() && !self.restores_settings()
     }
 
@@ -316,7 +316,7 @@ impl Step {
     }
 
     /// Returns a number that the step shares with those that are posted and watched with it.
-    pub fn company(&self) -> Option<u32> {
+    pub(crate) fn company(&self) -> Option<u32> {
         self.wave.or_else(|| self.image()?.pace?.together.then_some(0))
     }
 
