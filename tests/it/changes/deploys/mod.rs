@@ -7,7 +7,7 @@ use std::process::Command;
 
 use serde_json::{Value, json};
 
-use crate::lab::{Group, Lab, Program, Running, Said, name};
+use crate::lab::{Group, Image, Lab, Program, Running, Said, name};
 use crate::support::proxy::{Act, Proxy, When};
 
 /// A stack whose files name the repository of their images `$IMAGE`.
@@ -190,24 +190,25 @@ fn a_wait_fails_for_the_engines_rollback_until_the_next_deploy() {
 #[ignore = "belongs to `tests/run lab-more`"]
 fn the_login_reaches_new_and_unchanged_services() {
     let lab = Lab::get();
-    let (stack, proxy) = (Stack::new(&lab), Proxy::watching(&lab.socket(1)));
+    let stack = Stack::new(&lab);
     let [registry, user, password] =
         ["REGISTRY", "USER", "PASSWORD"].map(|key| std::env::var(format!("PINNACE_LAB_AUTH_{key}")).unwrap());
-    let image = crate::lab::Image::push(
-        &format!("{registry}/{}/app:1", stack.name),
-        "sleep",
-        &["--auth", &format!("{user}:{password}")],
-    );
-    let (program, mut file) = (Program::new(&proxy.socket()), shop());
-    program.login(&registry, &user, &password);
-    file["services"]["web"]["image"] = json!(image.text);
-    stack.start(&program, &file, &["--with-registry-auth"]).end().exit(0);
-    let tasks = stack.tasks();
-    let said = stack.start(&program, &file, &["--with-registry-auth"]).end().exit(0);
-    assert!(said.has("overwrites the previous spec"), "{said:?}");
-    let updates: Vec<String> =
-        proxy.writes().into_iter().filter(|call| call.service().is_some()).map(|call| call.auth).collect();
-    assert_eq!((updates, stack.tasks()), (vec!["spec, sent".to_owned()], tasks));
+    let private = |name: &str, replicas: u8| {
+        let image = Image::push(
+            &format!("{registry}/{}/{name}:1", stack.name),
+            "sleep",
+            &["--auth", &format!("{user}:{password}")],
+        );
+        json!({ "image": image.pinned(), "deploy": { "replicas": replicas } })
+    };
+    stack.program.login(&registry, &user, &password);
+    let mut file = json!({ "version": "3.8", "services": { "unchanged": private("unchanged", 0) } });
+    stack.deploy(&file, &["--resolve-image=never"]).exit(0);
+    file["services"]["new"] = private("new", 1);
+    let said = stack.deploy(&file, &["--resolve-image=never", "--with-registry-auth"]).exit(0);
+    assert!(said.has("1 new, 1 unchanged") && said.has("overwrites the previous spec"), "{said:?}");
+    // No node has its image, and scaling sends no login.
+    stack.program.run(&["scale", &format!("{}_unchanged=1", stack.name), "--settle=0"]).exit(0);
 }
 
 #[test]
