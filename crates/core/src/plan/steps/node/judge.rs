@@ -99,7 +99,8 @@ impl<'a> NodeObservation<'a> {
 
     /// Returns whether any tasks have to leave the node, or to start on it.
     pub fn moves_tasks(&self) -> bool {
-        self.is_drain() || (self.direction == Direction::Forward && !self.step.tasks.is_empty())
+        self.is_drain()
+            || (self.direction == Direction::Forward && self.step.edits_labels() && !self.step.tasks.is_empty())
     }
 
     /// Returns whether all tasks have to leave the node.
