@@ -13,7 +13,7 @@ use crate::cli::connect::clusters::ClusterEndpoint;
 use crate::cli::connect::session::operator_credentials;
 use crate::cli::{Exit, Failure, Out, usage};
 use pinnace_core::image::ImageRef;
-use pinnace_core::swarm::GroupKey;
+use pinnace_core::swarm::{GroupKey, GroupKind};
 use pinnace_engine::cluster::Cluster;
 use pinnace_engine::docker::{Docker, EndpointInputs};
 
@@ -23,7 +23,7 @@ const VARIABLE: &str = "PINNACE_COMPLETE";
 const PATIENCE: Duration = Duration::from_secs(1);
 
 /// The ids of the arguments that name a group, a member or a service.
-const TARGETS: [&str; 4] = ["group", "target", "what", "replicas"];
+const TARGETS: [&str; 5] = ["group", "target", "service", "what", "replicas"];
 
 /// The ids of the arguments that name an image.
 const IMAGES: [&str; 4] = ["pin", "image", "base", "reference"];
@@ -82,6 +82,7 @@ fn command() -> Command {
         let command = command.mut_args(|arg| match arg.get_id().as_str() {
             id if IMAGES.contains(&id) => arg.add(ArgValueCompleter::new(images)),
             "node" | "nodes" => arg.add(ArgValueCandidates::new(|| candidates(nodes))),
+            "stack" => arg.add(ArgValueCandidates::new(|| candidates(stacks))),
             // Hidden where a verb does not use it.
             "context" if !arg.is_hide_set() => arg.add(ArgValueCandidates::new(contexts)),
             id if TARGETS.contains(&id) => arg.add(ArgValueCandidates::new(|| candidates(groups_and_services))),
@@ -139,6 +140,17 @@ async fn groups_and_services(docker: Docker) -> Option<Vec<(String, String)>> {
     names.sort();
     names.dedup_by(|one, other| one.0 == other.0);
     Some(names)
+}
+
+async fn stacks(docker: Docker) -> Option<Vec<(String, String)>> {
+    let groups: BTreeSet<GroupKey> = docker.services(None).await.ok()?.iter().map(GroupKey::of).collect();
+    Some(
+        groups
+            .into_iter()
+            .filter(|group| group.kind == GroupKind::Stack)
+            .map(|group| (group.name, String::new()))
+            .collect(),
+    )
 }
 
 async fn nodes(docker: Docker) -> Option<Vec<(String, String)>> {
@@ -250,8 +262,8 @@ mod tests {
         };
         let verbs: Vec<&str> = command.get_subcommands().filter(|sub| completes(sub)).map(Command::get_name).collect();
         let named = [
-            "status", "why", "outdated", "keep", "logs", "pins", "check", "plan", "apply", "rollback", "redeploy",
-            "node", "scale", "record", "events", "report", "history",
+            "status", "why", "outdated", "keep", "logs", "pins", "check", "plan", "apply", "deploy", "wait", "set",
+            "rollback", "redeploy", "node", "scale", "record", "events", "report", "history",
         ];
         assert_eq!(verbs, named);
     }

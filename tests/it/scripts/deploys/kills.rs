@@ -14,7 +14,7 @@ fn release(tag: &str) -> Value {
 }
 
 /// Calls `then` with the swarm and its specs from before, after each kill.
-fn after_each_kill(file: &Value, then: impl AsyncFn(&Swarm, BTreeMap<String, Value>)) {
+fn after_each_kill(file: &Value, then: &impl AsyncFn(&Swarm, BTreeMap<String, Value>)) {
     let mut old = shop();
     // A canary overwrites the previous spec.
     old["web"]["deploy"]["labels"] = json!({ "pinnace.probe": "http://:8080/" });
@@ -58,13 +58,13 @@ async fn is_finished_by_the_command(swarm: &Swarm) {
 #[test]
 #[ignore = "belongs to `tests/run kills`"]
 fn the_same_command_finishes_it() {
-    after_each_kill(&release("2"), async |swarm, _| is_finished_by_the_command(swarm).await);
+    after_each_kill(&release("2"), &async |swarm, _| is_finished_by_the_command(swarm).await);
 }
 
 #[test]
 #[ignore = "belongs to `tests/run kills`"]
 fn another_manager_keeps_it() {
-    after_each_kill(&release("2"), async |swarm, _| {
+    after_each_kill(&release("2"), &async |swarm, _| {
         let templates = async || {
             specs(swarm)
                 .await
@@ -87,7 +87,7 @@ fn another_manager_keeps_it() {
 #[test]
 #[ignore = "belongs to `tests/run kills`"]
 fn another_manager_rolls_it_back() {
-    after_each_kill(&release("2"), async |swarm, before| {
+    after_each_kill(&release("2"), &async |swarm, before| {
         let said = resume(swarm, "--roll-back").await;
         let now = specs(swarm).await;
         let was_done = said.has("has ended: done") && !now.contains_key("shop_worker");
@@ -98,7 +98,7 @@ fn another_manager_rolls_it_back() {
 #[test]
 #[ignore = "belongs to `tests/run kills`"]
 fn the_same_command_does_not_pass_over_a_failure() {
-    after_each_kill(&release("crash"), async |swarm, before| {
+    after_each_kill(&release("crash"), &async |swarm, before| {
         deploy(&swarm.at("node-2"), &release("crash"), &OPTIONS).await.exit(1);
         let mut now = specs(swarm).await;
         now.remove("shop_mailer");
