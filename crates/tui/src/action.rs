@@ -39,7 +39,7 @@ actions! {
     ScaleUp, "scale-up", "scale up", "Opens the plan that adds a replica to this service, or starts it again with its last number; in that plan, adds one more.";
     ScaleDown, "scale-down", "scale down", "Opens the plan that removes a replica from this service, or stops it; in that plan, removes one more.";
     SetReplicas, "set-replicas", "replicas", "Plans the number of replicas that you type for this service; 0 stops it.";
-    Variables, "variables", "variables, limits", "Shows the memory and CPU limits and the environment variables of this service; an edit of one opens the plan of that hotfix.";
+    Variables, "variables", "env, limits", "Shows the memory and CPU limits and the environment variables of this service; an edit of one opens the plan of that hotfix.";
     AddVariable, "add-variable", "add a variable", "Plans the variable that you type as NAME=VALUE.";
     Unset, "unset", "remove", "Plans the removal of the selected variable or limit.";
     NodeActions, "node-actions", "drain, pause …", "Lists what can be done with this node: drain, pause, activate, label, promote, demote or remove it; the picked action opens its plan.";
