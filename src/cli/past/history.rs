@@ -133,11 +133,7 @@ fn unit(step: &Step, state: StepState) -> HistoryUnit {
         value_before,
         value_after,
         restored: step.image().and_then(ImageStep::restored_parts),
-        changes: if step.replicas().is_some() {
-            Vec::new()
-        } else {
-            step.changes().iter().map(|row| format!("{} {}", row.word, row.detail).trim_end().to_owned()).collect()
-        },
+        changes: step.change_lines(),
         outcome: state.label().to_owned(),
     }
 }

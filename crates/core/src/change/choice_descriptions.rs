@@ -78,7 +78,7 @@ pub fn offer(order: OperatorCommand, offered: CommandContext<'_>) -> String {
     let CommandContext { plan, progress, edited, contradicted, past, .. } = offered;
     match order {
         OperatorCommand::KeepAsIs if progress.held().is_some() && edited.is_empty() => "leave it held".to_owned(),
-        OperatorCommand::Continue if plan.deploy.is_some() && !plan.is_hotfix() => {
+        OperatorCommand::Continue if plan.deploys_file() => {
             let first = if progress.held().is_some() { "release the canary" } else { "watch what was posted" };
             format!("{first}; to post the rest, run the same `pinnace deploy` again")
         }

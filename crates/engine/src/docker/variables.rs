@@ -8,8 +8,8 @@ use super::client::Docker;
 use super::error::DockerError;
 use super::spec_parts::ENVIRONMENT;
 use pinnace_core::plan::HotfixTargets;
-use pinnace_core::swarm::PartKey;
 use pinnace_core::swarm::id::ServiceId;
+use pinnace_core::swarm::{CPU_LIMIT, MEMORY_LIMIT, PartKey};
 use pinnace_core::text::redacted::Redacted;
 use pinnace_core::text::sanitize::clean;
 
@@ -35,11 +35,11 @@ impl Docker {
                 (PartKey { path: ENVIRONMENT.to_owned(), name: clean(name) }, Redacted::new(clean(value)))
             })
             .collect();
-        let limits = &spec["TaskTemplate"]["Resources"]["Limits"];
+        let limit = |path| spec.pointer(path).and_then(Value::as_u64).unwrap_or(0);
         let targets = HotfixTargets {
             variables: values.keys().map(|key| key.name.clone()).collect(),
-            memory: limits["MemoryBytes"].as_u64().unwrap_or(0),
-            cpu: limits["NanoCPUs"].as_u64().unwrap_or(0),
+            memory: limit(MEMORY_LIMIT),
+            cpu: limit(CPU_LIMIT),
         };
         Ok(ServiceVariables { targets, values })
     }

@@ -62,17 +62,11 @@ pub(crate) fn remark_role(remark: &Remark) -> StyleRole {
     if remark.is_risk { StyleRole::Waiting } else { StyleRole::Text }
 }
 
-/// Lists what a stack file or a hotfix changes in a service, a field each: `memory 256 MiB → 512 MiB`.
-pub(crate) fn rewritten(step: &Step) -> Vec<String> {
-    let rows = if step.rewrite().is_some() || step.object().is_some() { step.changes() } else { Vec::new() };
-    rows.iter().map(|row| format!("{} {}", row.word, row.detail)).collect()
-}
-
 /// Lists the effects of a step, and the fields of the spec that it edits: the full text that is one key away.
 pub(crate) fn effects(step: &Step, now: Time) -> Vec<String> {
     let notes = step.notes.iter().map(|note| clean(note)).chain(step.notable_lands().map(|lands| describe(lands, now)));
     let edits = step.edits().iter().map(|edit| format!("edits    {}{}", clean(&edit.path), in_short(edit)));
-    let changes = rewritten(step).into_iter().map(|change| format!("changes  {change}"));
+    let changes = step.change_lines().into_iter().map(|change| format!("changes  {change}"));
     changes.chain(notes.map(|note| format!("effect   {note}"))).chain(edits).collect()
 }
 
@@ -98,7 +92,7 @@ pub(crate) fn add_unit(page: &mut DetailLines<'_>, model: &Model, plan: &Plan, s
         page.fact("restores", &[(StyleRole::Text, clean(&parts))]);
     }
     if view == StepView::Applied {
-        for (at, change) in rewritten(step).iter().enumerate() {
+        for (at, change) in step.change_lines().iter().enumerate() {
             page.fact(
                 if at == 0 { "changes" } else { "" },
                 &[(StyleRole::Text, change.replace('→', symbols::arrow(ascii(model))))],

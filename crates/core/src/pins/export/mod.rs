@@ -128,7 +128,7 @@ pub(crate) fn temporary<'a>(group: &'a GroupKey, world: &'a World) -> Vec<(&'a S
 
 /// Creates the fix for the result of a plan, before or after it was applied. `None` if the plan has no result to keep.
 pub fn of_plan(plan: &Plan, world: &World, facts: &Facts) -> Option<PermanentFix> {
-    if plan.deploy.is_some() && !plan.is_hotfix() {
+    if plan.deploys_file() {
         return None;
     }
     if plan.kind == PlanKind::Scale {

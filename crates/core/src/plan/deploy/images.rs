@@ -45,8 +45,7 @@ impl Planner<'_> {
             let service = world.service_named(&file.service);
             // A pin that the last file named too is no decision against the file.
             let is_from_file = |service: &Service| {
-                last_step_on(world.history(group), service)
-                    .is_some_and(|(plan, _)| plan.deploy.is_some() && !plan.is_hotfix())
+                last_step_on(world.history(group), service).is_some_and(|(plan, _)| plan.deploys_file())
             };
             let pins = if service.is_some_and(is_from_file) { &PinDoc::default() } else { &in_force };
             for mut finding in stack_file::check(group, std::slice::from_ref(file), pins, world, facts) {

@@ -3,27 +3,25 @@
 mod decisions;
 mod images;
 mod ports;
+mod remedies;
+mod tasks;
 mod undo;
 mod words;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use super::check::{planned_update, replicas};
 use super::edits::edits;
 use super::finding::{Code, Finding, Severity};
 use super::planner::{Planner, about};
 use super::proposal::{DeploySource, Proposal, ProposedService, ServiceFate};
-use super::steps::image::planning::effect;
 use super::{
-    CredentialOrigin, ImageStep, ObjectStep, PartChange, PartEdit, PlannedGate, Remark, Replaced, ReplicaTarget,
-    Replicas, Rewrite, SpecImage, Step, StepAction, StepKind, TaskImpact, ignored_labels,
+    CredentialOrigin, ImageStep, ObjectStep, PartChange, PartEdit, PlannedGate, Remark, ReplicaTarget, Replicas,
+    Rewrite, SpecImage, Step, StepAction, StepKind, TaskImpact, ignored_labels,
 };
 use crate::history::{RunVerdict, is_failing, last_step_on, revisions, unread};
 use crate::journal::StepState;
-use crate::swarm::{
-    Database, EditableFields, FailureAction, GroupKey, MOUNTS, Service, ServiceMode, TaskState, admits, candidates,
-    member_of,
-};
+use crate::swarm::{Database, EditableFields, FailureAction, GroupKey, MOUNTS, Service, ServiceMode, member_of};
 use crate::text::name_list::join_names;
 use crate::text::sanitize::{clean, quoted};
 
@@ -91,39 +89,6 @@ impl<'a> Planner<'a> {
         let finding = about(service, Severity::Info, Code::AlreadyFailing, message);
         self.findings.push(finding.service_hint(|name| format!("`pinnace why {name}` shows the cause")));
         is_left
-    }
-
-    /// Fits the findings of the checks that all plans share to a stack file, which would overwrite a remedy by hand.
-    pub(super) fn fit_findings_to_file(&mut self) {
-        const REMEDIES: [(Code, &str); 7] = [
-            (Code::DatabaseStartFirst, "write `order: stop-first` under its `update_config` and `rollback_config`"),
-            (Code::DangerousPolicy, "write `parallelism: 1` and `failure_action: pause` under its `update_config`"),
-            (Code::OneWayUpdate, "write `failure_action: pause` under its `update_config`"),
-            (Code::NoNodeFits, "correct its `placement` in the file, or give a node what it asks for"),
-            (
-                Code::NoRoom,
-                "ask for fewer replicas or resources in the file; `order: start-first` needs room for one more task",
-            ),
-            (
-                Code::DataStays,
-                "keep it on its node by a constraint in the file, or make sure that this is shared storage",
-            ),
-            (
-                Code::DataEnds,
-                "save the data first, and give it a volume; if the data may go, add `pinnace.data: disposable` to its `deploy.labels`",
-            ),
-        ];
-        self.findings.retain(|finding| !finding.is(Code::WillBeOverwritten));
-        for finding in &mut self.findings {
-            if finding.is(Code::WillRunAgain) {
-                // That is why a file changes a job.
-                (finding.severity, finding.hint) = (Severity::Info, String::new());
-            } else if let Some((_, remedy)) =
-                REMEDIES.iter().find(|(code, _)| finding.is(*code) && !finding.hint.is_empty())
-            {
-                (finding.hint, finding.shared_hint) = ((*remedy).to_owned(), None);
-            }
-        }
     }
 
     fn resources(&mut self, proposal: &Proposal) {
@@ -221,49 +186,6 @@ impl<'a> Planner<'a> {
             let (_, warning) = replicas::place(service, to - from, world, &mut world.loads());
             self.findings.extend(warning.map(|warning| warning.about(&[service], world)));
         }
-    }
-
-    /// Returns the hosts on which a global service has a task.
-    fn hosts_of_global(&self, service: &Service) -> BTreeSet<&'a str> {
-        let nodes = candidates(service, self.world.nodes.values()).into_iter();
-        nodes.filter(|node| node.takes_tasks() && admits(&service.places, node)).map(|node| node.id.as_str()).collect()
-    }
-
-    fn wanted_tasks(&self, service: &Service) -> u64 {
-        match service.mode {
-            ServiceMode::Replicated(count) | ServiceMode::ReplicatedJob(count) => count,
-            _ => self.hosts_of_global(service).len() as u64,
-        }
-    }
-
-    fn effect_of(&self, service: &Service, after: &Service, replaces: Replaced) -> TaskImpact {
-        let (from, to) = (self.wanted_tasks(service), self.wanted_tasks(after));
-        // Any update runs a job again.
-        if after.mode.is_job() {
-            return TaskImpact { starts: to, ..TaskImpact::default() };
-        }
-        let is_global = after.mode == ServiceMode::Global;
-        let kept = if is_global {
-            (&self.hosts_of_global(service) & &self.hosts_of_global(after)).len() as u64
-        } else {
-            from.min(to)
-        };
-        let tasks = self.world.tasks(&service.id);
-        let restarts = match replaces {
-            Replaced::ForPorts => kept,
-            Replaced::ForTemplate => kept.saturating_sub(effect(after, &after.places, tasks).stays),
-            // Any update continues a rollout.
-            _ if service.is_rollout_paused() => kept.saturating_sub(effect(service, &service.places, tasks).stays),
-            Replaced::Misplaced if !is_global => {
-                let nodes = candidates(after, self.world.nodes.values());
-                let wanted = tasks.iter().filter(|task| task.desired <= TaskState::Running);
-                kept.min(
-                    wanted.filter(|task| nodes.iter().all(|node| task.node.as_ref() != Some(&node.id))).count() as u64
-                )
-            }
-            Replaced::Misplaced | Replaced::None => 0,
-        };
-        TaskImpact { restarts, stays: kept - restarts, starts: to - kept, ends: from - kept, may_keep: false }
     }
 
     fn create(&mut self, service: &'a Service, spec: &str) {

@@ -10,6 +10,10 @@ impl Plan {
         self.deploy.as_ref().is_some_and(|source| source.files.is_empty())
     }
 
+    pub(crate) fn deploys_file(&self) -> bool {
+        self.deploy.is_some() && !self.is_hotfix()
+    }
+
     /// Returns `deploy stack.yml: api, worker` or `set memory of api`; `None` for any other plan.
     pub(crate) fn deploy_summary(&self) -> Option<String> {
         let files = join_names(&self.deploy.as_ref()?.files, 2);

@@ -118,6 +118,12 @@ impl Step {
         self.image()?.rewrite.as_deref()
     }
 
+    /// Lists what the values of a step do not say, a field each: `memory 256 MiB → 512 MiB`.
+    pub fn change_lines(&self) -> Vec<String> {
+        let rows = if self.replicas().is_some() { Vec::new() } else { self.changes() };
+        rows.iter().map(|row| format!("{} {}", row.word, row.detail).trim_end().to_owned()).collect()
+    }
+
     /// Returns the difference that a step of a deploy or a hotfix makes, a row for each field.
     pub fn changes(&self) -> Vec<ChangeRow> {
         if let StepKind::Object(object) = &self.kind {

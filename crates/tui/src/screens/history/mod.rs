@@ -33,7 +33,6 @@ use crate::screens::{
     ActionOutcome, Click, Closed, Destination, FooterPlace, Intent, News, Resolution, Screen, commands, local_if,
     resolve_common,
 };
-use crate::widgets::unit_details::rewritten;
 use crate::{layout, motion};
 
 /// The number of lines above the list of changes.
@@ -509,7 +508,7 @@ fn changed_services(entry: &ChangeEntry, plan: &Plan) -> Vec<String> {
     for step in touched.values() {
         let Values { from, to } = step.values(clean);
         lines.extend([String::new(), clean(&step.name), format!("  from   {from}"), format!("  to     {to}")]);
-        lines.extend(rewritten(step).iter().map(|change| format!("  change {change}")));
+        lines.extend(step.change_lines().iter().map(|change| format!("  change {change}")));
     }
     let others = plan.steps.iter().enumerate().filter(|(at, _)| !touched.contains_key(at));
     let others: Vec<String> = others.map(|(_, step)| clean(&step.name)).collect();

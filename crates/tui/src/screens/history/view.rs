@@ -20,7 +20,6 @@ use crate::model::timeline::HistoryScope;
 use crate::screens::history::{HISTORY_SUMMARY, HistoryRow, HistoryState, items};
 use crate::widgets::line_builder::{LineBuilder, ascii, draw, draw_lines, plain_line, select};
 use crate::widgets::symbols;
-use crate::widgets::unit_details::rewritten;
 use crate::wrap::{middle, width};
 
 /// Counts the changes and the events of a list, in words.
@@ -153,7 +152,7 @@ fn unit_line(entry: &ChangeEntry, at: usize, step: &Step, model: &Model, theme: 
         return pen.line();
     };
     if image.rewrite.is_some() {
-        pen.put(StyleRole::Text, &rewritten(step).join(" · ").replace('→', symbols::arrow(ascii(model))));
+        pen.put(StyleRole::Text, &step.change_lines().join(" · ").replace('→', symbols::arrow(ascii(model))));
         return pen.line();
     }
     if let Some(parts) = step.parts_alone() {

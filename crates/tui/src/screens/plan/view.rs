@@ -290,7 +290,7 @@ impl<'a> PlanView<'a> {
             let (line, before) = self.step_line(at, step);
             lines.push(line);
             self.parts(step.parts(), lines);
-            for change in unit_details::rewritten(step) {
+            for change in step.change_lines() {
                 self.text(StyleRole::Title, &change.replace('→', symbols::arrow(ascii(self.model))), lines);
             }
             if let Some(before) = before.filter(|_| self.is_short) {

@@ -196,7 +196,7 @@ impl ChangeView<'_> {
         let (from, to) = if step.direction == Direction::Forward { (from, to) } else { (to, from) };
         if planned.rewrite().is_some() || planned.object().is_some() {
             let undo = if step.direction == Direction::Forward { "" } else { "undo: " };
-            return end(&format!("{undo}{}", unit_details::rewritten(planned).join(" · ").replace('→', arrow)), room);
+            return end(&format!("{undo}{}", planned.change_lines().join(" · ").replace('→', arrow)), room);
         }
         if let Some(parts) = planned.parts_alone() {
             let which = if step.direction == Direction::Forward { "earlier" } else { "replaced" };
