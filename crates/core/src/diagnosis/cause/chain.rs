@@ -40,6 +40,8 @@ impl<'a> Chain<'a> {
             for mut one in used {
                 let Some(weight) = weigh(trouble, &one, names_one) else { continue };
                 let came_later = !one.event.is_outage() && one.at.is_some_and(|at| !trouble.is_after(at));
+                // A later start is more likely the end of the outage.
+                let weight = if came_later && matches!(one.event, Event::Restarted) { Weight::Remote } else { weight };
                 // So little does not make it a root, and a healthy service that is none has no rollback.
                 if came_later || (weight <= Weight::Faint && !one.event.is_outage()) {
                     one.remedy = None;

@@ -12,7 +12,12 @@ pub(super) fn find<'a>(trouble: &Trouble<'a>) -> Vec<Suspect<'a>> {
     let Trouble { world, service, health, .. } = *trouble;
     let mut found = Vec::new();
     let mut add = |weight, cause| found.push(Suspect { weight, cause });
-    if matches!(health.state, HealthState::NodeDown | HealthState::Pending | HealthState::Paused) {
+    if matches!(health.state, HealthState::NodeDown | HealthState::Pending | HealthState::Paused)
+        || (health.state.is_trouble()
+            && world.tasks(&service.id).iter().any(|task| {
+                task.was_evicted() && trouble.failures.first().is_none_or(|failed| failed.since < task.since)
+            }))
+    {
         let is_unplaced =
             world.tasks(&service.id).iter().any(|task| task.is_unplaced() && task.desired <= TaskState::Complete);
         if is_unplaced || health.state == HealthState::NodeDown {

@@ -93,6 +93,8 @@ impl<'a> Trouble<'a> {
         let is_wrong = health.state.is_trouble();
         let mut failures: Vec<&Task> =
             tasks.iter().filter(|task| task.failed() || has_crashed(service, task)).collect();
+        // A task whose node lost a label did nothing wrong, and its log explains nothing.
+        failures.retain(|task| !task.was_evicted());
         failures.sort_by_key(|task| Reverse(task.since));
         let newest = failures.first().copied();
         let last = newest.and_then(|task| task.since).unwrap_or_default();
