@@ -107,7 +107,15 @@ impl EngineFallbackResolver {
 /// Adds our own cause to the engine's, when neither can reach the registry.
 fn both(ours: &str, engine: Result<ResolvedImage, LookupError>) -> Result<ResolvedImage, LookupError> {
     engine.map_err(|why| match why {
-        LookupError::Unreachable(theirs) => LookupError::Unreachable(format!("{ours}; the engine: {theirs}")),
+        LookupError::Unreachable(theirs) => {
+            // Go's errors repeat the address at each level, and end with the reason.
+            let reason = theirs.rsplit(": ").next().unwrap_or_default();
+            LookupError::Unreachable(if ours.ends_with(reason) {
+                ours.to_owned()
+            } else {
+                format!("{ours}; the engine: {reason}")
+            })
+        }
         why @ LookupError::Filtered => LookupError::Unreachable(format!("{ours}; {}", why.text())),
         why => why,
     })
@@ -175,6 +183,24 @@ mod tests {
         let looks = images.iter().map(|image| resolver.image(image, &registry, distribution, || Time(7)));
         let facts = futures_util::future::join_all(looks).await;
         (facts, Arc::try_unwrap(counts).unwrap_or_default())
+    }
+
+    #[test]
+    fn an_error_names_the_address_once() {
+        let theirs = r#"asking the registry about r:5000/a: Get "http://r:5000/v2/": dial tcp r:5000: connect: connection refused"#;
+        for (ours, said) in [
+            (
+                RegistryConnectError::Refused("r:5000".into(), "connection refused".into()),
+                "r:5000 cannot be reached: connection refused",
+            ),
+            (
+                RegistryConnectError::Silent("r:5000".into(), Duration::from_secs(2)),
+                "r:5000 did not answer within 2 s; the engine: connection refused",
+            ),
+        ] {
+            let error = both(&ours.to_string(), Err(LookupError::Unreachable(theirs.into()))).unwrap_err();
+            assert_eq!(error.sentence("r:5000", "such image"), said);
+        }
     }
 
     #[tokio::test(start_paused = true)]

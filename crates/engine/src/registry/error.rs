@@ -28,7 +28,7 @@ pub enum RegistryConnectError {
     #[error("{0} did not answer within {seconds} s", seconds = .1.as_secs())]
     Silent(String, Duration),
     /// The operating system or the host refused the connection; the second value is the cause.
-    #[error("cannot connect to {0}: {1}")]
+    #[error("{start}{1}", start = LookupError::refused_by(.0))]
     Refused(String, String),
     /// The host answers a TLS handshake in plain HTTP.
     #[error("no TLS with {0}: {plain}, and this engine does not declare it insecure", plain = LookupError::PLAIN_HTTP)]

@@ -91,6 +91,11 @@ fn words(code: u16) -> (&'static str, &'static str) {
 }
 
 impl LookupError {
+    /// Returns the beginning of the cause of a refused connection.
+    pub fn refused_by(address: &str) -> String {
+        format!("cannot connect to {address}: ")
+    }
+
     /// Returns whether the registry itself failed: it answered with a server error.
     pub fn is_server_error(&self) -> bool {
         matches!(self, Self::Status { code: 500..=599, .. })
@@ -157,7 +162,11 @@ impl LookupError {
             Self::NoCredentials => format!("{host} requires a login, and pinnace has none"),
             Self::Credentials { cause, .. } => format!("{host} requires a login; {cause}"),
             Self::RateLimited => format!("{host} accepts no more requests for now"),
-            Self::Unreachable(cause) => format!("{host} cannot be reached: {cause}"),
+            Self::Unreachable(cause) => match cause.strip_prefix(&Self::refused_by(host)) {
+                // The cause may name this host, or another one, such as that of the tokens.
+                None if cause.split_whitespace().any(|word| word.trim_end_matches(':') == host) => cause.clone(),
+                rest => format!("{host} cannot be reached: {}", rest.unwrap_or(cause)),
+            },
             Self::Status { code, reason } => with_reason(&format!("{host} {}", words(*code).0), *code, reason),
             Self::WebPage(kind) => format!("{host} {}", web_page(kind)),
             Self::Filtered | Self::OldFormat(_) | Self::Other(_) => format!("{host}: {}", self.text()),
