@@ -177,10 +177,19 @@ impl Docker {
         let Some(SourceSpec(source)) = self.find_copy(&now, &parts.source, &step.to.image).await? else {
             return Ok(None);
         };
+        let has_networks = parts.list.iter().any(|part| {
+            [&now.spec, &source]
+                .iter()
+                .any(|spec| spec_parts::values(spec, &part.key).iter().any(|value| is_attachment(value)))
+        });
+        let networks: Vec<Value> = if has_networks {
+            self.get("reading the networks", "/networks").await.unwrap_or_default()
+        } else {
+            Vec::new()
+        };
         let value = |spec: &Value, part: &PlannedPart| {
-            let words =
-                |value: &&Value| value.as_str().map_or_else(|| spec_parts::meaning(value).to_string(), str::to_owned);
-            let values: Vec<String> = spec_parts::values(spec, &part.key).iter().map(words).collect();
+            let values: Vec<String> =
+                spec_parts::values(spec, &part.key).iter().map(|value| in_words(value, &networks)).collect();
             (!values.is_empty()).then(|| Redacted::new(clean(&values.join(" "))))
         };
         let values = |part: &PlannedPart| PartValues {
@@ -189,5 +198,42 @@ impl Docker {
             earlier: value(&source, part),
         };
         Ok(Some(parts.list.iter().filter(|part| !part.is_image()).map(values).collect()))
+    }
+}
+
+fn is_attachment(value: &Value) -> bool {
+    value["Target"].as_str().is_some_and(|target| !target.contains('/'))
+}
+
+/// Returns the value of a part with names in the place of ids.
+fn in_words(value: &Value, networks: &[Value]) -> String {
+    if let Some(name) = value["ConfigName"].as_str().or(value["SecretName"].as_str()) {
+        let file = &value["File"];
+        let Some(path) = file["Name"].as_str() else { return name.to_owned() };
+        let [user, group] = ["UID", "GID"].map(|key| file[key].as_str().unwrap_or("0"));
+        return format!("{name} as {path}, owner {user}:{group}, mode {:04o}", file["Mode"].as_u64().unwrap_or(0));
+    }
+    let mut shown = spec_parts::meaning(value);
+    if let Some(network) = networks.iter().find(|network| is_attachment(value) && network["Id"] == value["Target"]) {
+        shown["Target"] = network["Name"].clone();
+    }
+    value.as_str().map_or_else(|| shown.to_string(), str::to_owned)
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::in_words;
+
+    #[test]
+    fn configs_secrets_and_networks_show_by_name() {
+        let config = json!({ "ConfigID": "x7", "ConfigName": "site_v2", "File": { "Name": "/etc/site", "UID": "0", "GID": "4", "Mode": 292 } });
+        assert_eq!(in_words(&config, &[]), "site_v2 as /etc/site, owner 0:4, mode 0444");
+        assert_eq!(in_words(&json!({ "SecretID": "x7", "SecretName": "key" }), &[]), "key");
+        assert_eq!(
+            in_words(&json!({ "Target": "x7" }), &[json!({ "Id": "x7", "Name": "back" })]),
+            r#"{"Target":"back"}"#
+        );
     }
 }
