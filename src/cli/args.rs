@@ -13,7 +13,7 @@ use pinnace_core::plan::finding::Code;
 use pinnace_core::plan::{CareOptions, GUESSES, PartChoice, RollbackOptions};
 use pinnace_core::swarm::logs::parse_seconds;
 
-/// Console for Docker Swarm images: pin, plan, apply, watch, roll back
+/// Terminal console for Docker Swarm: see what is wrong and why, roll back, and deploy with a preview
 #[derive(Debug, Parser)]
 #[command(version = env!("PINNACE_VERSION"), about, max_term_width = 100, after_help = help::ALL)]
 pub struct Args {
@@ -42,7 +42,7 @@ const UNUSED: [(&str, &[&str]); 8] = [
 impl Args {
     /// Returns the command line, where each verb's help shows only the flags that the verb uses.
     pub fn command_line() -> Command {
-        let command = Self::command();
+        let command = help::grouped(Self::command());
         let common: Vec<Arg> = command.get_arguments().filter(|arg| arg.is_global_set()).cloned().collect();
         UNUSED.iter().fold(command, |command, (verb, unused)| {
             // A flag that a verb has itself is not taken over from the global ones.
@@ -436,7 +436,7 @@ pub enum Verb {
         #[arg(long, help_heading = "Output")]
         json: bool,
     },
-    /// Deploy a stack file: show the difference, wait until it works, and go back if it does not
+    /// Deploy a stack file: show the difference, wait, and go back if it fails
     #[command(after_help = help::DEPLOY)]
     Deploy(DeployArgs),
     /// Wait until a deploy by another tool works; exit code 1 and the cause if it does not
@@ -469,7 +469,7 @@ pub enum Verb {
         #[command(flatten)]
         args: PlanApplyArgs,
     },
-    /// Drain, pause or activate nodes, change their role, or remove them
+    /// Drain, pause, activate or label nodes, change their role, or remove them
     #[command(after_help = help::NODE)]
     Node {
         #[command(subcommand)]
@@ -481,7 +481,7 @@ pub enum Verb {
     /// Resume, roll back or close an unfinished change
     #[command(after_help = help::RESUME)]
     Resume {
-        /// Id of the change, or the beginning of the id
+        /// Name of the change, such as shop#3, or its id
         #[arg(value_parser = not_blank)]
         change: String,
         /// Choice; without one the choices are printed
@@ -493,7 +493,7 @@ pub enum Verb {
         #[arg(long, help_heading = "Output")]
         json: bool,
     },
-    /// Record images deployed by others, of services that run stably; run it after a deploy, or from cron
+    /// Record what others deployed and runs stably; run it after a deploy, or from cron
     #[command(after_help = help::RECORD)]
     Record {
         /// Record only this group or service
@@ -554,10 +554,10 @@ pub enum Verb {
     /// Serve a simulated swarm and its registries
     #[command(after_help = help::SIM)]
     Sim(swarm_sim::command::Options),
-    /// Show what happened: changes, deploys by others, services in trouble, nodes and registries
+    /// Show what happened to services, nodes and registries, with or without pinnace
     #[command(after_help = help::EVENTS)]
     Events(EventsArgs),
-    /// Print a handover in Markdown: what is wrong, what changed by whom and why, and what is still open
+    /// Print a handover in Markdown: what is wrong, what changed, and what is still open
     #[command(after_help = help::REPORT)]
     Report(ReportArgs),
     /// Show all changes, newest first

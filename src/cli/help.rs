@@ -1,4 +1,36 @@
-//! The examples in the help of the command line.
+//! The help of the command line: the verbs by their purpose, and the examples.
+
+use std::fmt::Write as _;
+
+use clap::Command;
+
+const PURPOSES: [(&str, &[&str]); 7] = [
+    ("Find what is wrong", &["console", "status", "why", "logs"]),
+    ("Mend it", &["rollback", "set", "scale", "redeploy", "node", "resume"]),
+    ("Deploy and update", &["deploy", "wait", "check", "plan", "apply", "pins"]),
+    ("See what happened", &["history", "events", "report", "record", "replay"]),
+    ("Look after images", &["outdated", "where", "inspect", "keep"]),
+    ("Set it up", &["config", "keys", "completions", "man", "journal"]),
+    ("Try it without Docker", &["demo", "sim"]),
+];
+
+/// Lists the verbs under headings, which clap has only for options.
+pub(super) fn grouped(command: Command) -> Command {
+    let (heading, literal) = (*command.get_styles().get_header(), *command.get_styles().get_literal());
+    let mut template = "{about-with-newline}\n{usage-heading} {usage}\n".to_owned();
+    for (purpose, names) in PURPOSES {
+        let _ = writeln!(template, "\n{heading}{purpose}:{heading:#}");
+        for verb in names.iter().filter_map(|name| command.find_subcommand(name)) {
+            let _ = writeln!(
+                template,
+                "  {literal}{:<11}{literal:#}  {}",
+                verb.get_name(),
+                verb.get_about().unwrap_or_default()
+            );
+        }
+    }
+    command.help_template(format!("{template}\n{heading}Options:{heading:#}\n{{options}}{{after-help}}"))
+}
 
 /// The examples under the help without a verb.
 pub(super) const ALL: &str = "\
@@ -7,6 +39,7 @@ Examples:
   pinnace demo                     try it on a simulated swarm
   pinnace status                   show what runs and what is wrong
   pinnace rollback web_api         roll a service back to what worked before
+  pinnace deploy web -f web.yml    deploy a stack file, and go back if it fails
 
 `pinnace COMMAND --help` explains a command.";
 
@@ -112,8 +145,8 @@ Examples:
   pinnace rollback web --to CHANGE        take that change back";
 pub(super) const RESUME: &str = "\
 Examples:
-  pinnace resume 0198                   show what each choice would do
-  pinnace resume 0198 --roll-back";
+  pinnace resume shop#3                 show what each choice would do
+  pinnace resume shop#3 --roll-back";
 pub(super) const RECORD: &str = "\
 Examples:
   docker stack deploy -c web.yml web && pinnace record web
@@ -194,5 +227,14 @@ mod tests {
         }
         let help = Args::read(["pinnace", "resume", "--help"].map(Into::into)).unwrap_err().to_string();
         assert!(["--unchecked", "--put-back", "--leave", "go-on"].iter().all(|word| !help.contains(word)), "{help}");
+    }
+
+    #[test]
+    fn the_help_lists_each_verb_once() {
+        let mut command = crate::cli::Args::command_line();
+        let help = command.render_help().to_string();
+        for verb in command.get_subcommands().map(clap::Command::get_name).filter(|name| *name != "help") {
+            assert_eq!(help.matches(&format!("\n  {verb} ")).count(), 1, "{verb}\n{help}");
+        }
     }
 }

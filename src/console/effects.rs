@@ -212,7 +212,12 @@ impl EffectRunner {
             }
             // The event loop performs these itself, or its caller.
             Effect::Copy(text) => self.keep_copy(text),
-            Effect::Redraw | Effect::Notify(_) | Effect::SaveLayout(_) | Effect::Suspend | Effect::Quit => {}
+            Effect::Redraw
+            | Effect::Notify(_)
+            | Effect::SaveLayout(_)
+            | Effect::Suspend
+            | Effect::Shell(_)
+            | Effect::Quit => {}
         }
     }
 

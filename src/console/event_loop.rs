@@ -21,10 +21,13 @@ use pinnace_tui::msg::{ArrivedMsg, Effect, Msg};
 
 use super::frame_scheduler::FrameScheduler;
 pub use super::messages::{MsgQueue, MsgSender};
+use super::task_shell;
 use super::terminal::ConsoleTerminal;
 
 /// The number of messages after which a frame is drawn even if more are waiting.
 const BATCH: usize = 4096;
+/// The time between two looks at whether a shell in a task has ended.
+const SHELL_POLL: Duration = Duration::from_millis(50);
 
 /// Processes messages until the console ends. Blocks its thread; everything slow is done elsewhere.
 ///
@@ -40,7 +43,9 @@ pub fn run(
     // An empty message triggers the effects of the initial state.
     let mut first = Some(ArrivedMsg { at: ticked, msg: Msg::Tick });
     loop {
+        frames.dirty |= console.return_from_shell()?;
         let wait = frames.wait(console.is_ready()).min(until_tick(pace(state), now()));
+        let wait = if task_shell::is_open() { wait.min(SHELL_POLL) } else { wait };
         let mut next = match first.take().map_or_else(|| messages.recv_timeout(wait), Ok) {
             Ok(message) => Some(message),
             Err(RecvTimeoutError::Timeout) => None,
@@ -97,6 +102,10 @@ fn take_in(
     console: &mut ConsoleTerminal,
     carry_out: &mut impl FnMut(Effect),
 ) -> io::Result<ControlFlow<()>> {
+    // What was typed ahead for a shell must not act on a screen that nobody sees.
+    if matches!(message.msg, Msg::Key(_) | Msg::Paste(_) | Msg::Mouse(_)) && task_shell::is_open() {
+        return Ok(ControlFlow::Continue(()));
+    }
     // A resize, even one back to the old size, may have cut off or moved the last frame.
     if matches!(message.msg, Msg::Resize(_)) {
         console.redraw();
@@ -118,6 +127,7 @@ fn perform(
         match effect {
             Effect::Quit => return Ok(ControlFlow::Break(())),
             Effect::Redraw => console.redraw(),
+            Effect::Shell(words) => console.open_shell(&words),
             Effect::Suspend if has_shell() => console.suspend()?,
             Effect::Suspend => state.model.note(Notice {
                 at: now(),
@@ -181,7 +191,9 @@ pub fn watch_signals(handle: &Handle, inbox: &MsgSender) -> io::Result<()> {
         let inbox = inbox.clone();
         handle.spawn(async move {
             while signals.recv().await.is_some() {
-                if !inbox.send_signal(msg.clone()) {
+                let is_for_shell =
+                    [SignalKind::interrupt(), SignalKind::quit()].contains(&kind) && task_shell::is_open();
+                if !is_for_shell && !inbox.send_signal(msg.clone()) {
                     return;
                 }
             }

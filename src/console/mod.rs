@@ -18,6 +18,7 @@ mod screen_recorder;
 pub mod screen_recording;
 mod screen_values;
 mod start;
+mod task_shell;
 pub mod terminal;
 pub mod terminal_input;
 mod written_files;

@@ -26,6 +26,7 @@ use super::frame_backend::FrameBackend;
 use super::frame_writer::{FrameWriter, OURS};
 use super::screen_recorder::ScreenRecorder;
 use super::screen_values::ScreenValues;
+use super::task_shell::TaskShell;
 
 /// The thread that draws; only a panic of this thread ends the console.
 static DRAWS: OnceLock<ThreadId> = OnceLock::new();
@@ -53,6 +54,7 @@ pub struct ConsoleTerminal {
     title: Option<String>,
     /// Set when the screen may differ from the last frame.
     is_stale: bool,
+    shell: Option<TaskShell>,
 }
 
 impl ConsoleTerminal {
@@ -77,7 +79,15 @@ impl ConsoleTerminal {
         OURS.store(true, Ordering::SeqCst);
         let terminal = set_up(&mut outlet).and_then(|()| fixed(FrameBackend::new(outlet.clone(), depth, None)));
         let terminal = terminal.inspect_err(|_| restore())?;
-        Ok(Self { terminal, recorded: None, values: ScreenValues::default(), outlet, title: None, is_stale: true })
+        Ok(Self {
+            terminal,
+            recorded: None,
+            values: ScreenValues::default(),
+            outlet,
+            title: None,
+            is_stale: true,
+            shell: None,
+        })
     }
 
     /// Gives the terminal back to the shell and stops the process group.
@@ -90,8 +100,28 @@ impl ConsoleTerminal {
         Ok(kill_current_process_group(Signal::STOP)?)
     }
 
+    /// Leaves the terminal to a command. Frames are dropped until [`Self::return_from_shell`] has taken it back.
+    pub(super) fn open_shell(&mut self, words: &[String]) {
+        self.wait_for_frames();
+        restore();
+        self.shell = Some(TaskShell::start(words));
+    }
+
+    /// Takes the terminal back if a shell has just ended, and returns whether it did.
+    pub(super) fn return_from_shell(&mut self) -> io::Result<bool> {
+        let is_over = self.shell.as_mut().map_or(Ok(false), TaskShell::is_over)?;
+        if is_over {
+            self.shell = None;
+            self.take_back()?;
+        }
+        Ok(is_over)
+    }
+
     /// Sets the terminal up again, whatever became of it while the process was stopped.
     pub fn take_back(&mut self) -> io::Result<()> {
+        if self.shell.is_some() {
+            return Ok(());
+        }
         // Without this, raw mode counts as set.
         disable_raw_mode()?;
         enable_raw_mode()?;

@@ -44,7 +44,8 @@ fn read_input() -> Option<Vec<u8>> {
             Err(Errno::INTR) => continue,
             _ => {}
         }
-        match read(stdin(), &mut buffer) {
+        let Some(result) = super::task_shell::unless_open(|| read(stdin(), &mut buffer)) else { continue };
+        match result {
             Ok(count @ 1..) => input.extend_from_slice(&buffer[..count]),
             Err(Errno::INTR | Errno::AGAIN) => {}
             _ => return None,

@@ -37,7 +37,7 @@ const PROD: (&[Activity], &[Activity]) = (
         Ends("shop_docs"),
         Ends("shop_web"),
         Ends("shop_cart"),
-        Ends("shop_api"),
+        Ends("shop_agent"),
     ],
 );
 
@@ -71,7 +71,11 @@ pub struct BackgroundActivity {
 impl BackgroundActivity {
     /// Returns the activity of the demo cluster with this name.
     pub fn of(cluster: &str, seed: u64) -> Self {
-        let (once, always) = if cluster == "edge" { EDGE } else { PROD };
+        let (once, always) = match cluster {
+            "prod" => PROD,
+            "edge" => EDGE,
+            _ => Default::default(),
+        };
         Self { dice: Rng::new(seed), once, always, next: 0 }
     }
 
@@ -93,7 +97,7 @@ impl BackgroundActivity {
                 image.is_ok_and(|image| edit_service(world, service, Some(&image), None).is_ok())
             }
             Some(Ends(service)) => world.end_a_task(service),
-            None => false,
+            None => true,
         }
     }
 }

@@ -8,10 +8,11 @@ use super::world::model::Nanos;
 pub const HUB: &str = "registry.demo.example";
 
 const PROD: &str = include_str!("../scenarios/demo-prod.toml");
+const DATA: &str = include_str!("../scenarios/demo-data.toml");
 const EDGE: &str = include_str!("../scenarios/demo-edge.toml");
 const REGISTRY: &str = include_str!("../scenarios/demo-registry.toml");
 
-/// A demo cluster: `prod` or `edge`.
+/// A demo cluster: `prod`, `edge` or `data`.
 #[derive(Debug)]
 pub struct DemoCluster {
     pub name: &'static str,
@@ -31,7 +32,7 @@ pub fn demo_world(now: Nanos) -> Result<Vec<DemoCluster>, String> {
         let (world, _) = Scenario::read_with(text, &files)?.world(now)?;
         Ok(DemoCluster { name, world })
     };
-    [("prod", PROD), ("edge", EDGE)].into_iter().map(cluster).collect()
+    [("prod", PROD), ("edge", EDGE), ("data", DATA)].into_iter().map(cluster).collect()
 }
 
 #[cfg(test)]
@@ -51,9 +52,9 @@ mod tests {
     #[test]
     fn something_is_wrong_when_you_arrive() {
         let clusters = demo_world(1_795_000_000 * SECOND).unwrap();
-        let (prod, edge) = (&clusters[0].world, &clusters[1].world);
+        let [prod, edge, data] = [0, 1, 2].map(|at| &clusters[at].world);
         assert_eq!(prod.nodes().count() + edge.nodes().count(), 7);
-        assert_eq!(prod.services().count() + edge.services().count(), 47);
+        assert_eq!(prod.services().count() + edge.services().count() + data.services().count(), 47);
         let mut short: Vec<&str> = prod
             .services()
             .filter(|service| {
@@ -63,9 +64,9 @@ mod tests {
             .map(|service| service.spec.name.as_str())
             .collect();
         short.sort_unstable();
-        assert_eq!(short, ["postgres-storefront-n2-9ptayhma", "shop_migrate", "support_api", "support_worker"]);
-        let bad = prod.find_service("postgres-storefront-n2-9ptayhma").unwrap();
-        assert!(prod.tasks_of(&bad.id).any(|task| task.err == "task: non-zero exit (1)"));
+        assert_eq!(short, ["shop_api", "shop_migrate", "support_api", "support_worker"]);
+        let bad = data.find_service("postgres-storefront-n2-9ptayhma").unwrap();
+        assert!(data.tasks_of(&bad.id).any(|task| task.err == "task: non-zero exit (1)"));
         let board = edge.find_service("metrics_board").unwrap();
         assert_eq!(board.update.as_ref().unwrap().phase, RolloutPhase::Paused);
         assert_eq!(prod.find_node("wrk-1").unwrap().availability, "drain");

@@ -46,6 +46,7 @@ actions! {
     Outdated, "outdated", "outdated", "Lists the services that have a newer build or version, and plans their updates.";
     Open, "open", "open", "Opens the selected row, or confirms the choice.";
     Logs, "logs", "logs", "Shows the logs of the selected task, service or group.";
+    Shell, "shell", "shell", "Opens a shell in the selected task, or in a running task of this service; the console comes back when it ends.";
     History, "history", "history", "Shows the changes by all operators: those of the service or group that this screen is about, else those of the whole cluster.";
     Timeline, "timeline", "all events", "Shows the history with all events: changes, deploys by others, services in trouble, nodes and registries.";
     Report, "report", "handover report", "Shows and copies a handover in Markdown: what is wrong, what changed, and what is still open.";
@@ -70,6 +71,7 @@ actions! {
     WholeDeploy, "whole-deploy", "whole deploy", "Adds the healthy services that were deployed with the failing ones to this rollback, or leaves them out again.";
     AllAtOnce, "all-at-once", "all at once", "Switches between replacing all bad tasks of a service together, never those of a database, and its rollback policy.";
     Values, "values", "values", "Shows the values of these variables, or of the parts of this rollback, read from the engine now; they are never recorded or copied.";
+    LeaveOut, "leave-out", "leave out", "Leaves this service out of the plan, or takes it in again.";
     StepMode, "step-mode", "pause after each", "Switches between pauses after each service and no pauses.";
     MoveUnitDown, "move-unit-down", "move down", "Moves this service after the next one.";
     MoveUnitUp, "move-unit-up", "move up", "Moves this service before the previous one.";

@@ -100,6 +100,8 @@ const LIST: u16 = 74;
 const DETAILS: u16 = 46;
 /// The least height at which the selected row has a panel of details.
 const TALL: u16 = 30;
+/// The least height at which its last output has a pane too.
+const VERY_TALL: u16 = 34;
 
 /// The number of rows of the demo tour; `ROOMY` is the least height at which they are shown.
 const TOUR: u16 = 3;
@@ -107,12 +109,25 @@ const TOUR: u16 = 3;
 const ROOMY: u16 = 18;
 
 /// The width of the left pane, in columns.
-const LEFT: u16 = 24;
+const LEFT: u16 = 25;
 
 impl TerminalSize {
     /// Returns whether the terminal is large enough to draw on.
     pub(crate) fn is_enough(self) -> bool {
         self.width >= LEAST.width && self.height >= LEAST.height
+    }
+
+    /// Returns whether panes have edges: wherever two can stand side by side.
+    pub(crate) fn has_edges(self) -> bool {
+        self.is_wide()
+    }
+
+    /// Returns the room within the edges of a pane. The upper edge shares its row with the title.
+    pub(crate) fn inside(self, pane: Rect) -> Rect {
+        if pane.is_empty() || !self.has_edges() {
+            return pane;
+        }
+        Rect { x: pane.x + 1, y: pane.y, width: pane.width.saturating_sub(2), height: pane.height - 1 }
     }
 
     /// Returns whether clusters and nodes have a separate pane.
@@ -181,7 +196,7 @@ pub fn frame(size: TerminalSize, banner: bool, notice: bool, tour: bool) -> Fram
     FrameLayout { header, banner, body, notice, tour, footer }
 }
 
-/// The parts of the fleet screen.
+/// The parts of the fleet screen, without their edges.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct FleetLayout {
     /// The pane of clusters and nodes; zero columns on a narrow terminal.
@@ -194,6 +209,8 @@ pub struct FleetLayout {
     pub strip: Rect,
     /// The details of the selected row beside the list; zero columns if they are not there.
     pub details: Rect,
+    /// The last output or the last changes of the selected row; zero rows unless the details are beside the list and room is left.
+    pub recent: Rect,
     /// The nodes in one line, if there is no left pane.
     pub nodes: Rect,
 }
@@ -206,19 +223,22 @@ pub(crate) fn fleet(size: TerminalSize, body: Rect, nodes: bool, details: Detail
     let left = rest.take_left(if has_left { LEFT } else { 0 });
     let line = rest.take_bottom(u16::from(nodes && !has_left));
     let strip = rest.take_bottom(if place == DetailsPlace::Below { strip_height(size) } else { 0 });
+    let has_recent = place == DetailsPlace::Right && size.height >= VERY_TALL;
+    let recent = rest.take_bottom(if has_recent { (size.height / 2 - 11).min(18) } else { 0 });
     let details = take_details(size, &mut rest, details);
-    let heading = rest.take_top(1);
-    FleetLayout { left, heading, list: rest, strip, details, nodes: line }
+    let [left, mut list, strip, recent] = [left, rest, strip, recent].map(|pane| size.inside(pane));
+    let heading = list.take_top(1);
+    FleetLayout { left, heading, list, strip, details, recent, nodes: line }
 }
 
 /// Cuts off the columns of the details that stand beside a list; none if they do not stand there.
 pub(crate) fn take_details(size: TerminalSize, list: &mut Rect, details: DetailsPlace) -> Rect {
     let share = if list.width < LIST + 2 * DETAILS { list.width / 3 } else { list.width * 2 / 5 };
     let beside = share.max(DETAILS).min(list.width.saturating_sub(LIST));
-    list.take_right(if details.at(size) == DetailsPlace::Right { beside } else { 0 })
+    size.inside(list.take_right(if details.at(size) == DetailsPlace::Right { beside } else { 0 }))
 }
 
-/// Returns the height of the detail panel: a blank line, a title, and one line for each of the last tasks.
+/// Returns the height of the detail panel: an edge or a blank line, a title, and one line for each of the last tasks.
 fn strip_height(size: TerminalSize) -> u16 {
     match size.height {
         ..TALL => 0,
@@ -339,17 +359,21 @@ mod tests {
                     let parts = frame(size, banner, !nodes, tour);
                     let inner =
                         fleet(size, parts.body, nodes, if tour { DetailsPlace::Below } else { DetailsPlace::Right });
+                    let outside = |pane: Rect| {
+                        let edge = u16::from(size.has_edges() && !pane.is_empty());
+                        Rect { width: pane.width + 2 * edge, height: pane.height + edge, ..pane }
+                    };
                     let areas = [
                         parts.header,
                         parts.banner,
                         parts.notice,
                         parts.tour,
                         parts.footer,
-                        inner.left,
-                        inner.heading,
-                        inner.list,
-                        inner.strip,
-                        inner.details,
+                        outside(inner.left),
+                        outside(inner.heading.union(inner.list)),
+                        outside(inner.strip),
+                        outside(inner.details),
+                        outside(inner.recent),
                         inner.nodes,
                     ];
                     let cells: u32 = areas.iter().map(|a| u32::from(a.width) * u32::from(a.height)).sum();

@@ -229,6 +229,8 @@ pub enum Effect {
     Notify(String),
     /// Gives the terminal back to the shell, and stops the process until it is continued.
     Suspend,
+    /// Leaves the terminal to the command with these words, until it ends.
+    Shell(Vec<String>),
     /// Stops following the log.
     StopLogs,
     /// Reads the files of an image from its layers, one image at a time; answered by [`Msg::Files`].

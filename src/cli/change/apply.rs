@@ -158,8 +158,8 @@ pub async fn follow(
     json: bool,
 ) -> Result<Exit, Failure> {
     let (change, plan) = (change_id(session.cluster.docker.process(), &admitted), &admitted.plan().clone());
-    let start = ExecutionStart::prepare(&session.cluster, admitted, change.clone(), |_| false).await;
-    let start = start.map_err(|refusal| not_taken_over(&change, refusal))?;
+    let start = ExecutionStart::prepare(&session.cluster, admitted, change, |_| false).await;
+    let start = start.map_err(|refusal| not_taken_over(&plan.change_name(), refusal))?;
     let on_failure = how.on_failure.map(|chosen| match chosen {
         OnFailureArg::RollBackAll => OnFailure::RollBackAll,
         OnFailureArg::RollBackUnit => OnFailure::RollBackUnit,
@@ -244,9 +244,9 @@ pub async fn follow(
         session.out.line(&format!("{}: {word}", plan.group));
     }
     if session.out.has_failed() {
-        session.out.note(&format!("change {change} of {} ran without its output: {}", plan.group, label(&outcome)));
+        session.out.note(&format!("change {} ran without its output: {}", plan.change_name(), label(&outcome)));
     }
-    choices(session, &change, plan, &outcome, &progress);
+    choices(session, &plan.change_name(), plan, &outcome, &progress);
     Ok(exit)
 }
 

@@ -139,7 +139,7 @@ async fn finish_interrupted(
     if plan.deploy.is_none() || plan.is_hotfix() != proposal.files.is_empty() || !is_same {
         return Ok(None);
     }
-    session.out.note(&format!("change {} of {group} is the same and has not ended; going on with it", slot.seq));
+    session.out.note(&format!("change {} is the same and has not ended; going on with it", slot.name()));
     let request =
         Request::TakeOver { change: &slot.change, plan, progress: &progress, order: OperatorCommand::Continue };
     let admitted = resume::admit_takeover(session, &slot, request, &how.apply).await?;

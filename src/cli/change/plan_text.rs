@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
-use pinnace_core::image::{ImageRef, digest_of};
+use pinnace_core::image::short;
 use pinnace_core::plan::finding::{Finding, Severity};
-use pinnace_core::plan::{ForecastLine, Plan, PlanKind, PlannedPart, Step, StepAction, Values};
+use pinnace_core::plan::{ForecastLine, Plan, PlannedPart, Step, StepAction, Values};
 use pinnace_core::text::sanitize::{clean, quoted};
 
 use crate::out::{self, Out, aligned};
@@ -42,7 +42,7 @@ pub fn print(out: &Out, plan: &Plan, settle: Duration, is_verbose: bool) {
         for line in aligned(&rows.collect::<Vec<_>>()) {
             out.paragraph(BELOW + 2, &line);
         }
-        let explains = is_verbose || plan.kind == PlanKind::Rollback || step.action == StepAction::None;
+        let explains = is_verbose || step.action == StepAction::None;
         if explains && !step.reasons.is_empty() {
             below(&step.reasons.join("; "));
         }
@@ -58,7 +58,14 @@ pub fn print(out: &Out, plan: &Plan, settle: Duration, is_verbose: bool) {
     for text in effect.into_iter().chain(plan.describe_waves()).chain(remarks.into_iter().map(|remark| remark.text)) {
         out.paragraph(2, &text);
     }
-    findings(|finding| finding.severity == Severity::Info);
+    if is_verbose {
+        return findings(|finding| finding.severity == Severity::Info);
+    }
+    for info in plan.decisive_findings().filter(|finding| finding.severity == Severity::Info) {
+        let subject = if plan.implies_subject(info) { String::new() } else { format!("{}: ", info.subject) };
+        let hint = if info.hint.is_empty() { String::new() } else { format!("; {}", info.hint) };
+        out.paragraph(2, &clean(&format!("{subject}{}{hint}", info.message)));
+    }
 }
 
 /// Returns the rows of a step of a deploy or a hotfix: its difference, then what that does to its tasks.
@@ -83,7 +90,7 @@ fn change_rows(plan: &Plan, at: usize, step: &Step) -> Vec<Vec<String>> {
 
 fn row(plan: &Plan, at: usize, step: &Step, is_verbose: bool) -> Vec<String> {
     let edit = match step.action {
-        StepAction::None => step.values(if is_verbose { out::short } else { tag }).from,
+        StepAction::None => step.values(if is_verbose { out::short } else { short }).from,
         _ if is_verbose => out::edit(step),
         _ => difference(step),
     };
@@ -96,21 +103,11 @@ fn row(plan: &Plan, at: usize, step: &Step, is_verbose: bool) -> Vec<String> {
     row
 }
 
-/// Returns what a step changes, without a repository that stays the same.
+/// Returns what a step changes, without a repository or a digest that says nothing.
 fn difference(step: &Step) -> String {
-    let parsed = |text: &str| ImageRef::parse(text).ok();
-    let images = step.image().and_then(|image| parsed(&image.from.image).zip(parsed(&image.to.image)));
-    if step.parts_alone().is_some() || !images.is_some_and(|(from, to)| from.same_repository(&to)) {
-        return out::edit(step);
-    }
-    let Values { from, to } = step.values(tag);
+    let Some(image) = step.image().filter(|_| step.parts_alone().is_none()) else { return out::edit(step) };
+    let Values { from, to } = step.values(image.distinct_form());
     if from == to { to } else { format!("{from} → {to}") }
-}
-
-/// Returns an image's tag with the beginning of its digest.
-fn tag(text: &str) -> String {
-    let digest = digest_of(text).map(|digest| format!("@{}", digest.short())).unwrap_or_default();
-    ImageRef::parse(text).ok().and_then(|image| image.tag).map_or_else(|| out::short(text), |tag| tag + &digest)
 }
 
 /// Returns a row for the tasks with the same fate, below their node.

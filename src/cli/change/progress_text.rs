@@ -99,7 +99,7 @@ impl Printer<'_> {
     fn describe(&self, event: &ChangeEventKind, progress: &Progress) -> Option<String> {
         let (plan, about) = (self.plan, |step: &usize, text: &str| format!("{}: {text}", self.name(*step)));
         Some(match event {
-            ChangeEventKind::Begun { seq, by, .. } => format!("change {seq} of {}, by {by}", plan.group),
+            ChangeEventKind::Begun { by, .. } => format!("change {}, by {by}", plan.change_name()),
             ChangeEventKind::Unit { unit, state } => {
                 let step = progress.steps.get(*unit)?;
                 if *state == StepState::Failed && step.failure.is_some() && !self.is_verbose {

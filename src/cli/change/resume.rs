@@ -54,7 +54,7 @@ pub async fn run(
         if json {
             session.out.json(&json!({ "change": slot.change, "outcome": "nothing-to-do", "state": state }));
         } else {
-            session.out.line(&format!("change {} has ended: {state}", slot.change));
+            session.out.line(&format!("change {} has ended: {state}", slot.name()));
         }
         return Ok(Exit::Done);
     }
@@ -65,7 +65,7 @@ pub async fn run(
     let record =
         world.histories().find_map(|history| history.find(&slot.change)).and_then(|entry| entry.record.clone());
     let Some(mut record) = record else {
-        return Err(apply::not_taken_over(&slot.change, TakeoverRefusal::NoRecord));
+        return Err(apply::not_taken_over(&slot.name(), TakeoverRefusal::NoRecord));
     };
     if slot.resumable_policy(&record).is_none() {
         if !json {
@@ -134,7 +134,7 @@ async fn offer(session: &Session, entry: &ChangeEntry, record: &ChangeRecord, wo
         && let Some(service) = world.services.get(&query.service)
     {
         if !step.image().is_some_and(|image| image.holds(service)) {
-            return offer_end_of_hold(session, &slot.change, service);
+            return offer_end_of_hold(session, &slot.name(), service);
         }
         if let Some(comparison) = session.cluster.compare(&query, Default::default()).await {
             super::progress_text::compare(&session.out, &comparison);
@@ -165,15 +165,14 @@ async fn offer(session: &Session, entry: &ChangeEntry, record: &ChangeRecord, wo
         }
     }
     for (flag, effect) in choices {
-        out.line(&format!("pinnace resume {}{cluster} {flag:<11} {effect}", slot.change));
+        out.line(&format!("pinnace resume {}{cluster} {flag:<11} {effect}", slot.name()));
     }
 }
 
 /// Prints the state of a change, and that of each of its steps.
 fn list_steps(session: &Session, entry: &ChangeEntry, record: &ChangeRecord) {
     let (out, slot) = (&session.out, &entry.slot);
-    let (group, by) = (&slot.labels.group, &slot.labels.by);
-    out.line(&format!("change {} of {group} by {by} is {}", slot.change, entry.outcome()));
+    out.line(&format!("change {} by {} is {}", slot.name(), slot.labels.by, entry.outcome()));
     if let Some(question) = slot.labels.question() {
         out.line(&format!("it stopped: {}", clean(&question.text)));
     }

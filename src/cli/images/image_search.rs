@@ -12,7 +12,7 @@ use crate::cli::{Exit, Failure, usage};
 use crate::out::{Out, counted, short};
 use pinnace_core::image::RefError;
 use pinnace_core::image::search::{ImageUse, ImageUseState, NewerBuild, SearchResult, SearchSubject, search};
-use pinnace_core::journal::short_id;
+
 use pinnace_core::swarm::world::Observation;
 use pinnace_core::text::sanitize::clean;
 use pinnace_core::wire::v1::{SearchedCluster, WhereOutput};
@@ -189,9 +189,9 @@ fn row(cluster: &str, one: &ImageUse) -> Vec<String> {
     let since = one.since.map(when).unwrap_or_default();
     let since = if one.state == ImageUseState::Earlier { format!("until {since}") } else { since };
     let by = if one.by.is_empty() { "not known" } else { &one.by };
-    let by = match &one.change {
+    let by = match &one.change_name {
         _ if one.state == ImageUseState::Earlier => String::new(),
-        Some(change) => format!("{by}, change {}", short_id(change)),
+        Some(change) => format!("{by}, change {change}"),
         None => by.to_owned(),
     };
     let nodes = one.nodes.join(",");

@@ -2,6 +2,7 @@
 
 pub(super) mod databases;
 pub(super) mod diagnoses;
+mod drift;
 pub(super) mod logs;
 pub(super) mod node_conditions;
 pub(super) mod returned;

@@ -1,8 +1,8 @@
 //! `pinnace status`: shows what runs and what is wrong.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
-use super::{databases, diagnoses, node_conditions, returned};
+use super::{databases, diagnoses, drift, node_conditions, returned};
 use crate::cli::connect::session::{CliContext, Session, offset};
 use crate::cli::{Exit, Failure};
 use crate::out::{self, Out};
@@ -41,6 +41,12 @@ pub async fn run(cli: &CliContext, group: Option<&str>, asks: bool, json: bool) 
         BTreeMap::new()
     });
     returned.retain(|id, _| world.services.get(id).is_some_and(is_shown));
+    let mut drifted = drift::read(&session, &mut world, only).await.unwrap_or_else(|failure| {
+        session
+            .out
+            .note(&format!("warning: whether a service has drifted from its pin is not known: {}", failure.message));
+        BTreeMap::new()
+    });
     let facts = diagnoses::read(&session, &mut world, is_shown).await;
     let now = session.cluster.docker.clock().now();
     let shown = world.services.values().filter(|service| is_shown(service));
@@ -49,7 +55,8 @@ pub async fn run(cli: &CliContext, group: Option<&str>, asks: bool, json: bool) 
         .map(|(service, health)| {
             let returned = returned.get(&service.id).map(|back| returned_of(back, now));
             let diagnosis = diagnoses::of(&session, &world, &facts, service);
-            (health.state, StatusService { returned, diagnosis, ..row(&world, service, health) })
+            let drifted_from = drifted.remove(&service.id);
+            (health.state, StatusService { returned, drifted_from, diagnosis, ..row(&world, service, health) })
         })
         .collect();
     services.sort_by(|(a_state, a), (b_state, b)| {
@@ -115,6 +122,12 @@ fn hints(session: &Session, status: &StatusOutput, world: &World, only: Option<&
         let keep = format!("keep it with `pinnace apply {group} --drift=accept{cluster}`");
         session.out.note(&clean(&format!("{name} has again what was rolled back: {undo}, or {keep}")));
     }
+    let drifted = status.services.iter().filter(|service| service.drifted_from.is_some() && service.returned.is_none());
+    for group in drifted.map(|service| quoted(&service.group)).collect::<BTreeSet<_>>() {
+        session.out.note(&format!(
+            "`pinnace apply {group} --drift{cluster}` goes back to the pins; `--drift=accept` pins what runs"
+        ));
+    }
     for service in world.services.values().filter(|service| world.has_leftover_hold(service)) {
         if status.services.iter().any(|shown| shown.name == service.name) {
             let name = quoted(&service.name);
@@ -122,7 +135,7 @@ fn hints(session: &Session, status: &StatusOutput, world: &World, only: Option<&
         }
     }
     for entry in world.unfinished() {
-        let (id, labels) = (&entry.slot.change, &entry.slot.labels);
+        let (id, labels) = (entry.slot.name(), &entry.slot.labels);
         if only.is_none_or(|only| labels.group == only.to_string()) {
             let text =
                 format!("a change of {} is {}: see `pinnace resume {id}{cluster}`", labels.group, entry.outcome());
@@ -175,6 +188,7 @@ fn row(world: &World, service: &Service, health: &Health) -> StatusService {
         }),
         changed: changed.map(|changed| StatusChanged { text: changed.words, at: changed.at }),
         returned: None,
+        drifted_from: None,
         diagnosis: None,
         rolled_back: DockerRollback::of(world, &GroupKey::of(service), service).map(|rollback| StatusRolledBack {
             by: if rollback.by == RollbackOrigin::Engine { "engine" } else { "client" }.to_owned(),
@@ -206,6 +220,9 @@ fn text(out: &Out, status: &StatusOutput, conditions: &[String], now: Time) {
         ]);
         if let Some(returned) = &service.returned {
             rows.push(vec![String::new(), format!("  ↳ {}", returned.text)]);
+        }
+        if let Some(pinned) = &service.drifted_from {
+            rows.push(vec![String::new(), format!("  ↳ drifted from its pin, {}", out::short(pinned))]);
         }
         if let Some(rollback) = &service.rolled_back {
             let when = rollback.at.map(|at| format!(" {}", ago(at, now))).unwrap_or_default();

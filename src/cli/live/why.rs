@@ -88,10 +88,11 @@ pub async fn run(cli: &CliContext, target: &str, json: bool) -> Result<Exit, Fai
             .and_then(|found| found.suspects.first())
             .map_or(waits, |first| first.kind == SuspectKind::Placement);
         if is_in_table && let Some(found) = &mut diagnosis {
-            found.next = placement
-                .remedies
-                .first()
-                .map(|best| NextStep { text: best.text.clone(), command: best.command.clone() });
+            found.next = placement.remedies.first().map(|best| NextStep {
+                text: best.text.clone(),
+                command: best.command.clone(),
+                remedy: None,
+            });
         }
         if !json {
             if !views.is_empty() {

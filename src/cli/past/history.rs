@@ -66,7 +66,7 @@ pub async fn run(cli: &CliContext, what: Option<&str>, json: bool) -> Result<Exi
     if json {
         session.out.json(&view);
     } else {
-        text(&session.out, &entries, &view);
+        text(&session.out, &entries, &view, session.is_verbose);
         let now = session.cluster.docker.clock().now();
         candidates.print(&session.out, service.map_or("", |(_, name)| name), now);
     }
@@ -138,7 +138,7 @@ fn unit(step: &Step, state: StepState) -> HistoryUnit {
     }
 }
 
-fn text(out: &Out, entries: &[TimelineEntry<'_>], view: &HistoryOutput) {
+fn text(out: &Out, entries: &[TimelineEntry<'_>], view: &HistoryOutput, is_verbose: bool) {
     let offset = offset();
     if entries.is_empty() {
         out.line("no changes yet");
@@ -147,7 +147,10 @@ fn text(out: &Out, entries: &[TimelineEntry<'_>], view: &HistoryOutput) {
         let mut parts =
             vec![when(entry.at(), offset), entry.outcome().to_owned(), entry.group_name(), entry.describe()];
         parts.extend(Some(entry.by()).filter(|by| !by.is_empty()).map(|by| format!("by {by}")));
-        parts.extend(entry.change().map(|change| clean(&change.slot.change)));
+        parts.extend(entry.change().map(|change| change.slot.name()));
+        if is_verbose {
+            parts.extend(entry.change().map(|change| clean(&change.slot.change)));
+        }
         out.line(&parts.join("  "));
         if let Some(entry) = entry.change() {
             details(out, &change(entry), offset);

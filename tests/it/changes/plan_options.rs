@@ -91,7 +91,7 @@ fn a_saved_plan_runs_once_and_tasks_start_anew() {
     let other = lab.program(2);
     other.run(&["apply", &file, "--settle", "0"]).exit(0);
     let stale = other.run(&["apply", &file]).exit(3);
-    assert!(stale.err.contains("is stale: change 1 by"), "{}", stale.err);
+    assert!(stale.err.contains(&format!("is stale: change {}#1 by", group.name)), "{}", stale.err);
     let before = group.tasks();
     assert_eq!(before[0][0].1, new.pinned());
     let again = other.run(&["redeploy", &group.name, "--settle", "0", "--json"]).exit(0).json();

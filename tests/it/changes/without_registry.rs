@@ -135,6 +135,6 @@ fn a_plan_offers_the_operators_login_once_the_stored_one_is_refused() {
     apply(&second.text, &["--ack"]).exit(1);
     let said = apply(&second.text, &["--dry-run"]);
     assert!(said.has("warning stored-login") && said.has("pinnace last sent some on 20"), "{said:?}");
-    let said = apply(&second.text, &["--ack", "--send-credentials"]).exit(0);
+    let said = apply(&second.text, &["--ack", "--send-credentials", "--verbose"]).exit(0);
     assert!(!said.out.contains("stored-login"), "{said:?}");
 }

@@ -6,16 +6,14 @@ use std::fmt::Write as _;
 use pinnace_tui::config::{KeySequence, Keymap};
 
 use crate::sources::{project_files, read};
+use crate::support::listed_verbs;
 
 /// Returns the short help of each command that has no further ones, by its words: `journal repair`.
 fn commands(path: &str) -> BTreeMap<String, String> {
     let program =
         std::process::Command::new(env!("CARGO_BIN_EXE_pinnace")).args(path.split_whitespace()).arg("-h").output();
     let help = String::from_utf8(program.unwrap().stdout).unwrap();
-    let listed = help.lines().skip_while(|line| *line != "Commands:").skip(1).take_while(|line| !line.is_empty());
-    let verbs = listed
-        .filter_map(|line| line.strip_prefix("  ")?.split(' ').next())
-        .filter(|verb| !["", "help"].contains(verb));
+    let verbs = listed_verbs(&help).into_iter();
     let mut all: BTreeMap<_, _> = verbs.flat_map(|verb| commands(format!("{path} {verb}").trim())).collect();
     all.insert(path.to_owned(), help);
     all
@@ -51,7 +49,7 @@ fn code() -> Vec<(String, String)> {
 #[test]
 fn the_reference_has_the_usage_of_each_command() {
     let mut text = "| command | what |\n|---|---|\n".to_owned();
-    for help in commands("").values().filter(|help| !help.contains("\nCommands:")) {
+    for help in commands("").values().filter(|help| listed_verbs(help).is_empty()) {
         let usage = help.lines().find_map(|line| line.strip_prefix("Usage: ")).unwrap().replace(" [OPTIONS]", "");
         let what = help.split("\n\n").next().unwrap().replace('\n', " ");
         let _ = writeln!(text, "| `{}` | {what} |", usage.replace('|', "\\|"));

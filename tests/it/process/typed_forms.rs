@@ -89,7 +89,7 @@ fn hints_run_as_they_are_printed() {
     let machine = Machine::start();
     for file in ["'my plan.plan'", "myplan", "shop", "./-x", "\"it's\""] {
         let saved = machine.says(&format!("pinnace plan 'my stack' --pin odd=$A:2 --out {file}"), 0, "saved");
-        machine.says(&format!("unset DOCKER_HOST; {} --dry-run", hints(&saved)[0]), 0, "stack/my stack");
+        machine.says(&format!("unset DOCKER_HOST; {} --dry-run --verbose", hints(&saved)[0]), 0, "stack/my stack");
     }
     machine.says("pinnace apply myplan --settle 0", 0, "done");
     let stale = machine.says("pinnace apply myplan", 3, "stale");
@@ -98,7 +98,7 @@ fn hints_run_as_they_are_printed() {
     let failed = machine.says("pinnace apply odd --pin $A:crashes --settle 2 --on-failure stop --ack", 5, "what next");
     assert_eq!(hints(&failed).len(), 2, "{failed:#?}");
     machine.says(hints(&failed)[0], 1, "odd");
-    machine.says(&format!("{} --dry-run", hints(&failed)[1]), 0, "stack/my stack");
+    machine.says(&format!("{} --dry-run --verbose", hints(&failed)[1]), 0, "stack/my stack");
 }
 
 #[test]

@@ -5,3 +5,15 @@ pub(crate) mod proxy;
 pub(crate) mod sample;
 pub(crate) mod simulated;
 pub(crate) mod terminal;
+
+/// Returns the commands that a help lists, under whichever headings.
+pub fn listed_verbs(help: &str) -> Vec<&str> {
+    let lists = help
+        .lines()
+        .skip_while(|line| !line.contains("COMMAND"))
+        .take_while(|line| !line.trim_start().starts_with('-'));
+    lists
+        .filter_map(|line| line.strip_prefix("  ")?.split(' ').next())
+        .filter(|verb| !["", "help"].contains(verb))
+        .collect()
+}

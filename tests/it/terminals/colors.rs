@@ -53,7 +53,7 @@ impl Colors {
 /// Opens the demo and chooses two themes; returns the colours of each.
 fn colors(variables: &[(&str, &str)]) -> (Terminal, Colors, Colors) {
     let (mut terminal, _folder) = demo_in((120, 40), variables);
-    terminal.wait("the first screen", SOON, |text| text.contains("giving up with code 1"));
+    terminal.wait("the first screen", SOON, |text| text.contains("ENOTFOUND redsi"));
     let [dark, light] = ["night", "day"].map(|theme| in_theme(&mut terminal, theme));
     (terminal, dark, light)
 }
@@ -74,7 +74,7 @@ fn in_theme(terminal: &mut Terminal, theme: &str) -> Colors {
 #[test]
 fn the_first_screen_has_the_terminals_own_colours() {
     let (mut terminal, _folder) = demo_in((120, 40), &[("TERM", "xterm-256color"), ("COLORTERM", "truecolor")]);
-    terminal.wait("the first screen", SOON, |text| text.contains("giving up with code 1"));
+    terminal.wait("the first screen", SOON, |text| text.contains("ENOTFOUND redsi"));
     let found = Colors::count(&terminal.written());
     // Its own red is written as the ninth of 256 colours.
     assert!(found.rgb == 0 && found.indexed > 0, "{found:?}");

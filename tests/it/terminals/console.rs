@@ -114,12 +114,12 @@ fn a_killed_process_shows() {
     let group = Group::stack(&lab, &[("victim", &image.text)]);
     let (mut terminal, _folder) = start(&lab, (120, 40));
     terminal.wait("first screen", Duration::from_secs(10), |text| text.contains("SERVICES"));
-    terminal.filter(&group.name, |text| text.contains("1 shown") && text.contains("● ok"));
+    terminal.filter(&group.name, |text| text.contains("1 shown") && text.contains(" ok "));
     let tasks = lab.engine(1).list("tasks", &[("service", &group.services[0]), ("desired-state", "running")]);
     let pid = tasks[0]["Status"]["ContainerStatus"]["PID"].as_i64().unwrap();
     let pid = rustix::process::Pid::from_raw(i32::try_from(pid).unwrap()).unwrap();
     rustix::process::kill_process(pid, rustix::process::Signal::KILL).unwrap();
-    terminal.wait("its end", Duration::from_secs(10), |text| !text.contains("● ok") || text.contains("restarted"));
+    terminal.wait("its end", Duration::from_secs(10), |text| !text.contains(" ok ") || text.contains("restarted"));
     terminal.press("\u{3}");
     terminal.end(Duration::from_secs(10));
 }

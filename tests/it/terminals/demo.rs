@@ -8,9 +8,9 @@ use rustix::process::Signal;
 use crate::support::terminal::{Reader, SMUDGE, Terminal};
 
 const SOON: Duration = Duration::from_secs(20);
-/// The services that need attention: one of `storefront`, and the clients of the Redis of `support`.
-pub const ON_ARRIVAL: &str = "3 of 31";
-const WITHOUT_STOREFRONT: &str = "2 of 31";
+/// The services that need attention: the API of `shop`, and the clients of the Redis of `support`.
+pub const ON_ARRIVAL: &str = "3 of 16";
+const WITHOUT_SHOP: &str = "2 of 16";
 
 /// Starts the demo in a terminal, with its own folders.
 fn demo(size: (u16, u16)) -> (Terminal, tempfile::TempDir) {
@@ -34,14 +34,14 @@ fn what_is_wrong_on_arrival_goes_back_by_two_keys() {
     let (mut terminal, folder) = demo((120, 40));
     terminal.wait("what is wrong, with its error", SOON, |text| {
         text.contains(&format!("{ON_ARRIVAL} services need attention"))
-            && text.contains("giving up with code 1")
+            && text.contains("ENOTFOUND redsi")
             && text.contains("R roll back to")
     });
     terminal.press("R");
     terminal.wait("the plan back", SOON, |text| text.contains("rollback  ") && text.contains("up to date"));
     terminal.choose("apply");
     terminal.wait("the end of the change", 3 * SOON, |text| text.contains("Done."));
-    terminal.wait("a healthy storefront", SOON, |text| text.contains(WITHOUT_STOREFRONT));
+    terminal.wait("a healthy shop", SOON, |text| text.contains(WITHOUT_SHOP));
     terminal.press("\u{3}");
     assert_eq!(terminal.end(SOON), 0);
     terminal.assert_given_back();
@@ -70,7 +70,7 @@ fn the_terminal_reports_the_mouse_only_while_it_is_on() {
 fn no_key_waits_for_the_next_one_because_of_a_resize() {
     let (mut terminal, _folder) = demo((120, 40));
     let is_help = |text: &str| text.contains("all other commands");
-    terminal.wait("the first screen", SOON, |text| text.contains("giving up with code 1"));
+    terminal.wait("the first screen", SOON, |text| text.contains("ENOTFOUND redsi"));
     for at in 0..60_u16 {
         terminal.resize((110 + at % 2, 40));
         terminal.press("?");
@@ -81,9 +81,9 @@ fn no_key_waits_for_the_next_one_because_of_a_resize() {
     }
 }
 
-/// Returns true if a history line is about a completed change of the storefront.
+/// Returns true if a history line is about a completed change of the shop.
 fn is_over(line: &str) -> bool {
-    line.contains("storefront") && line.contains("done")
+    line.contains("shop") && line.contains("done")
 }
 
 /// Undoes the change that has just ended, from its line in the history.
@@ -102,19 +102,18 @@ fn undo_from_the_history(reader: &mut Reader) {
 fn there_and_back(size: (u16, u16), undo: fn(&mut Reader)) {
     let (terminal, _folder) = demo(size);
     let mut reader = Reader::new(terminal);
-    let wrong = |text: &str| text.contains(ON_ARRIVAL) && text.contains("giving up with code 1");
+    let wrong = |text: &str| text.contains(ON_ARRIVAL) && text.contains("ENOTFOUND redsi");
     reader.terminal.wait("what is wrong, with its error", SOON, wrong);
     reader.choose("roll back to");
     reader.terminal.wait("the plan", SOON, |text| text.contains("up to date"));
     reader.choose("apply");
     reader.terminal.wait("the end of the change", 3 * SOON, |text| text.contains("Done."));
-    reader.terminal.wait("a healthy storefront", SOON, |text| text.contains(WITHOUT_STOREFRONT));
-    // The footer is complete once the control plane has answered; a small one then has no room for the history.
-    reader.terminal.wait("the offer to make it last", SOON, |text| text.contains("V make it last"));
+    reader.terminal.wait("a healthy shop", SOON, |text| text.contains(WITHOUT_SHOP));
+
     undo(&mut reader);
     reader.terminal.wait("the plan of the undoing", SOON, |text| text.contains("up to date"));
     let text = reader.terminal.text();
-    assert!(text.contains("ebug-1"), "{text}");
+    assert!(text.contains("2.8.1"), "{text}");
     if text.contains("warning") {
         reader.choose("acknowledge");
     }
@@ -161,17 +160,14 @@ fn is_whole(text: &str, (width, height): (u16, u16)) -> bool {
 }
 
 fn is_whole_list(text: &str, size: (u16, u16)) -> bool {
-    is_whole(text, size)
-        && text.contains(" SERVICES ")
-        && text.contains("giving up with code 1")
-        && text.ends_with("? keys")
+    is_whole(text, size) && text.contains(" SERVICES ") && text.contains("ENOTFOUND redsi") && text.ends_with("? keys")
 }
 
 #[test]
 fn a_window_that_is_dragged_while_keys_are_pressed_ends_with_the_right_screen() {
     for last in [(120, 40), (80, 24), (200, 60)] {
         let (mut terminal, _folder) = demo((120, 40));
-        terminal.wait("the first screen", SOON, |text| text.contains("giving up with code 1"));
+        terminal.wait("the first screen", SOON, |text| text.contains("ENOTFOUND redsi"));
         // These keys are harmless on every screen: an escape and the next key may arrive as one.
         storm(&mut terminal, &["j", "h", "k", "\x1b", "?", "j", "\x1b", "G", "D", "\x1b", "T", "\x1b", "gg"]);
         terminal.resize_and_smudge(last);

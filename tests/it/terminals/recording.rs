@@ -30,7 +30,7 @@ fn a_recorded_console_is_played_in_a_smaller_terminal() {
     console.wait("the plan", SOON, |text| text.contains("up to date"));
     let last = console.text();
     // Each frame is in the file as soon as it was drawn.
-    console.wait("the last frame in the file", SOON, |_| std::fs::read_to_string(&path).unwrap().contains("instead"));
+    console.wait("the last frame in the file", SOON, |_| std::fs::read_to_string(&path).unwrap().contains("[x]"));
     console.press("\u{3}");
     assert_eq!(console.end(SOON), 0);
     console.assert_given_back();

@@ -25,7 +25,7 @@ fn what_a_shell_did_to_the_terminal_of_a_stopped_console_is_undone() {
     terminal.wait("the whole screen again", SOON, is_shown);
     assert!(terminal.is_raw(), "keys come one by one again");
     terminal.press("?");
-    terminal.wait("the help", SOON, |text| text.contains("┌ keys"));
+    terminal.wait("the help", SOON, |text| text.contains("╭ keys"));
 }
 
 #[test]
@@ -60,7 +60,7 @@ fn without_a_shell_ctrl_z_does_not_hang_the_terminal() {
     terminal.press("\u{1a}");
     terminal.wait("why not", SOON, |text| text.contains("not suspended: no shell here could continue it"));
     terminal.press("?");
-    terminal.wait("the help", SOON, |text| text.contains("┌ keys"));
+    terminal.wait("the help", SOON, |text| text.contains("╭ keys"));
 }
 
 #[test]
@@ -80,7 +80,7 @@ fn a_terminal_without_a_size_is_taken_as_80x24() {
     terminal.wait("the first screen", SOON, is_shown);
     terminal.resize((120, 40));
     // Only the larger one has room for details beside the list.
-    terminal.wait("the larger one", SOON, |text| text.contains("LAST CHANGES"));
+    terminal.wait("the larger one", SOON, |text| text.contains("LIKELY CAUSE"));
     terminal.press("q");
     assert_eq!(terminal.end(SOON), 0);
 }

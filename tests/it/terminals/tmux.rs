@@ -59,7 +59,7 @@ fn a_window_is_resized_left_and_come_back_to() {
     let tmux = Tmux::start();
     tmux.wait("the shell", |text| text.contains("ready>"));
     tmux.keys(&[&format!("{} demo", env!("CARGO_BIN_EXE_pinnace")), "Enter"]);
-    let fleet = |text: &str| text.contains("of 31 services need attention") && text.contains("storefront");
+    let fleet = |text: &str| text.contains("of 16 services need attention") && text.contains("support");
     tmux.wait("the fleet", fleet);
     tmux.run(&["resize-window", "-x", "80", "-y", "24"]);
     let rows = |text: &str| text.trim_end_matches('\n').split('\n').count();
@@ -68,10 +68,10 @@ fn a_window_is_resized_left_and_come_back_to() {
     tmux.run(&["set-buffer", "shop\n"]);
     tmux.run(&["paste-buffer", "-p"]);
     tmux.wait("the pasted filter, which no line end confirms", |text| {
-        text.contains("shop") && !text.contains("storefront") && !text.trim_end().ends_with("? keys")
+        text.contains("shop") && !text.contains("support") && !text.trim_end().ends_with("? keys")
     });
     tmux.keys(&["Escape"]);
-    tmux.wait("all rows", |text| text.contains("storefront"));
+    tmux.wait("all rows", |text| text.contains("support"));
     tmux.keys(&["M"]);
     tmux.wait("the mouse", |text| text.contains("mouse on"));
     tmux.keys(&["C-z"]);

@@ -13,7 +13,7 @@ use crate::journal::{ChangeEntry, ChangeState, ExternalEventKind, StepState, ope
 use crate::pins::export;
 use crate::plan::Scope;
 use crate::swarm::world::{ConnectionState, World};
-use crate::swarm::{GroupKey, Node, NodeState, Service};
+use crate::swarm::{GroupKey, Node, NodeState, Service, ServiceMode};
 use crate::text::name_list::join_names;
 use crate::text::sanitize::{clean, cut};
 use crate::time::{Time, age};
@@ -22,7 +22,7 @@ use crate::time::{Time, age};
 const SHIFT: Duration = Duration::from_secs(12 * 3600);
 /// The most items of a section in Markdown, and the most characters of one.
 const ITEMS: usize = 20;
-const LENGTH: usize = 400;
+const LENGTH: usize = 640;
 
 /// The time that a handover covers.
 #[derive(Clone, Copy, Debug)]
@@ -55,9 +55,9 @@ pub struct Handover {
     pub wrong: Vec<String>,
     /// What changed or happened, the oldest first.
     pub changed: Vec<String>,
-    /// The weight of each item of `changed`.
+    /// The weight of each item of `changed`; `None` for one that `rolled_back` has too.
     #[serde(skip)]
-    weights: Vec<Weight>,
+    weights: Vec<Option<Weight>>,
     pub rolled_back: Vec<String>,
     /// What is held, drained or not yet permanent.
     pub open: Vec<String>,
@@ -143,9 +143,10 @@ impl Handover {
                     }
                     all.changed.push(line);
                     all.weights.push(match entry {
-                        TimelineEntry::Change(_) => Weight::Change,
-                        TimelineEntry::Event(event) if !event.is_incident() => Weight::Event,
-                        _ => Weight::Trouble,
+                        _ if went_back(&entry) => None,
+                        TimelineEntry::Change(_) => Some(Weight::Change),
+                        TimelineEntry::Event(event) if !event.is_incident() => Some(Weight::Event),
+                        _ => Some(Weight::Trouble),
                     });
                 }
             }
@@ -155,7 +156,8 @@ impl Handover {
 
     /// Returns the items of `changed` that have room, in their order: the heaviest, and of equal ones the newest.
     fn weightiest(&self) -> Vec<String> {
-        let mut ranked: Vec<(Weight, usize)> = self.weights.iter().copied().zip(0..).collect();
+        let mut ranked: Vec<(Weight, usize)> =
+            self.weights.iter().zip(0..).filter_map(|(weight, at)| Some(((*weight)?, at))).collect();
         ranked.sort_unstable();
         let kept: BTreeSet<usize> = ranked.into_iter().rev().take(ITEMS).map(|(_, at)| at).collect();
         kept.into_iter().filter_map(|at| self.changed.get(at).cloned()).collect()
@@ -174,24 +176,29 @@ impl Handover {
             format!("# Handover: {}\n\n{} to {} UTC{zone}\n", plain(&self.cluster), time(self.since), time(self.until));
         let newest = |items: &[String]| items[items.len().saturating_sub(ITEMS)..].to_vec();
         let first = |items: &[String]| items[..items.len().min(ITEMS)].to_vec();
+        let quiet = if self.rolled_back.is_empty() { "Nothing that is known." } else { "" };
         let sections = [
-            ("Wrong now", &self.wrong, first(&self.wrong), "Nothing."),
-            ("What happened", &self.changed, self.weightiest(), "Nothing that is known."),
-            ("Rolled back", &self.rolled_back, newest(&self.rolled_back), ""),
-            ("Still open", &self.open, first(&self.open), ""),
-            ("Not watched from this machine", &self.unwatched, newest(&self.unwatched), ""),
+            ("Wrong now", self.wrong.len(), first(&self.wrong), "Nothing."),
+            ("What happened", self.weights.iter().flatten().count(), self.weightiest(), quiet),
+            ("Rolled back", self.rolled_back.len(), newest(&self.rolled_back), ""),
+            ("Still open", self.open.len(), first(&self.open), ""),
+            ("Not watched from this machine", self.unwatched.len(), newest(&self.unwatched), ""),
         ];
-        for (title, items, shown, none) in sections {
-            if items.is_empty() && none.is_empty() {
+        for (title, count, shown, none) in sections {
+            if count == 0 && none.is_empty() {
                 continue;
             }
             let _ = writeln!(text, "\n## {title}\n");
-            let more = items.len() - shown.len();
-            for item in shown {
-                let _ = writeln!(text, "- {}", plain(&cut(item, LENGTH)));
+            let more = count - shown.len();
+            for (_, item) in shown.iter().enumerate().filter(|(at, item)| !shown[..*at].contains(item)) {
+                let times = match shown.iter().filter(|other| *other == item).count() {
+                    1 => String::new(),
+                    times => format!(" ({times} times)"),
+                };
+                let _ = writeln!(text, "- {}{times}", plain(&cut(item.clone(), LENGTH)));
             }
             let _ = match more {
-                _ if items.is_empty() => writeln!(text, "{none}"),
+                _ if count == 0 => writeln!(text, "{none}"),
                 0 => Ok(()),
                 _ => writeln!(text, "- and {more} more; `pinnace report --json` has all"),
             };
@@ -264,7 +271,7 @@ fn wrong(world: &World, facts: &Facts, only: Only<'_>, period: Period) -> Vec<St
 fn open(world: &World, only: Only<'_>, period: Period) -> Vec<String> {
     let mut all = Vec::new();
     for entry in world.unfinished() {
-        let (labels, id) = (&entry.slot.labels, &entry.slot.change);
+        let (labels, id) = (&entry.slot.labels, entry.slot.name());
         if only.is_none_or(|(group, _)| labels.group == group.to_string()) {
             let (state, by) = (entry.outcome(), operator_name(&labels.by));
             all.push(format!(
@@ -275,6 +282,10 @@ fn open(world: &World, only: Only<'_>, period: Period) -> Vec<String> {
     }
     let idle = nodes(world).into_iter().filter(|node| node.state == NodeState::Ready);
     all.extend(idle.map(|node| conditions(world, node, period.now)));
+    let stopped = services(world, only).filter(|service| service.mode == ServiceMode::Replicated(0));
+    let mut stopped: Vec<&str> = stopped.map(|service| service.name.as_str()).collect();
+    stopped.sort_unstable();
+    all.extend(stopped.chunks(8).map(|names| format!("scaled to 0: {}", names.join(", "))));
     for (group, _) in world.groups().filter(|(group, _)| only.is_none_or(|(only, _)| only == *group)) {
         let temporary = export::temporary(group, world).into_iter();
         let meant = temporary.filter(|(service, _)| only.is_none_or(|(_, scope)| scope.holds(service)));
@@ -321,7 +332,9 @@ fn happened(episode: &Episode<'_>, period: Period) -> String {
     let why = entry.change().map(|change| &change.slot.labels.why).filter(|why| !why.is_empty());
     let why = why.map(|why| format!(": “{why}”")).unwrap_or_default();
     let what = entry.describe_beside_group(period.offset) + &episode.summary();
-    clean(&format!("{when}{} ({}) {what}{by}{why}", entry.group_name(), entry.outcome()))
+    let cause = entry.change().and_then(|change| change.slot.labels.cause());
+    let cause = cause.map(|cause| format!("; cause: {cause}")).unwrap_or_default();
+    clean(&format!("{when}{} ({}) {what}{by}{why}{cause}", entry.group_name(), entry.outcome()))
 }
 
 #[cfg(test)]

@@ -2,6 +2,7 @@
 //!
 //! The swarm has neither the output nor a check that comes from the image. Only the engine that ran the container has both.
 
+use crate::settings::NODE_HOST;
 use crate::swarm::world::World;
 use crate::swarm::{HealthCheck, HealthState, Service, Task, TaskState};
 use crate::text::mask::Mask;
@@ -40,8 +41,11 @@ impl Checkup {
         let Some(command) = command else { return Vec::new() };
         let last = match (&self.last, &task.container) {
             (Ok(last), _) => last.clone(),
-            (Err(_), Some(id)) if !is_near(world, task) => {
-                let docker = docker(world, task, false);
+            (Err(_), Some(id))
+                if !is_near(world, task)
+                    && let Some(host) = engine_of(world, task, NODE_HOST) =>
+            {
+                let docker = format!("docker -H {}", quoted(&host));
                 format!("only its node has it: {docker} inspect -f '{{{{json .State.Health}}}}' {}", quoted(id))
             }
             (Err(why), _) => format!("not known: {why}"),
@@ -72,20 +76,22 @@ pub fn suspect<'a>(world: &'a World, service: &Service) -> Option<&'a Task> {
         .max_by_key(|task| (is_near(world, task), task.was_unhealthy(), task.created))
 }
 
-/// Returns the command for a shell in a task's container; `None` unless it runs. `is_local` says that `docker` alone reaches the
-/// connected engine.
-pub fn shell_command(world: &World, task: &Task, is_local: bool) -> Option<String> {
+/// Returns the words of the command for a shell in a task's container; `None` unless it runs. `endpoint` is the address of the
+/// connected engine, and `node_host` the setting of that name.
+pub fn shell_command(world: &World, task: &Task, endpoint: &str, node_host: &str) -> Option<Vec<String>> {
     let id = task.container.as_ref().filter(|_| matches!(task.state, TaskState::Starting | TaskState::Running))?;
-    Some(format!("{} exec -it {} sh", docker(world, task, is_local), quoted(id)))
+    // The id comes from a worker, and must not pass for an option.
+    if id.starts_with('-') {
+        return None;
+    }
+    let is_local = endpoint.starts_with("unix://") && is_near(world, task);
+    let host = if is_local { endpoint.to_owned() } else { engine_of(world, task, node_host)? };
+    Some(["docker", "-H", &host, "exec", "-it", id, "sh"].map(str::to_owned).to_vec())
 }
 
-fn docker(world: &World, task: &Task, is_local: bool) -> String {
-    match task.node.as_ref().and_then(|id| world.nodes.get(id)) {
-        Some(node) if !(is_local && is_near(world, task)) => {
-            format!("docker -H {}", quoted(&format!("ssh://{}", node.hostname)))
-        }
-        _ => "docker".to_owned(),
-    }
+fn engine_of(world: &World, task: &Task, node_host: &str) -> Option<String> {
+    let node = world.nodes.get(task.node.as_ref()?)?;
+    Some(node_host.replace("{address}", &node.address).replace("{hostname}", &node.hostname))
 }
 
 #[cfg(test)]

@@ -6,11 +6,15 @@ use regex::Regex;
 use serde_json::Value;
 
 use crate::swarm::host_names::{HostName, host_words, variable_words};
-use crate::swarm::postmortem::{LastWords, Topic};
+use crate::swarm::logs::LogEntry;
+use crate::swarm::postmortem::{LastWords, OutputLine, Topic};
 use crate::text::mask::Mask;
+use crate::text::sanitize::without_middle;
 
 /// The most bytes that are kept of the line; its middle goes.
 const LENGTH: usize = 400;
+/// The most lines of a task's output that are kept.
+const OUTPUT: usize = 16;
 /// The most lines before the end in which the error is looked for, not counting stack traces. An older one was survived.
 const NEAR_THE_END: usize = 12;
 
@@ -144,6 +148,31 @@ fn topic(text: &str) -> Topic {
     }
 }
 
+/// Returns whether a line of a log reports an error, as far as its beginning shows.
+pub fn is_error(line: &str) -> bool {
+    let Some(patterns) = PATTERNS.as_ref() else { return false };
+    let line = &line[..line.floor_char_boundary(4 * LENGTH)];
+    let unwrapped = patterns.unwrapped(line);
+    let line = unwrapped.as_deref().unwrap_or(line);
+    !patterns.chatter.is_match(line) && (patterns.fatal.is_match(line) || patterns.error.is_match(line))
+}
+
+fn masked(mask: &mut Mask<'_>, line: &str) -> String {
+    let without_values = mask.apply(line);
+    without_middle(mask.take_passwords(&[without_values]).concat(), LENGTH)
+}
+
+/// Returns the end of the log of a task with these variables (`NAME=value`) and this command.
+pub fn last_output(log: &[&LogEntry], variables: &[String], command: &[String]) -> Vec<OutputLine> {
+    let mut mask = Mask::new(variables, command);
+    let mut output = Vec::new();
+    for line in &log[log.len().saturating_sub(OUTPUT)..] {
+        let text = line.text.as_str();
+        output.push(OutputLine { at: line.at, text: masked(&mut mask, text), is_error: is_error(text) });
+    }
+    output
+}
+
 impl LastWords {
     /// Chooses them among the last lines of a task with these variables (`NAME=value`) and this command.
     pub fn find(lines: &[&str], variables: &[String], command: &[String]) -> Option<Self> {
@@ -176,14 +205,7 @@ impl LastWords {
         let words: Vec<&str> = host_words(&context).map(|word| word.text).collect();
 
         let mut mask = Mask::new(variables, command);
-        let without_values = mask.apply(line);
-        let mut text = mask.take_passwords(&[without_values]).concat();
-        if text.len() > LENGTH {
-            text.replace_range(
-                text.floor_char_boundary(LENGTH / 2)..text.floor_char_boundary(text.len() - LENGTH / 2),
-                "…",
-            );
-        }
+        let text = masked(&mut mask, line);
         let mut named = Vec::new();
         for entry in variables {
             let (name, value) = entry.split_once('=').unwrap_or((entry, ""));

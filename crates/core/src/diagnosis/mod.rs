@@ -3,7 +3,7 @@
 pub mod cause;
 pub mod handover;
 pub mod health_check;
-mod last_words;
+pub mod last_words;
 pub mod node_report;
 pub mod placement;
 pub mod spread;

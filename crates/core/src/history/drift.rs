@@ -1,12 +1,16 @@
 //! Drift: a service has another image than its pin in force, because another client changed it.
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use super::in_force;
 use super::service_steps::unit_of;
 use crate::history::{known, steps};
+use crate::image::registry::FactQuery;
 use crate::image::{ImageRef, digest_of, same};
 use crate::journal::StepState;
 use crate::pins::{MANIFEST, PinDoc, PinScope, means};
-use crate::swarm::id::ChangeId;
+use crate::swarm::id::ServiceId;
+
 use crate::swarm::world::World;
 use crate::swarm::{DATABASE, EditableFields, GroupKey, RollbackOrigin, Service};
 use crate::time::Time;
@@ -36,8 +40,8 @@ pub enum DriftAuthor {
     StackDeploy,
     /// The pgEdge control plane, because it owns the service.
     ControlPlane,
-    /// A change of pinnace that did not complete, but whose image the service still has; holds the change's id.
-    Change(ChangeId),
+    /// A change of pinnace that did not complete, but whose image the service still has; holds the change's name.
+    Change(String),
     /// The engine, by an automatic rollback.
     Engine,
     /// A client that requested the engine's rollback.
@@ -104,7 +108,7 @@ pub fn of(world: &World, group: &GroupKey, in_force: &PinDoc, service: &Service)
     let right = right.map(|right| since.map_or(right, |since| right.min(since)));
     let by = match steps.first() {
         // A service that is done keeps its image although its change does not complete, and the pins stay as they were.
-        Some(step) if step.after.image == has => DriftAuthor::Change(step.entry.slot.change.clone()),
+        Some(step) if step.after.image == has => DriftAuthor::Change(step.entry.slot.name()),
         _ => likely_author(service),
     };
     let places = fixed.map(|step| step.after.clone());
@@ -114,6 +118,22 @@ pub fn of(world: &World, group: &GroupKey, in_force: &PinDoc, service: &Service)
 /// Returns the drift like [`of`], from the pins in force as far as they were read.
 pub fn here(world: &World, group: &GroupKey, service: &Service) -> Option<Drift> {
     of(world, group, &in_force(group, world), service)
+}
+
+/// Returns the demanded images of a group's drifted services, and adds the queries for the records that may show more.
+pub fn in_group(world: &World, group: &GroupKey, wants: &mut BTreeSet<FactQuery>) -> BTreeMap<ServiceId, String> {
+    wants.extend(world.history(group).unread_record().map(|entry| FactQuery::Record(entry.slot.change.clone())));
+    let pins = in_force(group, world);
+    let mut drifted = BTreeMap::new();
+    for service in world.members(group).filter(|service| pins.effective(group, service).is_some()) {
+        // The digest that a pin resolved to is in the record of the change that set it.
+        let (known, unread) = steps(world, group, service);
+        if known.iter().all(|step| step.state != StepState::Done) {
+            wants.extend(unread);
+        }
+        drifted.extend(of(world, group, &pins, service).map(|drift| (service.id.clone(), drift.due)));
+    }
+    drifted
 }
 
 /// Returns whether an image is the demanded one: by digest if both have one, else by repository and tag.
@@ -254,7 +274,7 @@ mod tests {
             left.service.places.image = pinned("2");
             left.seen();
             let drift = of(&left.world, &left.group, &read("image = 'r/web:1'"), &left.service).unwrap();
-            assert_eq!(drift.by, DriftAuthor::Change("change-2".into()), "the unit is {state:?}");
+            assert_eq!(drift.by, DriftAuthor::Change("web#2".into()), "the unit is {state:?}");
         }
         assert!(sample::NOW > at(1));
     }

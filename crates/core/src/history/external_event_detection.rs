@@ -748,7 +748,7 @@ mod tests {
         };
         let deployed = (40, "deployed web: 2 (was 1)");
         let with = (50, "created web: with r/web:1");
-        let unknown = (50, "created web: its first image is not known");
+        let unknown = (50, "created web: a new service");
         for (seen, lines) in [
             (vec![&first], vec![with]),
             (vec![&first, &next], vec![with, deployed]),

@@ -50,9 +50,9 @@ impl CandidateSource {
     }
 
     /// Describes the source in a phrase, such as "by change …".
-    pub fn describe(&self) -> String {
+    pub fn describe(&self, history: &GroupHistory) -> String {
         match self {
-            Self::Change(change) => format!("known from change {change}"),
+            Self::Change(change) => format!("known from change {}", history.name_of(change)),
             Self::EnginePrevious => "known from the engine's previous spec".to_owned(),
             Self::OldTask => "known from the service's task history".to_owned(),
             Self::Seen(by) => format!("recorded by {by}"),

@@ -21,7 +21,7 @@ use crate::history::service_steps::{CandidateSource, undone, unit_of};
 use crate::history::{Evidence, RolledBack, evidence};
 use crate::image::registry::{FactQuery, Facts};
 use crate::image::{ImageRef, digest_of, is_named, same};
-use crate::journal::{ChangeEntry, StepState, short_id};
+use crate::journal::{ChangeEntry, GroupHistory, StepState};
 use crate::plan::{PlanKind, Restore, Step};
 use crate::swarm::id::ChangeId;
 use crate::swarm::world::World;
@@ -30,7 +30,7 @@ use crate::time::Time;
 
 impl RollbackTarget {
     /// Describes in a clause why a service can go back to a target.
-    pub(crate) fn describe(&self, past: &Evidence) -> String {
+    pub(crate) fn describe(&self, past: &Evidence, history: &GroupHistory) -> String {
         if let Some(revision) =
             self.revision.as_ref().filter(|one| self.undoes.is_none() || one.verdict == RunVerdict::FailedHere)
         {
@@ -41,20 +41,20 @@ impl RollbackTarget {
                 RunVerdict::FailedHere => "failed here".to_owned(),
                 RunVerdict::NotKnown => "not known to have run here".to_owned(),
             };
-            return format!("{fared}; {}", self.source.describe());
+            return format!("{fared}; {}", self.source.describe(history));
         }
         if let Some(change) = &self.undoes {
             return format!(
                 "{}; the {} before change {}",
                 past.describe(),
                 if self.revision.is_some() { "revision" } else { "image" },
-                short_id(change)
+                history.name_of(change)
             );
         }
         match &self.source {
             CandidateSource::Registry => "not known to have run here: chosen from the registry's tags".to_owned(),
             CandidateSource::Pin(key) => format!("rolls back to {key}"),
-            other => format!("{}; {}", past.describe(), other.describe()),
+            other => format!("{}; {}", past.describe(), other.describe(history)),
         }
     }
 

@@ -218,10 +218,10 @@ impl<'a> TimelineEntry<'a> {
                     format!("{}{earlier}{to} (was {from}){others}", of(member))
                 }
                 ExternalEventKind::Service { member, action, image, edits, .. } => match action {
-                    ServiceAction::Created if image.is_empty() => format!("{}its first image is not known", of(member)),
+                    ServiceAction::Created if image.is_empty() => format!("{}a new service", of(member)),
                     ServiceAction::Created => format!("{}with {}", of(member), without_digest(image)),
                     ServiceAction::Edited => format!("{}{earlier}{}", of(member), describe_edits(edits)),
-                    ServiceAction::Removed if image.is_empty() => format!("{}its image is not known", of(member)),
+                    ServiceAction::Removed if image.is_empty() => format!("{}the whole service", of(member)),
                     ServiceAction::Removed => format!("{}{earlier}its image was {}", of(member), without_digest(image)),
                 },
                 ExternalEventKind::EngineRolledBack { member, to, .. } => {

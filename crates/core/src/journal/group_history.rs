@@ -254,7 +254,12 @@ impl GroupHistory {
         self.entries.keys().next_back().copied().unwrap_or(0)
     }
 
-    /// Returns the change with this id, or the only change whose id starts with it.
+    /// Returns the name of a change, or its id if it was pruned.
+    pub fn name_of(&self, change: &ChangeId) -> String {
+        self.find(change).map_or_else(|| clean(change), |entry| entry.slot.name())
+    }
+
+    /// Returns the change with this name or id, or the only change whose id starts with it.
     pub fn find(&self, change: &str) -> Option<&ChangeEntry> {
         find_change([self], change).ok().flatten()
     }
@@ -308,11 +313,11 @@ impl std::fmt::Display for AmbiguousId<'_> {
             clean(&format!("{} (change {} of {}, {})", slot.change, slot.seq, slot.labels.group, entry.outcome()))
         };
         let names: Vec<String> = self.0.iter().map(name).collect();
-        write!(f, "the ids of {} changes begin with it: {}", names.len(), join_names(&names, NAMED))
+        write!(f, "it fits {} changes: {}", names.len(), join_names(&names, NAMED))
     }
 }
 
-/// Returns the change with this id, or the only one whose id begins with the text.
+/// Returns the change with this name or id, or the only one whose id begins with the text.
 ///
 /// # Errors
 /// The changes whose ids begin with it, if there are several.
@@ -321,7 +326,8 @@ pub fn find_change<'a>(
     text: &str,
 ) -> Result<Option<&'a ChangeEntry>, AmbiguousId<'a>> {
     let all = histories.into_iter().flat_map(GroupHistory::newest_first);
-    let mut found: Vec<&ChangeEntry> = all.filter(|entry| entry.slot.change.starts_with(text)).collect();
+    let mut found: Vec<&ChangeEntry> =
+        all.filter(|entry| entry.slot.change.starts_with(text) || entry.slot.is_named(text)).collect();
     // Of slots that name the same change, the first claim is the true one.
     let exact = found.iter().rfind(|entry| entry.slot.change == text);
     if exact.is_some() || found.len() < 2 {

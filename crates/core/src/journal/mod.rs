@@ -64,9 +64,9 @@ pub const LABEL_SEEN: &str = "pinnace.seen";
 /// The largest size of a record's JSON, in bytes: the engine's limit for a config's data, before base64.
 pub const RECORD_LIMIT: usize = 1_023_999;
 
-/// Returns the beginning of a change's id, for a label. Other changes may share it, so a command in a hint has the whole id.
-pub fn short_id(change: &str) -> String {
-    crate::text::sanitize::clean(change).chars().take(8).collect()
+/// Returns the name by which people know a change, `shop#3`, as one word for a shell.
+pub fn change_name(group: &str, number: u64) -> String {
+    format!("{}#{number}", crate::text::sanitize::quoted(group))
 }
 
 /// The state of a step; a slot stores one letter per step.

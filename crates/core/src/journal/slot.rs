@@ -15,7 +15,7 @@ use crate::change::PolicyChoice;
 use crate::plan::{ChangeRecord, NodeAction, Plan};
 use crate::swarm::GroupKey;
 use crate::swarm::id::ChangeId;
-use crate::text::sanitize::clean;
+use crate::text::sanitize::{clean, without_middle};
 use crate::time::{ClockOffset, SwarmTime, Time};
 
 /// The slot of a change: claim, order, progress and outcome.
@@ -129,6 +129,8 @@ const SWITCHOVER: &str = "pinnace.switchover";
 /// The label with the policy that an operator chose at a takeover, as JSON; it overrides the record's.
 const EXECUTION: &str = "pinnace.execution";
 const KIND: &str = "pinnace.kind";
+/// The label with the reason why a step failed.
+const CAUSE: &str = "pinnace.cause";
 
 impl SlotContent {
     pub(super) fn json<T: DeserializeOwned>(&self, label: &str) -> Option<T> {
@@ -158,6 +160,15 @@ impl SlotContent {
 
     pub fn set_execution(&mut self, choice: Option<PolicyChoice>) {
         self.set_json(EXECUTION, choice);
+    }
+
+    pub fn cause(&self) -> Option<String> {
+        self.extra.get(CAUSE).map(|text| clean(text))
+    }
+
+    /// Keeps the first cause. Of a long one the middle goes: an engine's error ends with its reason.
+    pub fn note_cause(&mut self, text: &str) {
+        self.extra.entry(CAUSE.to_owned()).or_insert_with(|| without_middle(clean(text), 240));
     }
 
     pub fn job(&self) -> Option<String> {
@@ -211,6 +222,17 @@ pub(super) fn number_mistake(number: &str) -> Option<&'static str> {
 }
 
 impl ChangeSlot {
+    pub fn name(&self) -> String {
+        self.group().map_or_else(|| clean(&self.change), |group| super::change_name(&group.name, self.seq))
+    }
+
+    /// Returns whether a text is its name, `shop#3` or `stack/shop#3`.
+    pub(super) fn is_named(&self, text: &str) -> bool {
+        let Some((group, number)) = text.rsplit_once('#') else { return false };
+        number == self.seq.to_string()
+            && (group == self.labels.group || self.group().is_some_and(|own| own.name == group))
+    }
+
     /// Returns the time of the claim as the managers wrote it.
     pub(crate) fn claimed(&self) -> Option<SwarmTime> {
         self.created.map(|at| self.clock_offset.to_swarm(at))

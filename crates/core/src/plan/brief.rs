@@ -1,18 +1,58 @@
 //! A plan as it is read first: a title with the difference, and what holds for this plan and not for every other.
 
-use super::{Plan, PlanKind, Remark, Step, StepAction, Values};
-use crate::image::ImageRef;
-use crate::plan::finding::Finding;
+use super::{ImageStep, Plan, PlanKind, Remark, Step, StepAction, Values};
+use crate::image::{ImageRef, image_at, short, without_digest};
+use crate::plan::finding::{Code, Finding, Severity};
 use crate::swarm::GroupKind;
 use crate::text::name_list::{join_names, plural};
 use crate::text::sanitize::clean;
+use crate::text::sentence::capitalised;
 
 /// The most remarks that are shown; the details have all notes.
 const REMARKS: usize = 6;
 /// The longest image in a title that keeps its name in front of its tag.
 const NAMED_IMAGE: usize = 24;
 
+/// As infos, these describe the service or the checks, and not what the plan would do.
+const BACKGROUND: [Code; 14] = [
+    Code::BaseOutdated,
+    Code::DangerousPolicy,
+    Code::DiffersFromManifest,
+    Code::EqualsManifest,
+    Code::ManifestOld,
+    Code::NewerBuild,
+    Code::NewerVersion,
+    Code::PinUnknown,
+    Code::PlatformsUnknown,
+    Code::RolloutActive,
+    Code::RunsByTag,
+    Code::StoredLogin,
+    Code::TagMoved,
+    Code::VersionUnknown,
+];
+
 impl Plan {
+    /// Returns the name that its change has, or will have.
+    pub fn change_name(&self) -> String {
+        crate::journal::change_name(&self.group.name, self.parent.saturating_add(1))
+    }
+
+    /// Returns the findings that bear on the decision, with at most one on how to make it last. If nothing would be done, all may
+    /// explain why.
+    pub fn decisive_findings(&self) -> impl Iterator<Item = &Finding> {
+        let is_idle = self.steps.iter().all(|step| step.action == StepAction::None);
+        let mut is_lasting_told = false;
+        self.findings.iter().filter(move |finding| {
+            if is_idle || finding.severity != Severity::Info {
+                true
+            } else if finding.is(Code::WillBeOverwritten) {
+                !std::mem::replace(&mut is_lasting_told, true)
+            } else {
+                !BACKGROUND.iter().any(|code| finding.is(*code))
+            }
+        })
+    }
+
     /// Says what the plan does: `Roll back shop_web to web:1.6`.
     pub fn title(&self) -> String {
         let group = clean(&self.group.name);
@@ -95,6 +135,17 @@ impl Plan {
     }
 }
 
+impl ImageStep {
+    /// Returns the shortest form of an image in which those before and after it differ.
+    pub fn distinct_form(&self) -> fn(&str) -> String {
+        match (ImageRef::parse(&self.from.image), ImageRef::parse(&self.to.image)) {
+            (Ok(from), Ok(to)) if !from.same_repository(&to) => |image| clean(without_digest(image)),
+            (Ok(from), Ok(to)) if from.tag == to.tag && from.digest != to.digest => image_at,
+            _ => |image| clean(&short(image)),
+        }
+    }
+}
+
 /// Returns what all of these steps lead to, if it is the same.
 fn shared_target(steps: &[&Step]) -> Option<String> {
     let short = |image: ImageRef| image.short(image.short(true).len() <= NAMED_IMAGE);
@@ -111,9 +162,4 @@ fn shared_target(steps: &[&Step]) -> Option<String> {
     };
     let first = target(steps.first()?);
     steps.iter().all(|step| target(step) == first).then(|| clean(&first))
-}
-
-fn capitalised(text: &str) -> String {
-    let mut letters = text.chars();
-    letters.next().into_iter().flat_map(char::to_uppercase).chain(letters).collect()
 }

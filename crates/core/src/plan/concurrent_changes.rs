@@ -39,12 +39,9 @@ impl Interference {
         if !may_touch(group, slot) || !is_shared {
             return None;
         }
-        let SlotContent { group, by, state, .. } = &slot.labels;
-        let text = format!(
-            "change {} of {group} by {by} is not finished ({}), and touches the same tasks",
-            slot.change,
-            state.label()
-        );
+        let SlotContent { by, state, .. } = &slot.labels;
+        let text =
+            format!("change {} by {by} is not finished ({}), and touches the same tasks", slot.name(), state.label());
         Some(Self { concern: Concern::OtherChange(slot.change.clone()), text: clean(&text) })
     }
 

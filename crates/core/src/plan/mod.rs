@@ -19,6 +19,7 @@ mod goal;
 mod hotfix;
 mod interruptions;
 mod labelled_members;
+mod left_out;
 mod model;
 mod options;
 mod patroni;

@@ -40,6 +40,9 @@ pub struct PlanOptions {
     /// Set to update independent services together.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub parallel: bool,
+    /// The names of the services that stay as they are.
+    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
+    pub left_out: BTreeSet<String>,
 }
 
 /// The operator's choice of precautions; `None` leaves one to the service.

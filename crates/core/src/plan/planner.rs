@@ -9,7 +9,7 @@ use super::{Acceptance, ChangeRecord, DriftResolution, Goal, Plan, PlanKind, Pla
 use crate::history::{evidence, failed_here};
 use crate::image::ImageRef;
 use crate::image::registry::{FactQuery, Facts};
-use crate::journal::{ChangeSlot, RECORD_LIMIT};
+use crate::journal::RECORD_LIMIT;
 use crate::pins;
 use crate::pins::PinDoc;
 use crate::plan::check::image_check_input::{ImageCheckInput, ImageCheckReason};
@@ -57,14 +57,18 @@ pub fn plan(goal: &Goal, options: &PlanOptions, world: &World, facts: &Facts, no
     match goal {
         Goal::Back { group, scope, to: None }
             if planner.ends_hold.as_ref().is_some_and(|hold| hold.is_all_of(world, group, scope)) => {}
-        Goal::Pins { text, set, .. } => planner.pins(text, set),
+        Goal::Pins { text, set, .. } => planner.pins(&planner.pins_without_left_out(text), set),
         Goal::Back { group, to, .. } if group.kind == GroupKind::Nodes => planner.nodes_back(to.as_ref()),
         Goal::Back { scope, to, .. } => planner.back(scope, to.as_ref()),
         Goal::Redeploy { scope, by, .. } => planner.redeploy(scope, *by),
         Goal::Drift { scope, how, .. } => planner.resolve_drift(scope, *how),
         Goal::Nodes { nodes, action, .. } => planner.nodes(nodes, *action),
         Goal::Labels { node, labels, .. } => planner.label_node(node, labels),
-        Goal::Scale { replicas, .. } => planner.scale(replicas),
+        Goal::Scale { replicas, .. } => {
+            let mut replicas = replicas.clone();
+            replicas.retain(|name, _| !world.service_named(name).is_some_and(|service| planner.leave_out(service)));
+            planner.scale(&replicas);
+        }
         Goal::Deploy { proposal, .. } => planner.deploy(proposal),
         Goal::Permanent { .. } => {}
     }
@@ -193,7 +197,7 @@ impl<'a> Planner<'a> {
         // Edited pins would replace pins that nobody could read; a way back must not wait for that.
         let severity =
             if unreadable.is_some() && self.kind == PlanKind::Pin { Severity::Error } else { Severity::Warning };
-        let change = clean(&entry.slot.change);
+        let change = entry.slot.name();
         let message = format!("the pins in force are not known: the record of change {change} {problem}");
         let finding = Finding::new(severity, Code::RecordUnreadable, self.group.to_string(), message).hint(hint);
         self.findings.push(finding.on(self.world.members(self.group).map(|service| service.name.clone())));
@@ -343,6 +347,7 @@ impl<'a> Planner<'a> {
                 _ if self.proposal.is_some_and(|proposal| !proposal.kept_secrets.is_empty()) => {
                     "nothing to do, as far as the swarm can be read"
                 }
+                _ if !self.options.left_out.is_empty() => "nothing to do: every step is left out",
                 _ if self.deploys_file() => "nothing to do: the swarm has what the file says",
                 _ if self.proposal.is_some() => "nothing to do: the service has that already",
                 PlanKind::Redeploy => "no task to restart: every service of the plan is stopped",
@@ -361,7 +366,7 @@ impl<'a> Planner<'a> {
         if self.ends_hold.is_some() || (entry.slot.is_unbegun() && !entry.slot.is_foreign()) {
             return;
         }
-        let ChangeSlot { change, labels, .. } = &entry.slot;
+        let (change, labels) = (entry.slot.name(), &entry.slot.labels);
         let message = format!("change {change} by {} is not finished ({})", labels.by, labels.state.label());
         let hint = |place: &str| {
             format!("wait for its end, or end it: `h` opens it{place}, `pinnace resume {change}` elsewhere")
@@ -386,7 +391,7 @@ impl<'a> Planner<'a> {
                 let hint = |place: &str| {
                     format!(
                         "wait for its end, or end it first: `h` opens it{place}, `pinnace resume {}` elsewhere",
-                        entry.slot.change
+                        entry.slot.name()
                     )
                 };
                 let subject = self.group.to_string();

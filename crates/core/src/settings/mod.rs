@@ -35,11 +35,13 @@ const STUCK_SECONDS: u32 = 120;
 
 /// The default of [`Settings::probe_image`].
 const PROBE_IMAGE: &str = "busybox:1.37";
+/// The default of [`Settings::node_host`].
+pub(crate) const NODE_HOST: &str = "ssh://{hostname}";
 /// The largest value of either that is accepted; a larger one is taken for a mistake.
 const LONGEST_SECONDS: u32 = 3600;
 
 /// The keys at the top level of the file.
-pub const KEYS: [&str; 19] = [
+pub const KEYS: [&str; 20] = [
     "theme",
     "keymap",
     "ascii",
@@ -47,6 +49,7 @@ pub const KEYS: [&str; 19] = [
     "settle_seconds",
     "stuck_seconds",
     "probe_image",
+    "node_host",
     "journal",
     "notify",
     "title",
@@ -80,6 +83,8 @@ pub struct Settings {
     pub stuck_seconds: u32,
     /// The image of the job that asks a probe.
     pub probe_image: String,
+    /// The address of a node's engine, for a shell in a task there.
+    pub node_host: String,
     pub journal: JournalStore,
     /// The way to call the operator when a change ends or asks.
     pub notify: NotificationKind,
@@ -185,6 +190,7 @@ impl Default for Settings {
             trust: Vec::new(),
             tag_patterns: BTreeMap::new(),
             probe_image: PROBE_IMAGE.to_owned(),
+            node_host: NODE_HOST.to_owned(),
         }
     }
 }
@@ -253,6 +259,7 @@ impl Settings {
             "settle_seconds" => self.settle_seconds = seconds(entry, 0)?,
             "stuck_seconds" => self.stuck_seconds = seconds(entry, 1)?,
             "probe_image" => self.probe_image = entry.string()?,
+            "node_host" => self.node_host = node_host(entry)?,
             "journal" => {
                 let disk = entry.one_of(&["swarm", "disk"])? == "disk";
                 self.journal = if disk { JournalStore::Disk } else { JournalStore::Swarm };
@@ -355,6 +362,17 @@ fn base(entry: &TomlEntry<'_>) -> Result<(String, String), ConfigWarning> {
     Ok((entry.key.to_owned(), base))
 }
 
+fn node_host(entry: &TomlEntry<'_>) -> Result<String, ConfigWarning> {
+    let text = entry.string()?;
+    let rest = text.replace("{hostname}", "").replace("{address}", "");
+    let has_scheme = ["ssh://", "tcp://", "unix://"].iter().any(|scheme| text.starts_with(scheme));
+    if !has_scheme || rest == text || rest.contains(['{', '}']) || text.len() > 255 {
+        let message = "`node_host` should be a Docker address of at most 255 bytes, with {hostname} or {address} in it";
+        return Err(entry.warning(message).with_hint("write it as \"ssh://ops@{hostname}\""));
+    }
+    Ok(text)
+}
+
 fn tag_pattern(entry: &TomlEntry<'_>) -> Result<(String, String), ConfigWarning> {
     let repository =
         repository(entry.key).ok_or_else(|| entry.key_warning(format!("`{}` is no repository", entry.key)))?;
@@ -434,6 +452,7 @@ mod tests {
             trust: Vec::new(),
             tag_patterns: BTreeMap::new(),
             probe_image: PROBE_IMAGE.to_owned(),
+            node_host: NODE_HOST.to_owned(),
             accents: Vec::new(),
             manifest: VersionManifestSettings::default(),
             bases: [("ghcr.io/acme/api".to_owned(), "debian:12".to_owned())].into(),

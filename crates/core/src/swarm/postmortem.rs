@@ -4,6 +4,7 @@ use std::fmt;
 
 use super::host_names::{HostName, HostNames};
 use crate::swarm::id::NodeId;
+
 use crate::time::Time;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -14,9 +15,24 @@ pub struct Postmortem {
     pub node: Option<NodeId>,
     /// `None` if it wrote nothing; an error says why its log cannot be read.
     pub last_words: Result<Option<LastWords>, String>,
+    /// The end of its log, masked like the last words.
+    pub output: Vec<OutputLine>,
     /// `None` if its container cannot be read: only the engine of its node has it.
     pub was_out_of_memory: Option<bool>,
     pub stale_volume: Option<StaleVolume>,
+}
+
+#[derive(Clone, PartialEq, Eq)]
+pub struct OutputLine {
+    pub at: Option<Time>,
+    pub text: String,
+    pub is_error: bool,
+}
+
+impl fmt::Debug for OutputLine {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        formatter.write_str("..")
+    }
 }
 
 /// A volume that a node has with other options than the spec gives it.

@@ -8,6 +8,7 @@ pub mod problem;
 pub mod redacted;
 pub mod sanitize;
 pub mod saved_text;
+pub mod sentence;
 pub mod size;
 pub mod source_text;
 pub mod toml_entry;

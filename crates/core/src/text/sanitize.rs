@@ -234,6 +234,19 @@ pub fn json(text: &str) -> String {
     out
 }
 
+/// Keeps so many bytes of a text, half of them from each end.
+pub(crate) fn without_middle(mut text: String, most: usize) -> String {
+    if text.len() > most {
+        text.replace_range(text.floor_char_boundary(most / 2)..text.floor_char_boundary(text.len() - most / 2), "…");
+    }
+    text
+}
+
+/// Joins the words of a command for a shell.
+pub fn command_line(words: &[String]) -> String {
+    words.iter().map(|word| quoted(word)).collect::<Vec<_>>().join(" ")
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

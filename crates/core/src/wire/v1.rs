@@ -18,7 +18,7 @@ pub use crate::plan::{
     Acceptance, CandidateNode, ChangeRecord, CredentialOrigin, Plan, PlanKind, SpecEdit, SpecImage, Step, StepAction,
     TaskImpact, UnknownKeys,
 };
-pub use diagnosis::{Diagnosis, DiagnosisSuspect, NextStep, SuspectKind};
+pub use diagnosis::{Diagnosis, DiagnosisSuspect, NextStep, Remedy, SuspectKind};
 pub use image_search::{FoundImage, SearchedCluster, UndecidedServiceImage, WhereOutput};
 pub use inspect::{ImageInspectOutput, InspectBase, InspectContractResult, InspectPlatformImage, InspectSignature};
 pub use pending::{PendingCondition, PendingNode, PendingRemedy, PendingSentence, PendingService, WhyOutput};
@@ -104,6 +104,9 @@ pub struct StatusService {
     /// What it has again although it was rolled back; absent if nothing is back, or that was accepted.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub returned: Option<StatusReturned>,
+    /// The image of its pin; absent unless it has drifted from that.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub drifted_from: Option<String>,
     /// Absent unless its last update was a rollback by Docker.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub rolled_back: Option<StatusRolledBack>,

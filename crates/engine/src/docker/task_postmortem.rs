@@ -2,9 +2,10 @@
 
 use std::collections::BTreeMap;
 
+use pinnace_core::diagnosis::last_words::last_output;
 use pinnace_core::swarm::id::NodeId;
 use pinnace_core::swarm::logs::{LogEntry, LogOrigin};
-use pinnace_core::swarm::postmortem::{LastWords, Postmortem, StaleVolume};
+use pinnace_core::swarm::postmortem::{LastWords, OutputLine, Postmortem, StaleVolume};
 use pinnace_core::text::sanitize::clean;
 use serde::Deserialize as _;
 use serde_json::Value;
@@ -24,16 +25,18 @@ impl Docker {
         let (fault, task) = (task.as_ref().err().map(DockerError::why), task.unwrap_or_default());
         let (spec, status) = (&task["Spec"]["ContainerSpec"], &task["Status"]);
         let (mut last_words, mut container) = (fault.map_or(Ok(None), Err), None);
+        let mut output = Vec::new();
         if let Some(id) = status["ContainerStatus"]["ContainerID"].as_str().filter(|id| !id.is_empty()) {
             let (lines, found) = tokio::join!(log, self.container(id));
             (last_words, container) =
-                (lines.map_err(|fault| fault.why()).and_then(|lines| telling(&lines, spec)), found.ok());
+                (lines.map_err(|fault| fault.why()).and_then(|lines| telling(&lines, spec, &mut output)), found.ok());
         }
         Postmortem {
             task: id.to_owned(),
             created: task["CreatedAt"].as_str().and_then(|at| self.clock_offset().read(at)),
             node: task["NodeID"].as_str().map(NodeId::from),
             last_words,
+            output,
             was_out_of_memory: container.as_ref().and_then(|container| container["State"]["OOMKilled"].as_bool()),
             stale_volume: self.stale_volume(&task).await,
         }
@@ -78,12 +81,14 @@ fn tried_others(error: &str, options: &BTreeMap<String, String>) -> bool {
             || server.is_some_and(|server| !error.contains(server)))
 }
 
-fn telling(log: &[LogEntry], spec: &Value) -> Result<Option<LastWords>, String> {
-    let lines: Vec<&str> =
-        log.iter().filter(|line| line.origin != LogOrigin::Engine).map(|line| line.text.as_str()).collect();
+fn telling(log: &[LogEntry], spec: &Value, output: &mut Vec<OutputLine>) -> Result<Option<LastWords>, String> {
+    let own: Vec<&LogEntry> = log.iter().filter(|line| line.origin != LogOrigin::Engine).collect();
+    let lines: Vec<&str> = own.iter().map(|line| line.text.as_str()).collect();
     if let ([], [refusal, ..]) = (&lines[..], log) {
         return Err(refusal.text.as_str().to_owned());
     }
     let command = [words(&spec["Command"]), words(&spec["Args"]), words(&spec["Healthcheck"]["Test"])].concat();
-    Ok(LastWords::find(&lines, &words(&spec["Env"]), &command))
+    let variables = words(&spec["Env"]);
+    *output = last_output(&own, &variables, &command);
+    Ok(LastWords::find(&lines, &variables, &command))
 }

@@ -121,8 +121,14 @@ impl ChangeRun {
         }
         let summary = parts.join("; ");
         let ended = ChangeEventKind::Ended { state, text: summary.clone() };
+        let mut steps = self.record.plan.steps.iter().zip(&self.progress.steps);
+        let cause =
+            steps.find_map(|(step, progress)| Some(format!("{}: {}", step.name, progress.failure.as_ref()?.why)));
         self.progress.answered.clear();
         self.write(move |labels| {
+            if let Some(cause) = cause {
+                labels.note_cause(&cause);
+            }
             labels.state = state;
             labels.post = None;
             labels.set_question(None, summary);

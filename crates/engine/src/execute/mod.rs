@@ -115,7 +115,7 @@ pub enum StartRefusal {
     Stale { moved: String },
     /// The group has an unfinished change.
     #[error("change {change} by {by} is not finished")]
-    GroupBusy { change: ChangeId, by: String },
+    GroupBusy { change: String, by: String },
     #[error("not started, because it could not be journaled: {why}")]
     NotJournaled { why: String },
     /// The swarm refused the record, which is written first.

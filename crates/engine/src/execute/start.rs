@@ -159,7 +159,7 @@ async fn not_in_the_swarm(cluster: &Cluster, plan: &Plan) -> Result<(), StartRef
         return Ok(());
     }
     match cluster.journal.open_in_swarm(&plan.group).await {
-        Ok(Some(slot)) => Err(StartRefusal::GroupBusy { change: slot.change, by: slot.labels.by }),
+        Ok(Some(slot)) => Err(StartRefusal::GroupBusy { change: slot.name(), by: slot.labels.by }),
         // Without permission to create configs, listing them may be forbidden too.
         Ok(None) | Err(_) => Ok(()),
     }
@@ -167,13 +167,13 @@ async fn not_in_the_swarm(cluster: &Cluster, plan: &Plan) -> Result<(), StartRef
 
 /// Returns the refusal for a slot that another owner created under our number.
 fn taken(slot: ChangeSlot, change: &ChangeId) -> StartRefusal {
-    let by = slot.labels.by;
+    let (name, by) = (slot.name(), slot.labels.by);
     if slot.change == *change {
         StartRefusal::Lost { by }
     } else if slot.labels.state.is_terminal() {
         StartRefusal::Stale { moved: format!("{by} changed the group meanwhile") }
     } else {
-        StartRefusal::GroupBusy { change: slot.change, by }
+        StartRefusal::GroupBusy { change: name, by }
     }
 }
 
@@ -203,7 +203,7 @@ async fn newest_is_parent(cluster: &Cluster, plan: &Plan) -> Result<(), StartRef
         && cluster.journal.liveness(&mut newest).await.map_err(StartRefusal::Fault)? == Liveness::Unresponsive;
     // A write that came late may have begun or ended it.
     if !is_silent || !newest.is_unbegun() || newest.labels.state.is_terminal() {
-        return Err(StartRefusal::GroupBusy { change: newest.change, by: newest.labels.by });
+        return Err(StartRefusal::GroupBusy { change: newest.name(), by: newest.labels.by });
     }
     close(cluster, newest).await
 }
@@ -227,7 +227,7 @@ async fn same_pins(cluster: &Cluster, slots: Vec<ChangeSlot>, plan: &Plan) -> Re
 /// Closes a change without a live owner that has posted nothing. If its owner is alive after all, its next slot
 /// write fails, so nothing will be posted.
 async fn close(cluster: &Cluster, slot: ChangeSlot) -> Result<(), StartRefusal> {
-    let (change, by) = (slot.change.clone(), slot.labels.by.clone());
+    let (change, by) = (slot.name(), slot.labels.by.clone());
     let keeper = SlotWriter::start(cluster.journal.clone(), slot, cluster.docker.clock().boottime());
     let mine = cluster.docker.process().new_owner();
     let voided = keeper

@@ -144,7 +144,7 @@ pub(super) struct ChangeText {
     pinned: bool,
     /// A label to set on the service, `key=value`.
     label: Option<String>,
-    /// Members to merge into the service's spec, instead of `image` and `label`.
+    /// Members to merge into the service's spec, instead of `label`.
     spec: Option<Value>,
     node: Option<String>,
     /// Availability (`active`, `pause`, `drain`), or another state that the fault `node` knows.
@@ -159,16 +159,19 @@ impl ChangeText {
 
     pub(super) fn make(&self, world: &mut World) -> Result<(), String> {
         let bad = |why: &str| wrong(format!("change {}: {why}", self.subject()));
+        let image = match &self.image {
+            Some(image) if self.pinned => Some(pinned(world, image).map_err(|why| bad(&why))?),
+            image => image.clone(),
+        };
         let done = match (&self.service, &self.node, &self.availability, &self.spec) {
             (Some(service), None, None, None) if self.image.is_some() || self.label.is_some() => {
-                let image = match &self.image {
-                    Some(image) if self.pinned => Some(pinned(world, image).map_err(|why| bad(&why))?),
-                    image => image.clone(),
-                };
                 edit_service(world, service, image.as_deref(), self.label.as_deref())
             }
-            (Some(service), None, None, Some(spec)) if self.image.is_none() && self.label.is_none() => {
-                merge_spec(world, service, spec)
+            (Some(service), None, None, Some(spec)) if self.label.is_none() => {
+                let mut all =
+                    image.map_or(json!({}), |image| json!({ "TaskTemplate": { "ContainerSpec": { "Image": image } } }));
+                lay(&mut all, spec);
+                merge_spec(world, service, &all)
             }
             (None, Some(node), Some(to), None) if self.image.is_none() && self.label.is_none() => {
                 set_node(world, node, to)

@@ -7,6 +7,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use crate::screens::commands;
+use crate::screens::fleet::rows::FleetRow;
 use pinnace_core::diagnosis::cause::watch_queries;
 use pinnace_core::history::recording::{ASK_AGAIN, failed_image_queries};
 use pinnace_core::image::registry::{Fact, FactQuery};
@@ -52,6 +53,12 @@ pub(super) fn watch(state: &mut State, effects: &mut Vec<Effect>) {
         if is_shown && at_keys {
             wants.extend(tags(state));
             wants.extend(rollback::target_queries(&state.model));
+        } else if is_shown && state.fleet.row().is_some_and(FleetRow::is_trouble) {
+            // The first key is often the rollback, so the footer names its target as far as the swarm alone knows it.
+            let of_swarm = |want: &FactQuery| {
+                matches!(want, FactQuery::Tasks(_) | FactQuery::Record(_) | FactQuery::ExternalDeploys(_))
+            };
+            wants.extend(rollback::target_queries(&state.model).into_iter().filter(of_swarm));
         }
         if at_keys {
             wants.extend(marked_actions::target_queries(&state.model, &state.fleet, cluster));

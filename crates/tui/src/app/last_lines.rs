@@ -64,8 +64,11 @@ fn outcome(name: &str, change: &LocalChange, is_demo: bool, option: &str) -> Str
     match (&change.stage, change.change()) {
         (ChangeStage::Refused { why, .. }, _) => format!("the change of {name} did not start: {}", clean(why)),
         (_, Some(_)) if is_demo => format!("the change of {name} is unfinished, and ends with the demo"),
-        (_, Some(id)) => {
-            format!("the change of {name} is unfinished; continue with `pinnace resume {}{option}`", clean(id))
+        (_, Some(_)) => {
+            format!(
+                "the change of {name} is unfinished; continue with `pinnace resume {}{option}`",
+                change.plan.change_name()
+            )
         }
         (_, None) => format!("it is not known whether the change of {name} started; look at `pinnace history{option}`"),
     }

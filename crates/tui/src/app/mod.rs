@@ -265,6 +265,7 @@ fn perform(state: &mut State, intent: Intent, effects: &mut Vec<Effect>) {
         Intent::Confirm(what) => confirmation::begin(state, what, effects),
         Intent::Order(order) => confirmation::carry_out(state, ActionToConfirm::OperatorCommand(order), effects),
         Intent::Prompt { what, before } => input_line::open(state, what, before),
+        Intent::Shell(words) => effects.push(Effect::Shell(words)),
         Intent::Show(text) => state.set_dialog(Some(Dialog::Detail(text))),
         Intent::ShowValues { cluster, step } => {
             state.set_dialog(ValuesDialog::of(&step).map(Dialog::Values));

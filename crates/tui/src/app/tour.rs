@@ -3,17 +3,16 @@
 //! A step is done when the operator performed it, in whatever way; no step is done by reading.
 
 use pinnace_core::change::admission::Freshness;
-use pinnace_core::journal::ChangeState;
-use pinnace_core::plan::{Goal, PlanKind};
+
 use ratatui::Frame;
 use ratatui::layout::Rect;
 
 use crate::action::{Action, KeyContext};
 use crate::app::stack::{OpenScreen, is_narrowed, way_out};
-use crate::app::{Dialog, State, resolve};
+use crate::app::{State, resolve};
 use crate::config::{StyleRole, Theme};
 use crate::model::Model;
-use crate::model::changes::LocalChange;
+
 use crate::model::tour::TourStep;
 use crate::model::unavailable::Unavailable;
 use crate::screens::fleet::FocusedPane;
@@ -21,7 +20,7 @@ use crate::screens::fleet::rows::FleetRow;
 use crate::screens::pins::PinsState;
 use crate::screens::pins::text::EditedPins;
 use crate::screens::plan::PlanState;
-use crate::screens::service::ServiceTab;
+
 use crate::widgets::line_builder::{LineBuilder, ascii, draw};
 use crate::wrap::width;
 
@@ -57,35 +56,23 @@ fn is_done(state: &State, step: TourStep) -> bool {
     let changes = || state.model.clusters.iter().flat_map(|(_, cluster)| &cluster.local_changes);
     let begun = || changes().filter(|change| change.change().is_some());
     match step {
-        TourStep::Find => {
-            any(&|screen| matches!(screen, OpenScreen::Service(_))) || matches!(state.modal, Some(Dialog::Detail(_)))
-        }
-        TourStep::Changed => any(&|screen| match screen {
-            OpenScreen::History(_) => true,
-            OpenScreen::Service(service) => service.tab == ServiceTab::Changes,
-            _ => false,
-        }),
-        TourStep::Pin => any(&|screen| matches!(screen, OpenScreen::Pins(_))),
+        TourStep::Logs => any(&|screen| matches!(screen, OpenScreen::Logs(_))),
         TourStep::Plan => any(&|screen| matches!(screen, OpenScreen::Plan(_))),
         TourStep::Apply => changes().next().is_some(),
         TourStep::Watch => begun().any(|work| work.progress.ended.is_some()),
-        // A first change that was itself a rollback has shown it all: its own rollback would bring the problem back.
-        TourStep::Undo => begun().count() > 1 || begun().any(rolled_back),
     }
-}
-
-fn rolled_back(work: &LocalChange) -> bool {
-    work.plan.kind == PlanKind::Rollback && matches!(work.progress.ended, Some((ChangeState::Done, _)))
 }
 
 /// Returns the next instruction, with the keys of the current keymap.
 pub fn instruction(state: &State) -> Option<TourInstruction> {
     let tour = state.model.tour.as_ref()?;
     let Some(step) = tour.next() else {
-        return Some(TourInstruction {
-            key: key(state, Action::Tour),
-            text: "that was the last step; try anything, it all ends with the demo".to_owned(),
-        });
+        let (action, text) = match (state.model.all_clusters, state.screens.is_empty()) {
+            (true, _) => (Action::Tour, "try anything; it all ends with the demo"),
+            (false, true) => (Action::AllClusters, "the other clusters have databases, and more to mend"),
+            (false, false) => (way_out(state), "that was the last step; there is more to mend in the list"),
+        };
+        return Some(TourInstruction { key: key(state, action), text: text.to_owned() });
     };
     if step == TourStep::Watch {
         return Some(TourInstruction { key: None, text: step.describe().to_owned() });
@@ -94,10 +81,9 @@ pub fn instruction(state: &State) -> Option<TourInstruction> {
         let text = match action {
             Action::Acknowledge => "the plan has warnings: read them first",
             Action::Refresh => "the plan is out of date",
-            Action::ClearFilter => "then choose a service with a problem",
-            Action::NextTrouble if step != TourStep::Find => "then choose a service with a problem",
+            Action::ClearFilter | Action::NextTrouble => "then choose a service with a problem",
             Action::Plan | Action::Rollback => "this opens a plan; nothing changes yet",
-            Action::History if step == TourStep::Undo => "then roll back from there",
+
             _ => step.describe(),
         };
         return Some(TourInstruction { key: Some(key), text: text.to_owned() });
@@ -112,34 +98,29 @@ pub fn instruction(state: &State) -> Option<TourInstruction> {
 fn ways(state: &State, step: TourStep) -> &'static [Action] {
     let on_well = || !state.fleet.row().is_some_and(FleetRow::is_trouble);
     let is_stale = |plan: &PlanState| matches!(plan.fresh, Freshness::Stale(_));
-    let rolls_back = |plan: &PlanState| matches!(plan.goal, Goal::Back { .. });
+
     let edited = |pins: &PinsState| pins.text.as_ref().is_some_and(EditedPins::is_edited);
     match (step, state.screens.last()) {
         (_, None) if state.fleet.pane != FocusedPane::Services => &[],
-        (TourStep::Find | TourStep::Changed | TourStep::Pin | TourStep::Plan, None) if on_well() => {
-            &[Action::NextTrouble, Action::ClearFilter]
-        }
-        (TourStep::Find, None) => &[Action::Open],
-        (TourStep::Pin, _) => &[Action::Pins],
+        (TourStep::Logs | TourStep::Plan, None) if on_well() => &[Action::NextTrouble, Action::ClearFilter],
+        (TourStep::Logs, _) => &[Action::Logs],
         (TourStep::Plan | TourStep::Apply, Some(OpenScreen::Pins(pins))) if edited(pins) => &[Action::Plan],
-        (TourStep::Undo, Some(OpenScreen::Plan(plan))) if !rolls_back(plan) => &[],
-        (TourStep::Apply | TourStep::Undo, Some(OpenScreen::Plan(plan))) if is_stale(plan) => &[Action::Refresh],
-        (TourStep::Apply | TourStep::Undo, Some(OpenScreen::Plan(_))) => &[Action::Apply, Action::Acknowledge],
-        (TourStep::Plan | TourStep::Apply, None | Some(OpenScreen::Pins(_) | OpenScreen::Service(_)))
-        | (TourStep::Undo, Some(OpenScreen::History(_))) => &[Action::Rollback],
-        (TourStep::Changed | TourStep::Undo, _) => &[Action::History],
+
+        (TourStep::Apply, Some(OpenScreen::Plan(plan))) if is_stale(plan) => &[Action::Refresh],
+        (TourStep::Apply, Some(OpenScreen::Plan(_))) => &[Action::Apply, Action::Acknowledge],
+        (TourStep::Plan | TourStep::Apply, None | Some(OpenScreen::Pins(_) | OpenScreen::Service(_))) => {
+            &[Action::Rollback]
+        }
+
         _ => &[],
     }
 }
 
 fn onward(step: TourStep) -> &'static str {
     match step {
-        TourStep::Find => "open a service with a problem",
-        TourStep::Changed => "look at what changed",
-        TourStep::Pin => "look at the pins",
+        TourStep::Logs => "read the log of a service with a problem",
         TourStep::Plan => "open a plan",
         TourStep::Apply | TourStep::Watch => "apply a plan",
-        TourStep::Undo => "look at the history",
     }
 }
 

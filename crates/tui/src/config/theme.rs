@@ -5,7 +5,7 @@ mod color_depth;
 mod read;
 mod role;
 
-use ratatui::style::Style;
+use ratatui::style::{Color, Style};
 
 pub use color_depth::ColorDepth;
 pub use role::StyleRole;
@@ -46,6 +46,13 @@ impl Theme {
 
     pub fn style(&self, role: impl Into<StyleRole>) -> Style {
         self.styles.get(role.into() as usize).copied().unwrap_or_default()
+    }
+
+    /// Returns a colour for plain text on the background of a role. The terminal's own may be dark or light.
+    pub(crate) fn plain_text_on(&self, role: StyleRole) -> Option<Color> {
+        let ground = self.style(role).bg.filter(|ground| matches!(ground, Color::Rgb(..) | Color::Indexed(_)))?;
+        let is_dark = color::contrast((255, 255, 255), color::rgb(ground)?) >= 4.5;
+        Some(Color::Indexed(if is_dark { 255 } else { 16 }))
     }
 
     /// Returns the same theme, reduced to the colours a terminal can show.
@@ -120,7 +127,10 @@ mod tests {
         let own = [Color::Red, Color::Yellow, Color::Green, Color::Cyan, Color::Magenta];
         for role in StyleRole::ALL {
             let style = theme.style(*role);
-            assert!(style.bg.is_none() && style.fg.is_none_or(|fg| own.contains(&fg)), "{role}: {style:?}");
+            assert!(
+                style.bg.is_some() == (*role == StyleRole::Selection) && style.fg.is_none_or(|fg| own.contains(&fg)),
+                "{role}: {style:?}"
+            );
         }
         let roles = [StyleRole::Failing, StyleRole::Waiting, StyleRole::Ok, StyleRole::Key];
         assert_eq!(roles.map(|role| theme.style(role).fg.unwrap()), own[..4]);

@@ -22,6 +22,7 @@ use crate::prompts::PinTarget;
 use crate::widgets::line_builder::{draw, draw_lines, select};
 use crate::widgets::line_input::{LineInput, typed};
 use crate::widgets::popup::window;
+use crate::widgets::popup::with_margins;
 use crate::widgets::tag_list::CompletionState;
 use crate::widgets::tag_list::covered_services::CoveredServices;
 use crate::widgets::tag_list::view::CompletionLines;
@@ -235,6 +236,6 @@ pub(crate) fn view(frame: &mut Frame<'_>, area: Rect, model: &Model, theme: &The
     draw(frame, inner, 0, &typed(&picker.line, theme, room));
     draw_lines(frame, inner, 1, &lines);
     if let Some(at) = list.chosen {
-        select(frame, inner, at + 1, 1, theme, true);
+        select(frame, with_margins(inner), at + 1, (model, theme), true);
     }
 }

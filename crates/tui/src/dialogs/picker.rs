@@ -10,6 +10,7 @@ use crate::config::{StyleRole, Theme};
 use crate::model::Model;
 use crate::widgets::line_builder::{LineBuilder, draw, plain_line, select};
 use crate::widgets::line_input::{LineInput, typed};
+use crate::widgets::popup::with_margins;
 use crate::widgets::popup::{PICKS, window};
 use crate::wrap::width;
 
@@ -111,7 +112,7 @@ pub(crate) fn view(frame: &mut Frame<'_>, area: Rect, model: &Model, theme: &The
         };
         draw(frame, below, at - top, &pen.line());
         if at == list.at {
-            select(frame, below, at - top, 1, theme, true);
+            select(frame, with_margins(below), at - top, (model, theme), true);
         }
     }
     if found.is_empty() {

@@ -10,6 +10,7 @@ use crate::model::Model;
 use crate::motion::ListState;
 use crate::prompts::{Confirmation, TextDialog};
 use crate::widgets::line_builder::{LineBuilder, draw, plain_line, select};
+use crate::widgets::popup::with_margins;
 use crate::widgets::popup::{note_hidden, popup_page, window};
 use crate::wrap::{end, width, wrapped};
 
@@ -34,7 +35,7 @@ pub(crate) fn messages(frame: &mut Frame<'_>, area: Rect, model: &Model, theme: 
         }
         draw(frame, inner, at - scroll.top, &pen.line());
         if at == scroll.at {
-            select(frame, inner, at - scroll.top, 1, theme, true);
+            select(frame, with_margins(inner), at - scroll.top, (model, theme), true);
         }
     }
 }

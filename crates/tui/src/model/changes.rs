@@ -7,7 +7,7 @@ use std::collections::{BTreeSet, VecDeque};
 use std::time::Duration;
 
 use pinnace_core::change::{ChangeAdvance, ChangeEvent, Progress};
-use pinnace_core::journal::{ChangeEntry, ChangeState, OwnerState, STILL, StepState, operator_name, short_id};
+use pinnace_core::journal::{ChangeEntry, ChangeState, OwnerState, STILL, StepState, operator_name};
 use pinnace_core::swarm::id::{ChangeId, ServiceId};
 use pinnace_core::swarm::logs::LogEntry;
 use pinnace_core::text::name_list::plural;
@@ -205,10 +205,10 @@ pub fn describe(entry: &ChangeEntry) -> String {
         return "unfinished change of a newer pinnace; update this one".to_owned();
     }
     let labels = &entry.slot.labels;
-    let id = short_id(&entry.slot.change);
+
     let by = operator_name(&labels.by);
     match entry.owner {
-        OwnerState::Released => format!("change {id} is unfinished"),
+        OwnerState::Released => format!("change {} is unfinished", entry.slot.name()),
         OwnerState::Overdue | OwnerState::Unresponsive => format!("unfinished, owner {by} unresponsive"),
         OwnerState::Owned => {
             if let Some(question) = labels.question() {

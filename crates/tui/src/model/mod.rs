@@ -11,6 +11,7 @@ pub(crate) mod rollback;
 pub(crate) mod root_cause;
 pub mod selection;
 pub(crate) mod service_settings;
+pub(crate) mod shell;
 pub(crate) mod tasks;
 pub(crate) mod timeline;
 pub mod tour;

@@ -1,7 +1,6 @@
 //! The reasons why an action is not possible now. The footer dims such an action, and its key shows the reason.
 
 use crate::action::Action;
-use pinnace_core::swarm::id::ChangeId;
 
 /// The reason why an action is not possible now.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -25,8 +24,8 @@ pub enum Unavailable {
     NothingPending,
     /// No known earlier image that ran well.
     NoRollbackTarget,
-    /// A rollback that was already made and still stands, with the id of its change.
-    AlreadyRolledBack(ChangeId),
+    /// A rollback that was already made and still stands, with the name of its change.
+    AlreadyRolledBack(String),
     /// An action that this screen does not have.
     NotHere,
     /// Data that is still being read.

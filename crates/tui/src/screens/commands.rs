@@ -61,7 +61,9 @@ pub(crate) fn rollback(model: &Model, selection: &Selection<'_>, (group, scope):
                 return Err(Unavailable::Obstacle(why.to_owned()));
             }
             TargetSearch::NoneKnown => return Err(Unavailable::NoRollbackTarget),
-            TargetSearch::AlreadyRolledBack(change) => return Err(Unavailable::AlreadyRolledBack(change.clone())),
+            TargetSearch::AlreadyRolledBack(change) => {
+                return Err(Unavailable::AlreadyRolledBack(world.history(&group).name_of(change)));
+            }
             TargetSearch::Found(_) | TargetSearch::Needs(_) => {}
         }
     }
@@ -333,6 +335,9 @@ pub(crate) fn service_label(model: &Model, selection: &Selection<'_>, action: Ac
         Action::Variables if offers_memory_limit(model, selection) => Some("memory limit".to_owned()),
         Action::Rollback if is_choice(model, selection) => Some("choose a rollback".to_owned()),
         Action::Rollback if selected_rollback(model, selection)?.offers_parts => Some("choose what to undo".to_owned()),
+        Action::Rollback if selected_rollback(model, selection)?.has_other_edit => {
+            Some("see what can go back".to_owned())
+        }
         // It stands behind the key that rolls back to its target, and reads on from there.
         Action::Candidates => target_summary(model, selection)
             .map(|target| if target.parts.is_some() { "revisions" } else { "to another" }.to_owned()),
@@ -362,9 +367,11 @@ pub(crate) fn is_misplaced(model: &Model, selection: &Selection<'_>) -> bool {
     let Some(health) = selection.service_id().ok().and_then(|id| world.health(id)) else {
         return false;
     };
-    let waits = health.waits.as_deref();
-    let has_error = health.error.as_ref().is_some_and(|error| Some(error.text.as_str()) != waits);
     let has_no_node = |text: &str| text.starts_with("no suitable node") && !text.contains("unsupported platform");
+    let error = health.error.as_ref().map(|error| error.text.as_str());
+    // A service that was evicted from its node fails, and has the scheduler's reason as its error.
+    let waits = health.waits.as_deref().or(error.filter(|text| has_no_node(text)));
+    let has_error = error.is_some() && error != waits;
     suspect_node(model, selection).is_some()
         || (!has_error && (!health.left.is_empty() || waits.is_some_and(has_no_node)))
 }

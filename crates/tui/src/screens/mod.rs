@@ -14,6 +14,7 @@ pub(crate) mod node;
 pub(crate) mod outdated;
 pub mod pins;
 pub mod plan;
+pub(crate) mod remedy;
 pub mod service;
 
 use std::collections::BTreeSet;
@@ -35,7 +36,7 @@ use crate::model::clusters::ClusterId;
 use crate::model::selection::Selection;
 use crate::model::timeline::HistoryScope;
 use crate::model::unavailable::Unavailable;
-use crate::model::{Model, permanent_fix};
+use crate::model::{Model, permanent_fix, shell};
 use crate::msg::{Effect, Msg};
 use crate::prompts::{ActionToConfirm, FooterInputPurpose, PinTarget, TextDialog};
 
@@ -161,6 +162,8 @@ pub enum Intent {
         before: Option<String>,
     },
     Show(TextDialog),
+    /// Leaves the terminal to the command with these words.
+    Shell(Vec<String>),
     /// Reads the values of the parts of a step, and shows them.
     ShowValues {
         cluster: ClusterId,
@@ -320,6 +323,7 @@ pub(crate) fn resolve_common(model: &Model, selection: &Selection<'_>, action: A
         Action::Variables => {
             Ok(Intent::ShowVariables { cluster: selection.cluster, service: selection.service_id()?.clone() })
         }
+        Action::Shell => shell::of_selection(model, selection).map(Intent::Shell),
         Action::PickImage => commands::pick_image(model, selection),
         Action::NodeActions => Ok(Intent::PickNodeAction(vec![commands::selected_node(model, selection)?.id.clone()])),
         Action::AskDatabase => commands::patroni_query(model, selection).map(|_| Intent::Console(action)),

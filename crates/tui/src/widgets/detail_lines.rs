@@ -55,9 +55,11 @@ impl<'a> DetailLines<'a> {
         self.push(pen);
     }
 
-    /// Begins a section, below a blank line.
+    /// Begins a section, below a blank line unless it follows the title.
     pub(crate) fn section(&mut self, name: &str, note: &str) {
-        self.lines.push(Line::default());
+        if self.lines.len() > 1 && self.lines.last().is_some_and(|line| !line.spans.is_empty()) {
+            self.lines.push(Line::default());
+        }
         let mut pen = self.pen();
         pen.put(StyleRole::TableHeader, name).gap(2).put(StyleRole::Dim, note);
         self.push(pen);
@@ -71,6 +73,10 @@ impl<'a> DetailLines<'a> {
             put(&mut pen, &text);
             self.push(pen);
         }
+    }
+
+    pub(crate) fn paragraph(&mut self, role: StyleRole, text: String) {
+        self.text(0, &[(role, text)], usize::MAX);
     }
 
     /// Adds a text of at most `most` lines, indented.
@@ -108,9 +114,6 @@ pub(crate) fn wrapped_parts(parts: &[(StyleRole, String)], cells: usize) -> Vec<
     }
     lines
 }
-
-/// The cells between the list and the details.
-pub(crate) const GAP: u16 = 2;
 
 #[cfg(test)]
 mod tests {

@@ -1,10 +1,12 @@
-//! A finding as lines: its sign, subject and message, then its hint. Its code is in the details.
+//! A finding as lines: its sign, then its message and its hint as sentences. Its code is in the details.
 
 use pinnace_core::plan::finding::{Finding, Severity};
 use pinnace_core::text::sanitize::clean;
+use pinnace_core::text::sentence;
 use ratatui::text::Line;
 
 use crate::config::{StyleRole, Theme};
+use crate::widgets::detail_lines::wrapped_parts;
 use crate::widgets::line_builder::LineBuilder;
 use crate::widgets::symbols;
 use crate::wrap::wrapped;
@@ -12,17 +14,23 @@ use crate::wrap::wrapped;
 /// Builds the lines of a finding; long text is wrapped, never cut.
 pub(crate) fn lines(finding: &Finding, theme: &Theme, room: usize, ascii: bool) -> Vec<Line<'static>> {
     let (sign, role) = symbols::severity(finding.severity, ascii);
-    let (role, hint) =
-        if finding.severity == Severity::Info { (StyleRole::Dim, StyleRole::Dim) } else { (role, StyleRole::Hint) };
-    let (mut sign, mut lines) = (Some(sign), Vec::new());
-    let advice = clean(finding.console_hint.as_ref().unwrap_or(&finding.hint));
-    let advice = (!advice.is_empty()).then(|| (hint, format!("hint: {advice}")));
-    for (role, text) in [(role, statement(finding))].into_iter().chain(advice) {
-        for piece in wrapped(&text, room.saturating_sub(4)) {
-            let mut pen = LineBuilder::new(theme, room);
-            pen.gap(2).put(role, sign.take().unwrap_or(" ")).gap(1).put(role, &piece);
-            lines.push(pen.line());
+    let role = if finding.severity == Severity::Info { StyleRole::Text } else { role };
+    let mut parts = vec![(role, statement(finding))];
+    let hint = sentence::instruction(&clean(finding.console_hint.as_ref().unwrap_or(&finding.hint)));
+    for word in hint.split_whitespace() {
+        parts.push(match word.as_bytes() {
+            [b'`', key, b'`'] if key.is_ascii_alphabetic() => (StyleRole::Key, format!(" {}", char::from(*key))),
+            _ => (StyleRole::Hint, format!(" {word}")),
+        });
+    }
+    let mut lines = Vec::new();
+    for pieces in wrapped_parts(&parts, room.saturating_sub(4)) {
+        let mut pen = LineBuilder::new(theme, room);
+        pen.gap(2).put(role, if lines.is_empty() { sign } else { " " }).gap(1);
+        for (role, piece) in pieces {
+            pen.put(role, &piece);
         }
+        lines.push(pen.line());
     }
     lines
 }
@@ -43,5 +51,5 @@ pub(crate) fn beginning(finding: &Finding, most: usize, theme: &Theme, room: usi
 
 fn statement(finding: &Finding) -> String {
     let (subject, message) = (clean(&finding.subject), clean(&finding.message));
-    if message.contains(&subject) { message } else { format!("{subject}: {message}") }
+    sentence::statement(&if message.contains(&subject) { message } else { format!("{subject}: {message}") })
 }

@@ -8,7 +8,7 @@ use pinnace_core::text::sanitize::is_printable_ascii;
 use ratatui::Frame;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
-use ratatui::style::{Modifier, Style};
+use ratatui::style::{Color, Modifier, Style};
 use ratatui::text::{Line, Span};
 
 use crate::config::{StyleRole, Theme};
@@ -145,23 +145,27 @@ fn draw_text(buffer: &mut Buffer, (columns, y): (Range<u16>, u16), text: &str, s
     end
 }
 
-/// Draws the edge of a pane in the first column of an area.
-pub(crate) fn edge(frame: &mut Frame<'_>, area: Rect, theme: &Theme, ascii: bool) {
-    let line = Line::styled(if ascii { "|" } else { "│" }, theme.style(StyleRole::Border));
-    for row in 0..usize::from(area.height) {
-        draw(frame, area, row, &line);
-    }
-}
-
-/// Applies the style of the selection to rows of an area.
-pub fn select(frame: &mut Frame<'_>, area: Rect, row: usize, rows: usize, theme: &Theme, active: bool) {
+/// Marks a row of an area as selected: a background, and a bar in its first cell if its list has the focus.
+pub fn select(frame: &mut Frame<'_>, area: Rect, row: usize, (model, theme): (&Model, &Theme), active: bool) {
     let role = if active { StyleRole::Selection } else { StyleRole::SelectionInactive };
-    let Ok(row) = u16::try_from(row) else { return };
-    let height = u16::try_from(rows).unwrap_or(1).min(area.height.saturating_sub(row));
+    let Some(row) = area.rows().nth(row) else { return };
     // Dim text is hard to read on a selection.
-    let style = theme.style(role);
-    let style = if active { Style::new().remove_modifier(Modifier::DIM).patch(style) } else { style };
-    frame.buffer_mut().set_style(Rect { y: area.y.saturating_add(row), height, ..area }, style);
+    let style =
+        if active { Style::new().remove_modifier(Modifier::DIM).patch(theme.style(role)) } else { theme.style(role) };
+    let plain = theme.plain_text_on(role).unwrap_or(Color::Reset);
+    for position in row.positions() {
+        let Some(cell) = frame.buffer_mut().cell_mut(position) else { continue };
+        if active && position.x == row.x {
+            if cell.symbol() == " " {
+                cell.set_symbol(if ascii(model) { ">" } else { "▌" }).set_style(theme.style(StyleRole::Accent));
+            } else {
+                cell.modifier |= Modifier::REVERSED;
+            }
+        }
+        if cell.set_style(style).fg == Color::Reset {
+            cell.fg = plain;
+        }
+    }
 }
 
 /// Returns whether symbols are drawn in ASCII.

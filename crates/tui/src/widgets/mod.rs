@@ -7,6 +7,7 @@ pub(crate) mod finding;
 pub(crate) mod line_builder;
 pub(crate) mod line_input;
 pub(crate) mod node_summary;
+pub(crate) mod pane;
 pub(crate) mod popup;
 pub(crate) mod service_facts;
 pub(crate) mod symbols;

@@ -2,26 +2,14 @@
 
 use ratatui::Frame;
 use ratatui::layout::Rect;
-use ratatui::symbols::border;
+
 use ratatui::widgets::{Block, Clear, Widget as _};
 
 use crate::config::{StyleRole, Theme};
 use crate::layout;
 use crate::model::Model;
-use crate::widgets::line_builder::{ascii, draw, out_of_sight, plain_line};
+use crate::widgets::line_builder::{draw, out_of_sight, plain_line};
 use crate::wrap::width;
-
-/// Borders and corners in ASCII.
-const ASCII: border::Set<'static> = border::Set {
-    top_left: "+",
-    top_right: "+",
-    bottom_left: "+",
-    bottom_right: "+",
-    vertical_left: "|",
-    vertical_right: "|",
-    horizontal_top: "-",
-    horizontal_bottom: "-",
-};
 
 /// Draws an empty window for content of this size (cells, lines), and returns the area inside.
 pub fn window(
@@ -55,7 +43,7 @@ pub(crate) fn note_hidden(
 /// Draws an empty window in this area, and returns the area inside.
 pub fn boxed(frame: &mut Frame<'_>, outer: Rect, model: &Model, theme: &Theme, title: &str) -> Rect {
     let block = Block::bordered()
-        .border_set(if ascii(model) { ASCII } else { border::PLAIN })
+        .border_set(super::pane::edges(model))
         .border_style(theme.style(StyleRole::Border))
         .title(format!(" {title} "))
         .title_style(theme.style(StyleRole::Screen).patch(theme.style(StyleRole::Title)))
@@ -74,3 +62,8 @@ pub(crate) fn popup_page(model: &Model) -> usize {
 
 /// The number of items that a list to pick from shows below the typed text.
 pub(crate) const PICKS: usize = 12;
+
+/// Widens an area inside a window to its edges, so that the bar of a selection has a cell.
+pub(crate) fn with_margins(inner: Rect) -> Rect {
+    Rect { x: inner.x.saturating_sub(1), width: inner.width + 2, ..inner }
+}

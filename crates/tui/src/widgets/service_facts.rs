@@ -17,6 +17,17 @@ use crate::widgets::{diagnosis, symbols};
 
 /// Lists the facts about a service, the most important first.
 pub(crate) fn facts(cluster: &ClusterState, service: &Service, group: &GroupKey, model: &Model) -> Vec<SummaryLine> {
+    let mut lines = beside_diagnosis(cluster, service, group, model);
+    lines.splice(1..1, diagnosis::lines(cluster, service));
+    lines
+}
+
+pub(crate) fn beside_diagnosis(
+    cluster: &ClusterState,
+    service: &Service,
+    group: &GroupKey,
+    model: &Model,
+) -> Vec<SummaryLine> {
     let mut lines = Vec::new();
     let mut pair = |label: &'static str, parts: StyledText| lines.push(SummaryLine { label, parts });
     let health = cluster.world.health(&service.id);
@@ -29,9 +40,7 @@ pub(crate) fn facts(cluster: &ClusterState, service: &Service, group: &GroupKey,
         let tasks = format!("   {}/{} tasks running{fresh}", health.running, health.desired);
         pair("state", vec![(role, format!("{sign} {}", health.state.label())), (StyleRole::Text, tasks)]);
     }
-    for line in diagnosis::lines(cluster, service) {
-        pair(line.label, line.parts);
-    }
+
     if let Some(member) = cluster.world.membership(service) {
         pair("database", membership(&member, model));
     }

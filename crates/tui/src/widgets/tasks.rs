@@ -1,14 +1,15 @@
 //! Tasks in tables, in panes of details, and in full.
 
-use crate::model::clusters::ClusterState;
+use crate::model::clusters::ClusterId;
+use crate::model::shell;
 use crate::prompts::{Copyable, TextDialog};
 use pinnace_core::diagnosis::cause::short_error;
-use pinnace_core::diagnosis::health_check;
+
 use pinnace_core::image::{ImageRef, digest_of, same, short};
 use pinnace_core::swarm::world::World;
 use pinnace_core::swarm::{Service, Task, TaskState};
 use pinnace_core::text::name_list::plural;
-use pinnace_core::text::sanitize::clean;
+use pinnace_core::text::sanitize::{clean, command_line};
 
 use crate::config::StyleRole;
 use crate::model::tasks;
@@ -125,7 +126,8 @@ pub(crate) fn put_error(pen: &mut LineBuilder<'_>, task: &Task, role: StyleRole)
 }
 
 /// Builds the dialog with all details of a task of the service with this name.
-pub(crate) fn task_dialog(one: &ClusterState, task: &Task, service: &str, offset: i32) -> TextDialog {
+pub(crate) fn task_dialog(model: &Model, cluster: ClusterId, task: &Task, service: &str) -> TextDialog {
+    let (one, offset) = (&model.clusters[cluster], model.offset);
     let world = &one.world;
     let time = |at: Option<pinnace_core::time::Time>| {
         at.map_or("unknown".to_owned(), |at| format!("{} {}", at.date(offset), at.clock(offset)))
@@ -147,12 +149,8 @@ pub(crate) fn task_dialog(one: &ClusterState, task: &Task, service: &str, offset
     let check = one.facts.checkup(&task.id).map(|found| found.lines(world, task)).unwrap_or_default();
     lines.extend(check.into_iter().map(|(label, text)| format!("{label:<9} {text}")));
     lines.extend(task.container.as_ref().map(|id| format!("container {id}")));
-    let copy = shell_command(one, task).map(|text| Copyable { what: "the command for a shell".to_owned(), text });
+    let copy = shell::command(model, cluster, task)
+        .map(|words| Copyable { what: "the command for a shell".to_owned(), text: command_line(&words) });
     lines.push(format!("shell     {}", copy.as_ref().map_or("needs a running task", |copy| &copy.text)));
     TextDialog { copy, ..TextDialog::new(format!("task of {}", clean(service)), lines) }
-}
-
-/// Returns the command for a shell in a task's container, if that runs.
-pub(crate) fn shell_command(one: &ClusterState, task: &Task) -> Option<String> {
-    health_check::shell_command(&one.world, task, one.endpoint.starts_with("unix://"))
 }

@@ -57,6 +57,9 @@ pub(crate) fn table(model: &Model, room: usize, longest_group: Option<usize>) ->
         if !sign.is_empty() {
             pen.put(StyleRole::Accent, sign).gap(1);
         }
+        if let Some(change) = entry.change() {
+            pen.put(StyleRole::Dim, &format!("#{} ", change.slot.seq));
+        }
         let text = (text + summary).replace('→', symbols::arrow(ascii(model)));
         // What happened is worth more than a guess at the client.
         let is_named = entry.change().is_some() || width(&text) + width(&who) + 2 <= pen.room();

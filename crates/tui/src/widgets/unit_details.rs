@@ -1,6 +1,6 @@
 //! The details of a step, beside the steps of a plan or of a change: what it changes, why, and what runs now.
 
-use crate::widgets::line_builder::{ascii, draw_lines, edge};
+use crate::widgets::line_builder::{ascii, draw_lines};
 use crate::widgets::timeline_table::add_entries;
 use pinnace_core::history::{describe, timeline};
 use pinnace_core::image::{ImageRef, digest_of};
@@ -16,7 +16,8 @@ use crate::config::{StyleRole, Theme};
 use crate::layout::{DetailsPlace, take_details};
 use crate::model::Model;
 use crate::model::clusters::ClusterId;
-use crate::widgets::detail_lines::{DetailLines, GAP};
+use crate::widgets::detail_lines::DetailLines;
+use crate::widgets::pane::{padded, surround};
 use crate::widgets::tasks::add_tasks;
 use crate::widgets::{finding, symbols};
 
@@ -39,14 +40,15 @@ pub(crate) fn view(
     theme: &Theme,
     add: impl FnOnce(&mut DetailLines<'_>),
 ) {
-    if area.width <= GAP {
+    let inner = padded(area);
+    if inner.is_empty() {
         return;
     }
-    edge(frame, area, theme, ascii(model));
-    let inner = Rect { x: area.x + GAP, width: area.width - GAP, ..area };
-    let mut page = DetailLines::new(theme, usize::from(inner.width) - 1);
+    let mut page = DetailLines::new(theme, usize::from(inner.width));
     add(&mut page);
     draw_lines(frame, inner, 0, &page.lines);
+    let height = area.height.min(page.lines.len().try_into().unwrap_or(u16::MAX));
+    surround(frame, Rect { height, ..area }, (model, theme), false);
 }
 
 /// The moment at which a step is looked at.
@@ -80,12 +82,15 @@ pub(crate) fn add_unit(page: &mut DetailLines<'_>, model: &Model, plan: &Plan, s
     if !step.name.ends_with(&step.member) {
         page.fact("instance", &[(StyleRole::Text, place)]);
     }
-    let Values { from, to } = step.image().map_or_else(|| step.values(clean), |image| images(page, image));
-    if step.action == StepAction::None || from == to {
-        page.fact("image", &[(StyleRole::Text, to)]);
-    } else {
-        page.fact("from", &[(StyleRole::Removed, from)]);
-        page.fact("to", &[(StyleRole::Added, to)]);
+    // A short plan has room for the difference in its own rows.
+    if view == StepView::Applied || plan.steps.len() > FEW {
+        let Values { from, to } = step.image().map_or_else(|| step.values(clean), |image| images(page, image));
+        if step.action == StepAction::None || from == to {
+            page.fact("image", &[(StyleRole::Text, to)]);
+        } else {
+            page.fact("from", &[(StyleRole::Removed, from)]);
+            page.fact("to", &[(StyleRole::Added, to)]);
+        }
     }
     // A plan has a row for each part.
     if let Some(parts) = step.image().and_then(ImageStep::restored_parts).filter(|_| view == StepView::Applied) {
@@ -99,15 +104,17 @@ pub(crate) fn add_unit(page: &mut DetailLines<'_>, model: &Model, plan: &Plan, s
             );
         }
     }
-    for (at, reason) in step.reasons.iter().enumerate() {
-        page.fact(if at == 0 { "why" } else { "" }, &[(StyleRole::Text, clean(reason))]);
+    if view == StepView::Applied {
+        for (at, reason) in step.reasons.iter().enumerate() {
+            page.fact(if at == 0 { "why" } else { "" }, &[(StyleRole::Text, clean(reason))]);
+        }
     }
     let remarks = step.remarks.iter().filter(|_| view == StepView::Planned && plan.steps.len() > FEW);
     for (at, remark) in remarks.enumerate() {
         page.fact(if at == 0 { "note" } else { "" }, &[(remark_role(remark), clean(&remark.text))]);
     }
     let about = |finding: &&Finding| finding.services.contains(&step.name);
-    let findings: Vec<_> = plan.findings.iter().filter(about).filter(|_| plan.steps.len() > FEW).collect();
+    let findings: Vec<_> = plan.decisive_findings().filter(about).filter(|_| plan.steps.len() > FEW).collect();
     if !findings.is_empty() {
         page.section("FINDINGS", "");
     }

@@ -92,7 +92,7 @@ async fn a_suspect_node_can_be_paused_or_drained_from_its_row_and_from_its_victi
         // A node that needs attention is the first of its list.
         desk.press(if is_on_victim { "G o" } else { "tab g g o" });
         let text = desk.text();
-        assert!(text.lines().any(|line| line.contains('┌') && line.contains("node-3")), "{text}");
+        assert!(text.lines().any(|line| line.contains('╭') && line.contains("node-3")), "{text}");
         assert!(text.contains("pause") && text.contains("drain"), "{text}");
         desk.press("enter");
         desk.wait("the plan of the pause, which the diagnosis advises", 10, |text| text.contains("takes no new ones"))

@@ -136,3 +136,24 @@ async fn an_innocent_image_stays_unmarked_after_its_needless_rollback() {
     assert_eq!(each(&plan["units"], "service"), [API], "{plan:#}");
     assert!(!plan["findings"].to_string().contains("failed"), "{plan:#}");
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_lost_label_is_not_blamed_on_the_service_that_it_evicted() {
+    let swarm = Swarm::start();
+    let operator = swarm.at("node-1");
+    operator.run(&["node", "label", "node-2", "disk=ssd"]).await.exit(0);
+    let bound = serde_json::json!({ "TaskTemplate": { "Placement": { "Constraints": ["node.labels.disk==ssd"] } } });
+    swarm.sim.with(|world| swarm_sim::merge_spec(world, "shop_a", &bound)).unwrap();
+    pass(120).await;
+    operator.run(&["node", "label", "node-2", "--rm", "disk", "--ack", "--settle", "0"]).await.exit(0);
+    for seconds in [8, 60] {
+        pass(seconds).await;
+        let found = diagnosis(&operator, "shop_a").await;
+        assert_eq!((first_suspect(&found), &found["last_words"]), (["placement", "shop_a"], &Value::Null), "{found:#}");
+        assert!(!found["suspects"].to_string().contains("began with it"), "{found:#}");
+    }
+    let mut desk = crate::scripts::keys::Desk::open(&operator, (120, 40));
+    desk.wait("the list", 10, |text| text.contains("shop")).await;
+    desk.key_in("/shop_a\n");
+    desk.wait("the key beside the next step", 10, |text| text.contains("W  See what each node lacks.")).await;
+}

@@ -124,7 +124,7 @@ async fn an_update_delay_is_in_the_plan_and_is_not_stuck() {
     assert_eq!(update_state(&swarm).await, "updating");
     sleep(Duration::from_secs(1)).await;
     for verb in [["scale", "it=6"], ["redeploy", "it"]] {
-        let plan = operator.run(&[&verb[..], &["--dry-run"]].concat()).await.exit(0);
+        let plan = operator.run(&[&verb[..], &["--dry-run", "--verbose"]].concat()).await.exit(0);
         assert!(!plan.out.contains("rollout-active"), "{}", plan.out);
     }
     operator.run(&["rollback", "it", "--stuck", "3"]).await.exit(0);

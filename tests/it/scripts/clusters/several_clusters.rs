@@ -133,9 +133,9 @@ async fn an_image_is_found_in_all_swarms_that_answer_and_the_others_are_named() 
     let text = run(&all, &["where", &format!("{HUB}/api:2")]).await.exit(4).out;
     let row: Vec<&str> =
         text.lines().nth(1).unwrap().split("  ").map(str::trim).filter(|cell| !cell.is_empty()).collect();
-    let change = pinnace_core::journal::short_id(first["change"].as_str().unwrap());
+
     assert_eq!(row[..4], ["eu-1", "stack/shop", "shop_api", "running"], "{text}");
-    assert_eq!(row[5..], ["node-1", &format!("{}, change {change}", first["by"].as_str().unwrap())], "{text}");
+    assert_eq!(row[5..], ["node-1", &format!("{}, change shop#1", first["by"].as_str().unwrap())], "{text}");
     assert!(text.contains("runs in 2 of 12 clusters; "), "{text}");
     assert!(text.contains("no answer from slow-1, slow-2, slow-3, off"), "{text}");
 }
@@ -183,7 +183,7 @@ async fn the_console_finds_the_same_in_all_clusters() {
         );
         // The third image does not name its base.
         let open =
-            text.lines().filter(|line| line.starts_with(" ? ") || line.contains("eu-3 cluster  1 service not known"));
+            text.lines().filter(|line| line.starts_with("│ ? ") || line.contains("eu-3 cluster  1 service not known"));
         assert_eq!(open.count(), if term.starts_with("base:") { 2 } else { 0 }, "{term}:\n{text}");
     }
 }

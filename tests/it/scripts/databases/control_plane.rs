@@ -205,7 +205,7 @@ async fn no_secret_and_no_limit_is_lost() {
     assert!(posts(&operator)[0].path.ends_with("/upgrade") && runs(&operator) == [NEW; 3]);
 
     std::fs::write(&file, complete.to_string()).unwrap();
-    let said = apply(&operator, &options).await.exit(0);
+    let said = apply(&operator, &[&options[..], &["--verbose"]].concat()).await.exit(0);
     says(&said, "info spec-from-file");
     let now = spec(&operator);
     assert_eq!(

@@ -11,7 +11,7 @@ async fn a_good_build_reaches_the_primary_last_with_one_switchover() {
         let swarm = stack(reach).led_by(first);
         let operator = swarm.at("node-1");
         let said = pin(&operator, "apply", "2", &["--settle", "600"]).await.exit(0);
-        says(&said, "info member-order");
+        says(&said, "each must stream before the next, the primary last");
         assert_eq!((tags(&swarm), harm(&swarm), jobs(&swarm).await), (vec!["2".to_owned(); 3], (1, 0), 0), "{said:?}");
         assert_eq!(updated(&operator)[2], MEMBERS[first - 1], "{reach:?}");
         assert!(said.took < Duration::from_secs(600), "a passed gate replaces the settle time");

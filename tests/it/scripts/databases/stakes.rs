@@ -96,7 +96,7 @@ async fn no_verb_is_silent_and_no_harmless_plan_warns() {
     for case in cases() {
         let swarm = case.swarm();
         let operator = swarm.at("node-1");
-        let dry = async |words: &[&str]| operator.run(&[words, &["--dry-run"]].concat()).await;
+        let dry = async |words: &[&str]| operator.run(&[words, &["--dry-run", "--verbose"]].concat()).await;
         let pin = format!("--pin=it={HUB}/{}:b", case.image);
         let check = operator.run(&["check", "x_it"]).await.exit(0);
         let update = dry(&["apply", "x", &pin]).await;
@@ -104,7 +104,7 @@ async fn no_verb_is_silent_and_no_harmless_plan_warns() {
         let drain = dry(&["node", "drain", node.as_str().unwrap()]).await;
         operator.run(&["apply", "x", &pin, "--ack"]).await.exit(0);
         let (rollback, redeploy) = (dry(&["rollback", "x_it"]).await, dry(&["redeploy", "x_it"]).await);
-        let stop = operator.run(&["scale", "x_it=0", "--ack"]).await.exit(0);
+        let stop = operator.run(&["scale", "x_it=0", "--ack", "--verbose"]).await.exit(0);
         let all = [update, rollback, redeploy, stop, drain, dry(&["scale", "x_it=start"]).await, check];
         for (nth, (said, wanted)) in all.iter().zip(case.wanted).enumerate() {
             // A task that is bound to its node is stranded by a drain.

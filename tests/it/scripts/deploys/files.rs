@@ -21,7 +21,10 @@ fn release() -> Value {
 #[ignore = "needs docker"]
 async fn the_difference_comes_first_and_only_that_is_posted() {
     let (swarm, operator) = deployed(&shop()).await;
-    says(&deploy(&operator, &shop(), &["--with-registry-auth"]).await.exit(0), &["nothing to do", "info login-sent"]);
+    says(
+        &deploy(&operator, &shop(), &["--with-registry-auth", "--verbose"]).await.exit(0),
+        &["nothing to do", "info login-sent"],
+    );
     says(
         &deploy(&operator, &release(), &["--dry-run", "--prune"]).await.exit(0),
         &[

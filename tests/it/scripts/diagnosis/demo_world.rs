@@ -33,7 +33,7 @@ async fn codes(operator: &Operator, args: &[&str]) -> Vec<String> {
 
 #[tokio::test(start_paused = true)]
 async fn there_is_something_to_remark_in_the_demo_and_not_too_much() {
-    let (_swarm, operator) = demo();
+    let ((_prod, web), (_data, databases)) = (demo(), cluster(2, "mgr-1"));
     let pin = |image: &str| format!("n1={REGISTRY}/pgedge/{image}");
     let (good, extension) = (pin("pgedge-postgres:17.10-spock5.0.10-standard-1"), pin("pg_trickle-ext:0.2.0"));
     let all: &[(&[&str], &[&str])] = &[
@@ -50,7 +50,8 @@ async fn there_is_something_to_remark_in_the_demo_and_not_too_much() {
         (&["cron-box"], &[]),
     ];
     for (args, wanted) in all {
-        assert_eq!(codes(&operator, args).await, *wanted, "{args:?}");
+        let operator = if ["shop", "backup", "cron-box"].contains(&args[0]) { &web } else { &databases };
+        assert_eq!(codes(operator, args).await, *wanted, "{args:?}");
     }
 }
 
@@ -61,13 +62,13 @@ async fn the_first_screen_names_the_service_that_breaks_two_others_and_its_rollb
     let mut desk = Desk::open(&operator, (120, 40));
     desk.wait("the root", 10, |text| text.contains("likely why api, worker fail")).await;
     operator.run(&["rollback", "support", "--ack"]).await.exit(0);
-    desk.wait("only the storefront in trouble", 300, |text| text.contains("1 of 31 services needs attention")).await;
+    desk.wait("only the shop in trouble", 300, |text| text.contains("1 of 16 services needs attention")).await;
     assert_eq!(swarm.specs(&["support_api", "support_worker"]).await, clients);
 }
 
 #[tokio::test(start_paused = true)]
 async fn a_pin_to_the_image_that_crashes_in_another_database_warns() {
-    let (_swarm, operator) = demo();
+    let (_swarm, operator) = cluster(2, "mgr-1");
     let pin = format!("{REGISTRY}/pgedge/pgedge-postgres:17.10-spock5.0.10-debug-1");
     let plan = operator.run(&["plan", "tickets", "--pin", &pin, "--json"]).await.json();
     let found = plan["findings"].as_array().unwrap().iter().find(|it| it["code"] == "fails-elsewhere");

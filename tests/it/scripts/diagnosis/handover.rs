@@ -162,7 +162,7 @@ async fn a_plan_waits_for_the_change_of_another_service() {
     // The key was quicker than the journal.
     desk.wait("the stale plan", 10, |text| is_plan(text) && text.contains("is newer than the plan")).await;
     desk.press("ctrl-r");
-    desk.wait("the blocked plan", 10, |text| is_plan(text) && text.contains("wait for its end")).await;
-    desk.wait("the free plan", 120, |text| is_plan(text) && !text.contains("wait for its end")).await;
+    desk.wait("the blocked plan", 10, |text| is_plan(text) && text.contains("is not finished (running). Wait")).await;
+    desk.wait("the free plan", 120, |text| is_plan(text) && !text.contains("is not finished (running). Wait")).await;
     desk.wait("its key", 10, |text| text.contains("a apply")).await;
 }

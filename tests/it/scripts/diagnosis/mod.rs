@@ -2,6 +2,7 @@
 
 mod crashes;
 pub(crate) mod demo_world;
+mod first_screen;
 mod handover;
 pub(crate) mod logs;
 mod placement;

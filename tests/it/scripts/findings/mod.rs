@@ -173,9 +173,9 @@ impl Set {
     }
 }
 
-/// Removes spaces and borders from a text, because lines may wrap anywhere.
+/// Removes spaces and borders from a text, because lines may wrap anywhere; and the case and quotes that the console changes.
 fn squeezed(text: &str) -> String {
-    text.chars().filter(|c| !c.is_whitespace() && *c != '│').collect()
+    text.to_lowercase().chars().filter(|c| !c.is_whitespace() && !"│`".contains(*c)).collect()
 }
 
 async fn versions(from: From, swarm: &Swarm, folder: &Path) -> VersionManifestLoader {
@@ -217,6 +217,12 @@ async fn holds(case: &'static Case) {
     let message = text("message");
     let whole = |text: &str| [&message, &hint].iter().all(|part| squeezed(text).contains(&squeezed(part)));
     let mut desk = set.open(case).await;
+    if matches!(case.at, At::Plan | At::Back) && case.weight == "info" {
+        desk.wait("the plan", 60, |text| text.contains("up to date")).await;
+        if !whole(&desk.text()) {
+            desk.press("D");
+        }
+    }
     desk.wait(&format!("{message}; {hint}, whole"), 60, whole).await;
     if matches!(case.at, At::Plan | At::Back) && case.weight != "info" {
         let beginning = squeezed(&message.chars().take(12).collect::<String>());

@@ -1,4 +1,4 @@
-//! Changes named by the beginning of their ids. An id begins with the time, so changes that follow each other share it.
+//! Changes named by group and number, or by the beginning of their ids. An id begins with the time, so changes that follow each other share it.
 
 use crate::scripts::*;
 
@@ -42,7 +42,11 @@ async fn the_hint_of_status_names_one_change() {
     let said = operator.run(&["status", "whole"]).await;
     let hint = said.err.split('`').find(|part| part.starts_with("pinnace resume")).unwrap();
     let offered = operator.run(&hint.split(' ').skip(1).collect::<Vec<_>>()).await;
-    assert!(offered.out.contains("of service/whole") && offered.out.contains("--roll-back"), "{hint}: {}", offered.err);
+    assert!(
+        offered.out.contains("change whole#1 by") && offered.out.contains("--roll-back"),
+        "{hint}: {}",
+        offered.err
+    );
 }
 
 #[tokio::test(start_paused = true)]
@@ -72,4 +76,30 @@ async fn a_rollback_of_nodes_names_the_changes_of_an_ambiguous_id_and_takes_none
     let said = operator.run(&["rollback", "swarm/nodes", "--to", &shared, "--ack"]).await;
     assert!(said.code != Some(0) && ids.iter().all(|id| said.out.contains(id)), "{}{}", said.out, said.err);
     assert_eq!(operator.writes().len(), writes);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_name_stands_for_the_id() {
+    let operator = one_unfinished().await.at("node-2");
+    let (ids, _) = ids(&operator).await;
+    for verb in [
+        &["history"][..],
+        &["status"],
+        &["report"],
+        &["resume", "whole#1"],
+        &["resume", "service/whole#1"],
+        &["redeploy", "whole"],
+    ] {
+        let said = operator.run(verb).await;
+        let text = said.out + &said.err;
+        assert!(text.contains("whole#1") && !text.contains(&ids[0][..8]), "{text}");
+    }
+    for name in ["whole#2", "stack/whole#1", "#1"] {
+        operator.run(&["resume", name]).await.exit(2);
+    }
+    operator.run(&["rollback", "shop", "--to", "whole#1", "--ack"]).await;
+    assert!(operator.writes().is_empty());
+    operator.run(&["resume", "whole#1", "--roll-back"]).await.exit(0);
+    let said = operator.run(&["rollback", "shop", "--to", "shop#1", "--ack"]).await.exit(0);
+    assert!(said.out.contains("change shop#2"), "{}", said.out);
 }

@@ -202,7 +202,7 @@ async fn a_forged_way_back_is_a_warning_that_names_its_author() {
     for verb in [&["rollback", "shop_a"][..], &["rollback", "shop_a", "--to", "forged"], &["apply", "shop", "--drift"]]
     {
         let said = operator.run(&[verb, &["--settle", "0"]].concat()).await.exit(3);
-        for part in ["only-in-journal", "other-repository", "change forged by eve"] {
+        for part in ["only-in-journal", "other-repository", "change shop#2 by eve"] {
             assert!(said.out.contains(part), "{verb:?}: {said:?}");
         }
         assert!(said.err.contains("acknowledge"), "{said:?}");
@@ -212,7 +212,7 @@ async fn a_forged_way_back_is_a_warning_that_names_its_author() {
     desk.press("/");
     desk.type_in("shop_a");
     desk.press("enter g g R");
-    desk.wait("the warning", 20, |text| text.contains("! only the journal says") && text.contains("by eve")).await;
+    desk.wait("the warning", 20, |text| text.contains("! Only the journal says") && text.contains("by eve")).await;
 }
 
 fn store_slot(swarm: &Swarm, group: &str, edits: &[(&str, &str)]) -> String {

@@ -177,16 +177,18 @@ async fn a_change_that_was_ordered_back_counts_without_its_own_reason() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn status_reads_only_the_records_of_rollbacks_while_nothing_is_back() {
+async fn status_reads_only_the_records_of_rollbacks_and_pins_while_nothing_is_back() {
     let (swarm, operator) = rolled_back().await;
     for group in ["admin", "mail"] {
         operator.run(&["apply", group, "--pin", &format!("{HUB}/app:1.1.0"), "--ack", "--settle", "0"]).await.exit(0);
     }
-    operator.run(&["redeploy", "shop_web", "--ack", "--settle", "0"]).await.exit(0);
+    for _ in 0..3 {
+        operator.run(&["redeploy", "shop_web", "--ack", "--settle", "0"]).await.exit(0);
+    }
     let reader = swarm.at("node-2");
     reader.run(&["status"]).await.exit(0);
     let records: usize = reader.calls().iter().map(|call| call.reply.matches("\"pinnace.r.").count()).sum();
-    assert_eq!(records, 1);
+    assert_eq!(records, 1 + 3, "the rollback, and the pins in force of each group");
 }
 
 #[tokio::test(start_paused = true)]

@@ -167,15 +167,15 @@ async fn removals_and_scalings_that_nobody_watched_are_told_once() {
     let mut desk = Desk::open(&swarm.at("node-2"), (120, 40));
     desk.wait("the first screen", 10, |text| text.contains("db-proxy")).await;
     desk.press("v");
-    desk.wait("the removal", 10, |text| text.contains("b: its image is not known")).await;
+    desk.wait("the removal", 10, |text| text.contains("b: the whole service")).await;
     desk.hang_up().await;
     let all = [
         row("scaled", "db-proxy: 4 replicas → 0 replicas"),
         row("scaled", "db-proxy: maybe earlier: 0 replicas → 2 replicas"),
-        row("removed", "b: its image is not known"),
+        row("removed", "b: the whole service"),
     ];
     assert_eq!(events(&operator).await, all);
     assert_eq!(events(&operator).await, all, "the local log has them now");
     let report = operator.run(&["report"]).await.out;
-    assert!(report.contains("b: its image is not known"), "{report}");
+    assert!(report.contains("b: the whole service"), "{report}");
 }

@@ -85,7 +85,7 @@ async fn the_help_is_one_screen() {
         desk.press(keys);
         desk.pass(2000, |_| ()).await;
         desk.press("f1");
-        assert!(desk.text().contains("┌ keys") && !desk.text().contains("more line"), "{}", desk.text());
+        assert!(desk.text().contains("╭ keys") && !desk.text().contains("more line"), "{}", desk.text());
     }
 }
 

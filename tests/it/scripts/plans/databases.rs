@@ -116,10 +116,13 @@ async fn a_database_is_not_called_stopped_while_its_server_runs() {
     desk_at(&mut desk, "db").await;
     meddle(&swarm, "db", |spec| spec["Mode"]["Replicated"]["Replicas"] = json!(0));
     desk.wait("the task that stops", 10, |text| text.contains("1/0") && text.contains("has not stopped yet")).await;
-    desk.pass(30_000, |desk| assert!(!desk.text().contains("○ stopped"), "{}", desk.text())).await;
+    desk.pass(30_000, |desk| assert!(!desk.text().contains("○ db"), "{}", desk.text())).await;
     let said = operator.run(&["status", "db"]).await;
     assert!(said.out.contains("updating") && said.out.contains("1/0"), "{said:?}");
-    desk.wait("its end", 30, |text| text.contains("○ stopped") && text.contains("0/0")).await;
+    desk.wait("its end", 30, |text| {
+        text.lines().any(|line| ["○ db", " stopped ", "0/0"].iter().all(|part| line.contains(part)))
+    })
+    .await;
 }
 
 #[tokio::test(start_paused = true)]

@@ -4,6 +4,7 @@ mod brevity;
 mod custom_images;
 mod databases;
 mod gate;
+mod left_out;
 mod other_edits;
 mod permanent;
 mod plan_options;

@@ -47,7 +47,7 @@ async fn a_saved_plan_is_carried_out_by_another_operator_once() {
     assert!(swarm.tasks(&SHOP).await.iter().all(|(_, _, image)| *image == new));
     let specs = swarm.specs(&SHOP).await;
     let again = second.run(&["apply", &copy]).await.exit(3);
-    assert!(again.err.contains("is stale: change 1 by"), "{}", again.err);
+    assert!(again.err.contains("is stale: change shop#1 by"), "{}", again.err);
     assert_eq!(swarm.specs(&SHOP).await, specs);
 }
 

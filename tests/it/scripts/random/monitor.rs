@@ -73,11 +73,6 @@ impl Judge {
         self.open(STACK).or_else(|| self.open(NODES)).map(|slot| slot.change.clone())
     }
 
-    /// Returns the id of the newest change.
-    pub(super) fn newest(&self) -> Option<String> {
-        self.slots.values().max_by_key(|slot| slot.seq).map(|slot| slot.change.clone())
-    }
-
     /// Returns every slot's state and unit letters, ordered by number.
     pub(super) fn outcomes(&self) -> Vec<(String, String)> {
         let mut slots: Vec<&ChangeSlot> = self.slots.values().collect();

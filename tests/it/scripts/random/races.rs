@@ -38,7 +38,7 @@ async fn verbs() {
             tokio::time::sleep(Duration::from_millis(gap)).await;
             two.run("apply", &args).await
         });
-        let change = stage.judge(|judge| judge.newest()).unwrap();
+        let change = format!("shop#{}", round + 1);
         let (won, lost) = if first.starts_with("Done") { (&first, &second) } else { (&second, &first) };
         let context = format!("round {round}, {gap} ms:\n{first}\n{second}");
         assert!(won.starts_with("Done") && lost.starts_with("Choice"), "{context}");
@@ -82,9 +82,9 @@ async fn consoles(round: u64) {
     let told = |text: &str| text.contains("Done.") || text.contains("meanwhile") || text.contains("is not finished");
     tokio::join!(first.wait("an outcome", 60, told), second.wait("an outcome", 60, told));
     let (one, two) = (first.text(), second.text());
-    let change = stage.judge(|judge| judge.newest()).unwrap();
+
     let (won, lost) = if one.contains("Done.") { (&one, &two) } else { (&two, &one) };
-    assert!(won.contains("Done.") && says_whose(lost, &change), "{one}\n{two}");
+    assert!(won.contains("Done.") && says_whose(lost, "shop#1"), "{one}\n{two}");
     stage.judge(monitor::Judge::ended);
     let (outcomes, wrong) = stage.judge(|judge| (judge.outcomes(), judge.wrong.clone()));
     assert!(outcomes.len() == 1 && outcomes[0].0 == "done" && wrong.is_empty(), "{outcomes:?} {wrong:?}");

@@ -126,7 +126,7 @@ async fn a_record_proves_the_previous_spec_after_its_tasks_are_gone() {
     }
     meddle(&swarm, "web", crash);
     pass(120).await;
-    let said = roll_back(&swarm.at("node-1"), &["web"]).await.exit(0);
+    let said = roll_back(&swarm.at("node-1"), &["web", "--verbose"]).await.exit(0);
     assert!(said.out.contains("ran here") && !said.out.contains("not-known-to-run"), "{}", said.out);
     assert_eq!(service(&swarm, "web").await["UpdateStatus"]["State"], "rollback_completed");
     let listed = swarm.at("node-2").run(&["history", "web"]).await.exit(0).out;
@@ -255,7 +255,7 @@ async fn a_combination_that_never_ran_needs_an_acknowledgement() {
         });
         pass(30).await;
         let operator = swarm.at("node-1");
-        let said = roll_back(&operator, &[&["web"], options].concat()).await.exit(3);
+        let said = roll_back(&operator, &[&["web", "--verbose"], options].concat()).await.exit(3);
         assert!(said.out.contains(says), "{}", said.out);
         let said = roll_back(&operator, &[&["web", "--ack"], options].concat()).await;
         let now = container(&mut spec(&swarm, "web").await).to_string();

@@ -45,7 +45,7 @@ async fn what_no_node_takes_is_left_and_not_undone() {
     let told = said.json();
     assert_eq!((&told["outcome"], &told["units"]), (&json!("partial"), &json!(["failed", "untouched"])));
     assert!(why(&told).contains("stuck: no suitable node") && why(&told).contains("--availability active"), "{told:#}");
-    assert!(said.err.contains("pinnace rollback stack/s --to 0"), "{}", said.err);
+    assert!(said.err.contains("pinnace rollback stack/s --to s#1"), "{}", said.err);
     assert!(swarm.spec("s_a").await.contains("app:new"));
 }
 
@@ -128,7 +128,7 @@ async fn a_question_that_goes_by_itself() {
                 && text.contains("K  keep")
         })
         .await;
-        assert!(desk.text().contains("hint: activate a node"), "{}", desk.text());
+        assert!(desk.text().contains("Activate a node"), "{}", desk.text());
         match answer {
             "" => {
                 node(&swarm, "node-3", "active");

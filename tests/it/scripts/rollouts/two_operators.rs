@@ -38,7 +38,7 @@ async fn an_update_stops_before_its_next_unit_when_a_node_is_drained() {
         until_updated(&swarm, "s_a").await;
         let drain = ["node", "drain", "node-3", "--settle", "0"];
         let refused = second.run(&drain).await.exit(3);
-        assert!(refused.out.contains("concurrent-change") && refused.out.contains("stack/s"), "{}", refused.out);
+        assert!(refused.out.contains("concurrent-change") && refused.out.contains("change s#1"), "{}", refused.out);
         assert!(second.writes().is_empty());
         second.run(&[&drain[..], &["--ack"]].concat()).await.exit(0);
     });
@@ -73,6 +73,6 @@ async fn a_drain_stops_before_its_next_node_when_an_update_begins() {
     let told = stopped.exit(5).json();
     let wanted = json!(["done", "done", "done", "untouched"]);
     assert_eq!((&told["outcome"], &told["units"]), (&json!("detached"), &wanted), "{told:#}");
-    assert!(told["notes"].to_string().contains("of stack/s by"), "{told:#}");
+    assert!(told["notes"].to_string().contains("change s#1 by"), "{told:#}");
     assert_eq!(availability(&swarm, "node-3").await, "pause", "its tasks were not stopped");
 }

@@ -79,8 +79,9 @@ fn changes(operator: &Operator) -> Vec<String> {
 async fn no_verb_changes_anything() {
     let help = Command::new(env!("CARGO_BIN_EXE_pinnace")).arg("--help").output().unwrap();
     let help = String::from_utf8(help.stdout).unwrap();
-    let listed = help.lines().skip_while(|line| *line != "Commands:").skip(1).take_while(|line| !line.is_empty());
-    for verb in listed.filter_map(|line| line.split_whitespace().next()).filter(|verb| *verb != "help") {
+    let listed = crate::support::listed_verbs(&help);
+    assert!(listed.len() > WITHOUT_SWARM.len(), "{help}");
+    for verb in listed {
         // `deploys/files.rs` tries that one, because it needs the `docker` program.
         let is_tried = verb == "deploy" || VERBS.iter().any(|args| args[0] == verb);
         assert!(is_tried || WITHOUT_SWARM.contains(&verb), "{verb} is not tried in read-only mode");

@@ -20,6 +20,7 @@ use self::suspect::{Cause, Weight};
 use self::trouble::Trouble;
 use crate::image::registry::Facts;
 use crate::swarm::id::ServiceId;
+use crate::swarm::postmortem::Postmortem;
 use crate::swarm::world::World;
 use crate::swarm::{HealthState, Node, Service, Task};
 use crate::text::name_list::{counted, join_names};
@@ -83,6 +84,11 @@ pub fn diagnose_node(world: &World, facts: &Facts, node: &Node) -> Option<Diagno
 /// Returns the task whose log may say why a service is in trouble.
 pub fn witness<'a>(world: &'a World, service: &'a Service) -> Option<&'a Task> {
     Trouble::of(world, service)?.witness()
+}
+
+/// Returns what a task of the present trouble left behind, once that was read.
+pub fn postmortem<'a>(world: &'a World, service: &'a Service) -> Option<&'a Postmortem> {
+    Trouble::of(world, service)?.postmortem()
 }
 
 /// Says that a service is the root of these: `likely why api, worker fail`.

@@ -14,7 +14,7 @@ use crate::text::name_list::join_names;
 use crate::text::sanitize::{clean, quoted};
 use crate::text::size::memory;
 use crate::time::{Time, span};
-use crate::wire::v1::{DiagnosisSuspect, NextStep, SuspectKind};
+use crate::wire::v1::{DiagnosisSuspect, NextStep, Remedy, SuspectKind};
 
 pub(super) struct Worded {
     pub suspect: DiagnosisSuspect,
@@ -45,11 +45,27 @@ impl Worded {
 }
 
 fn advice(text: impl AsRef<str>) -> NextStep {
-    NextStep { text: clean(text.as_ref()), command: String::new() }
+    NextStep { text: clean(text.as_ref()), command: String::new(), remedy: None }
 }
 
 pub(super) fn step(text: impl AsRef<str>, command: &str, argument: &str) -> NextStep {
     NextStep { command: format!("{command} {}", quoted(argument)), ..advice(text) }
+}
+
+fn remedy(text: impl AsRef<str>, remedy: Remedy) -> NextStep {
+    let (verb, argument) = match &remedy {
+        Remedy::RollBack(name) => ("rollback", name),
+        Remedy::Start(name, count) => ("scale", &format!("{name}={count}")),
+        Remedy::ReadLog(name) => ("logs", name),
+        Remedy::ChooseRevision(name) => ("history", name),
+        Remedy::RaiseLimit(name) => ("set --limit-memory SIZE", name),
+        Remedy::SeePlacement(name) => ("why", name),
+        Remedy::Redeploy(name) => ("redeploy", name),
+        Remedy::Pause(name) => ("node pause", name),
+        Remedy::Activate(name) => ("node activate", name),
+    };
+    let next = step(text, &format!("pinnace {verb}"), argument);
+    NextStep { remedy: Some(remedy), ..next }
 }
 
 pub(super) fn hosts(world: &World, tasks: &[&Task]) -> String {
@@ -58,22 +74,19 @@ pub(super) fn hosts(world: &World, tasks: &[&Task]) -> String {
     if names.is_empty() { "its node".to_owned() } else { join_names(&Vec::from_iter(names), 3) }
 }
 
-pub(super) fn mend_root(name: &str, remedy: Option<RootRemedy>) -> NextStep {
-    match remedy {
-        Some(RootRemedy::RollBack) => step(format!("roll {name} back"), "pinnace rollback", name),
-        Some(RootRemedy::Start(count)) => {
-            step(format!("start {name} again"), "pinnace scale", &format!("{name}={count}"))
-        }
-        None => step("read the log", "pinnace logs", name),
+pub(super) fn mend_root(name: &str, way: Option<RootRemedy>) -> NextStep {
+    match way {
+        Some(RootRemedy::RollBack) => remedy(format!("roll {name} back"), Remedy::RollBack(name.to_owned())),
+        Some(RootRemedy::Start(count)) => remedy(format!("start {name} again"), Remedy::Start(name.to_owned(), count)),
+        None => remedy("read the log", Remedy::ReadLog(name.to_owned())),
     }
 }
 
 pub(super) fn spare_node(node: &Node) -> NextStep {
     if node.availability == Availability::Active {
-        step(
+        remedy(
             "keep new tasks off it, and look at its disk, network and engine log",
-            "pinnace node pause",
-            &node.hostname,
+            Remedy::Pause(node.hostname.clone()),
         )
     } else {
         advice(format!("look at the disk, network and engine log of {} before you activate it", node.hostname))
@@ -116,7 +129,7 @@ impl Trouble<'_> {
             Cause::NodeAway(node) => {
                 let host = &node.hostname;
                 let next = if node.state == NodeState::Ready {
-                    step("if it is ready for tasks", "pinnace node activate", host)
+                    remedy("activate it, if it is ready for tasks", Remedy::Activate(host.clone()))
                 } else {
                     advice(format!("bring {host} back"))
                 };
@@ -157,7 +170,7 @@ impl Trouble<'_> {
                 SuspectKind::Placement,
                 name,
                 "no node accepts its task",
-                step("see what each node lacks", "pinnace why", name),
+                remedy("see what each node lacks", Remedy::SeePlacement(name.to_owned())),
             )
             .certain(true),
             Cause::RestartsUsedUp(attempts) => {
@@ -167,7 +180,7 @@ impl Trouble<'_> {
                     SuspectKind::Restarts,
                     name,
                     text,
-                    step("once it can work, start it again", "pinnace redeploy", name),
+                    remedy("once it can work, start it again", Remedy::Redeploy(name.to_owned())),
                 )
                 .certain(true)
             }
@@ -191,10 +204,9 @@ impl Trouble<'_> {
     fn lack_of_memory(&self, is_certain: bool, on: &str) -> Worded {
         let name = &self.service.name;
         let (limit, next) = match self.service.memory_limit {
-            Some(limit) => (
-                format!(" (limit {})", memory(limit)),
-                step("raise the limit", "pinnace set --limit-memory SIZE", name),
-            ),
+            Some(limit) => {
+                (format!(" (limit {})", memory(limit)), remedy("raise the limit", Remedy::RaiseLimit(name.clone())))
+            }
             None => (
                 " (no limit)".to_owned(),
                 advice(format!("look at the program's own limit, and at what else uses memory on {on}")),
@@ -214,9 +226,9 @@ impl Trouble<'_> {
         let (what, next) = if self.is_taken_back {
             ("the undone update", mend_root(name, None))
         } else if self.service.rollback().is_some() {
-            ("its rollback", step("choose another revision", "pinnace history", name))
+            ("its rollback", remedy("choose another revision", Remedy::ChooseRevision(name.clone())))
         } else {
-            ("its own deploy", step("roll it back", "pinnace rollback", name))
+            ("its own deploy", remedy("roll it back", Remedy::RollBack(name.clone())))
         };
         Worded::new(SuspectKind::Deploy, name, format!("{what}{}", deploy.describe(", which changed")), next).because(
             match record {
@@ -248,7 +260,7 @@ impl Trouble<'_> {
             }
             (Event::Fails, None) => step("find its cause", "pinnace why", name),
             (_, None) if self.health.gave_up.is_some() => {
-                step(format!("if {name} works again"), "pinnace redeploy", own)
+                remedy(format!("start it again once {name} works"), Remedy::Redeploy(own.clone()))
             }
             (_, remedy) => mend_root(name, remedy),
         };

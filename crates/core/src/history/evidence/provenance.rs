@@ -57,7 +57,7 @@ pub(crate) fn claimed_by(world: &World, group: &GroupKey, service: &Service, tex
     let seen = || history.sightings().find(|seen| seen.service_id == service.id && is_named(text, &seen.places.image));
     let by = |by: &str| if by.is_empty() { "an unnamed operator".to_owned() } else { clean(by) };
     match (named, seen()) {
-        (Some(entry), _) => Some(format!("change {} by {}", clean(&entry.slot.change), by(&entry.slot.labels.by))),
+        (Some(entry), _) => Some(format!("change {} by {}", entry.slot.name(), by(&entry.slot.labels.by))),
         (None, Some(seen)) => Some(format!("recorded by {}", by(&seen.by))),
         (None, None) => None,
     }

@@ -34,6 +34,8 @@ pub struct ImageUse {
     pub by: String,
     /// The id of the change that brought it.
     pub change: Option<ChangeId>,
+    /// The name of that change, if the service has the image now.
+    pub change_name: Option<String>,
     /// The state of its tag in the registry.
     pub newer: NewerBuild,
     /// The reason why the image matches, if it is not named as it was searched for.
@@ -161,6 +163,7 @@ pub fn search(subject: &SearchSubject, world: &World, facts: &Facts, now: Time) 
                     since: origin.since,
                     is_least: origin.is_least,
                     by: origin.by,
+                    change_name: origin.change.as_ref().map(|change| world.history(group).name_of(change)),
                     change: origin.change,
                     newer: newer_build(image, facts, &mut result.wants),
                     detail,
@@ -180,6 +183,7 @@ pub fn search(subject: &SearchSubject, world: &World, facts: &Facts, now: Time) 
                     is_least: false,
                     by: String::new(),
                     change: earlier.source.change().cloned(),
+                    change_name: None,
                     newer: newer_build(image, facts, &mut result.wants),
                     detail,
                 });

@@ -148,7 +148,8 @@ impl World {
             let instance = managed.instance(service)?;
             let role = if instance.role.is_empty() { "unknown" } else { &instance.role };
             let words = [role, &instance.state, &instance.version];
-            let text = words.into_iter().filter(|word| !word.is_empty()).collect::<Vec<_>>().join(", ");
+            let known: Vec<_> = words.into_iter().filter(|word| !["", "unknown"].contains(word)).collect();
+            let text = if known.is_empty() { "it reports no state".to_owned() } else { known.join(", ") };
             let (role, source, at) = (role.to_owned(), "control plane", managed.at);
             let trouble = (managed.is_degraded() && instance.state != "available")
                 .then(|| format!("the control plane calls it {}, and its database degraded", instance.state));

@@ -64,6 +64,22 @@ pub struct NextStep {
     pub text: String,
     /// The command that does it; empty if no single command does.
     pub command: String,
+    #[serde(skip)]
+    pub remedy: Option<Remedy>,
+}
+
+/// A next step that the console has a key for, with the name of its service or node.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Remedy {
+    RollBack(String),
+    Start(String, u64),
+    ReadLog(String),
+    ChooseRevision(String),
+    RaiseLimit(String),
+    SeePlacement(String),
+    Redeploy(String),
+    Pause(String),
+    Activate(String),
 }
 
 impl DiagnosisSuspect {
@@ -72,7 +88,7 @@ impl DiagnosisSuspect {
         format!("{}: {}", if self.is_likely() { "likely cause" } else { "cause" }, self.text)
     }
 
-    fn is_likely(&self) -> bool {
+    pub fn is_likely(&self) -> bool {
         !self.is_certain && self.kind != SuspectKind::Unknown
     }
 }

@@ -1,5 +1,6 @@
 //! The footer: the keys of the current context in the keymap's order; and the last notice, on the line above them.
 
+mod in_trouble;
 mod places;
 
 use crate::prompts::{ActionToConfirm, TextDialog};
@@ -20,7 +21,7 @@ use crate::model::unavailable::Unavailable;
 use crate::model::{Model, Notice};
 use crate::screens::change::shown;
 use crate::screens::commands::{self, due_images};
-use crate::screens::{Destination, FooterPlace, Intent};
+use crate::screens::{Destination, FooterPlace, Intent, remedy};
 use crate::widgets::line_builder::{LineBuilder, draw};
 use crate::wrap::{middle, width};
 
@@ -162,7 +163,9 @@ fn shown_keys(state: &State, room: usize) -> Vec<FooterKey> {
     let is_named = state.modal.is_none() && state.top().names_rollback_target(&state.model);
     let target = if is_named { target_summary(&state.model, &selection) } else { None };
     let mut wanted = wanted(state, &selection, target.is_some(), room);
-    if places::are_fixed(state, room) {
+    let are_fixed = places::are_fixed(state, room);
+    in_trouble::narrow(state, &selection, &mut wanted, if are_fixed { &places::OF_ALL_ROWS } else { &[] });
+    if are_fixed {
         return places::arrange(wanted, target.as_ref(), last, room);
     }
     let free = room.saturating_sub(MARGIN + reserved);
@@ -187,10 +190,11 @@ fn continuations(state: &State, selection: &Selection<'_>, room: usize) -> Vec<F
 fn footer_key(state: &State, selection: &Selection<'_>, binding: &Binding<'_>, room: usize) -> FooterKey {
     let action = binding.action;
     let resolution = resolve_for(state, selection, action);
-    let opens_change = action == Action::History && matches!(resolution, Ok(Intent::Open(Destination::Change { .. })));
+    let opens_change = matches!(resolution, Ok(Intent::Open(Destination::Change { .. })));
     let label = match (&state.modal, action) {
         (Some(dialog), _) => dialog_label(state, dialog, action),
-        _ if opens_change => "open the change".to_owned(),
+        (_, Action::Rollback) if opens_change => "roll back the change …".to_owned(),
+        (_, Action::History) if opens_change => "open the change".to_owned(),
         _ if let Some(label) = state.top().label(&state.model, selection, action) => label,
         (_, Action::Rollback) if selected_rollback(&state.model, selection).is_some_and(|one| one.ends_hold) => {
             "end the hold".to_owned()
@@ -302,7 +306,9 @@ fn place(state: &State, selection: &Selection<'_>, key: FooterKey, has_target: b
         Action::Variables if commands::offers_memory_limit(&state.model, selection) => wanted.insert(0, key),
         Action::Copy if !key.possible && state.modal.is_some() => {}
         // Hidden while not possible, because few plans and services need these keys.
-        Action::AcceptUnverified
+        Action::Shell
+        | Action::LeaveOut
+        | Action::AcceptUnverified
         | Action::EndWatch
         | Action::StopFirst
         | Action::Override
@@ -348,6 +354,9 @@ fn place(state: &State, selection: &Selection<'_>, key: FooterKey, has_target: b
         }
         // It works for every pgEdge database, but matters only where the next update would undo what runs.
         Action::MakePermanent if state.context() != KeyContext::Change && !differs_from_spec(state, selection) => {}
+        Action::Redeploy
+            if places::are_fixed(state, state.model.size.width.into())
+                && remedy::of_selection(&state.model, state.top(), selection) != Some(Action::Redeploy) => {}
         // Near the front if there is drift to resolve, a pending task to explain, or a database to ask.
         Action::ToPin | Action::Why | Action::AskDatabase | Action::MakePermanent => {
             wanted.insert(wanted.len().min(1), key);
@@ -386,7 +395,7 @@ pub(super) fn name_target(target: &RollbackTargetSummary, wanted: &mut [FooterKe
     let kept = if room < 100 { &BESIDE_TARGET[..BESIDE_NARROW] } else { &BESIDE_TARGET[..] };
     let beside: usize =
         wanted.iter().filter(|key| key.possible && kept.contains(&key.action)).map(FooterKey::cells).sum();
-    let Some(key) = wanted.iter_mut().find(|key| key.action == Action::Rollback) else { return };
+    let Some(key) = wanted.iter_mut().find(|key| key.action == Action::Rollback && !key.opens_change) else { return };
     let free = free.saturating_sub(beside + width(&key.keys) + 3);
     key.label = target_label(target, free, room);
 }

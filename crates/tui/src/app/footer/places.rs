@@ -18,7 +18,7 @@ const LEAST_FOR_ALL: usize = 190;
 const FIRST: usize = 5;
 
 /// The keys that every row has.
-const OF_ALL_ROWS: [Action; 8] = [
+pub(super) const OF_ALL_ROWS: [Action; 8] = [
     Action::Pins,
     Action::Open,
     Action::Logs,
@@ -30,7 +30,9 @@ const OF_ALL_ROWS: [Action; 8] = [
 ];
 
 /// The keys that depend on the row, beside them.
-const OF_THE_ROW: [Action; 14] = [
+const OF_THE_ROW: [Action; 16] = [
+    Action::Redeploy,
+    Action::Shell,
     Action::Variables,
     Action::Rollback,
     Action::Candidates,

@@ -72,7 +72,7 @@ fn to_256(color: Color) -> Color {
 /// Converts a style to the sixteen ANSI colours.
 ///
 /// The nearest of the sixteen may be far from the wanted colour, so it is not used as the background of a
-/// selection, which has text of any colour: the selection is reversed or underlined instead. Text gets the
+/// selection, which has text of any colour: the selection is bold or underlined instead. Text gets the
 /// nearest colour with enough contrast.
 fn to_16(role: StyleRole, style: Style, screen: Style) -> Style {
     if [style.fg, style.bg].into_iter().flatten().all(|color| !matches!(color, Color::Rgb(..) | Color::Indexed(_))) {
@@ -80,7 +80,7 @@ fn to_16(role: StyleRole, style: Style, screen: Style) -> Style {
     }
     if role.is_overlay() {
         let plain = Style { fg: None, bg: None, ..style };
-        return plain.add_modifier(role.without_color() - Modifier::BOLD);
+        return plain.add_modifier(if role == StyleRole::Selection { Modifier::BOLD } else { role.without_color() });
     }
     let bg = style.bg.map(nearest_16);
     let ground = bg.or_else(|| screen.bg.map(nearest_16));
@@ -134,13 +134,13 @@ mod tests {
     }
 
     #[test]
-    fn sixteen_colours_stay_legible_and_overlays_are_reversed() {
+    fn sixteen_colours_stay_legible_and_the_selection_is_bold() {
         let screen = Style::new().fg(Color::Rgb(215, 220, 229)).bg(Color::Rgb(18, 22, 29));
         let dim = Style::new().fg(Color::Rgb(20, 20, 120));
         let dim = ColorDepth::Ansi16.convert(StyleRole::Dim, dim, screen);
         assert!(contrast(rgb(dim.fg.unwrap()).unwrap(), (0, 0, 0)) >= LEGIBLE, "{dim:?}");
         let row = ColorDepth::Ansi16.convert(StyleRole::Selection, Style::new().bg(Color::Indexed(24)), screen);
-        assert_eq!(row, Style::new().add_modifier(Modifier::REVERSED));
+        assert_eq!(row, Style::new().add_modifier(Modifier::BOLD));
         let own = Style::new().fg(Color::Red);
         assert_eq!(ColorDepth::Ansi16.convert(StyleRole::Failing, own, screen), own);
     }

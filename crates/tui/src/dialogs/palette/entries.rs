@@ -115,7 +115,7 @@ fn changes(world: &World) -> Vec<PaletteEntry> {
     all.sort_by_key(|entry| std::cmp::Reverse(entry.slot.labels.at));
     let entry = |entry: &pinnace_core::journal::ChangeEntry| {
         let line = TimelineEntry::Change(entry);
-        let name = format!("{}: {}", line.group_name(), line.describe());
+        let name = format!("{}: {}", entry.slot.name(), line.describe());
         let target = PaletteTarget::Change(entry.slot.group()?, entry.slot.change.clone());
         // By these words people look for a change that waits for them.
         let state = if entry.slot.labels.state.is_terminal() { "" } else { "unfinished resume" };

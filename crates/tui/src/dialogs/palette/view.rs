@@ -15,6 +15,7 @@ use crate::model::unavailable::Unavailable;
 use crate::model::{Model, ago_in_words};
 use crate::widgets::line_builder::{LineBuilder, ascii, draw, select};
 use crate::widgets::line_input::typed;
+use crate::widgets::popup::with_margins;
 use crate::widgets::popup::{PICKS, window};
 use crate::widgets::symbols;
 use crate::wrap::width;
@@ -52,7 +53,7 @@ pub(crate) fn view(
     for (at, (entry, letters)) in palette.listed().enumerate().skip(top).take(page) {
         draw(frame, below, at - top, &row(entry, letters, model, theme, (room, names), why_not));
         if at == palette.at {
-            select(frame, below, at - top, 1, theme, true);
+            select(frame, with_margins(below), at - top, (model, theme), true);
         }
     }
     if palette.listed().len() == 0 {

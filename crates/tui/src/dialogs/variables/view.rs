@@ -13,6 +13,7 @@ use crate::model::Model;
 use crate::widgets::line_builder::{LineBuilder, draw, draw_lines, plain_line, select, wrapped_lines};
 use crate::widgets::line_input::typed;
 use crate::widgets::popup::window;
+use crate::widgets::popup::with_margins;
 use crate::wrap::{end, middle, width};
 
 /// The lines below the list, for the input line or a long value.
@@ -53,7 +54,7 @@ pub(crate) fn view(
         pen.put(role, &end(&text, pen.room()));
         draw(frame, inner, at - top, &pen.line());
         if at == dialog.at && dialog.editor.as_ref().is_none_or(|editor| editor.row.is_some()) {
-            select(frame, inner, at - top, 1, theme, true);
+            select(frame, with_margins(inner), at - top, (model, theme), true);
         }
     }
     if rows.len() > page {

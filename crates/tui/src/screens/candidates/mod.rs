@@ -125,7 +125,7 @@ pub fn pullable(one: &ClusterState, row: &RollbackCandidate) -> (&'static str, P
 }
 
 /// Describes a candidate for the panel below the list: its revision, source, nodes and problems.
-pub fn about(one: &ClusterState, row: &RollbackCandidate) -> Vec<String> {
+pub fn about(one: &ClusterState, group: &GroupKey, row: &RollbackCandidate) -> Vec<String> {
     let mut parts = Vec::from_iter(match &row.copy {
         EngineCopy::Unknown => None,
         EngineCopy::Gone => Some("the engine has no copy left: only the image can be restored".to_owned()),
@@ -133,7 +133,7 @@ pub fn about(one: &ClusterState, row: &RollbackCandidate) -> Vec<String> {
         EngineCopy::Kept(revision) if revision.difference.is_empty() => Some(revision.id.clone()),
         EngineCopy::Kept(revision) => Some(format!("{}: {}", revision.id, revision.difference)),
     });
-    parts.push(clean(&row.source.describe()));
+    parts.push(clean(&row.source.describe(one.world.history(group))));
     if row.digest.is_none() {
         parts.push("digest not known: the tag may name another image now".to_owned());
     }
@@ -269,7 +269,7 @@ fn details(model: &Model, screen: &CandidatesState) -> Option<TextDialog> {
     let mut lines = vec![format!("image    {image}"), format!("result   {}", row.describe_outcome())];
     lines.extend(when.map(|when| format!("last ran {when}")));
     lines.push(format!("registry {}", pullable(one, row).0));
-    lines.extend(about(one, row).iter().map(|part| format!("         {part}")));
+    lines.extend(about(one, &screen.group, row).iter().map(|part| format!("         {part}")));
     let title = format!("image of {}", clean(&screen.name));
     Some(TextDialog::new(title, lines))
 }

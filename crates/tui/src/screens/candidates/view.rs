@@ -40,7 +40,7 @@ pub fn view(frame: &mut Frame<'_>, area: Rect, model: &Model, theme: &Theme, scr
     for (at, row) in screen.rows.iter().enumerate().skip(scroll.top).take(usize::from(list.height)) {
         draw(frame, list, at - scroll.top, &table.line(row, theme));
         if at == scroll.at {
-            select(frame, list, at - scroll.top, 1, theme, true);
+            select(frame, list, at - scroll.top, (model, theme), true);
         }
     }
     let strip = parts.strip;
@@ -48,7 +48,8 @@ pub fn view(frame: &mut Frame<'_>, area: Rect, model: &Model, theme: &Theme, scr
         let image = clean(&row.places.image);
         let pieces = |text: &str| wrapped(text, room.saturating_sub(2));
         let mut lines: Vec<_> = pieces(&image).into_iter().map(|text| (StyleRole::Text, text)).collect();
-        lines.extend(pieces(&about(one, row).join(" · ")).into_iter().map(|text| (StyleRole::Dim, text)));
+        lines
+            .extend(pieces(&about(one, &screen.group, row).join(" · ")).into_iter().map(|text| (StyleRole::Dim, text)));
         for (at, (role, text)) in lines.iter().enumerate() {
             draw(frame, strip, at + 1, &plain_line(theme, room, 1, *role, text));
         }

@@ -686,7 +686,7 @@ pub(crate) fn unit_text(model: &Model, screen: &ChangeScreenState) -> Option<Tex
     }
     lines.push(format!("state    {}", step.state.label()));
     if let Some(Problem { why, hint }) = &step.failure {
-        lines.extend([format!("failed   {}", clean(why)), format!("hint     {}", clean(hint))]);
+        lines.extend([format!("failed   {}", clean(why)), format!("next     {}", clean(hint))]);
     }
     let wait = step.wait.as_ref().map(ToString::to_string).unwrap_or_default();
     for (name, text) in [("engine", &step.update), ("pending", &wait)] {

@@ -15,6 +15,7 @@ use crate::model::changes::{ChangeStage, StopRequest, find, name_cells};
 use crate::widgets::symbols;
 use crate::wrap::{end, width, wrapped};
 use pinnace_core::plan::{NodeAction, Plan, Step, StepAction};
+use pinnace_core::text::sentence::instruction;
 use std::ops::Range;
 use std::time::Duration;
 
@@ -65,7 +66,7 @@ pub fn view(frame: &mut Frame<'_>, area: Rect, model: &Model, theme: &Theme, scr
     let UnitList { area: list, lines, units, top } = page.list(area, notes.len());
     draw_lines(frame, list, 0, lines.iter().skip(top));
     if let Some(chosen) = screen.unit.and_then(|at| units.get(at)).filter(|chosen| chosen.start >= top) {
-        select(frame, list, chosen.start - top, 1, theme, true);
+        select(frame, list, chosen.start - top, (model, theme), true);
     }
 }
 
@@ -150,7 +151,7 @@ impl<'a> ChangeView<'a> {
                 let text = format!("pinnace sent no update; every {} is unchanged.", self.noun());
                 self.say(StyleRole::Text, &text, &mut lines);
                 if !hint.is_empty() {
-                    self.say(StyleRole::Hint, &format!("hint: {hint}"), &mut lines);
+                    self.say(StyleRole::Hint, &instruction(hint), &mut lines);
                 }
             }
             Some(ChangeStage::Claiming) => {
@@ -167,7 +168,7 @@ impl<'a> ChangeView<'a> {
             self.say(StyleRole::Failing, &format!("Another client has this change now: {}.", clean(why)), &mut lines);
             self.say(
                 StyleRole::Hint,
-                "hint: press h to watch it in the history; this console does nothing more",
+                "Press h to watch it in the history; this console does nothing more.",
                 &mut lines,
             );
         } else if let Some((state, text)) = &progress.ended {
@@ -274,7 +275,7 @@ impl<'a> ChangeView<'a> {
             self.say(StyleRole::Text, &clean(&why), &mut lines);
             // The hint is about what another client replaced.
             if edited.is_none() {
-                self.say(StyleRole::Hint, &format!("hint: {}", clean(&hint)), &mut lines);
+                self.say(StyleRole::Hint, &instruction(&clean(&hint)), &mut lines);
             }
         }
         if let Some(unit) = edited {

@@ -2,7 +2,7 @@
 //! one line, or the whole body while focused.
 
 use super::node_pane::spread_note;
-use crate::widgets::line_builder::{LineBuilder, ascii, draw, draw_lines, edge, plain_line, select, wrapped_lines};
+use crate::widgets::line_builder::{LineBuilder, ascii, draw, draw_lines, plain_line, select, wrapped_lines};
 use crate::wrap::{middle, width};
 use pinnace_core::history::{ConditionOrigin, node_conditions};
 use pinnace_core::swarm::world::{ConnectionState, Degradation};
@@ -26,9 +26,7 @@ const NAME: usize = 23;
 
 /// Draws the left pane: clusters above, nodes below.
 pub(crate) fn pane(frame: &mut Frame<'_>, area: Rect, model: &Model, fleet: &FleetState, theme: &Theme) {
-    let room = usize::from(area.width).saturating_sub(2);
-    let list = Rect { width: area.width.saturating_sub(2), ..area };
-    edge(frame, Rect { x: area.right().saturating_sub(1), width: 1, ..area }, theme, ascii(model));
+    let (room, list) = (usize::from(area.width).saturating_sub(1), area);
     draw(frame, area, 0, &plain_line(theme, room, 1, StyleRole::TableHeader, "CLUSTERS"));
     let mut at = 1;
     // Many clusters leave half of the pane to the nodes.
@@ -53,7 +51,7 @@ pub(crate) fn pane(frame: &mut Frame<'_>, area: Rect, model: &Model, fleet: &Fle
         pen.until(room.saturating_sub(width(&text) + 2)).put(role, sign).gap(1).put(role, &text);
         draw(frame, list, at, &pen.line());
         if focused && id == fleet.cluster {
-            select(frame, list, at, 1, theme, true);
+            select(frame, list, at, (model, theme), true);
         }
         at += 1;
     }
@@ -83,7 +81,7 @@ pub(crate) fn pane(frame: &mut Frame<'_>, area: Rect, model: &Model, fleet: &Fle
         draw(frame, list, at, &short_line(node, model, theme, room));
         marks_view::row(frame, list, at, marks::share_of_node(fleet, node), (model, theme));
         if fleet.pane == FocusedPane::Nodes && index == fleet.node {
-            select(frame, list, at, 1, theme, true);
+            select(frame, list, at, (model, theme), true);
         }
         at += 1;
     }
@@ -277,7 +275,7 @@ pub fn full(frame: &mut Frame<'_>, area: Rect, model: &Model, fleet: &FleetState
             marks_view::row(frame, list, at - top, marks::share_of_node(fleet, node), (model, theme));
         }
         if at == chosen {
-            select(frame, list, at - top, 1, theme, true);
+            select(frame, list, at - top, (model, theme), true);
         }
     }
 }

@@ -25,7 +25,7 @@ pub(crate) fn row(frame: &mut Frame<'_>, area: Rect, at: usize, share: MarkedSha
 
 /// Returns the sign of a marked row.
 pub(crate) fn sign(ascii: bool) -> &'static str {
-    if ascii { "*" } else { "▌" }
+    if ascii { "*" } else { "◆" }
 }
 
 /// Draws the number of marked rows at the end of their column's title, as far as there is room.

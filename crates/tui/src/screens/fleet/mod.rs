@@ -217,6 +217,7 @@ pub(crate) const ACTIONS: &[Action] = &[
     Action::Why,
     Action::NodeActions,
     Action::Variables,
+    Action::Shell,
     Action::Mark,
     Action::MarkAll,
     Action::AllClusters,
@@ -350,12 +351,13 @@ impl Screen for FleetState {
         ActionOutcome::Handled
     }
 
-    fn draw(&self, frame: &mut Frame<'_>, area: Rect, model: &Model, theme: &Theme) {
-        view::view(frame, area, model, self, theme);
+    fn draw(&self, frame: &mut Frame<'_>, _: Rect, model: &Model, theme: &Theme) {
+        view::view(frame, model, self, theme);
     }
 
     fn label(&self, model: &Model, selection: &Selection<'_>, action: Action) -> Option<String> {
         let (is_on_nodes, has_marks) = (self.pane == FocusedPane::Nodes, marked_actions::has_marks(model, self));
+        let is_on_rows = self.pane == FocusedPane::Services;
         let label = match action {
             Action::Redeploy if is_on_nodes => return Some(self.uneven.as_ref()?.offer()),
             Action::Left if self.pane == FocusedPane::Services => "fold",
@@ -386,6 +388,13 @@ impl Screen for FleetState {
                 "fold"
             }
             Action::History => "changes",
+            Action::Rollback
+                if let Some(FleetRow::Group(row)) = self.row()
+                    && is_on_rows =>
+            {
+                let own = if row.troubled > 0 { "roll back what fails" } else { "undo its last deploy" };
+                return commands::service_label(model, selection, action).or_else(|| Some(own.to_owned()));
+            }
             _ => return commands::service_label(model, selection, action),
         };
         Some(label.to_owned())

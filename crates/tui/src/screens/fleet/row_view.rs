@@ -29,17 +29,19 @@ use crate::wrap::{end, left_middle, middle, right, width};
 pub(crate) struct FleetColumns<'a> {
     table: TableColumns<'a, ServiceRow>,
     room: usize,
-    word: usize,
     services: usize,
     /// The width of the column with the clusters; none unless the list is flat.
     cluster: usize,
     image: usize,
+    pub(crate) has_digests: bool,
 }
 
-/// The cells before a name: blank, fold sign or indent, state sign, blank.
-const LEAD: usize = 7;
+/// The cells before a name: bar, fold sign, blank, sign of the state, blank.
+const LEAD: usize = 5;
 
 const TASKS: usize = 7;
+/// The cells for short names: with more, the eye would lose the line on its way to the state.
+const NAME: usize = 18;
 /// The cells that a db node keeps for itself and its host, even if a tag is cut for that.
 const NODE_NAME: usize = 13;
 
@@ -110,7 +112,7 @@ impl<'a> FleetColumns<'a> {
         // Each gives the other what it does not need itself.
         let (spare, least) = (left.saturating_sub(needs.tag), needs.name.max(needs.placed.min(NODE_NAME)));
         let name = if spare >= least {
-            name.max(least).max(needs.placed).min(spare)
+            name.min(NAME).max(least).max(needs.placed).min(spare)
         } else {
             name.min(least).min(left.saturating_sub(needs.bare_tag).max(NODE_NAME))
         };
@@ -143,7 +145,14 @@ impl<'a> FleetColumns<'a> {
             };
             columns.insert(1, Column::left("CLUSTER", cluster, name));
         }
-        Self { table: TableColumns::new(room, columns), room, word, services, cluster, image }
+        Self { table: TableColumns::new(room, columns), room, services, cluster, image, has_digests }
+    }
+
+    /// Returns whether a row surely has room for its image beside any badge.
+    pub(crate) fn shows_image(&self, row: &ServiceRow) -> bool {
+        let has_problem = row.wrong.is_some() || row.changed.is_some() || row.membership.is_some();
+        let badges: usize = row.marks.iter().map(|mark| width(mark.label()) + 2).sum();
+        (row.lines > 0 || !has_problem) && width(&in_column(row, usize::MAX)) + badges <= self.image
     }
 
     /// Returns the width of all columns together, in cells.
@@ -151,9 +160,9 @@ impl<'a> FleetColumns<'a> {
         self.table.width() + 1
     }
 
-    /// Returns the width of the column with the services, in cells, without the blank before the next heading.
+    /// Returns the width of the column with the services, in cells, up to the blank before the next heading.
     pub(crate) fn services(&self) -> usize {
-        self.services - usize::from(self.cluster > 0)
+        if self.cluster > 0 { self.services - 1 } else { self.services + 1 }
     }
 
     /// Returns the order of the column at this cell; `None` for a column that has none.
@@ -240,7 +249,7 @@ fn group(row: &GroupRow, model: &Model, theme: &Theme, columns: &FleetColumns<'_
 
 fn service(row: &ServiceRow, model: &Model, theme: &Theme, columns: &FleetColumns<'_>) -> Vec<Line<'static>> {
     let mut lines = vec![columns.table.line(row, theme)];
-    let indent = LEAD - 2 + usize::from(columns.word > 0) * 2;
+    let indent = LEAD;
     let room_below = columns.room.saturating_sub(indent + 3);
     let below = |parts: Vec<(StyleRole, String)>| {
         let mut pen = LineBuilder::new(theme, columns.room.saturating_sub(1));
@@ -275,17 +284,22 @@ fn service(row: &ServiceRow, model: &Model, theme: &Theme, columns: &FleetColumn
     lines
 }
 
-/// Writes the state's sign, its word if there is room, the name, and the host.
+/// Writes the state's sign, the name, the host, and the state's word if there is room. A dot marks a service outside of any stack.
 fn name_and_host(pen: &mut LineBuilder<'_>, row: &ServiceRow, model: &Model, word: usize, cells: usize) {
     let ascii = ascii(model);
     let role = symbols::state_role(row.state);
     let before = pen.room();
     // Of a cluster that does not answer, the word says what was known last.
     let known = if row.is_old && word > 0 { HealthState::Unknown } else { row.state };
-    pen.gap(if row.nested { LEAD - 2 } else { 3 }).put(symbols::state_role(known), symbols::state(known, ascii)).gap(1);
-    if word > 0 {
-        pen.column(role, row.state.label(), word);
-    }
+    let alone = if row.nested || row.cluster.is_some() {
+        " "
+    } else if ascii {
+        "."
+    } else {
+        "·"
+    };
+    pen.gap(1).put(StyleRole::Dim, alone).gap(1).put(symbols::state_role(known), symbols::state(known, ascii)).gap(1);
+    let cells = cells - word;
     let most = cells.saturating_sub(before - pen.room());
     let host = row.host.as_ref().map(|host| format!(" · {host}")).unwrap_or_default();
     // The name is worth more than the node, of which a few letters say nothing.
@@ -294,6 +308,7 @@ fn name_and_host(pen: &mut LineBuilder<'_>, row: &ServiceRow, model: &Model, wor
     let label = middle(&row.label, most.saturating_sub(1));
     pen.put(text_role(row), &label);
     pen.put(StyleRole::Dim, &end(&host, cells.saturating_sub(before - pen.room() + 1)));
+    pen.until(cells).column(role, row.state.label(), word);
 }
 
 /// Returns the style of a row's text: dim if the service ended on purpose.

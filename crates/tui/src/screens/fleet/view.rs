@@ -1,16 +1,16 @@
 //! The view of the fleet: services by group, trouble first.
 //!
 //! ```text
-//!  CLUSTERS   │   SERVICES                             TASKS IMAGE                        DIGEST   PIN      SINCE
-//!  NODES      │ ▾ storefront database                    2/3
-//!             │     ✖ failing   n1 · host-2              0/1 my-custom-image              tag only pin n1   12m
-//!             │         17.9-spock5.0.6-standard-2 → my-custom-image, 12m ago
-//!             │   … 31 more services in 9 groups, all healthy
-//!             │ the selected row's last tasks, unless its details stand beside the list
+//! ╭ CLUSTERS ─╮╭ SERVICES ────────────── TASKS  IMAGE ─ SINCE ╮╭ shop_api ───╮
+//! │           ││ ▾ shop stack              3/4                ││ the details │
+//! │ NODES     ││▌  ✖ api    crash-loop     0/1  2.8.1      4m ││             │
+//! │           │╰──────────────────────────────────────────────╯╰─────────────╯
+//! │           │╭ LAST OUTPUT ────────────────────────────────────────────────╮
 //! ```
 
 use pinnace_core::swarm::world::ConnectionState;
 use pinnace_core::text::sanitize::clean;
+use pinnace_core::text::sentence::instruction;
 use ratatui::Frame;
 use ratatui::layout::Rect;
 
@@ -19,32 +19,44 @@ use crate::config::{StyleRole, Theme};
 use crate::model::Model;
 use crate::model::clusters::unchecked;
 use crate::screens::fleet::cluster_lists::{self, PlacedRow, rows_on, totals_from};
-use crate::screens::fleet::details::{self, strip};
+use crate::screens::fleet::details::{self, recent, strip};
 use crate::screens::fleet::order::FleetOrder;
 use crate::screens::fleet::row_view::{self, FleetColumns, count_undecided, is_undecided};
 use crate::screens::fleet::rows::list_rows::RowTotals;
 use crate::screens::fleet::{FleetState, FocusedPane, clusters_and_nodes_view, marks, marks_view, parts};
 use crate::widgets::line_builder::{LineBuilder, ascii, draw, plain_line, select};
+use crate::widgets::pane::surround;
 use crate::wrap;
 use crate::wrap::wrapped;
 
 /// Draws the fleet screen.
-pub fn view(frame: &mut Frame<'_>, area: Rect, model: &Model, fleet: &FleetState, theme: &Theme) {
+pub fn view(frame: &mut Frame<'_>, model: &Model, fleet: &FleetState, theme: &Theme) {
     let parts = parts(model, fleet);
-    let list = parts.list;
-    details::view(frame, parts.details, model, fleet, theme);
+    let main = parts.heading.union(parts.list);
+    let is_on_left = parts.left.width > 0 && fleet.pane != FocusedPane::Services;
     if parts.left.width > 0 {
         clusters_and_nodes_view::pane(frame, parts.left, model, fleet, theme);
-    } else if fleet.pane != FocusedPane::Services {
-        let whole = Rect { y: area.y, height: list.height + 1, ..list };
-        clusters_and_nodes_view::full(frame, whole, model, fleet, theme);
-        return strip::strip(frame, parts.strip, model, fleet, theme);
     }
-    heading(frame, parts.heading, model, fleet, theme);
-    rows(frame, list, model, fleet, theme);
+    if is_on_left || fleet.pane == FocusedPane::Services {
+        heading(frame, parts.heading, model, fleet, theme);
+        rows(frame, parts.list, model, fleet, theme);
+        if parts.nodes.height > 0 {
+            clusters_and_nodes_view::line(frame, parts.nodes, model, fleet, theme);
+        }
+    } else {
+        clusters_and_nodes_view::full(frame, main, model, fleet, theme);
+    }
+    details::view(frame, parts.details, model, fleet, theme);
     strip::strip(frame, parts.strip, model, fleet, theme);
-    if parts.nodes.height > 0 {
-        clusters_and_nodes_view::line(frame, parts.nodes, model, fleet, theme);
+    recent::view(frame, parts.recent, model, fleet, theme);
+    for (pane, has_focus) in [
+        (parts.left, is_on_left),
+        (main, !is_on_left),
+        (parts.details, false),
+        (parts.strip, false),
+        (parts.recent, false),
+    ] {
+        surround(frame, pane, (model, theme), has_focus);
     }
 }
 
@@ -107,7 +119,7 @@ fn rows(frame: &mut Frame<'_>, area: Rect, model: &Model, fleet: &FleetState, th
         // Only the first line is highlighted, so that cursor movement does not redraw the detail lines.
         if place == cursor {
             let width = u16::try_from(columns.width()).unwrap_or(area.width).min(area.width);
-            select(frame, Rect { width, ..area }, at, 1, theme, fleet.pane == FocusedPane::Services);
+            select(frame, Rect { width, ..area }, at, (model, theme), fleet.pane == FocusedPane::Services);
         }
     }
     let next = shown.last().map_or(0, |row| row.place + 1);
@@ -161,7 +173,7 @@ fn never_answered(frame: &mut Frame<'_>, area: Rect, [why, hint]: [&str; 2], the
     let parts = [
         (StyleRole::Failing, "This swarm has not answered yet."),
         (StyleRole::Text, &clean(why)),
-        (StyleRole::Hint, &format!("hint: {}", clean(hint))),
+        (StyleRole::Hint, &instruction(&clean(hint))),
         (StyleRole::Dim, "pinnace tries again automatically, at least every 10 seconds."),
     ];
     let mut at = 1;

@@ -102,7 +102,9 @@ fn mentions(entry: &TimelineEntry<'_>, word: &str) -> bool {
     let Some(change) = entry.change() else { return false };
     let labels = &change.slot.labels;
     let steps = change.record.iter().flat_map(|record| &record.plan.steps);
-    [labels.group.as_str(), &labels.why, &labels.summary, &change.slot.change].iter().any(|text| is_in(text))
+    [labels.group.as_str(), &labels.why, &labels.summary, &change.slot.change, &change.slot.name()]
+        .iter()
+        .any(|text| is_in(text))
         || steps
             .into_iter()
             .any(|step| step.name.contains(word) || step.service().is_some_and(|of| of.to.image.contains(word)))
@@ -453,7 +455,7 @@ fn copy_record(model: &mut Model, screen: &HistoryState, effects: &mut Vec<Effec
     };
     let change = entry.slot.change.clone();
     match entry.record.as_ref().and_then(|record| serde_json::to_string_pretty(record).ok()) {
-        Some(record) => copy_named(model, &record, &format!("the record of change {change}"), "", effects),
+        Some(record) => copy_named(model, &record, &format!("the record of change {}", entry.slot.name()), "", effects),
         None => copy(model, &change, effects),
     }
 }
@@ -475,11 +477,12 @@ fn details(model: &Model, screen: &HistoryState) -> Option<TextDialog> {
     };
     let labels = &entry.slot.labels;
     let mut lines = vec![
-        format!("change   {}", clean(&entry.slot.change)),
-        format!("group    {}, number {}", clean(&labels.group), entry.slot.seq),
+        format!("change   {}", entry.slot.name()),
+        format!("id       {}", clean(&entry.slot.change)),
         format!("outcome  {}", entry.outcome()),
         format!("by       {}", clean(&labels.by)),
     ];
+    lines.extend(labels.cause().map(|cause| format!("cause    {cause}")));
     lines.extend(when);
     for order in labels.orders() {
         lines.push(format!(

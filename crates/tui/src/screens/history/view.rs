@@ -120,7 +120,7 @@ pub fn view(frame: &mut Frame<'_>, area: Rect, model: &Model, theme: &Theme, scr
         if index == scroll.at
             && let Some(row) = from.checked_sub(scroll.top)
         {
-            select(frame, inner, row, 1, theme, true);
+            select(frame, inner, row, (model, theme), true);
         }
     }
 }

@@ -107,7 +107,7 @@ impl ImageState {
         let mut sections = self.view(one).sections(now, offset);
         if let Some(ContractLookup::Missing { name, why, hint }) = &self.contract {
             let line = |tone, key: &str, text: &str| LabelledLine { key: key.to_owned(), text: text.to_owned(), tone };
-            let lines = vec![line(LineTone::Bad, "error", why), line(LineTone::Quiet, "hint", hint)];
+            let lines = vec![line(LineTone::Bad, "error", why), line(LineTone::Quiet, "next", hint)];
             sections.insert(1.min(sections.len()), Section { title: format!("contract {name}"), lines });
         }
         self.sections = sections;

@@ -2,6 +2,7 @@
 
 use std::ops::Range;
 
+use pinnace_core::diagnosis::last_words::is_error;
 use pinnace_core::swarm::logs::{LogOrigin, StyledText, TextStyle, Tint, find};
 use pinnace_core::swarm::world::ConnectionState;
 use pinnace_core::text::name_list::plural;
@@ -45,7 +46,7 @@ pub fn view(frame: &mut Frame<'_>, area: Rect, model: &Model, theme: &Theme, scr
         let Some(line) = screen.lines.line(number) else { continue };
         draw(frame, list, at, &view.row(line, &row, shown != Some(row.0)).line());
         if screen.current == Some(number) && !screen.lines.search().is_empty() {
-            select(frame, list, at, 1, theme, false);
+            select(frame, list, at, (model, theme), false);
         }
         shown = Some(row.0);
     }
@@ -217,6 +218,8 @@ impl<'a> LogView<'a> {
     /// Appends a part of a text with its own colours, and with the matches of search and filter.
     fn text(&self, pen: &mut LineBuilder<'_>, text: &StyledText, part: Range<usize>) {
         let searched = self.searched();
+        // A program that colours its lines knows best.
+        let is_red = text.styles().iter().all(|style| style.tint.is_none()) && is_error(text.as_str());
         let mut at = part.start;
         let before = text.as_str().floor_char_boundary(part.start.saturating_sub(searched.len()));
         let near = &text.as_str()[..text.as_str().floor_char_boundary(part.end + searched.len() + CELL_BYTES)];
@@ -228,6 +231,7 @@ impl<'a> LogView<'a> {
             let is_match = found.as_ref().is_some_and(|range| range.contains(&at));
             let next = text.styles().partition_point(|style| style.from as usize <= at);
             let style = next.checked_sub(1).map(|last| self.style(text.styles()[last])).unwrap_or_default();
+            let style = if is_red { style.patch(self.theme.style(StyleRole::TintRed)) } else { style };
             let change = text.styles().get(next).map_or(part.end, |style| style.from as usize);
             let edge = found.as_ref().map_or(part.end, |range| if is_match { range.end } else { range.start });
             let end = change.min(edge).min(part.end).max(at + 1);

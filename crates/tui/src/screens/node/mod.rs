@@ -39,7 +39,7 @@ pub struct NodeScreenState {
 
 /// The actions that only this screen has, without cursor movement.
 pub(crate) const ACTIONS: &[Action] =
-    &[Action::Open, Action::NodeActions, Action::Details, Action::NextTrouble, Action::PreviousTrouble];
+    &[Action::Open, Action::Shell, Action::NodeActions, Action::Details, Action::NextTrouble, Action::PreviousTrouble];
 
 impl Screen for NodeScreenState {
     fn context(&self) -> KeyContext {
@@ -86,9 +86,9 @@ impl Screen for NodeScreenState {
         match action {
             Action::Details => {
                 let task = listed.get(self.scroll.at);
-                ActionOutcome::show(task.map(|task| {
-                    task_dialog(&model.clusters[self.watched.cluster], task, world.service_name(task), model.offset)
-                }))
+                ActionOutcome::show(
+                    task.map(|task| task_dialog(model, self.watched.cluster, task, world.service_name(task))),
+                )
             }
             Action::NextTrouble | Action::PreviousTrouble => {
                 let bad: Vec<bool> = listed.into_iter().map(is_bad).collect();

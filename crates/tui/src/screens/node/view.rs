@@ -61,7 +61,7 @@ pub fn view(frame: &mut Frame<'_>, area: Rect, model: &Model, theme: &Theme, scr
     for (at, task) in listed.iter().enumerate().skip(top).take(page) {
         draw(frame, inner, at - top, &table.line(task, theme));
         if at == screen.scroll.at {
-            select(frame, inner, at - top, 1, theme, true);
+            select(frame, inner, at - top, (model, theme), true);
         }
     }
 }

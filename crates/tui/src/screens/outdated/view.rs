@@ -50,7 +50,7 @@ pub(super) fn view(frame: &mut Frame<'_>, area: Rect, model: &Model, theme: &The
         }
         draw(frame, parts.list, nth, &pen.line());
         if top + nth == screen.at() {
-            select(frame, parts.list, nth, 1, theme, true);
+            select(frame, parts.list, nth, (model, theme), true);
         }
     }
     for (nth, text) in screen.about(model.now).iter().flat_map(|text| wrapped(text, room.saturating_sub(2))).enumerate()

@@ -9,6 +9,7 @@
 
 use pinnace_core::plan::finding::Finding;
 use pinnace_core::text::sanitize::clean;
+use pinnace_core::text::sentence::instruction;
 use ratatui::Frame;
 use ratatui::layout::Rect;
 use ratatui::text::{Line, Span};
@@ -194,7 +195,7 @@ impl EditorRenderer<'_> {
             self.wrapped(StyleRole::Dim, &format!("for {}", clean(&finding.subject)), lines);
         }
         if !finding.hint.is_empty() {
-            self.wrapped(StyleRole::Hint, &format!("hint: {}", clean(&finding.hint)), lines);
+            self.wrapped(StyleRole::Hint, &instruction(&clean(&finding.hint)), lines);
         }
     }
 

@@ -19,6 +19,7 @@ use pinnace_core::swarm::id::ServiceId;
 use pinnace_core::swarm::{GroupKey, Service};
 use pinnace_core::text::name_list::plural;
 use pinnace_core::text::sanitize::clean;
+use pinnace_core::text::sentence::instruction;
 use pinnace_core::text::size::size;
 use pinnace_core::time::Time;
 use ratatui::Frame;
@@ -504,7 +505,7 @@ fn details(screen: &PinsState) -> Option<TextDialog> {
         lines.extend([format!("{} {}", finding.severity, clean(&finding.code)), clean(&finding.subject)]);
         lines.push(clean(&finding.message));
         if !finding.hint.is_empty() {
-            lines.push(format!("hint: {}", clean(&finding.hint)));
+            lines.push(instruction(&clean(&finding.hint)));
         }
         lines.push(String::new());
     }

@@ -1,18 +1,20 @@
 //! The plan screen: review, options and apply.
 
 mod groups;
+mod left_out;
 mod parts;
 pub(crate) mod readiness;
 mod view;
 mod waiting;
 
 use crate::widgets::unit_details::effects;
+use crate::wrap::middle;
 use std::collections::BTreeSet;
 use std::time::Duration;
 
 use pinnace_core::change::admission::{Consent, Freshness, Request};
 use pinnace_core::image::registry::{Fact, FactQuery};
-use pinnace_core::plan::finding::{Code, Guess, Severity};
+use pinnace_core::plan::finding::{Code, Finding, Guess, Severity};
 use pinnace_core::plan::{
     CredentialOrigin, CredentialPolicy, Goal, PlanDraft, PlanOptions, RedeployImage, ReplicaTarget, RollbackOptions,
     SavedPlan, Scope, Step, StepAction, StepKind, UpdateOrderOption, Values, Via, check, identity, plan,
@@ -233,11 +235,23 @@ impl PlanState {
         self.shown.plan.findings.iter().any(|finding| finding.is(Code::RolesUnknown))
     }
 
+    fn chosen_finding(&self) -> Option<&Finding> {
+        self.shown.plan.decisive_findings().nth(self.at.checked_sub(self.shown.plan.steps.len())?)
+    }
+
+    /// Returns the step under the cursor, else one that the finding there is about, else the first.
+    fn chosen_step(&self) -> Option<&Step> {
+        let steps = &self.shown.plan.steps;
+        let named = || {
+            let finding = self.chosen_finding()?;
+            steps.iter().find(|step| finding.services.contains(&step.name))
+        };
+        steps.get(self.at).or_else(named).or(steps.first())
+    }
+
     /// Returns the code of the error that the key for overrides allows next: the one under the cursor, else the first.
     pub(crate) fn next_guess(&self) -> Option<&str> {
-        let plan = &self.shown.plan;
-        let chosen = self.at.checked_sub(plan.steps.len()).and_then(|at| plan.findings.get(at));
-        let mut all = chosen.into_iter().chain(self.each().flat_map(|one| &one.shown.plan.findings));
+        let mut all = self.chosen_finding().into_iter().chain(self.each().flat_map(|one| &one.shown.plan.findings));
         all.find(|finding| finding.guess == Some(Guess::Blocks)).map(|finding| finding.code.as_str())
     }
 
@@ -261,7 +275,7 @@ impl PlanState {
 
     /// Returns the number of steps and findings.
     pub fn len(&self) -> usize {
-        self.shown.plan.steps.len() + self.shown.plan.findings.len()
+        self.shown.plan.steps.len() + self.shown.plan.decisive_findings().count()
     }
 
     /// Returns whether the plan has neither steps nor findings.
@@ -323,6 +337,7 @@ pub(crate) const ACTIONS: &[Action] = &[
     Action::Details,
     Action::Acknowledge,
     Action::AcceptUnverified,
+    Action::LeaveOut,
     Action::StepMode,
     Action::Reason,
     Action::Credentials,
@@ -379,11 +394,7 @@ impl Screen for PlanState {
         let fix =
             if self.fresh == Freshness::Incomplete { Err(Unavailable::Reading) } else { Ok(FixSource::Plan(plan)) };
         let selection = Selection { fix, ..selection };
-        let named = || {
-            let finding = plan.findings.get(self.at.checked_sub(plan.steps.len())?)?;
-            plan.steps.iter().find(|unit| finding.services.contains(&unit.name))
-        };
-        match plan.steps.get(self.at).or_else(named).or(plan.steps.first()) {
+        match self.chosen_step() {
             Some(Step { kind: StepKind::Node(step), .. }) => {
                 Selection { node: Some(step.node.clone()), missing: Unavailable::NoService, ..selection }
             }
@@ -462,6 +473,7 @@ impl Screen for PlanState {
                 effects.push(Effect::SavePlan { name, text: SavedPlan::new(goal, options, plan).write() });
             }
             Action::DetailsPane => return ActionOutcome::Then(Intent::Console(action)),
+            Action::LeaveOut => self.toggle_step(model),
             Action::MoveUnitDown => self.move_unit(1),
             Action::MoveUnitUp => self.move_unit(-1),
             Action::ToggleFold => {
@@ -485,6 +497,9 @@ impl Screen for PlanState {
             Action::ToggleFold if self.chosen_part()?.1.is_taken => "leave out",
             Action::ToggleFold => "restore",
             Action::MarkAll => "restore all",
+            Action::AcceptUnverified if self.unchecked == AcknowledgementState::Given => "verified only",
+            Action::LeaveOut if self.has_left_out(self.chosen_step()?) => "take it in",
+            Action::LeaveOut => return Some(format!("leave out {}", middle(&clean(&self.chosen_step()?.member), 16))),
             Action::WholeDeploy if self.options.rollback.whole_deploy => "failing only",
             Action::AllAtOnce if self.options.rollback.all_at_once => "own pace",
             Action::Via if self.is_delegated() => "direct",
@@ -592,6 +607,9 @@ fn acknowledge(model: &mut Model, plan: &mut PlanState) {
     let is_given = plan.warnings == AcknowledgementState::Given;
     let next = read_warnings(model, plan, body).1.filter(|_| !is_given);
     let Some(steps) = next else {
+        if is_given {
+            model.say(Severity::Warning, "you took the acknowledgement back", "the same key gives it again");
+        }
         let said = plan.warnings.turned();
         return plan.each_mut(|plan| plan.warnings = said);
     };
@@ -641,7 +659,7 @@ fn choose(model: &mut Model, plan: &mut PlanState, action: Action) {
 fn details(model: &Model, screen: &PlanState) -> Option<TextDialog> {
     let plan = &screen.shown.plan;
     let Some(step) = plan.steps.get(screen.at) else {
-        let finding = plan.findings.get(screen.at - plan.steps.len())?;
+        let finding = screen.chosen_finding()?;
         let lines = vec![clean(&finding.subject), clean(&finding.message), clean(&finding.hint)];
         return Some(TextDialog::new(format!("{} {}", finding.severity, clean(&finding.code)), lines));
     };
@@ -655,8 +673,12 @@ fn details(model: &Model, screen: &PlanState) -> Option<TextDialog> {
     lines.extend(step.parts().iter().map(|part| format!("part     {}: {}", clean(&part.name()), part.fate())));
     lines.extend(step.reasons.iter().map(|reason| format!("reason   {}", clean(reason))));
     lines.extend(effects(step, model.now));
-    for finding in plan.findings.iter().filter(|one| one.services.is_empty() || one.services.contains(&step.name)) {
+    let has_step = |name: &String| plan.steps.iter().any(|step| step.name == *name);
+    for finding in
+        plan.findings.iter().filter(|one| one.services.contains(&step.name) || !one.services.iter().any(has_step))
+    {
         lines.push(clean(&format!("{:<8} {}: {}", finding.severity.to_string(), finding.code, finding.message)));
+        lines.extend((!finding.hint.is_empty()).then(|| format!("         {}", clean(&finding.hint))));
     }
     lines.extend(view::pin_changes(plan));
     lines.push(format!("plan     {}", plan.id));

@@ -102,7 +102,7 @@ pub(crate) fn check_action(model: &Model, screen: &PlanState, action: Action) ->
             Err(Unavailable::AllVerified)
         }
         Action::NextTrouble | Action::PreviousTrouble
-            if screen.each().all(|one| one.shown.plan.findings.is_empty()) =>
+            if screen.each().all(|one| one.shown.plan.decisive_findings().next().is_none()) =>
         {
             Err(Unavailable::NothingWrong)
         }
@@ -116,6 +116,7 @@ pub(crate) fn check_action(model: &Model, screen: &PlanState, action: Action) ->
         Action::StartFirst | Action::StopFirst | Action::Credentials if plan.deploy.is_some() => {
             Err(Unavailable::Obstacle("a hotfix keeps the service's update order and login".to_owned()))
         }
+        Action::LeaveOut => screen.step_to_leave_out().map(drop),
         Action::Via => check_via(model, screen),
         Action::Newest if !matches!(screen.goal, Goal::Redeploy { .. }) => Err(Unavailable::NoRedeploy),
         Action::SavePlan if model.guard(screen.cluster).read_only().is_some() => Err(Unavailable::ReadOnly),

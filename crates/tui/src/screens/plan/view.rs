@@ -4,14 +4,15 @@
 //!  Roll back shop_web to web:1.6                                  about 16 s · up to date
 //!  2 tasks to start · 1 warning to acknowledge
 //!
-//!    1  rollback  web  1.7@4c1d → 1.6@1f2e
+//!    1  rollback  web  1.7 → 1.6
 //! ```
 
 mod headline;
 
 use crate::model::changes::name_cells;
 use crate::widgets::unit_details::{self, StepView, add_present_tasks, add_unit, remark_role};
-use pinnace_core::plan::{ImageStep, Plan, PlanKind, PlannedPart, Step, StepAction, Values};
+use pinnace_core::plan::{ImageStep, Plan, PlannedPart, Step, StepAction, Values};
+use pinnace_core::text::sentence::statement;
 use std::collections::BTreeSet;
 use std::ops::Range;
 
@@ -45,7 +46,7 @@ const FATE: usize = 17;
 
 /// The width of the column with the roles in a database, in cells.
 const ROLE: usize = 14;
-/// The most steps of a short plan, which says why each is rolled back, and what becomes of the tasks of a node.
+/// The most steps of a short plan, which says what becomes of the tasks of a node.
 const FEW: usize = 6;
 
 /// Draws a plan, or the plans of several groups below one another.
@@ -61,7 +62,7 @@ pub fn view(frame: &mut Frame<'_>, area: Rect, model: &Model, theme: &Theme, scr
         draw(frame, list, page, &plain_line(theme, room, 2, StyleRole::Key, &text));
     }
     if let Some(chosen) = items.get(chosen).filter(|chosen| !screen.is_empty() && chosen.start >= top) {
-        select(frame, list, chosen.start - top, 1, theme, true);
+        select(frame, list, chosen.start - top, (model, theme), true);
     }
 }
 
@@ -185,7 +186,7 @@ enum Order {
 fn severities(screen: &PlanState) -> impl Iterator<Item = Option<Severity>> {
     screen.each().flat_map(|plan| {
         let (rows, plan) = (plan.row_of(plan.shown.plan.steps.len()), &plan.shown.plan);
-        let findings = plan.findings.iter().map(|finding| Some(finding.severity));
+        let findings = plan.decisive_findings().map(|finding| Some(finding.severity));
         let none = plan.steps.is_empty() && plan.findings.is_empty();
         std::iter::repeat_n(None, rows).chain(findings).chain(none.then_some(None))
     })
@@ -239,7 +240,7 @@ impl<'a> PlanView<'a> {
         let mut items = vec![first..first; self.screen.rows().max(1)];
         let (of_steps, of_findings) = items.split_at_mut(self.screen.row_of(plan.steps.len()));
         let mut findings = |is_wanted: &dyn Fn(&Finding) -> bool, lines: &mut Vec<Line<'static>>| {
-            for (finding, item) in plan.findings.iter().zip(&mut *of_findings).filter(|(one, _)| is_wanted(one)) {
+            for (finding, item) in plan.decisive_findings().zip(&mut *of_findings).filter(|(one, _)| is_wanted(one)) {
                 let (from, finding) = (lines.len(), self.shortened(finding));
                 if is_tight && finding.severity == Severity::Info {
                     lines.extend(finding::beginning(&finding, 1, self.theme, self.room, ascii(self.model)));
@@ -268,7 +269,7 @@ impl<'a> PlanView<'a> {
             paragraph(lines);
         }
         for remark in self.screen.in_its_turn().remarks() {
-            lines.extend(wrapped_lines(self.theme, self.room, 4, remark_role(&remark), &remark.text));
+            lines.extend(wrapped_lines(self.theme, self.room, 4, remark_role(&remark), &statement(&remark.text)));
         }
         findings(&|finding| finding.severity == Severity::Info, lines);
         if lines.len() > first {
@@ -316,7 +317,8 @@ impl<'a> PlanView<'a> {
         };
         let name = step.short_name();
         let mut pen = self.pen();
-        let action = self.screen.shown.plan.action_label(step);
+        let action =
+            if self.screen.has_left_out(step) { "left out" } else { self.screen.shown.plan.action_label(step) };
         pen.gap(2).put(StyleRole::Dim, &format!("{:>2}", at + 1)).gap(2).column(role, action, self.actions);
         pen.column(StyleRole::Text, &middle(&name, self.names), self.names + 2);
 
@@ -325,7 +327,10 @@ impl<'a> PlanView<'a> {
         }
         let is_image = step.image().is_some();
         // The other parts of a rollback have rows of their own.
-        let images = |image: &ImageStep| Values { from: image_at(&image.from.image), to: image_at(&image.to.image) };
+        let images = |image: &ImageStep| {
+            let form = image.distinct_form();
+            Values { from: form(&image.from.image), to: form(&image.to.image) }
+        };
         let Values { from, to } = step.image().map_or_else(|| step.values(image_at), images);
         if step.action == StepAction::None {
             pen.put(StyleRole::Dim, &middle(&from, pen.room()));
@@ -333,6 +338,9 @@ impl<'a> PlanView<'a> {
         }
         if step.parts_alone().is_some() || (step.rewrite().is_some() && from == to) {
             pen.put(StyleRole::Dim, &middle(&format!("image {from} stays"), pen.room()));
+            return (pen.line(), None);
+        }
+        if step.parts().iter().any(PlannedPart::is_image) {
             return (pen.line(), None);
         }
         // Red and green are for images: `active` is not bad, and no replicas are not good.
@@ -344,12 +352,7 @@ impl<'a> PlanView<'a> {
             let arrow = format!(" {} ", symbols::arrow(ascii(self.model)));
             // The details have both in full: the new one is worth more than halves of two.
             let is_long = |from: &str, to: &str| width(from) + width(&arrow) + width(to) > pen.room();
-            let without = |text: &str| text.split('@').next().unwrap_or_default().to_owned();
-            let (from, to) = if is_long(&from, &to) && without(&from) != without(&to) {
-                (without(&from), without(&to))
-            } else {
-                (from, to)
-            };
+
             if is_long(&from, &to) && (self.is_short || width(&to) > pen.room() / 2) {
                 pen.put(StyleRole::Dim, arrow.trim_start());
                 let to = middle(&to, pen.room());
@@ -383,7 +386,7 @@ impl<'a> PlanView<'a> {
         }
     }
 
-    /// Adds what stands below a step: why it goes back, what becomes of the tasks of a node, and all its notes if it is unfolded.
+    /// Adds what stands below a step: what becomes of the tasks of a node, and its reasons and notes if it is unfolded.
     fn opened(&self, at: usize, step: &Step, lines: &mut Vec<Line<'static>>) {
         let is_unfolded = self.screen.unfolded.contains(&at);
         if self.is_short || is_unfolded {
@@ -403,8 +406,7 @@ impl<'a> PlanView<'a> {
                 }
             }
         }
-        let goes_back = self.screen.shown.plan.kind == PlanKind::Rollback;
-        if !step.reasons.is_empty() && (is_unfolded || (self.is_short && goes_back)) {
+        if is_unfolded && !step.reasons.is_empty() {
             self.text(StyleRole::Dim, &clean(&step.reasons.join(" · ")), lines);
         }
         // A blocked step has no effect.
@@ -482,26 +484,12 @@ fn is_about_all(finding: &Finding) -> bool {
     finding.leads() || (finding.severity == Severity::Error && finding.services.is_empty())
 }
 
-/// Adds the step or finding of a plan that is under the cursor.
+/// Adds the step that the cursor is about.
 pub(crate) fn add_selected(page: &mut DetailLines<'_>, model: &Model, screen: &PlanState) {
     let plan = &screen.shown.plan;
-    match (plan.steps.get(screen.at), plan.findings.get(screen.at.saturating_sub(plan.steps.len()))) {
-        (Some(step), _) => {
-            add_unit(page, model, plan, step, StepView::Planned);
-            add_present_tasks(page, model, screen.cluster, step);
-            unit_details::add_past(page, model, (screen.cluster, plan), step);
-        }
-        (None, Some(finding)) => {
-            page.title(&clean(&finding.code), &finding.severity.to_string());
-            for (label, text) in [("about", &finding.subject), ("finding", &finding.message), ("hint", &finding.hint)] {
-                if !text.is_empty() {
-                    page.fact(label, &[(StyleRole::Text, clean(text))]);
-                }
-            }
-            for (at, service) in finding.services.iter().enumerate() {
-                page.fact(if at == 0 { "services" } else { "" }, &[(StyleRole::Text, clean(service))]);
-            }
-        }
-        (None, None) => {}
+    if let Some(step) = screen.chosen_step() {
+        add_unit(page, model, plan, step, StepView::Planned);
+        add_present_tasks(page, model, screen.cluster, step);
+        unit_details::add_past(page, model, (screen.cluster, plan), step);
     }
 }

@@ -14,7 +14,7 @@ use pinnace_core::plan::Scope;
 use pinnace_core::swarm::id::ServiceId;
 use pinnace_core::swarm::world::World;
 use pinnace_core::swarm::{GroupKey, Task};
-use pinnace_core::text::sanitize::clean;
+use pinnace_core::text::sanitize::{clean, command_line};
 use ratatui::Frame;
 use ratatui::layout::Rect;
 
@@ -28,7 +28,7 @@ use crate::model::selection::Selection;
 use crate::model::service_settings::{self, network_queries};
 use crate::model::timeline::{self, HistoryScope, entries};
 use crate::model::unavailable::Unavailable;
-use crate::model::{Model, tasks};
+use crate::model::{Model, shell, tasks};
 use crate::motion::{ListState, to_next};
 use crate::msg::{Effect, Msg};
 use crate::prompts::TextDialog;
@@ -109,7 +109,7 @@ impl ServiceState {
 
     fn shell_command(&self, model: &Model) -> Option<String> {
         let one = &model.clusters[self.cluster];
-        crate::widgets::tasks::shell_command(one, self.chosen_task(&one.world)?)
+        shell::command(model, self.cluster, self.chosen_task(&one.world)?).map(|words| command_line(&words))
     }
 
     /// Returns the tasks in the order of the table.
@@ -126,6 +126,7 @@ pub(crate) const ACTIONS: &[Action] = &[
     Action::Details,
     Action::Why,
     Action::NodeActions,
+    Action::Shell,
     Action::Variables,
     Action::PickImage,
     Action::NextTrouble,
@@ -342,7 +343,7 @@ fn length(model: &Model, screen: &ServiceState) -> usize {
 fn details(model: &Model, screen: &ServiceState) -> Option<TextDialog> {
     let found = if screen.tab == ServiceTab::Tasks { screen.scroll.at } else { 0 };
     let task = screen.tasks(&model.clusters[screen.cluster].world).nth(found)?;
-    Some(task_dialog(&model.clusters[screen.cluster], task, &screen.name, model.offset))
+    Some(task_dialog(model, screen.cluster, task, &screen.name))
 }
 
 /// The most change records requested at once.

@@ -93,7 +93,7 @@ pub fn view(frame: &mut Frame<'_>, area: Rect, model: &Model, theme: &Theme, scr
     for (row, line) in lines.iter().enumerate() {
         draw(frame, inner, row, line);
         if top + row == screen.scroll.at {
-            select(frame, inner, row, 1, theme, true);
+            select(frame, inner, row, (model, theme), true);
         }
     }
 }

@@ -10,6 +10,7 @@
 
 use pinnace_core::image::registry::tags::{ImageRunState, TagCandidate};
 use pinnace_core::text::sanitize::clean;
+use pinnace_core::text::sentence::instruction;
 use pinnace_core::time;
 use ratatui::Frame;
 use ratatui::layout::Rect;
@@ -20,6 +21,7 @@ use crate::model::Model;
 use crate::model::clusters::ClusterState;
 use crate::widgets::line_builder::{LineBuilder, draw_lines, select};
 use crate::widgets::popup::boxed;
+use crate::widgets::popup::with_margins;
 use crate::widgets::tag_list::{Completion, CompletionState, KEYWORD, descriptions};
 use crate::wrap::{end, left_middle, middle, width, wrapped};
 
@@ -69,7 +71,7 @@ impl CompletionLines {
         for told in &trouble {
             let role = if told.hint.is_empty() { StyleRole::Dim } else { StyleRole::Warning };
             let text = wrapped(&told.why, room).into_iter().take(TROUBLE).map(|text| (role, text));
-            let hint = (!told.hint.is_empty()).then(|| (StyleRole::Hint, end(&format!("hint: {}", told.hint), room)));
+            let hint = (!told.hint.is_empty()).then(|| (StyleRole::Hint, end(&instruction(&told.hint), room)));
             lines.extend(text.chain(hint).map(|(role, text)| Line::styled(text, theme.style(role))));
         }
         if let (true, Some(pick)) = (trouble.is_empty(), list.found.get(list.index())) {
@@ -97,7 +99,7 @@ impl CompletionLines {
         let inner = boxed(frame, outer, model, theme, &self.title);
         draw_lines(frame, inner, 0, &self.lines);
         if let Some(at) = self.chosen {
-            select(frame, inner, at, 1, theme, true);
+            select(frame, with_margins(inner), at, (model, theme), true);
         }
     }
 }

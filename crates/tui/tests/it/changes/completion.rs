@@ -212,7 +212,8 @@ fn a_registry_that_refuses_says_why_and_the_manifest_is_still_there() {
     ] {
         refused(&mut state, REPOSITORY, why);
         let screen = lines_of(&state).join("\n");
-        assert!(screen.contains(told) && screen.contains("hint: "), "{told}\n{screen}");
+        let advice = screen.lines().skip_while(|line| !line.contains(told)).nth(1).unwrap_or_default();
+        assert!(advice.trim_start_matches([' ', '│']).starts_with(char::is_uppercase), "{told}\n{screen}");
         assert_eq!(picks(&state).len(), 3);
     }
     press(&mut state, "esc");
@@ -340,7 +341,7 @@ fn screens() {
     let mut state = full(80, 24);
     state.model.config.settings.ascii = true;
     let screen = lines_of(&state).join("\n");
-    assert!(screen.contains("+ ") && !screen.contains('┌'), "{screen}");
+    assert!(screen.contains("+ ") && !screen.contains('╭'), "{screen}");
 }
 
 #[test]

@@ -29,7 +29,7 @@ fn an_unfinished_change_is_named_with_the_whole_command_that_continues_it() {
     {
         name.clone_into(&mut state.model.clusters[ClusterId::FIRST].name);
         let command =
-            format!("the change of storefront is unfinished; continue with `pinnace resume {CHANGE}{option}`");
+            format!("the change of storefront is unfinished; continue with `pinnace resume storefront#1{option}`");
         assert_eq!(left.outcomes(&state), [command]);
     }
     state.model.clusters[ClusterId::FIRST].has_local_journal = true;

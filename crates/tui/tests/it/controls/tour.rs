@@ -20,7 +20,7 @@ fn the_tour_hides_nothing() {
     for (width, height) in [(80, 24), (120, 40)] {
         let state = touring(scenario::night, width, height, "right");
         let text = lines_of(&state).join("\n");
-        assert!(text.contains("2 crashes in 2 min") && text.contains("find it"), "{text}");
+        assert!(text.contains("2 crashes in 2 min") && text.contains("read the log"), "{text}");
         insta::assert_snapshot!(format!("tour_{width}x{height}"), picture(&state));
         let state = touring(scenario::done, width, height, "down");
         insta::assert_snapshot!(format!("tour_done_{width}x{height}"), picture(&state));
@@ -32,25 +32,19 @@ fn the_tour_follows_what_is_done() {
     let mut state = touring(scenario::night, 120, 40, "right");
     let next = |state: &State| state.model.tour.as_ref().unwrap().next();
     let key = |state: &State| instruction(state).unwrap().key.map(|(key, _)| key);
-    for (step, keys) in [
-        (TourStep::Find, "enter"),
-        (TourStep::Changed, "h"),
-        // The pins cannot be opened from the history.
-        (TourStep::Pin, "esc"),
-        (TourStep::Pin, "p"),
-    ] {
+    for (step, keys) in [(TourStep::Logs, "l"), (TourStep::Plan, "esc"), (TourStep::Plan, "R")] {
         assert_eq!((next(&state), key(&state).as_deref()), (Some(step), Some(keys)));
         press(&mut state, keys);
     }
-    assert_eq!(next(&state), Some(TourStep::Plan));
+    assert_eq!(next(&state), Some(TourStep::Apply));
     let state = touring(scenario::done, 120, 40, "down");
-    assert_eq!((next(&state), key(&state).as_deref()), (Some(TourStep::Undo), Some("h")));
+    assert_eq!((next(&state), key(&state).as_deref()), (None, Some("esc")));
 }
 
 #[test]
 fn one_key_puts_the_tour_away_and_takes_it_out_again() {
     let mut state = touring(scenario::night, 80, 24, "right");
-    let shown = |state: &State| lines_of(state).join("\n").contains("find it");
+    let shown = |state: &State| lines_of(state).join("\n").contains("read the log");
     for after in [false, true] {
         press(&mut state, "F");
         assert_eq!(shown(&state), after);

@@ -231,8 +231,8 @@ fn a_cluster_that_does_not_answer_keeps_its_rows_as_old() {
     let lines = lines_of(&state);
     let line = |text: &str| lines.iter().find(|line| line.contains(text)).unwrap();
     assert!(line("prod cluster").contains("no answer for 3m, so this is old · connection refused"), "{lines:#?}");
-    assert!(line("shop_web").contains("? ok"), "{lines:#?}");
-    assert!(line("cam_sync").contains("✖ failing") || line("cam_sync").contains("pending"), "{lines:#?}");
+    assert!(line("? shop_web").contains(" ok "), "{lines:#?}");
+    assert!(line("cam_sync").contains(" failing ") || line("cam_sync").contains("pending"), "{lines:#?}");
 }
 
 #[test]

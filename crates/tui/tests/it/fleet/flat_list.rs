@@ -220,7 +220,10 @@ fn a_cluster_that_does_not_answer_comes_first_and_its_rows_are_said_to_be_old() 
     let place =
         |text: &str| lines.iter().position(|line| line.contains(text)).unwrap_or_else(|| panic!("{text} {lines:#?}"));
     assert!(place("staging cluster  no answer for 3m · connection refused") < place("storefront n1"));
-    assert!(lines[place("mail")].contains("? failing") && lines[place("mail")].contains("staging (old)"), "{lines:#?}");
+    assert!(
+        lines[place("? mail")].contains(" failing ") && lines[place("mail")].contains("staging (old)"),
+        "{lines:#?}"
+    );
     assert!(place("queue") < place("mail"), "what is known now comes before what is old");
 }
 

@@ -229,7 +229,7 @@ fn one_tag_is_pinned_in_all_clusters() {
         send(&mut state, Msg::QueryAnswered { cluster: id(name), learned });
     }
     let text = lines_of(&state).join("\n");
-    assert_eq!(text.matches("update    web       1 → 2@").count(), CLUSTERS.len(), "{text}");
+    assert_eq!(text.matches("update    web       1 → 2").count(), CLUSTERS.len(), "{text}");
     assert!(CLUSTERS.iter().all(|name| text.contains(&format!("shop stack in {name} ·"))), "{text}");
 }
 

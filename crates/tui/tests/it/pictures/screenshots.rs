@@ -18,47 +18,39 @@ use crate::scenario;
 use crate::screen_states::{self, Condition};
 
 /// The size of the pictures that the documentation shows.
-const SHOWN: (u16, u16) = (120, 30);
+const SHOWN: (u16, u16) = (120, 22);
 
 /// Returns the steps of an incident, each made from the one before by the keys that `docs/incident.md` names.
 fn tour(size: (u16, u16)) -> Vec<(&'static str, State)> {
     let mut state = screen_states::start(Condition::Populated, false, size);
-    let mut steps = vec![("tour-1-fleet", state.clone())];
+
     state = screen_states::open(state, "n", Condition::Populated);
-    steps.push(("tour-2-cause", state.clone()));
+
     state = screen_states::open(state, "R", Condition::Populated);
-    steps.push(("tour-3-plan", state.clone()));
+    let mut steps = vec![("plan", state.clone())];
     state = scenario::applied(state);
     scenario::at_work(&mut state, 0);
-    steps.push(("tour-4-change", state.clone()));
+    steps.push(("change", state.clone()));
     scenario::finish(&mut state, 0);
     let wrong = "ghcr.io/pgedge/pgedge-postgres:my-custom-image";
     let new = pinned(PG, '1');
     let units = [("storefront-n1-host-2", "n1", wrong, new.as_str())];
     let seen = change("database/storefront", 3, ChangeState::Done, 0, &units);
     scenario::send(&mut state, Msg::Observed { cluster: ClusterId::FIRST, seen });
-    steps.push(("tour-5-done", state.clone()));
+
     // Trouble counts as over once it has been for a while.
     for _ in 0..12 {
         scenario::pass(&mut state, 1000);
     }
     press(&mut state, "v");
-    steps.push(("tour-6-timeline", state));
+    steps.push(("timeline", state));
     steps
 }
 
 /// Returns all pictures by their file names.
 fn pictures() -> BTreeMap<String, String> {
-    let mut states: Vec<(String, State)> = Vec::new();
-    for (width, height) in [(80, 24), (120, 40), (200, 60)] {
-        let state = screen_states::start(Condition::Populated, false, (width, height));
-        states.push((format!("fleet-{width}x{height}"), state));
-    }
-    for size @ (width, height) in [(80, 24), SHOWN, (200, 60)] {
-        let of_size = if size == SHOWN { String::new() } else { format!("-{width}x{height}") };
-        let drain = ("drain", scenario::told("drain", width, height).unwrap());
-        states.extend(tour(size).into_iter().chain([drain]).map(|(name, state)| (format!("{name}{of_size}"), state)));
-    }
+    let drain = ("drain", scenario::told("drain", SHOWN.0, SHOWN.1).unwrap());
+    let states = tour(SHOWN).into_iter().chain([drain]);
     let mut files = BTreeMap::new();
     for (name, state) in states {
         for (shade, theme) in [("dark", "night"), ("light", "day")] {
@@ -78,7 +70,7 @@ fn folder() -> PathBuf {
 #[test]
 fn screenshots_show_the_present_screens() {
     let made = pictures();
-    let is_picture = |name: &String| name != "README.md";
+    let is_picture = |name: &String| name != "README.md" && !name.starts_with("demo-");
     let files = std::fs::read_dir(folder()).unwrap().map(|file| file.unwrap().file_name().into_string().unwrap());
     let kept: BTreeMap<String, String> = files
         .filter(is_picture)

@@ -113,7 +113,7 @@ async fn the_console_asks_when_it_checks_and_again_after_another_rollback() {
     desk.wait("the stale plan", 60, |text| text.contains("is blocked now: its spec names the secret old")).await;
     desk.press("ctrl-r");
     desk.wait("the finding", 60, |text| {
-        text.contains("✖ its spec names the secret old") && text.contains("--secret-rm old")
+        text.contains("✖ Its spec names the secret old") && text.contains("--secret-rm") && text.contains("old db`")
     })
     .await;
 }

@@ -85,9 +85,11 @@ impl Planner<'_> {
                 .to_owned();
             let needless = match cause {
                 DeadEndCause::RolledBackBy(change) => {
+                    let change = self.world.history(self.group).name_of(&change);
                     Some(format!("the newest change, {change}, already rolled back and is in force"))
                 }
                 DeadEndCause::TakenBack(Some(change)) => {
+                    let change = self.world.history(self.group).name_of(&change);
                     Some(format!("the newest change, {change}, was already rolled back"))
                 }
                 DeadEndCause::TakenBack(None) => Some(format!("the newest deploy was already rolled back in {names}")),

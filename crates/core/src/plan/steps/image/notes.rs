@@ -133,7 +133,8 @@ impl Planner<'_> {
             return step.notes.push(note.to_owned());
         }
         let runs_again = service.mode.is_job() || one_shot::has_finished(service, self.world.tasks(&service.id));
-        if step.rewrite().is_some() && !runs_again {
+        let is_restart = self.kind == PlanKind::Redeploy && step.image().is_some_and(|image| image.from == image.to);
+        if (step.rewrite().is_some() || is_restart) && !runs_again {
             return step.notes.push("if it fails, pinnace restores its present spec".to_owned());
         }
         let from = service.image();

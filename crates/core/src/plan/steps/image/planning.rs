@@ -40,7 +40,7 @@ impl Planner<'_> {
         let mut touched = BTreeSet::new();
         for service in self.world.members(self.group) {
             let is_set = after.effective(self.group, service).is_some_and(|(key, _)| set.contains(key));
-            if !is_set && pins_alike(&before, &after, self.group, service) {
+            if self.leave_out(service) || (!is_set && pins_alike(&before, &after, self.group, service)) {
                 continue;
             }
             touched.insert(service.name.clone());
@@ -355,7 +355,9 @@ impl Planner<'_> {
         let services = self.in_scope(scope);
         let doc = Self::doc(self.pins_before.as_ref());
         for service in &services {
-            self.redeploy_service(service, by, &doc);
+            if !self.leave_out(service) {
+                self.redeploy_service(service, by, &doc);
+            }
         }
         self.pin_along(&doc);
         if services.is_empty() {
@@ -461,14 +463,16 @@ impl Planner<'_> {
             }
             // The digest that a pin resolved to is in the record of the change that set the pin.
             self.wants.extend(self.unread_steps(&service));
-            if let Some(drift) = drift::of(self.world, self.group, &in_force, &service) {
+            if let Some(drift) = drift::of(self.world, self.group, &in_force, &service)
+                && !self.leave_out(&service)
+            {
                 drifted.push((service, drift));
             }
         }
         if how == DriftResolution::Accept {
             self.accept_returned(scope);
         }
-        if drifted.is_empty() && self.accepts.is_empty() && self.wants.is_empty() {
+        if drifted.is_empty() && self.steps.is_empty() && self.accepts.is_empty() && self.wants.is_empty() {
             let message = "nothing to do: every pinned service has the image of its pin";
             return self.raise(Severity::Info, Code::NothingToDo, message, "edit the pins to change an image");
         }

@@ -74,6 +74,9 @@ impl Planner<'_> {
             None => self.default_targets(scope, &mut dead_ends),
         };
         for (service, way) in &ways {
+            if self.leave_out(service) {
+                continue;
+            }
             if to.is_none() && way.places.image != service.image() {
                 self.wants.extend(way.digest_queries(self.world, self.facts, self.group, service));
                 self.findings.extend(self.skipped_image(service, way));
@@ -185,7 +188,7 @@ impl Planner<'_> {
         let chosen = self.choose_parts(service, way);
         let places = chosen.as_ref().map_or(&way.places, |chosen| &chosen.places).clone();
         let past = evidence(self.world, self.group, service, &places.image);
-        let mut reasons = vec![way.describe(&past)];
+        let mut reasons = vec![way.describe(&past, self.world.history(self.group))];
         let Ok(image) = ImageRef::parse(&places.image) else {
             return self.push(service, &service.places, StepAction::Blocked, reasons);
         };

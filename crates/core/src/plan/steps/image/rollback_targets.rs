@@ -201,7 +201,7 @@ impl Planner<'_> {
             return;
         }
         let names: Vec<String> = others.iter().map(|(service, _)| member_of(service)).collect();
-        let likely = if deploy.is_some() { "" } else { "likely " };
+        let likely = if deploy.is_some() { "" } else { "it is likely that " };
         let changed = format!("{likely}the same deploy also changed {}", join_names(&names, NAMED));
         if self.options.rollback.whole_deploy {
             let message = format!("{changed}; what goes back only for that does not count as failed");

@@ -65,7 +65,7 @@ impl Planner<'_> {
             let placed = entry.record.as_ref()?.plan.image_update(&service.id)?;
             let stayed = placed.image.credentials == CredentialOrigin::Operator
                 && entry.step_state(placed.at) == StepState::Done;
-            stayed.then_some((entry.slot.change.to_string(), entry.slot.labels.at.or(entry.slot.created)?))
+            stayed.then_some((entry.slot.name(), entry.slot.labels.at.or(entry.slot.created)?))
         })
     }
 }

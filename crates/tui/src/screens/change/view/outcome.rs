@@ -12,6 +12,7 @@ use pinnace_core::swarm::id::{NodeId, ServiceId};
 use pinnace_core::swarm::{HealthState, Service, ServiceMode, Task, TaskState};
 use pinnace_core::text::name_list::join_names;
 use pinnace_core::text::sanitize::clean;
+use pinnace_core::text::sentence::instruction;
 use ratatui::text::Line;
 
 use crate::action::{Action, KeyContext};
@@ -156,7 +157,7 @@ impl<'a> ChangeView<'a> {
                 self.say(StyleRole::Text, &format!("Not permanent: {}{way}.", clean(message)), lines);
             }
         }
-        self.say(StyleRole::Hint, &format!("hint: {next}"), lines);
+        self.say(StyleRole::Hint, &instruction(&next), lines);
     }
 
     /// Says which images the services have again. The text of the outcome names those of the plan, which none of them has.
@@ -212,7 +213,7 @@ impl<'a> ChangeView<'a> {
             service.is_some_and(|service| service.image() == of.to.image)
         };
         let plan = self.seen.plan.filter(|plan| plan.active().filter_map(|(_, step)| step.service()).any(lasts));
-        let findings = plan.into_iter().flat_map(|plan| &plan.findings);
+        let findings = plan.into_iter().flat_map(Plan::decisive_findings);
         // Warnings are about the change itself, and were acknowledged.
         let is_meant = |finding: &&Finding| finding.is(Code::WillBeOverwritten) && finding.severity == Severity::Info;
         findings.filter(is_meant).map(|finding| finding.message.as_str()).collect()

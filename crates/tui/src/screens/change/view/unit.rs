@@ -11,6 +11,7 @@ use pinnace_core::swarm::NodeState;
 use pinnace_core::swarm::logs::LogOrigin;
 use pinnace_core::text::problem::Problem;
 use pinnace_core::text::sanitize::clean;
+use pinnace_core::text::sentence::instruction;
 use pinnace_core::time::age;
 use ratatui::text::Line;
 
@@ -95,7 +96,7 @@ impl ChangeView<'_> {
             && !matches!(self.seen.progress.asking, Some(Question::Failed { unit } | Question::Superseded { unit }) if unit == at)
         {
             self.below(StyleRole::Failing, &clean(why), lines);
-            self.below(StyleRole::Hint, &format!("hint: {}", clean(hint)), lines);
+            self.below(StyleRole::Hint, &instruction(&clean(hint)), lines);
         }
         if let Some(comparison) = comparison {
             let last = comparison.last_lines.iter().map(|line| (StyleRole::Dim, format!("new task: {line}")));

@@ -1,8 +1,12 @@
 //! The details of the selected row, in a pane beside the list: a service, a group, or a node.
 
+mod cause;
+pub(crate) mod recent;
 pub(crate) mod strip;
 
-use crate::widgets::line_builder::{ascii, draw, draw_lines, edge};
+use crate::screens::fleet::row_view::FleetColumns;
+use crate::widgets::line_builder::{draw, draw_lines};
+use crate::widgets::pane::padded;
 use crate::widgets::timeline_table::add_entries;
 use pinnace_core::history::timeline;
 use pinnace_core::image::{ImageRef, digest_of, image_at};
@@ -25,7 +29,7 @@ use crate::model::{Model, service_settings};
 use crate::screens::fleet::cluster_lists::rebuild;
 use crate::screens::fleet::rows::FleetRow;
 use crate::screens::fleet::{FleetState, FocusedPane, nodes, parts};
-use crate::widgets::detail_lines::{DetailLines, GAP, LABEL};
+use crate::widgets::detail_lines::{DetailLines, LABEL};
 use crate::widgets::tasks::{add_error, add_task, add_tasks};
 use crate::widgets::{node_summary, service_facts};
 use crate::wrap::width;
@@ -67,12 +71,11 @@ pub(crate) fn follow_cursor(model: &Model, fleet: &mut FleetState, knowledge: bo
 
 /// Draws the pane.
 pub(crate) fn view(frame: &mut Frame<'_>, area: Rect, model: &Model, fleet: &FleetState, theme: &Theme) {
-    if area.width <= GAP {
+    let inner = padded(area);
+    if inner.is_empty() {
         return;
     }
-    edge(frame, area, theme, ascii(model));
-    let inner = Rect { x: area.x + GAP, width: area.width - GAP, ..area };
-    let mut page = DetailLines::new(theme, usize::from(inner.width) - 1);
+    let mut page = DetailLines::new(theme, usize::from(inner.width));
     let rows = usize::from(inner.height);
     add_selected(&mut page, model, fleet, rows);
     let hidden = page.lines.len().saturating_sub(rows);
@@ -121,23 +124,32 @@ fn add_changes(
     (group, scope): (&GroupKey, &Scope),
     most: usize,
 ) {
-    let world = model.world();
+    // The pane below has them, or else the diagnosis names the one that matters.
+    if !parts(model, fleet).recent.is_empty() {
+        return;
+    }
     page.section("LAST CHANGES", "");
-    let entries = timeline(world, Some((group, scope)));
+    let entries = timeline(model.world(), Some((group, scope)));
+    add_missing_changes(page, model, fleet, entries.is_empty());
+    add_entries(page, model, &entries[..most.min(entries.len())]);
+}
+
+/// Says why changes are missing, if some may be.
+fn add_missing_changes(page: &mut DetailLines<'_>, model: &Model, fleet: &FleetState, has_none: bool) {
+    let world = model.world();
     let note = match (world.journal_fault(), world.knows_journal()) {
         (Some(_), _) => "not known: the journal cannot be read",
         (None, false) => "reading the journal …",
-        (None, true) if entries.is_empty() && !is_read(model, fleet) => "reading its history …",
+        (None, true) if has_none && !is_read(model, fleet) => "reading its history …",
         // What others deployed is worked out from the first lists.
-        (None, true) if entries.is_empty() && model.now.since(model.opened) < FIRST_LISTS => "reading the changes …",
+        (None, true) if has_none && model.now.since(model.opened) < FIRST_LISTS => "reading the changes …",
         (None, true) if !world.knows_events() => "reading what this machine saw earlier …",
-        (None, true) if entries.is_empty() => "none known",
+        (None, true) if has_none => "none known",
         _ => "",
     };
     if !note.is_empty() {
         page.text(0, &[(StyleRole::Dim, note.to_owned())], 2);
     }
-    add_entries(page, model, &entries[..most.min(entries.len())]);
 }
 
 /// Returns whether the task history of the selected service was read, which shows deploys by other clients.
@@ -247,9 +259,10 @@ pub(crate) fn add_service(
     rows: usize,
 ) {
     let Some(service) = model.world().services.get(id) else { return };
-    let note = if group.name == service.name { "" } else { &clean(&group.name) };
+    let note = if service.name.starts_with(&group.name) { "" } else { &clean(&group.name) };
     page.title(&clean(&service.name), note);
-    let facts = service_facts::facts(model.cluster(), service, group, model);
+    cause::add(page, model, fleet, service);
+    let facts = service_facts::beside_diagnosis(model.cluster(), service, group, model);
     let has = |label| facts.iter().any(|line| line.label == label);
     let is_plain_exit = model
         .world()
@@ -259,30 +272,46 @@ pub(crate) fn add_service(
     for line in &facts {
         match line.label {
             // The suspects and the crashes say as much.
-            "before" | "rollout" if has("cause") && has("crashes") => {}
+            "before" | "rollout" if has("crashes") => {}
             "error" if is_plain_exit && has("crashes") => {}
-            "image" => add_image(page, service.image()),
-            // The screen of the service has the other suspects.
-            "group" | "or" => {}
+            // An image that starts and crashes was found, so its address is of no help.
+            "image" if has("crashes") && !parts(model, fleet).recent.is_empty() => {}
+            "image" => add_image(page, model, fleet, service.image()),
+            // The row has the state, but not how many tasks are new.
+            "state" if model.world().health(&service.id).is_some_and(|health| health.fresh >= health.running) => {}
+            "group" | "crashes" => {}
             label => page.fact(label, &line.parts),
         }
     }
-    add_tasks(page, model, (model.world(), service), (rows / 4).max(4));
+    add_tasks(page, model, (model.world(), service), (rows.saturating_sub(page.lines.len()) / 2).max(4));
+    // The screen of the service has these sections too, so one that would be cut is left out.
+    let mut fitting = page.lines.len();
     add_changes(page, model, fleet, (group, &Scope::Service(service.name.clone())), if rows < 45 { 2 } else { 5 });
+    if page.lines.len() <= rows {
+        fitting = page.lines.len();
+    }
     add_spec(page, model, service);
+    if page.lines.len() > rows {
+        page.lines.truncate(fitting);
+    }
 }
 
-/// Adds the image: its name and tag, or only the tag if that is all that fits, then its digest and its repository.
-fn add_image(page: &mut DetailLines<'_>, text: &str) {
+/// Adds what the row does not show of the image: its name and tag, its digest and its repository.
+fn add_image(page: &mut DetailLines<'_>, model: &Model, fleet: &FleetState, text: &str) {
+    let columns = FleetColumns::of(model, fleet, usize::from(parts(model, fleet).list.width));
     let Ok(image) = ImageRef::parse(text) else { return page.fact("image", &[(StyleRole::Text, clean(text))]) };
     let name = image.short(true);
     let name = if width(&name) + LABEL <= page.room { name } else { image.short(false) };
-    page.fact("image", &[(StyleRole::Text, clean(&name))]);
-    if let Some(digest) = digest_of(text) {
+    if !fleet.row().and_then(FleetRow::service).is_some_and(|row| columns.shows_image(row)) {
+        page.fact("image", &[(StyleRole::Text, clean(&name))]);
+    }
+    if !columns.has_digests
+        && let Some(digest) = digest_of(text)
+    {
         page.fact("digest", &[(StyleRole::Dim, digest.short().to_owned())]);
     }
     if !name.starts_with(image.repository()) {
-        page.fact("from", &[(StyleRole::Dim, clean(image.repository()))]);
+        page.fact("repository", &[(StyleRole::Dim, clean(image.repository()))]);
     }
 }
 

@@ -33,13 +33,14 @@ pub fn strip(frame: &mut Frame<'_>, area: Rect, model: &Model, fleet: &FleetStat
         return;
     }
     let room = usize::from(area.width);
-    // The first line stays blank: space separates the panes.
-    let most = usize::from(area.height) - 1;
+    // Without an edge, a blank line separates the panes.
+    let first = usize::from(!model.size.has_edges());
+    let most = usize::from(area.height) - first;
     let lines = match fleet.pane {
         FocusedPane::Nodes => nodes(model, fleet).get(fleet.node).map(|node| of_node(node, model, theme, room)),
         _ => fleet.row().map(|row| of_row(row, model, theme, room, most)),
     };
-    draw_lines(frame, area, 1, lines.unwrap_or_default().iter().take(most));
+    draw_lines(frame, area, first, lines.unwrap_or_default().iter().take(most));
 }
 
 fn of_row(row: &FleetRow, model: &Model, theme: &Theme, room: usize, most: usize) -> Vec<Line<'static>> {

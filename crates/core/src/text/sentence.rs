@@ -1,0 +1,52 @@
+//! Messages and hints are clauses, so that they can follow `warning CODE:` or `hint:`. Where they stand alone, they become sentences.
+
+/// The words with which a statement begins unless it begins with a name, whose case must stay.
+const OPENERS: [&str; 24] = [
+    "a", "after", "all", "an", "another", "by", "each", "every", "if", "it", "its", "no", "not", "nothing", "one",
+    "only", "that", "the", "these", "they", "this", "what", "you", "your",
+];
+
+/// The words with which one begins if it leaves its subject out.
+const VERBS: [&str; 8] = ["accepts ", "goes ", "has ", "is ", "rolls ", "runs ", "starts ", "stops "];
+
+pub fn statement(clause: &str) -> String {
+    if VERBS.iter().any(|verb| clause.starts_with(verb)) {
+        return statement(&format!("it {clause}"));
+    }
+    sentence(clause, |word| OPENERS.contains(&word))
+}
+
+/// Makes the sentence of a hint, which begins with a verb unless it begins with a command or a key.
+pub fn instruction(clause: &str) -> String {
+    sentence(clause, |word| {
+        word.bytes().all(|byte| byte.is_ascii_lowercase()) && !["pinnace", "docker", "etcd"].contains(&word)
+    })
+}
+
+fn sentence(clause: &str, is_plain_word: fn(&str) -> bool) -> String {
+    let first = clause.split([' ', ',']).next().unwrap_or_default();
+    let text = if is_plain_word(first) { capitalised(clause) } else { clause.to_owned() };
+    if text.is_empty() || text.ends_with(['.', '?', '!', '…']) { text } else { text + "." }
+}
+
+pub(crate) fn capitalised(text: &str) -> String {
+    let mut letters = text.chars();
+    letters.next().into_iter().flat_map(char::to_uppercase).chain(letters).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn names_keys_and_commands_keep_their_case() {
+        assert_eq!(statement("the tag moved"), "The tag moved.");
+        assert_eq!(statement("worker falls to 1"), "worker falls to 1.");
+        assert_eq!(statement("a: it is down."), "a: it is down.");
+        assert_eq!(instruction("press x"), "Press x.");
+        assert_eq!(instruction("`h` opens it"), "`h` opens it.");
+        assert_eq!(instruction("pinnace tries again"), "pinnace tries again.");
+        assert_eq!(instruction(""), "");
+        assert_eq!(statement("goes back"), "It goes back.");
+    }
+}

@@ -1,0 +1,56 @@
+//! The diagnosis at the top of a service's details: what happens, why, and what to press.
+
+use pinnace_core::diagnosis::cause::diagnose;
+use pinnace_core::swarm::Service;
+use pinnace_core::text::name_list::join_names;
+use pinnace_core::text::sanitize::clean;
+use pinnace_core::text::sentence::{instruction, statement};
+use pinnace_core::wire::v1::SuspectKind;
+
+use crate::action::KeyContext;
+use crate::config::StyleRole;
+use crate::model::Model;
+use crate::screens::fleet::FleetState;
+use crate::screens::{Screen as _, remedy};
+use crate::widgets::detail_lines::DetailLines;
+
+pub(super) fn add(page: &mut DetailLines<'_>, model: &Model, fleet: &FleetState, service: &Service) {
+    let (world, before) = (model.world(), page.lines.len());
+    if let Some(crashes) = world.health(&service.id).and_then(|health| health.crashes.as_ref()) {
+        page.paragraph(StyleRole::Text, statement(&clean(&crashes.describe_all())));
+    }
+    let found = diagnose(world, &model.cluster().facts, service).unwrap_or_default();
+    if let Some(words) = found.last_words.filter(|words| !super::recent::has_words(model, fleet, words)) {
+        page.paragraph(StyleRole::Failing, words);
+    }
+    if let Some(why) = found.no_last_words {
+        page.paragraph(StyleRole::Dim, statement(&format!("its log {why}")));
+    }
+    if !found.victims.is_empty() {
+        page.paragraph(StyleRole::Waiting, format!("It likely makes {} fail.", join_names(&found.victims, 8)));
+    }
+    if let Some((first, others)) = found.suspects.split_first()
+        && (found.is_wrong || first.kind != SuspectKind::Unknown)
+    {
+        page.section(if first.is_likely() { "LIKELY CAUSE" } else { "CAUSE" }, "");
+        // The screen of the service has the other guesses.
+        for suspect in [first].into_iter().chain(others.iter().filter(|other| other.is_certain)) {
+            page.paragraph(StyleRole::Text, format!("{} {}", statement(&suspect.text), suspect.reason));
+        }
+    }
+    if let Some(next) = &found.next {
+        let action = remedy::action(model, fleet, &fleet.selection(model), next);
+        match action.and_then(|action| model.config.keymap.keys_for(KeyContext::Fleet, action)) {
+            Some(key) => page.text(
+                0,
+                &[(StyleRole::Key, format!("{key}  ")), (StyleRole::Hint, instruction(&next.text))],
+                usize::MAX,
+            ),
+            None if next.command.is_empty() => page.paragraph(StyleRole::Hint, instruction(&next.text)),
+            None => page.paragraph(StyleRole::Hint, next.to_string()),
+        }
+    }
+    if page.lines.len() > before {
+        page.push(page.pen());
+    }
+}

@@ -1,0 +1,45 @@
+//! The key that leaves a service out of a plan.
+
+use pinnace_core::plan::{Step, StepAction};
+
+use crate::model::Model;
+use crate::model::unavailable::Unavailable;
+use crate::screens::plan::PlanState;
+
+impl PlanState {
+    pub(super) fn has_left_out(&self, step: &Step) -> bool {
+        step.action == StepAction::None && self.options.left_out.contains(&step.name)
+    }
+
+    /// Returns the step that the key leaves out, or takes in again.
+    pub(super) fn step_to_leave_out(&self) -> Result<&Step, Unavailable> {
+        let plan = &self.shown.plan;
+        let step = plan.steps.get(self.at).ok_or(Unavailable::NoService)?;
+        let mut planned =
+            self.each().flat_map(|one| &one.shown.plan.steps).filter(|step| step.action != StepAction::None);
+        let why = if self.has_left_out(step) {
+            return Ok(step);
+        } else if step.action == StepAction::None {
+            "this step changes nothing"
+        } else if planned.nth(1).is_none() {
+            "it is the only step"
+        } else if !self.goal.can_leave_out(plan.kind, step) {
+            "this plan cannot be made without it"
+        } else {
+            return Ok(step);
+        };
+        Err(Unavailable::Obstacle(why.to_owned()))
+    }
+
+    /// Plans again, and keeps the cursor on the service.
+    pub(super) fn toggle_step(&mut self, model: &Model) {
+        let Ok(name) = self.step_to_leave_out().map(|step| step.name.clone()) else { return };
+        if !self.options.left_out.remove(&name) {
+            self.options.left_out.insert(name.clone());
+        }
+        self.choose(&model.clusters[self.cluster], model.now);
+        if let Some(at) = self.shown.plan.steps.iter().position(|step| step.name == name) {
+            (self.at, self.part) = (at, None);
+        }
+    }
+}

@@ -1,0 +1,38 @@
+//! The key that takes the next step of a diagnosis.
+
+use pinnace_core::diagnosis::cause::diagnose;
+use pinnace_core::wire::v1::{NextStep, Remedy};
+
+use crate::action::Action;
+use crate::model::selection::Selection;
+use crate::model::{Model, root_cause};
+use crate::screens::{Screen, commands};
+
+/// Returns the action that takes this step from the selected row, if one does now.
+pub(crate) fn action(model: &Model, screen: &dyn Screen, selection: &Selection<'_>, next: &NextStep) -> Option<Action> {
+    let own = &selection.service.as_ref()?.name;
+    let offers_root = || root_cause::offer(model, selection).is_some();
+    let action = match next.remedy.as_ref()? {
+        Remedy::Start(name, _) if name == own => Action::ScaleUp,
+        Remedy::RollBack(name) | Remedy::Start(name, _) if (name == own) != offers_root() => Action::Rollback,
+        Remedy::ReadLog(name) if name == own => Action::Logs,
+        Remedy::ChooseRevision(_) => Action::Candidates,
+        Remedy::RaiseLimit(_) if model.guard(selection.cluster).read_only().is_none() => Action::Variables,
+        Remedy::SeePlacement(_) if commands::is_misplaced(model, selection) => Action::Why,
+        Remedy::Redeploy(_) => Action::Redeploy,
+        Remedy::Pause(host) | Remedy::Activate(host)
+            if commands::selected_node(model, selection).ok()?.hostname == *host =>
+        {
+            Action::NodeActions
+        }
+        _ => return None,
+    };
+    screen.resolve(model, selection, action).is_ok().then_some(action)
+}
+
+/// Returns it for the diagnosis of the selected service.
+pub(crate) fn of_selection(model: &Model, screen: &dyn Screen, selection: &Selection<'_>) -> Option<Action> {
+    let one = &model.clusters[selection.cluster];
+    let service = one.world.services.get(selection.service_id().ok()?)?;
+    action(model, screen, selection, &diagnose(&one.world, &one.facts, service)?.next?)
+}

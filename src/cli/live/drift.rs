@@ -1,0 +1,31 @@
+//! The services that have drifted from their pins, for the verbs.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use crate::cli::Failure;
+use crate::cli::connect::session::Session;
+use pinnace_core::history::drift;
+use pinnace_core::image::registry::Facts;
+use pinnace_core::swarm::GroupKey;
+use pinnace_core::swarm::id::ServiceId;
+use pinnace_core::swarm::world::World;
+
+/// Returns the pinned image of each such service, in one group or in all.
+pub async fn read(
+    session: &Session,
+    world: &mut World,
+    only: Option<&GroupKey>,
+) -> Result<BTreeMap<ServiceId, String>, Failure> {
+    let mut asked = BTreeSet::new();
+    loop {
+        let (mut drifted, mut wants) = (BTreeMap::new(), BTreeSet::new());
+        for (group, _) in world.groups().filter(|(group, _)| only.is_none_or(|only| only == *group)) {
+            drifted.extend(drift::in_group(world, group, &mut wants));
+        }
+        wants.retain(|want| asked.insert(want.clone()));
+        if wants.is_empty() {
+            return Ok(drifted);
+        }
+        session.cluster.learn(&wants, world, &mut Facts::default()).await?;
+    }
+}

@@ -1,0 +1,88 @@
+//! A shell in a task: the program that has the terminal while the console stands aside. The console goes on watching meanwhile.
+
+use std::io::{self, Write as _};
+use std::process::{Child, Command};
+use std::sync::{Condvar, Mutex, MutexGuard, PoisonError};
+
+use pinnace_core::text::sanitize::command_line;
+use rustix::event::{PollFd, PollFlags, Timespec, poll};
+use rustix::stdio::stdin;
+use rustix::termios::{OptionalActions, Termios, tcgetattr, tcsetattr};
+
+/// True while a shell has the terminal.
+static LENT: Mutex<bool> = Mutex::new(false);
+static RETURNED: Condvar = Condvar::new();
+
+fn lent() -> MutexGuard<'static, bool> {
+    LENT.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+pub(super) fn is_open() -> bool {
+    *lent()
+}
+
+/// Reads from the terminal, unless its input belongs to a shell; then it waits for the shell's end, and returns `None`.
+pub(super) fn unless_open<T>(read: impl FnOnce() -> T) -> Option<T> {
+    let is_lent = lent();
+    if !*is_lent {
+        return Some(read());
+    }
+    drop(RETURNED.wait_while(is_lent, |is_lent| *is_lent));
+    None
+}
+
+pub(super) struct TaskShell {
+    /// `None` once it has failed, while the operator reads why.
+    program: Option<Child>,
+    modes: Option<Termios>,
+}
+
+impl TaskShell {
+    /// Starts a command on a terminal that the console has left.
+    pub(super) fn start(words: &[String]) -> Self {
+        *lent() = true;
+        let _ = writeln!(io::stdout(), "$ {}", command_line(words));
+        let name = words.first().map_or("", String::as_str);
+        let modes = tcgetattr(stdin()).ok();
+        let program = Command::new(name).args(words.iter().skip(1)).spawn();
+        Self {
+            modes,
+            program: program
+                .inspect_err(|error| ask_for_enter(&format!("A shell needs the `{name}` program: {error}.")))
+                .ok(),
+        }
+    }
+
+    /// Returns whether the console may come back. It never waits.
+    pub(super) fn is_over(&mut self) -> io::Result<bool> {
+        let Some(program) = &mut self.program else {
+            return Ok(poll(&mut [PollFd::new(&stdin(), PollFlags::IN)], Some(&Timespec::default())) == Ok(1));
+        };
+        let Some(status) = program.try_wait()? else { return Ok(false) };
+        self.program = None;
+        if !status.success() {
+            ask_for_enter(&format!(
+                "It ended with {status}. If the node was not reached, set `node_host` in config.toml."
+            ));
+        }
+        Ok(status.success())
+    }
+}
+
+fn ask_for_enter(why: &str) {
+    let _ = writeln!(io::stdout(), "\n{why}\nPress enter to return to pinnace.");
+}
+
+impl Drop for TaskShell {
+    fn drop(&mut self) {
+        if let Some(program) = &mut self.program {
+            let _ = program.kill().and_then(|()| program.wait());
+        }
+        // A program that was killed has left the terminal raw, and what was typed for it must not become the console's keys.
+        if let Some(modes) = &self.modes {
+            let _ = tcsetattr(stdin(), OptionalActions::Flush, modes);
+        }
+        *lent() = false;
+        RETURNED.notify_all();
+    }
+}
