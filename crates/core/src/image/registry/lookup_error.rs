@@ -162,11 +162,13 @@ impl LookupError {
             Self::NoCredentials => format!("{host} requires a login, and pinnace has none"),
             Self::Credentials { cause, .. } => format!("{host} requires a login; {cause}"),
             Self::RateLimited => format!("{host} accepts no more requests for now"),
-            Self::Unreachable(cause) => match cause.strip_prefix(&Self::refused_by(host)) {
-                // The cause may name this host, or another one, such as that of the tokens.
-                None if cause.split_whitespace().any(|word| word.trim_end_matches(':') == host) => cause.clone(),
-                rest => format!("{host} cannot be reached: {}", rest.unwrap_or(cause)),
-            },
+            Self::Unreachable(cause) => {
+                match [Self::refused_by(host), format!("{host}: ")].iter().find_map(|it| cause.strip_prefix(it)) {
+                    // The cause may name this host, or another one, such as that of the tokens.
+                    None if cause.split_whitespace().any(|word| word.trim_end_matches(':') == host) => cause.clone(),
+                    rest => format!("{host} cannot be reached: {}", rest.unwrap_or(cause)),
+                }
+            }
             Self::Status { code, reason } => with_reason(&format!("{host} {}", words(*code).0), *code, reason),
             Self::WebPage(kind) => format!("{host} {}", web_page(kind)),
             Self::Filtered | Self::OldFormat(_) | Self::Other(_) => format!("{host}: {}", self.text()),
