@@ -120,6 +120,10 @@ impl Patterns {
         (!parts.is_empty()).then(|| format!("{} {}", level.to_uppercase(), parts.join(": ")).trim().to_owned())
     }
 
+    fn is_trace(&self, line: &str) -> bool {
+        self.trace.is_match(line) && !["ERROR", "FATAL"].iter().any(|level| line.trim_start().starts_with(level))
+    }
+
     fn gravity(&self, line: &str) -> u8 {
         if self.chatter.is_match(line) || self.farewell.is_match(line) {
             0
@@ -154,7 +158,9 @@ pub fn is_error(line: &str) -> bool {
     let line = &line[..line.floor_char_boundary(4 * LENGTH)];
     let unwrapped = patterns.unwrapped(line);
     let line = unwrapped.as_deref().unwrap_or(line);
-    !patterns.chatter.is_match(line) && (patterns.fatal.is_match(line) || patterns.error.is_match(line))
+    !patterns.is_trace(line)
+        && !patterns.chatter.is_match(line)
+        && (patterns.fatal.is_match(line) || patterns.error.is_match(line))
 }
 
 fn masked(mask: &mut Mask<'_>, line: &str) -> String {
@@ -179,9 +185,7 @@ impl LastWords {
         let patterns = PATTERNS.as_ref()?;
         let mut said: Vec<String> = Vec::new();
         for line in lines {
-            if patterns.trace.is_match(line)
-                && !["ERROR", "FATAL"].iter().any(|level| line.trim_start().starts_with(level))
-            {
+            if patterns.is_trace(line) {
                 continue;
             }
             let line =
@@ -247,6 +251,40 @@ fn unresolved<'a>(error: &'a str, variables: &'a [String], command: &'a [String]
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn only_errors_count_as_errors() {
+        for (line, wanted) in [
+            ("FATAL giving up", true),
+            (r#"{"level":50,"msg":"no luck"}"#, true),
+            (r#"{"level":"info","msg":"0 failed"}"#, false),
+            ("    at Socket.onError (client.js:88)", false),
+            ("listening on :80", false),
+        ] {
+            assert_eq!(is_error(line), wanted, "{line}");
+        }
+    }
+
+    #[test]
+    fn each_line_of_the_last_output_is_masked() {
+        use crate::swarm::logs::{LogOrigin, LoggedTask, StyledText};
+        let task = LoggedTask {
+            id: String::new(),
+            service: String::new(),
+            member: String::new(),
+            slot: None,
+            node: String::new(),
+        };
+        let line = LogEntry {
+            at: None,
+            task: task.into(),
+            origin: LogOrigin::Out,
+            text: StyledText::read("using hunter22 at pg://u:from-a-file@db/x"),
+        };
+        let texts: Vec<_> =
+            last_output(&[&line; 20], &["PW=hunter22".to_owned()], &[]).into_iter().map(|line| line.text).collect();
+        assert_eq!(texts, ["using $PW at pg://u:***@db/x"; OUTPUT]);
+    }
 
     fn last_words(log: &str, variables: &[&str]) -> LastWords {
         let variables: Vec<String> = variables.iter().map(ToString::to_string).collect();
