@@ -121,7 +121,7 @@ fn one_change_at_a_time_and_a_signal_leaves_it_resumable() {
     let first = lab.program(1).start(&args);
     crate::lab::wait_for("the first unit's post", 20, || (group.specs() != specs).then_some(()));
     let second = lab.program(2).run(&args);
-    assert!(second.out.contains("is not finished"), "{} {}", second.out, second.err);
+    assert!(second.has("is not finished"), "{} {}", second.out, second.err);
     assert!(matches!(second.code, Some(1 | 3)), "{:?}", second.code);
     rustix::process::kill_process(rustix::process::Pid::from_raw(first.pid()).unwrap(), rustix::process::Signal::TERM)
         .unwrap();

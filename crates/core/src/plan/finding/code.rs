@@ -403,12 +403,12 @@ codes! {
         "observed on Docker Engine 28.5.2: a task that was replaced before it started looks like one that ran and was stopped";
     OnlyInJournal = "only-in-journal", "warning":
         "A way back leads to an image of which only the journal says that the service had it. Whoever may create configs in the swarm can write that.";
-        "only the journal says that r.io/web:1.6 was here: change 0199aa02 by root";
+        "only the journal says that r.io/web:1.6 was here: change shop#3 by root";
         "Make sure of the image and of who wrote the entry: `i` shows the image, `h` the change.";
         "pinnace's journal: the engine keeps few old tasks, and this machine's log only what was done or seen from here";
     OtherRepository = "other-repository", "warning":
         "A way back leads to another repository than the one the service runs from.";
-        "goes back to another repository: ghcr.io/acme/web instead of ghcr.io/acme/web-next (known from change 0199aa02 by root)";
+        "goes back to another repository: ghcr.io/acme/web instead of ghcr.io/acme/web-next (known from change shop#3 by root)";
         "Make sure that this repository is meant: `i` shows the image.";
         "pinnace's rollbacks: another repository may be anybody's";
     RolesUnknown = "roles-unknown", "warning in a stack; info for a pgEdge database":
@@ -633,12 +633,12 @@ codes! {
         "pinnace's journal";
     ChangeUnfinished = "change-unfinished", "error":
         "An earlier change of this group is unfinished.";
-        "change 01JD7… by root is not finished (running)";
+        "change shop#3 by root is not finished (running)";
         "Watch it, or finish it first: `pinnace resume CHANGE`.";
         "pinnace's journal";
     ConcurrentChange = "concurrent-change", "warning":
         "An unfinished change of another group touches the same tasks: one of the two drains their node, the other updates or scales their service.";
-        "change 01JD7… of stack/shop by root is not finished (running), and touches the same tasks";
+        "change shop#3 by root is not finished (running), and touches the same tasks";
         "Wait for its end, or finish it first: `pinnace resume CHANGE`. A change that begins after the plan was made stops yours, which then asks.";
         "observed on Docker Engine 28.5.2: whatever replaces a task uses the service's present spec";
 }
