@@ -378,6 +378,7 @@ impl Screen for ChangeScreenState {
             Action::Stop if matches!(stage(), Some(ChangeStage::Running { stop: StopRequest::AfterUnit, .. })) => {
                 "detach now"
             }
+            Action::Stop if shown(model, self).is_some_and(|seen| !seen.has_brake()) => "twice: detach",
             Action::ContinuePastFailure if is_held() => "release the rest",
             Action::Rollback
                 if is_held() && shown(model, self).is_some_and(|seen| seen.progress.carries_beside_hold()) =>
