@@ -6,7 +6,7 @@ use pinnace_core::diagnosis::cause::{causes, is_suspect_node};
 use pinnace_core::image::ImageRef;
 use pinnace_core::swarm::id::ServiceId;
 use pinnace_core::swarm::world::World;
-use pinnace_core::swarm::{Health, Node, NodeState, Role, TaskState};
+use pinnace_core::swarm::{HealthState, Node, NodeState, Role, TaskState};
 use pinnace_core::time::Time;
 
 use crate::named_enum::named;
@@ -65,13 +65,19 @@ impl ServiceLoss {
     /// Returns the largest loss among the services that fail because of this one.
     pub(super) fn caused_by(world: &World, service: &ServiceId) -> Self {
         let victims = causes(world).roots.get(service).into_iter().flat_map(|root| &root.victims);
-        victims.filter_map(|id| world.health(id)).map(Self::of).min().unwrap_or(Self::None)
+        victims.map(|id| Self::of(world, id)).min().unwrap_or(Self::None)
     }
 
     /// Returns the loss of a service. The number of tasks that run between two crashes decides nothing: it changes all the time.
-    pub(super) fn of(health: &Health) -> Self {
+    pub(super) fn of(world: &World, service: &ServiceId) -> Self {
+        let Some(health) = world.health(service) else { return Self::None };
         let crashing = health.crashes.as_ref().map_or(0, |crashes| crashes.places);
-        let runs = if health.state.is_loop() { crashing < health.desired } else { health.running > 0 };
+        let runs = match health.state {
+            state if state.is_loop() => crashing < health.desired,
+            // A new task failed, so those that run may be between two crashes.
+            HealthState::Paused if !world.knows_history(service) => health.running > health.fresh,
+            _ => health.running > 0,
+        };
         match health.state.is_trouble() {
             false => Self::None,
             true if runs => Self::Part,

@@ -508,7 +508,7 @@ mod tests {
     use pinnace_core::sample;
     use pinnace_core::sample::NOW;
     use pinnace_core::swarm::world::Observation;
-    use pinnace_core::swarm::{DATABASE, STACK, Service, ServiceMode, Task, TaskState};
+    use pinnace_core::swarm::{DATABASE, STACK, Service, ServiceMode, Task, TaskState, UpdateState, UpdateStatus};
 
     use super::*;
     use crate::screens::fleet::rows::list_rows::ListRows;
@@ -616,6 +616,20 @@ mod tests {
             });
             assert_eq!(groups, ["v b", "v c", "v a", "v d"], "{running} run");
         }
+    }
+
+    #[test]
+    fn a_paused_rollout_is_not_taken_to_serve_before_its_crashes_are_read() {
+        let mut world = world(&[("b_down", BAD)]);
+        let update =
+            UpdateStatus { state: UpdateState::Paused, message: String::new(), started: None, completed: None };
+        let mut paused = Service { update: Some(update), ..sample::service("a_paused", "reg/app:1.7") };
+        paused.labels.insert(STACK.into(), "a".into());
+        let tasks = vec![sample::task("t", &paused, "mgr-1", TaskState::Running, 900)];
+        world.apply(Observation::SomeServices(vec![paused.clone()]), NOW);
+        assert_eq!(words(&rows(&world, &Folds::default(), "", 30))[0], "v a");
+        world.apply(Observation::Tasks { service: paused.id, tasks }, NOW);
+        assert_eq!(words(&rows(&world, &Folds::default(), "", 30))[0], "v b", "it does serve");
     }
 
     #[test]

@@ -141,7 +141,8 @@ impl<'a> GroupMembers<'a> {
         let class = if view.world.history(key).unfinished().is_some() { class.min(Urgency::Unfinished) } else { class };
         let class = if self.missing.is_empty() { class } else { Urgency::Trouble };
         let caused = self.services.iter().map(|member| member.caused).min().unwrap_or(ServiceLoss::None);
-        let loss = self.healths().map(ServiceLoss::of).fold(caused, Ord::min);
+        let loss =
+            self.services.iter().map(|member| ServiceLoss::of(view.world, &member.service.id)).fold(caused, Ord::min);
         let victims_of =
             |member: &GroupMember<'_>| causes(view.world).roots.get(&member.service.id).map(|root| &root.victims);
         let mut victims = self.services.iter().filter_map(victims_of).flatten();

@@ -39,7 +39,7 @@ pub(crate) fn row(view: &FleetRowsInput<'_>, group: &GroupKey, pins: Option<&Pin
     row.changed = changed(view, group, service);
     if let Some(health) = view.world.health(&service.id) {
         let Health { state, running, desired, since, since_is_least, .. } = *health;
-        let (loss, wrong) = (ServiceLoss::of(health), Symptom::of(view.world, service, health));
+        let (loss, wrong) = (ServiceLoss::of(view.world, &service.id), Symptom::of(view.world, service, health));
         row = ServiceRow { state, loss, running, desired, since, since_is_least, wrong, ..row };
     }
     add_diagnosis(view, service, &mut row);
