@@ -197,7 +197,7 @@ async fn what_cannot_be_told_ends_with_its_reason() {
     let (bad, mine) = (bad.to_string_lossy().into_owned(), mine.to_string_lossy().into_owned());
     for (args, code, err) in [
         (vec![reference("x-ext:none")], 1, "r.example:5000 has no `none` of `x-ext`"),
-        (vec!["nowhere.example/x:1".to_owned()], 1, "the name nowhere.example d"),
+        (vec!["nowhere.example/x:1".to_owned()], 1, "nowhere.example cannot be reached"),
         (vec!["r.example:5000/X".to_owned()], 2, "see character 16: a repository name is lower case"),
         (vec![good.clone(), "--platform".into(), "linux/s390x".into()], 1, "is not built for linux/s390x"),
         (vec![good.clone(), "--platform".into(), "arm64".into()], 2, "`arm64` is not a platform"),

@@ -341,6 +341,10 @@ async fn a_plan_for_a_cluster_that_does_not_answer_says_so_first() {
     swarm.deploy("shop_a", "app:nosuch");
     let mut desk = Desk::open(&swarm.at("node-1"), (80, 24));
     desk.wait("the failure", 60, |text| text.contains("No such image")).await;
+    desk.press("/");
+    desk.type_in("shop_a");
+    desk.press("enter");
+    desk.press("G");
     swarm.fault(Fault::QuorumLost);
     desk.wait("the end of the answers", 90, |text| text.contains("data is")).await;
     desk.press("R");
