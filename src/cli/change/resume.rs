@@ -59,7 +59,7 @@ pub async fn run(
         return Ok(Exit::Done);
     }
     if slot.is_foreign() {
-        return Err(StartRefusal::Newer { change: slot.change }.into());
+        return Err(StartRefusal::Newer { change: slot.name() }.into());
     }
     session.cluster.learn(&[FactQuery::Record(slot.change.clone())].into(), &mut world, &mut Facts::default()).await?;
     let record =
@@ -71,7 +71,7 @@ pub async fn run(
         if !json {
             list_steps(&session, &entry, &record);
         }
-        return Err(StartRefusal::Newer { change: slot.change }.into());
+        return Err(StartRefusal::Newer { change: slot.name() }.into());
     }
     // `--json` has the plan as `apply` printed it, whatever format its policy needs.
     record.plan.use_oldest_format();

@@ -125,14 +125,14 @@ pub enum StartRefusal {
     #[error("{by} took the change over before its first step")]
     Lost { by: String },
     /// The group's newest change was made by a newer version of pinnace.
-    #[error("a newer pinnace made change {change} of the group")]
-    Newer { change: ChangeId },
+    #[error("a newer pinnace made change {change}")]
+    Newer { change: String },
     /// An entry of the journal that is no change has the number that the change needs.
     #[error("not started: config {config} has the next number of the group, and is no change that can be read")]
     NumberBlocked { config: String },
     /// The record of an unfinished change is that of another change.
     #[error("change {change} cannot be resumed: its record is that of another change")]
-    Misplaced { change: ChangeId },
+    Misplaced { change: String },
     /// The claim may or may not have succeeded.
     #[error("not started: {why}; the claim may still appear in the history; no service was changed")]
     Unknown { why: String },

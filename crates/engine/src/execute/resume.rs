@@ -92,9 +92,9 @@ pub(super) async fn begin(
     if slot.labels.state.is_terminal() {
         return Err(StartRefusal::Stale { moved: format!("the change has ended: {}", slot.labels.state.label()) });
     }
-    let Some(earlier) = slot.resumable_policy(&record) else { return Err(StartRefusal::Newer { change: slot.change }) };
+    let Some(earlier) = slot.resumable_policy(&record) else { return Err(StartRefusal::Newer { change: slot.name() }) };
     if !slot.is_described_by(&record) {
-        return Err(StartRefusal::Misplaced { change: slot.change });
+        return Err(StartRefusal::Misplaced { change: slot.name() });
     }
     // The policy is that of the way forward: a long time to settle must not hold up a rollback.
     let mut policy = earlier;
@@ -185,12 +185,13 @@ pub(super) async fn make_way(
 
 /// Ends a held change before another one begins: its canary is taken back, and its other steps stay as they are.
 async fn end_hold(cluster: &Cluster, hold: &EndedHold, options: &ExecuteOptions) -> Result<(), StartRefusal> {
-    let stale = |what: &str| StartRefusal::Stale { moved: format!("the held change {} {what}", hold.change) };
     let slots = cluster.journal.slots().await.map_err(StartRefusal::Fault)?;
     let Some(slot) = slots.into_iter().find(|slot| slot.change == hold.change && !slot.labels.state.is_terminal())
     else {
         return Ok(());
     };
+    let name = slot.name();
+    let stale = |what: &str| StartRefusal::Stale { moved: format!("the held change {name} {what}") };
     let unit = slot.held_unit().ok_or_else(|| stale("goes on"))?;
     let record = cluster
         .journal

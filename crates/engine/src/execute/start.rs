@@ -197,7 +197,7 @@ async fn newest_is_parent(cluster: &Cluster, plan: &Plan) -> Result<(), StartRef
         return same_pins(cluster, slots, plan).await;
     }
     if newest.is_foreign() {
-        return Err(StartRefusal::Newer { change: newest.change });
+        return Err(StartRefusal::Newer { change: newest.name() });
     }
     let is_silent = newest.is_unbegun()
         && cluster.journal.liveness(&mut newest).await.map_err(StartRefusal::Fault)? == Liveness::Unresponsive;

@@ -38,7 +38,7 @@ pub(super) async fn fence<K: SpecEditor>(
             return Err(LeaseLost::Stuck(format!("{} {why}; the change stays unfinished", turn.step.name)));
         }
         if !run.is_acknowledged && drops_last_copy(run, turn).await {
-            let (name, change) = (&turn.step.name, &run.record.change);
+            let (name, change) = (&turn.step.name, run.record.plan.change_name());
             return Err(LeaseLost::Stuck(format!(
                 "ruling out the update of {name} would drop the engine's last copy of the revision that worked: \
                  `pinnace resume {change} --continue` restores it, and `--ack` gives it up"
