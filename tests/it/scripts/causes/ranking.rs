@@ -82,3 +82,44 @@ async fn a_later_change_of_a_used_service_is_not_blamed_for_what_may_never_have_
     let kinds = [0, 1, 2].map(|nth| &found["suspects"][nth]["kind"]);
     assert_eq!(kinds, ["unknown", "service", "deploy"], "{found:#}");
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_mended_root_stays_the_cause_and_is_blamed_no_further() {
+    for (victim, is_scaled) in [(API, true), (API, false), (WORKER, true), (WORKER, false)] {
+        let mut incident = vague_worker().await;
+        if is_scaled {
+            incident.scale(REDIS, 0);
+        } else {
+            incident.deploy(REDIS, DEAF);
+        }
+        pass(120).await;
+        if is_scaled {
+            incident.scale(REDIS, 1);
+        } else {
+            incident.deploy(REDIS, GOOD);
+        }
+        pass(20).await;
+        let operator = incident.swarm.at("node-1");
+        let found = diagnosis(&operator, victim).await;
+        assert_eq!(found["suspects"][0]["text"], "shop_redis, before its last start", "{found:#}");
+        assert_eq!(found["next"]["command"], "", "{found:#}");
+        operator.run(&["why", REDIS]).await.exit(0);
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_new_service_is_blamed_only_if_it_never_worked() {
+    for (seconds, is_blamed) in [(0, true), (18, false)] {
+        let mut incident = Incident::of(SHOP);
+        let (_, image) = incident.swarm.image("app:1.0.0");
+        let task =
+            json!({ "ContainerSpec": { "Image": image }, "Placement": { "Constraints": ["node.hostname==node-3"] } });
+        let spec = json!({ "Name": "new", "TaskTemplate": task });
+        incident.swarm.sim.with(|world| world.create_service(&spec, None)).unwrap();
+        pass(seconds).await;
+        incident.set_node_3("crashing");
+        pass(20).await;
+        let found = diagnosis(&incident.swarm.at("node-1"), "new").await;
+        assert_eq!(found.to_string().contains("its own spec or image"), is_blamed, "{found:#}");
+    }
+}

@@ -10,7 +10,8 @@ use super::trouble::{AT_ONCE, Deploy, RECENT, SLACK, Trouble, VERY_RECENT};
 use crate::swarm::host_names::HostName;
 use crate::swarm::postmortem::Topic;
 use crate::swarm::world::{RootRemedy, ServiceEventKind, World};
-use crate::swarm::{GroupKey, HealthState, REPLICAS, STACK, Service, ServiceMode, TaskState, has_started};
+use crate::swarm::{GroupKey, HealthState, REPLICAS, STACK, Service, ServiceMode, Task, TaskState, has_started};
+use crate::time::Time;
 
 /// The most services that are looked at for one diagnosis.
 const VISITS: usize = 32;
@@ -38,10 +39,18 @@ impl<'a> Chain<'a> {
             // Of equal suspects, what is down comes first; then a change, and the nearest in time.
             used.sort_by_key(|one| Reverse((one.event.is_outage(), one.remedy.is_some(), one.at)));
             for mut one in used {
-                let Some(weight) = weigh(trouble, &one, names_one) else { continue };
                 let came_later = !one.event.is_outage() && one.at.is_some_and(|at| !trouble.is_after(at));
-                // A later start is more likely the end of the outage.
-                let weight = if came_later && matches!(one.event, Event::Restarted) { Weight::Remote } else { weight };
+                let is_meant = one.link == if names_one { Link::LastWords } else { Link::Spec };
+                let weight = match weigh(trouble, &one, names_one) {
+                    _ if came_later && is_meant && has_returned(trouble, &one) => {
+                        one.event = Event::Returned;
+                        Weight::Plausible
+                    }
+                    // A later start is more likely the end of the outage.
+                    Some(_) if came_later && matches!(one.event, Event::Restarted) => Weight::Remote,
+                    Some(weight) => weight,
+                    None => continue,
+                };
                 // So little does not make it a root, and a healthy service that is none has no rollback.
                 if came_later || (weight <= Weight::Faint && !one.event.is_outage()) {
                     one.remedy = None;
@@ -132,6 +141,24 @@ pub(super) fn blames_deploy(suspects: &[Suspect<'_>]) -> bool {
         matches!(one.cause, Cause::Deploy(..))
             && one.weight >= if at == 0 { Weight::Faint } else { Weight::BeganWithIt }
     })
+}
+
+/// Returns whether a service failed until the one that it uses got new tasks, and has had no failed start since they run.
+fn has_returned(trouble: &Trouble<'_>, used: &UsedService<'_>) -> bool {
+    let (Some(service), Some(at), Some(failed)) = (used.service, used.at, trouble.failures.first()) else {
+        return false;
+    };
+    let delay = trouble.service.restart_delay;
+    let failed_until_then = failed.since.is_some_and(|end| at.since(end) <= AT_ONCE + delay);
+    // A task is created before its restart delay.
+    let started =
+        Time(failed.created.unwrap_or_default().0.saturating_add(delay.as_millis().try_into().unwrap_or(i64::MAX)));
+    let was_not_up = |task: &Task| match task.since {
+        Some(up) if task.state == TaskState::Running => started.since(up) <= SLACK,
+        _ => started.since(at) <= AT_ONCE,
+    };
+    let mut tasks = trouble.world.tasks(&service.id).iter().filter(|task| task.desired <= TaskState::Running);
+    failed_until_then && trouble.health.gave_up.is_none() && tasks.any(was_not_up)
 }
 
 fn is_down(trouble: &Trouble<'_>) -> bool {

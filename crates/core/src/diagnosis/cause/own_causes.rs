@@ -8,6 +8,9 @@ use crate::swarm::postmortem::Topic;
 use crate::swarm::{HealthState, Task, TaskState};
 use crate::time::Time;
 
+/// The time that a task may need to start and fail.
+const START: Duration = Duration::from_secs(10);
+
 pub(super) fn find<'a>(trouble: &Trouble<'a>) -> Vec<Suspect<'a>> {
     let Trouble { world, service, health, .. } = *trouble;
     let mut found = Vec::new();
@@ -80,8 +83,11 @@ fn deploy<'a>(trouble: &Trouble<'a>, lacks_memory: bool) -> Option<Suspect<'a>> 
         return Some(Suspect { weight: Weight::LastDeploy, cause: Cause::EarlierRevision(trouble.deploy.clone()?) });
     }
     let Some(deploy) = trouble.deploy.clone().filter(|deploy| trouble.is_after(deploy.at)) else {
+        if !trouble.survivors().is_empty() {
+            return None;
+        }
         let is_known =
-            !trouble.failures.is_empty() && record(trouble, trouble.service.created?) == DeployRecord::FailedAtOnce;
+            failed_from_the_start(trouble) && record(trouble, trouble.service.created?) == DeployRecord::FailedAtOnce;
         let weight = if is_known { Weight::LastDeploy } else { Weight::Remote };
         let is_possible = is_known || (!trouble.failures.is_empty() && trouble.may_never_have_worked());
         return is_possible.then_some(Suspect { weight, cause: Cause::FirstDeploy { is_known } });
@@ -111,9 +117,20 @@ fn deploy<'a>(trouble: &Trouble<'a>, lacks_memory: bool) -> Option<Suspect<'a>> 
     Some(Suspect { weight, cause: Cause::Deploy(deploy, record) })
 }
 
+/// Returns whether the first task that failed did so at its start, or no later than its successors do.
+fn failed_from_the_start(trouble: &Trouble<'_>) -> bool {
+    let Some(first) = trouble.failures.last() else { return false };
+    let is_alike =
+        |next: &&Task| next.id != first.id && next.series() == first.series() && first.lifetime() <= next.lifetime();
+    never_came_up(first) || first.lifetime() < START || trouble.failures.iter().any(is_alike)
+}
+
+fn never_came_up(task: &Task) -> bool {
+    task.state == TaskState::Rejected || task.message == "starting"
+}
+
 fn record(trouble: &Trouble<'_>, deployed: Time) -> DeployRecord {
     let (service, quiet) = (trouble.service, trouble.began.since(deployed));
-    let never_came_up = |task: &&Task| task.state == TaskState::Rejected || task.message == "starting";
     let is_of_deploy = |task: &&Task| task.created.is_some_and(|created| created.since(deployed) < AT_ONCE);
     if quiet < AT_ONCE
         || trouble.is_taken_back

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::chain::{Chain, blames_deploy, named_by};
-use super::suspect::{Cause, Link, Suspect, UsedService, Weight};
+use super::suspect::{Cause, Event, Link, Suspect, UsedService, Weight};
 use super::trouble::Trouble;
 use crate::swarm::Service;
 use crate::swarm::id::{NodeId, ServiceId};
@@ -63,7 +63,7 @@ pub(super) fn rank<'a>(trouble: &Trouble<'a>) -> Vec<Suspect<'a>> {
 
 fn root_among<'a>(suspects: &[Suspect<'a>]) -> Option<(&'a Service, Option<RootRemedy>)> {
     let Suspect { cause: Cause::Service(used), weight } = suspects.first()? else { return None };
-    (*weight > Weight::Faint).then_some((used.service?, used.remedy))
+    (*weight > Weight::Faint && !matches!(used.event, Event::Returned)).then_some((used.service?, used.remedy))
 }
 
 /// Returns the service that is likely why one is in trouble, if pinnace has a way back for it.

@@ -103,6 +103,8 @@ pub(super) enum Link {
 pub(super) enum Event<'a> {
     Changed(Deploy<'a>),
     Restarted,
+    /// It started anew during the trouble, which that may have ended.
+    Returned,
     Fails,
     ScaledToZero,
     Removed,

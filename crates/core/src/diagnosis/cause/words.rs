@@ -116,9 +116,11 @@ impl Trouble<'_> {
         match *cause {
             Cause::Deploy(ref deploy, record) => self.own_deploy(deploy, record),
             Cause::FirstDeploy { is_known } => {
-                Worded::new(SuspectKind::Deploy, name, "its own spec or image", mend_root(name, None)).because(
-                    if is_known { "It began to fail as soon as it was created." } else { "It may never have worked." },
-                )
+                let reason = match self.service.created {
+                    Some(created) if is_known => format!("It was created {}.", self.before_the_trouble(created)),
+                    _ => "It may never have worked.".to_owned(),
+                };
+                Worded::new(SuspectKind::Deploy, name, "its own spec or image", mend_root(name, None)).because(reason)
             }
             Cause::EarlierRevision(ref deploy) => {
                 Worded::new(SuspectKind::Deploy, name, "its earlier revision", mend_root(name, None))
@@ -247,6 +249,7 @@ impl Trouble<'_> {
         let text = match &used.event {
             Event::Changed(deploy) => format!("{name} changed{}", deploy.describe(" its")),
             Event::Restarted => format!("{name} restarted"),
+            Event::Returned => format!("{name}, before its last start"),
             Event::Fails => format!("{name} is down"),
             Event::ScaledToZero => format!("{name} was scaled to 0"),
             Event::Removed => format!("{name} was removed"),
@@ -254,6 +257,7 @@ impl Trouble<'_> {
             Event::Nothing => format!("{name}, although it looks healthy"),
         };
         let next = match (&used.event, used.remedy) {
+            (Event::Returned, _) => advice("wait and see whether the new tasks last"),
             (Event::Removed, _) => advice(format!("deploy {name} again")),
             (Event::Absent, _) => {
                 advice("if that service was removed, deploy it again; otherwise correct the name or the networks")
@@ -270,7 +274,8 @@ impl Trouble<'_> {
             Link::Spec => format!("The spec of {own} names it."),
             Link::LastWords => "The last words point to it.".to_owned(),
         };
-        let when = used.at.map(|at| format!("That was {}. ", self.before_the_trouble(at))).unwrap_or_default();
+        let at = used.at.filter(|_| !matches!(used.event, Event::Returned));
+        let when = at.map(|at| format!("That was {}. ", self.before_the_trouble(at))).unwrap_or_default();
         Worded::new(SuspectKind::Service, name, text, next).because(when + &link)
     }
 
