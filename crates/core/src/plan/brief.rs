@@ -55,6 +55,15 @@ impl Plan {
 
     /// Says what the plan does: `Roll back shop_web to web:1.6`.
     pub fn title(&self) -> String {
+        self.title_with(true)
+    }
+
+    /// Returns the title without what the services get, which their rows say too.
+    pub fn short_title(&self) -> String {
+        self.title_with(false)
+    }
+
+    fn title_with(&self, names_target: bool) -> String {
         let group = clean(&self.group.name);
         if self.has_unknown_step() {
             return format!("A change of {group}, made by a newer pinnace");
@@ -83,7 +92,8 @@ impl Plan {
             [step] => clean(&step.name),
             many => format!("{} {} of {group}", many.len(), plural(many.len(), "service")),
         };
-        let to = shared_target(&steps).map(|target| format!(" to {target}")).unwrap_or_default();
+        let to =
+            shared_target(&steps).filter(|_| names_target).map(|target| format!(" to {target}")).unwrap_or_default();
         match self.kind {
             PlanKind::Redeploy => format!("Redeploy {subject}"),
             PlanKind::Scale => format!("Scale {subject}{to}"),

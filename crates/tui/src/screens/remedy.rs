@@ -1,15 +1,18 @@
 //! The key that takes the next step of a diagnosis.
 
 use pinnace_core::diagnosis::cause::diagnose;
+use pinnace_core::text::sentence::instruction;
 use pinnace_core::wire::v1::{NextStep, Remedy};
 
 use crate::action::Action;
+use crate::config::StyleRole;
 use crate::model::selection::Selection;
 use crate::model::{Model, root_cause};
 use crate::screens::{Screen, commands};
+use crate::widgets::detail_lines::StyledText;
 
 /// Returns the action that takes this step from the selected row, if one does now.
-pub(crate) fn action(model: &Model, screen: &dyn Screen, selection: &Selection<'_>, next: &NextStep) -> Option<Action> {
+fn action(model: &Model, screen: &dyn Screen, selection: &Selection<'_>, next: &NextStep) -> Option<Action> {
     let own = &selection.service.as_ref()?.name;
     let offers_root = || root_cause::offer(model, selection).is_some();
     let action = match next.remedy.as_ref()? {
@@ -35,4 +38,14 @@ pub(crate) fn of_selection(model: &Model, screen: &dyn Screen, selection: &Selec
     let one = &model.clusters[selection.cluster];
     let service = one.world.services.get(selection.service_id().ok()?)?;
     action(model, screen, selection, &diagnose(&one.world, &one.facts, service)?.next?)
+}
+
+/// Describes a step with its key, or with its command if the screen has no key for it.
+pub(crate) fn describe(model: &Model, screen: &dyn Screen, next: &NextStep) -> StyledText {
+    let action = action(model, screen, &screen.selection(model), next);
+    match action.and_then(|action| model.config.keymap.keys_for(screen.context(), action)) {
+        Some(key) => vec![(StyleRole::Key, format!("{key}  ")), (StyleRole::Hint, instruction(&next.text))],
+        None if next.command.is_empty() => vec![(StyleRole::Hint, instruction(&next.text))],
+        None => vec![(StyleRole::Hint, next.to_string())],
+    }
 }

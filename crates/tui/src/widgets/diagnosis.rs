@@ -2,13 +2,18 @@
 
 use pinnace_core::diagnosis::cause::diagnose;
 use pinnace_core::swarm::Service;
-use pinnace_core::wire::v1::SuspectKind;
+use pinnace_core::wire::v1::{NextStep, SuspectKind};
 
 use crate::config::StyleRole;
 use crate::model::clusters::ClusterState;
-use crate::widgets::detail_lines::SummaryLine;
+use crate::widgets::detail_lines::{StyledText, SummaryLine};
 
-pub(crate) fn lines(cluster: &ClusterState, service: &Service) -> Vec<SummaryLine> {
+/// `describe` words the next step, whose key only the screen knows.
+pub(crate) fn lines(
+    cluster: &ClusterState,
+    service: &Service,
+    describe: impl FnOnce(&NextStep) -> StyledText,
+) -> Vec<SummaryLine> {
     let Some(mut found) = diagnose(&cluster.world, &cluster.facts, service) else { return Vec::new() };
     // The engine's reason stands beside these lines, and a key leads to the table of nodes.
     if found.suspects.first().is_some_and(|first| {
@@ -16,7 +21,13 @@ pub(crate) fn lines(cluster: &ClusterState, service: &Service) -> Vec<SummaryLin
     }) {
         (found.suspects, found.next) = (Vec::new(), None);
     }
-    found.lines().into_iter().map(|(label, text)| SummaryLine { label, parts: vec![(role(label), text)] }).collect()
+    let next = found.next.take().map(|next| SummaryLine { label: "next", parts: describe(&next) });
+    found
+        .lines()
+        .into_iter()
+        .map(|(label, text)| SummaryLine { label, parts: vec![(role(label), text)] })
+        .chain(next)
+        .collect()
 }
 
 pub(crate) fn role(label: &str) -> StyleRole {

@@ -17,11 +17,14 @@ pub(crate) fn lines(finding: &Finding, theme: &Theme, room: usize, ascii: bool) 
     let role = if finding.severity == Severity::Info { StyleRole::Text } else { role };
     let mut parts = vec![(role, statement(finding))];
     let hint = sentence::instruction(&clean(finding.console_hint.as_ref().unwrap_or(&finding.hint)));
-    for word in hint.split_whitespace() {
-        parts.push(match word.as_bytes() {
-            [b'`', key, b'`'] if key.is_ascii_alphabetic() => (StyleRole::Key, format!(" {}", char::from(*key))),
-            _ => (StyleRole::Hint, format!(" {word}")),
-        });
+    for word in without_commands(&hint).split_whitespace() {
+        match word.as_bytes() {
+            [b'`', key, b'`', ..] if key.is_ascii_alphabetic() || *key == b'!' => {
+                parts.push((StyleRole::Key, format!(" {}", char::from(*key))));
+                parts.extend((word.len() > 3).then(|| (StyleRole::Hint, word[3..].to_owned())));
+            }
+            _ => parts.push((StyleRole::Hint, format!(" {word}"))),
+        }
     }
     let mut lines = Vec::new();
     for pieces in wrapped_parts(&parts, room.saturating_sub(4)) {
@@ -52,4 +55,17 @@ pub(crate) fn beginning(finding: &Finding, most: usize, theme: &Theme, room: usi
 fn statement(finding: &Finding) -> String {
     let (subject, message) = (clean(&finding.subject), clean(&finding.message));
     sentence::statement(&if message.contains(&subject) { message } else { format!("{subject}: {message}") })
+}
+
+/// Leaves out the command or flag that follows a key in brackets, for the readers of verbs.
+fn without_commands(hint: &str) -> String {
+    let mut pieces = hint.split("` (`");
+    let mut text = pieces.next().unwrap_or_default().to_owned();
+    for piece in pieces {
+        match piece.split_once("`)") {
+            Some((_, rest)) if piece.starts_with("--") || piece.starts_with("pinnace ") => text.extend(["`", rest]),
+            _ => text.extend(["` (`", piece]),
+        }
+    }
+    text
 }

@@ -13,15 +13,9 @@ use crate::model::clusters::ClusterState;
 use crate::model::{Model, ago_in_words};
 use crate::widgets::detail_lines::{StyledText, SummaryLine};
 use crate::widgets::line_builder::ascii;
-use crate::widgets::{diagnosis, symbols};
+use crate::widgets::symbols;
 
 /// Lists the facts about a service, the most important first.
-pub(crate) fn facts(cluster: &ClusterState, service: &Service, group: &GroupKey, model: &Model) -> Vec<SummaryLine> {
-    let mut lines = beside_diagnosis(cluster, service, group, model);
-    lines.splice(1..1, diagnosis::lines(cluster, service));
-    lines
-}
-
 pub(crate) fn beside_diagnosis(
     cluster: &ClusterState,
     service: &Service,

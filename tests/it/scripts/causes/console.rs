@@ -114,3 +114,21 @@ async fn nothing_advises_moving_tasks_onto_a_suspect_node() {
     desk.wait("a suspect node, and no advice", 90, |text| text.contains("tasks fail") && !text.contains("unevenly"))
         .await;
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_crash_loop_shows_its_key_everywhere_and_never_looks_pending() {
+    let mut incident = Incident::of(SHOP);
+    incident.deploy(WORKER, CRASHING);
+    pass(20).await;
+    let mut desk = Desk::open(&incident.swarm.at("node-1"), (100, 36));
+    desk.wait("the cause", 10, |text| text.contains("its own deploy")).await;
+    for _ in 0..300 {
+        desk.pass(100, |_| ()).await;
+        assert!(!desk.text().contains("why pending"), "{}", desk.text());
+    }
+    for keys in ["", "enter"] {
+        desk.press(keys);
+        let text = desk.text();
+        assert!(text.contains("R  Roll it back.") && !text.contains("pinnace rollback"), "{text}");
+    }
+}

@@ -73,7 +73,7 @@ async fn one_key_asks_once() {
     let mut desk = Desk::open(&operator, (80, 24));
     let made = || operator.writes().iter().filter(|call| !call.path.contains("/configs")).count();
     desk.wait("the roles", 30, |text| {
-        text.contains("replica, streaming unknown · log") && text.contains("r ask Patroni")
+        text.contains("replica, not known to stream · log") && text.contains("r ask Patroni")
     })
     .await;
     assert_eq!(made(), 0);

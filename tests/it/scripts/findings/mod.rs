@@ -214,6 +214,9 @@ async fn holds(case: &'static Case) {
     assert!(!text("message").is_empty() && !text("subject").is_empty(), "{found}");
     // The console leaves out that the keys of a plan are meant in the console.
     let hint = text("hint").replace("`Y` in the console", "`Y`").replace("opens it in the console", "opens it");
+    // It also leaves out the command beside a key, and the way to reasons that it shows itself.
+    let for_verbs = regex::Regex::new(r"(`) \(`(--|pinnace )[^`]*`\)|^`pinnace why \S+` has the reasons$").unwrap();
+    let hint = for_verbs.replace_all(&hint, "$1").into_owned();
     let message = text("message");
     let whole = |text: &str| [&message, &hint].iter().all(|part| squeezed(text).contains(&squeezed(part)));
     let mut desk = set.open(case).await;

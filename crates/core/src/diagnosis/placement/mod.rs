@@ -135,7 +135,9 @@ struct PlacementInput<'a> {
 
 /// Returns whether a service waits for a place to run, by its id: a task of it does, or it is global and no node may run it.
 pub fn waits_for_placement(world: &World, service: &ServiceId) -> bool {
-    waiting_tasks(world, service).next().is_some() || has_no_node(world, service)
+    // Each replacement passes the scheduler before it is due.
+    waiting_tasks(world, service).any(|task| task.desired != TaskState::Ready || task.is_unplaced())
+        || has_no_node(world, service)
 }
 
 /// Iterates over the tasks of a service that wait for their addresses or for a node.

@@ -34,8 +34,7 @@ pub(crate) fn assess(case: &ImageCheckInput<'_>, service: &Service, why: &Lookup
         return said;
     }
     let message = format!("{}; {}", reason(case.image, why), where_it_ran(case, service));
-    let hint = "press `!` (`--unverified`) to go on without the registry: nodes without the cached image cannot \
-                start it";
+    let hint = "press `!` (`--unverified`) to go on without the registry";
     FindingWithoutSubject::new(Severity::Warning, Code::NotVerified, message, hint)
 }
 

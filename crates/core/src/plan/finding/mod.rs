@@ -96,6 +96,10 @@ impl Finding {
         Self { hint: words(" in the console"), console_hint: Some(words("")), ..self }
     }
 
+    pub(crate) fn in_console(self, hint: &str) -> Self {
+        Self { console_hint: Some(hint.to_owned()), ..self }
+    }
+
     /// Sets the services that it concerns.
     #[must_use]
     pub fn on(mut self, services: impl IntoIterator<Item = String>) -> Self {

@@ -20,7 +20,7 @@ use pinnace_core::history::describe;
 use pinnace_core::image::image_at;
 use pinnace_core::pins;
 use pinnace_core::pins::PinScope;
-use pinnace_core::plan::finding::{Finding, Severity};
+use pinnace_core::plan::finding::{Code, Finding, Severity};
 use pinnace_core::settings::WriteProtection;
 use pinnace_core::text::sanitize::clean;
 use ratatui::Frame;
@@ -29,8 +29,8 @@ use ratatui::text::Line;
 
 use crate::config::{StyleRole, Theme};
 use crate::model::Model;
-use crate::screens::plan::PlanState;
 use crate::screens::plan::readiness::is_blocked;
+use crate::screens::plan::{AcknowledgementState, PlanState};
 use crate::widgets::detail_lines::DetailLines;
 use crate::widgets::line_builder::{
     LineBuilder, ascii, draw, draw_lines, out_of_sight, plain_line, select, window, wrapped_lines,
@@ -220,10 +220,15 @@ impl<'a> PlanView<'a> {
         LineBuilder::new(self.theme, self.room)
     }
 
-    /// Returns a finding without the subject that goes without saying here.
+    /// Returns a finding without the subject that goes without saying here, and without a hint that was followed.
     fn shortened(&self, finding: &Finding) -> Finding {
         let is_implied = self.is_alone && self.screen.shown.plan.implies_subject(finding);
-        Finding { subject: if is_implied { String::new() } else { finding.subject.clone() }, ..finding.clone() }
+        let mut shown =
+            Finding { subject: if is_implied { String::new() } else { finding.subject.clone() }, ..finding.clone() };
+        if finding.is(Code::NotVerified) && self.screen.unchecked == AcknowledgementState::Given {
+            shown.console_hint = Some(String::new());
+        }
+        shown
     }
 
     /// Builds at most so many lines for each warning and error.

@@ -4,16 +4,16 @@ mod placement;
 mod placement_view;
 mod view;
 
-use pinnace_core::diagnosis::health_check;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use pinnace_core::diagnosis::health_check;
 use pinnace_core::diagnosis::placement::{PlacementDiagnosis, RemedyAction, diagnose, waits_for_placement};
 use pinnace_core::image::registry::FactQuery;
 use pinnace_core::plan::Scope;
 use pinnace_core::swarm::id::ServiceId;
 use pinnace_core::swarm::world::World;
-use pinnace_core::swarm::{GroupKey, Task};
+use pinnace_core::swarm::{GroupKey, Service, Task};
 use pinnace_core::text::sanitize::{clean, command_line};
 use ratatui::Frame;
 use ratatui::layout::Rect;
@@ -33,11 +33,12 @@ use crate::motion::{ListState, to_next};
 use crate::msg::{Effect, Msg};
 use crate::prompts::TextDialog;
 use crate::screens::{
-    ActionOutcome, Click, Closed, FooterPlace, Intent, News, Resolution, Screen, commands, local_if, resolve_common,
+    ActionOutcome, Click, Closed, FooterPlace, Intent, News, Resolution, Screen, commands, local_if, remedy,
+    resolve_common,
 };
 use crate::widgets::detail_lines::{StyledText, SummaryLine, wrapped_parts};
-use crate::widgets::service_facts::facts;
 use crate::widgets::tasks::task_dialog;
+use crate::widgets::{diagnosis, service_facts};
 use crate::{layout, motion};
 
 /// A tab of the service screen.
@@ -100,6 +101,13 @@ impl ServiceState {
     /// Returns the places of the tasks in the world's list, in the order of the table.
     pub(crate) fn task_order(&self, world: &World) -> Arc<[usize]> {
         self.order.clone().unwrap_or_else(|| tasks::order(world, &self.service))
+    }
+
+    fn summary(&self, model: &Model, service: &Service) -> Vec<SummaryLine> {
+        let cluster = &model.clusters[self.cluster];
+        let mut lines = service_facts::beside_diagnosis(cluster, service, &self.group, model);
+        lines.splice(1..1, diagnosis::lines(cluster, service, |next| remedy::describe(model, self, next)));
+        lines
     }
 
     /// Returns the task under the cursor.
@@ -368,7 +376,7 @@ pub(crate) fn summary_rows(model: &Model, screen: &ServiceState) -> u16 {
     let service = one.world.services.get(&screen.service);
     let room = usize::from(model.size.width).saturating_sub(1);
     let count = service.map_or(1, |service| {
-        facts(one, service, &screen.group, model).iter().map(|fact| lines_of(fact, room).len()).sum::<usize>()
+        screen.summary(model, service).iter().map(|fact| lines_of(fact, room).len()).sum::<usize>()
     });
     u16::try_from(count + 1).unwrap_or(u16::MAX).min(MOST_ROWS)
 }

@@ -29,7 +29,7 @@ use crate::widgets::line_builder::{LineBuilder, ascii, draw, draw_lines, plain_l
 use crate::widgets::table::{Column, TableColumns};
 use crate::widgets::tasks::{put_error, task_image};
 use crate::widgets::timeline_table::TimelineRow;
-use crate::widgets::{service_facts, symbols, timeline_table};
+use crate::widgets::{symbols, timeline_table};
 
 /// Draws the service screen.
 pub fn view(frame: &mut Frame<'_>, area: Rect, model: &Model, theme: &Theme, screen: &ServiceState) {
@@ -38,7 +38,7 @@ pub fn view(frame: &mut Frame<'_>, area: Rect, model: &Model, theme: &Theme, scr
     let room = usize::from(area.width).saturating_sub(1);
     let rows = parts.summary;
     if let Some(service) = cluster.world.services.get(&screen.service) {
-        let facts = service_facts::facts(cluster, service, &screen.group, model);
+        let facts = screen.summary(model, service);
         draw_lines(frame, rows, 0, facts.iter().flat_map(|fact| fact_lines(fact, theme, room)));
     } else {
         let text = "This service is gone. Its changes list what it ran.";

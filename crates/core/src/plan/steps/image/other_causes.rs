@@ -96,7 +96,7 @@ fn ran_since(world: &World, service: &Service, step: &ImageStep) -> Option<Findi
         return None;
     }
     let message = format!("it ran well after that edit, so {} may not be the cause", clean(&parts));
-    Some(about(service, Severity::Warning, Code::NotTheImage, message).hint(find_the_cause(service)))
+    Some(cause_in_doubt(service, message))
 }
 
 fn edited(edit: &OtherEdit) -> String {
@@ -153,9 +153,11 @@ fn not_the_image(world: &World, service: &Service, what: &str) -> Option<Finding
     let (tasks, them) = (plural(good, "task"), if good == 1 { "it" } else { "them" });
     let message =
         format!("{what} runs well in {good} {tasks}, so that may not be the cause; this plan replaces {them} too");
-    Some(about(service, Severity::Warning, Code::NotTheImage, message).hint(find_the_cause(service)))
+    Some(cause_in_doubt(service, message))
 }
 
-fn find_the_cause(service: &Service) -> String {
-    format!("find the cause first: `pinnace why {}`", quoted(&service.name))
+fn cause_in_doubt(service: &Service, message: String) -> Finding {
+    about(service, Severity::Warning, Code::NotTheImage, message)
+        .hint(format!("find the cause first: `pinnace why {}`", quoted(&service.name)))
+        .in_console("find the cause first: `l` shows the logs")
 }

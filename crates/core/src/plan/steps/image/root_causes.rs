@@ -63,7 +63,7 @@ impl Planner<'_> {
             let message = format!("{lead}its last deploy is {}", blame(&diagnosis.victims));
             let victim = diagnosis.victims.first().unwrap_or(&service.name);
             let hint = format!("`pinnace why {}` has the reasons", quoted(victim));
-            self.findings.push(about(service, severity, Code::LikelyCause, message).hint(hint));
+            self.findings.push(about(service, severity, Code::LikelyCause, message).hint(hint).in_console(""));
         }
     }
 }

@@ -212,7 +212,7 @@ impl Member {
         let role = match self.state {
             MemberState::Primary => return "primary".to_owned(),
             MemberState::Down => return "PostgreSQL does not run".to_owned(),
-            MemberState::Unknown => "role unknown",
+            MemberState::Unknown => "its role is not known",
             MemberState::Replica if self.is_synchronous => "synchronous replica",
             MemberState::Replica => "replica",
         };
@@ -222,7 +222,7 @@ impl Member {
             Some(false) => ", does not stream",
             None if self.is_nostream => ", replays from the archive",
             None if self.state == MemberState::Unknown => "",
-            None => ", streaming unknown",
+            None => ", not known to stream",
         };
         format!("{role}{stream}{}", self.lag.map(|lag| format!(", lag {}", size(lag))).unwrap_or_default())
     }

@@ -4,14 +4,13 @@ use pinnace_core::diagnosis::cause::diagnose;
 use pinnace_core::swarm::Service;
 use pinnace_core::text::name_list::join_names;
 use pinnace_core::text::sanitize::clean;
-use pinnace_core::text::sentence::{instruction, statement};
+use pinnace_core::text::sentence::statement;
 use pinnace_core::wire::v1::SuspectKind;
 
-use crate::action::KeyContext;
 use crate::config::StyleRole;
 use crate::model::Model;
 use crate::screens::fleet::FleetState;
-use crate::screens::{Screen as _, remedy};
+use crate::screens::remedy;
 use crate::widgets::detail_lines::DetailLines;
 
 pub(super) fn add(page: &mut DetailLines<'_>, model: &Model, fleet: &FleetState, service: &Service) {
@@ -39,16 +38,7 @@ pub(super) fn add(page: &mut DetailLines<'_>, model: &Model, fleet: &FleetState,
         }
     }
     if let Some(next) = &found.next {
-        let action = remedy::action(model, fleet, &fleet.selection(model), next);
-        match action.and_then(|action| model.config.keymap.keys_for(KeyContext::Fleet, action)) {
-            Some(key) => page.text(
-                0,
-                &[(StyleRole::Key, format!("{key}  ")), (StyleRole::Hint, instruction(&next.text))],
-                usize::MAX,
-            ),
-            None if next.command.is_empty() => page.paragraph(StyleRole::Hint, instruction(&next.text)),
-            None => page.paragraph(StyleRole::Hint, next.to_string()),
-        }
+        page.text(0, &remedy::describe(model, fleet, next), usize::MAX);
     }
     if page.lines.len() > before {
         page.push(page.pen());

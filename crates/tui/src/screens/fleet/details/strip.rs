@@ -21,6 +21,7 @@ use crate::model::tasks;
 use crate::model::{Model, ago};
 use crate::screens::fleet::rows::FleetRow;
 use crate::screens::fleet::{FleetState, FocusedPane, nodes};
+use crate::screens::remedy;
 use crate::widgets::detail_lines::LABEL;
 use crate::widgets::line_builder::{LineBuilder, ascii, draw_lines, plain_line};
 use crate::widgets::tasks::task_image;
@@ -38,18 +39,25 @@ pub fn strip(frame: &mut Frame<'_>, area: Rect, model: &Model, fleet: &FleetStat
     let most = usize::from(area.height) - first;
     let lines = match fleet.pane {
         FocusedPane::Nodes => nodes(model, fleet).get(fleet.node).map(|node| of_node(node, model, theme, room)),
-        _ => fleet.row().map(|row| of_row(row, model, theme, room, most)),
+        _ => fleet.row().map(|row| of_row(row, model, fleet, theme, room, most)),
     };
     draw_lines(frame, area, first, lines.unwrap_or_default().iter().take(most));
 }
 
-fn of_row(row: &FleetRow, model: &Model, theme: &Theme, room: usize, most: usize) -> Vec<Line<'static>> {
+fn of_row(
+    row: &FleetRow,
+    model: &Model,
+    fleet: &FleetState,
+    theme: &Theme,
+    room: usize,
+    most: usize,
+) -> Vec<Line<'static>> {
     match row {
         FleetRow::Cluster(_) => {
             vec![title(&clean(model.cluster().title()), &clean(&model.cluster().endpoint), theme, room)]
         }
         FleetRow::Service(row) => match &row.service {
-            Some(id) => of_service(id, &row.group, model, theme, room, most),
+            Some(id) => of_service(id, &row.group, model, fleet, theme, room, most),
             None => of_group(&row.group, model, theme, room),
         },
         FleetRow::Group(row) => of_group(&row.group, model, theme, room),
@@ -70,6 +78,7 @@ fn of_service(
     id: &ServiceId,
     group: &GroupKey,
     model: &Model,
+    fleet: &FleetState,
     theme: &Theme,
     room: usize,
     most: usize,
@@ -94,7 +103,7 @@ fn of_service(
     let (waiting, others): (Vec<_>, Vec<_>) =
         all.into_iter().partition(|task| task.desired == TaskState::Running && task.state != TaskState::Running);
     let all = waiting.into_iter().chain(others);
-    let said = diagnosis::lines(model.cluster(), service);
+    let said = diagnosis::lines(model.cluster(), service, |next| remedy::describe(model, fleet, next));
     for line in said.iter().filter(|line| line.label != "or") {
         let mut pen = LineBuilder::new(theme, room.saturating_sub(1));
         pen.gap(3).column(StyleRole::Dim, line.label, LABEL);

@@ -138,9 +138,11 @@ impl PlanView<'_> {
         let (text, role) = self.staleness(self.screen);
         let time = self.duration().map(|time| format!("{time} · ")).unwrap_or_default();
         let right = width(&time) + width(&text);
-        let title = self.screen.shown.plan.title().replace('→', symbols::arrow(ascii(self.model)));
+        let (plan, cells) = (&self.screen.shown.plan, self.room.saturating_sub(right + 3).max(self.room / 3));
+        let title = Some(plan.title()).filter(|title| width(title) <= cells).unwrap_or_else(|| plan.short_title());
+        let title = title.replace('→', symbols::arrow(ascii(self.model)));
         let mut pen = self.pen();
-        pen.gap(1).put(StyleRole::Title, &end(&title, self.room.saturating_sub(right + 3).max(self.room / 3))).gap(2);
+        pen.gap(1).put(StyleRole::Title, &end(&title, cells)).gap(2);
         pen.until(self.room.saturating_sub(right)).put(StyleRole::Text, &time).put(role, &text);
         pen.line()
     }
