@@ -56,6 +56,8 @@ fn rows_of(image: RollbackCandidate, all: &[Revision]) -> Vec<RollbackCandidate>
         row.is_rolled_back = revision.is_rolled_back;
         if !is_alone && !is_now {
             (row.source, row.last) = (revision.source.clone(), revision.last);
+        } else if !is_alone {
+            row.source = CandidateSource::Now;
         }
         row
     };

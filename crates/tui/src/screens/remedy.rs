@@ -20,7 +20,9 @@ fn action(model: &Model, screen: &dyn Screen, selection: &Selection<'_>, next: &
         Remedy::RollBack(name) | Remedy::Start(name, _) if (name == own) != offers_root() => Action::Rollback,
         Remedy::ReadLog(name) if name == own => Action::Logs,
         Remedy::ChooseRevision(_) => Action::Candidates,
-        Remedy::RaiseLimit(_) if model.guard(selection.cluster).read_only().is_none() => Action::Variables,
+        Remedy::RaiseLimit(_) | Remedy::SetVariable(_) if model.guard(selection.cluster).read_only().is_none() => {
+            Action::Variables
+        }
         Remedy::SeePlacement(_) if commands::is_misplaced(model, selection) => Action::Why,
         Remedy::Redeploy(_) => Action::Redeploy,
         Remedy::Pause(host) | Remedy::Activate(host)

@@ -132,3 +132,21 @@ async fn a_crash_loop_shows_its_key_everywhere_and_never_looks_pending() {
         assert!(text.contains("R  Roll it back.") && !text.contains("pinnace rollback"), "{text}");
     }
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_harmless_deploy_is_not_blamed_for_the_one_before_it() {
+    let mut incident = Incident::of(SHOP);
+    incident.swarm.sim.with(|world| world.remove_service(WEB)).unwrap();
+    incident.deploy(API, CRASHING);
+    pass(12).await;
+    incident.edit_container(API, &json!({ "Dir": "/srv" }));
+    pass(12).await;
+    let (_operator, mut desk) = open(&incident, "LIKELY CAUSE").await;
+    desk.press("enter");
+    // The engine has the earlier failures, and then no longer.
+    for seconds in [1, 60] {
+        desk.pass(seconds * 1000, |_| ()).await;
+        assert!(desk.text().contains("likely: something from before its last deploy."), "{}", desk.text());
+    }
+    assert!(!desk.text().contains("Roll it back"), "{}", desk.text());
+}

@@ -150,7 +150,7 @@ async fn a_lost_label_is_not_blamed_on_the_service_that_it_evicted() {
         pass(seconds).await;
         let found = diagnosis(&operator, "shop_a").await;
         assert_eq!((first_suspect(&found), &found["last_words"]), (["placement", "shop_a"], &Value::Null), "{found:#}");
-        assert!(!found["suspects"].to_string().contains("began with it"), "{found:#}");
+        assert!(!found["suspects"].to_string().contains("right after it"), "{found:#}");
     }
     let mut desk = crate::scripts::keys::Desk::open(&operator, (120, 40));
     desk.wait("the list", 10, |text| text.contains("shop")).await;

@@ -219,6 +219,7 @@ impl<'a> Trouble<'a> {
         let Some(deploy) = &self.deploy else { return false };
         let crashed = self.world.tasks(&self.service.id).iter().filter(|task| has_crashed(self.service, task));
         let shortly = Duration::from_secs(20) + self.service.restart_delay;
-        crashed.filter_map(|task| task.since).any(|at| at < deploy.at && deploy.at.since(at) < shortly)
+        let mut ends = crashed.filter_map(|task| task.since).chain(self.world.crash_before_update(&self.service.id));
+        ends.any(|at| at < deploy.at && deploy.at.since(at) < shortly)
     }
 }

@@ -5,11 +5,11 @@ use std::collections::BTreeSet;
 use super::ranking::causes;
 use super::suspect::{Cause, DeployRecord, Event, Link, UsedService};
 use super::trouble::{Deploy, Trouble};
-use crate::history::describe_edits;
+use crate::history::{RunVerdict, describe_edits, last_good, revisions};
 use crate::image::registry::{Fact, FactQuery, Facts, LookupError};
 use crate::image::{ImageRef, apart};
 use crate::swarm::world::{RootRemedy, World};
-use crate::swarm::{Availability, Node, NodeState, Task};
+use crate::swarm::{Availability, GroupKey, Node, NodeState, Task};
 use crate::text::name_list::join_names;
 use crate::text::sanitize::{clean, quoted};
 use crate::text::size::memory;
@@ -59,6 +59,7 @@ fn remedy(text: impl AsRef<str>, remedy: Remedy) -> NextStep {
         Remedy::ReadLog(name) => ("logs", name),
         Remedy::ChooseRevision(name) => ("history", name),
         Remedy::RaiseLimit(name) => ("set --limit-memory SIZE", name),
+        Remedy::SetVariable(name) => ("set --env-add NAME=VALUE", name),
         Remedy::SeePlacement(name) => ("why", name),
         Remedy::Redeploy(name) => ("redeploy", name),
         Remedy::Pause(name) => ("node pause", name),
@@ -234,14 +235,34 @@ impl Trouble<'_> {
         };
         Worded::new(SuspectKind::Deploy, name, format!("{what}{}", deploy.describe(", which changed")), next).because(
             match record {
-                DeployRecord::FailedAtOnce => "The trouble began with it.".to_owned(),
+                DeployRecord::FailedAtOnce => "Tasks failed right after it.".to_owned(),
                 DeployRecord::Wears(life) => format!("Since then, tasks end after about {}.", span(life)),
                 DeployRecord::RanWell(time) => format!("But it ran for {} before the trouble began.", span(time)),
                 DeployRecord::PassedMonitor => "But Docker completed it without a failure.".to_owned(),
-                DeployRecord::FailedBefore => "But tasks failed before it too.".to_owned(),
+                DeployRecord::FailedBefore => return self.earlier_fault(),
                 DeployRecord::Forgotten => format!("It came {}.", self.before_the_trouble(deploy.at)),
             },
         )
+    }
+
+    /// Words a trouble that the last deploy did not end.
+    fn earlier_fault(&self) -> Worded {
+        let Self { world, service, .. } = *self;
+        let name = &service.name;
+        let all = revisions(world, &GroupKey::of(service), service);
+        let variables = self.last_words().map(|words| &words.variables).filter(|names| !names.is_empty());
+        let next = match variables {
+            _ if last_good(&all).is_some_and(|good| good.verdict == RunVerdict::Ran) => {
+                remedy("roll it back", Remedy::RollBack(name.clone()))
+            }
+            Some(names) => remedy(
+                format!("check {}, to which the last words point", join_names(names, 3)),
+                Remedy::SetVariable(name.clone()),
+            ),
+            None => remedy("choose another revision", Remedy::ChooseRevision(name.clone())),
+        };
+        Worded::new(SuspectKind::Deploy, name, "something from before its last deploy", next)
+            .because("Tasks were failing when that came.")
     }
 
     fn used_service(&self, used: &UsedService<'_>) -> Worded {

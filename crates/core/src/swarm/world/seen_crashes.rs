@@ -29,11 +29,20 @@ struct ServiceCrashes {
     by_minute: BTreeMap<i64, u64>,
     /// The time since which no crash can be missing.
     complete_since: Time,
+    /// The newest crash before its last update.
+    before_update: Option<Time>,
 }
 
 /// Returns a hash of a task's id, which takes a ninth of its memory.
 fn fingerprint(task: &Task) -> u64 {
     BuildHasherDefault::<DefaultHasher>::new().hash_one(&task.id)
+}
+
+impl super::World {
+    /// Returns the newest crash that was seen of a service before its last update.
+    pub(crate) fn crash_before_update(&self, service: &ServiceId) -> Option<Time> {
+        self.crashes.0.get(service)?.before_update
+    }
 }
 
 impl SeenCrashes {
@@ -51,6 +60,9 @@ impl SeenCrashes {
             seen.complete_since = seen.complete_since.max(oldest.unwrap_or_default());
         }
         for crash in crashes {
+            if crash.since < service.last_update() {
+                seen.before_update = seen.before_update.max(crash.since);
+            }
             if seen.counted.insert(fingerprint(crash), now.0 / MINUTE).is_none() {
                 let at = crash.since.or(crash.created).unwrap_or(now);
                 *seen.by_minute.entry(at.0 / MINUTE).or_default() += 1;

@@ -76,6 +76,7 @@ pub enum Remedy {
     ReadLog(String),
     ChooseRevision(String),
     RaiseLimit(String),
+    SetVariable(String),
     SeePlacement(String),
     Redeploy(String),
     Pause(String),
