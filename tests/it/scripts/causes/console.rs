@@ -149,4 +149,12 @@ async fn a_harmless_deploy_is_not_blamed_for_the_one_before_it() {
         assert!(desk.text().contains("likely: something from before its last deploy."), "{}", desk.text());
     }
     assert!(!desk.text().contains("Roll it back"), "{}", desk.text());
+    desk.press("B");
+    desk.wait("the revisions", 10, |text| text.contains("REVISION")).await;
+    assert_eq!(
+        desk.lines().iter().filter(|row| row.contains(" rev-") && row.contains(" failed")).count(),
+        2,
+        "{}",
+        desk.text()
+    );
 }

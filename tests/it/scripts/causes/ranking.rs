@@ -123,3 +123,18 @@ async fn a_new_service_is_blamed_only_if_it_never_worked() {
         assert_eq!(found.to_string().contains("its own spec or image"), is_blamed, "{found:#}");
     }
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_root_that_waited_for_its_node_is_not_blamed_for_its_start() {
+    for seconds in [0, 3600] {
+        let mut incident = Incident::of(SHOP);
+        incident.edit_task(REDIS, &json!({ "Placement": { "Constraints": ["node.hostname==node-3"] } }));
+        pass(seconds).await;
+        incident.set_node_3("drain");
+        pass(60).await;
+        incident.set_node_3("active");
+        pass(20).await;
+        let found = diagnosis(&incident.swarm.at("node-1"), API).await;
+        assert_eq!(found["suspects"][0]["text"], "shop_redis, before its last start", "{found:#}");
+    }
+}

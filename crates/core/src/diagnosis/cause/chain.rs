@@ -42,8 +42,8 @@ impl<'a> Chain<'a> {
                 let came_later = !one.event.is_outage() && one.at.is_some_and(|at| !trouble.is_after(at));
                 let is_meant = one.link == if names_one { Link::LastWords } else { Link::Spec };
                 let weight = match weigh(trouble, &one, names_one) {
-                    _ if came_later && is_meant && has_returned(trouble, &one) => {
-                        one.event = Event::Returned;
+                    _ if is_meant && has_returned(trouble, &one) => {
+                        (one.event, one.remedy) = (Event::Returned, None);
                         Weight::Plausible
                     }
                     // A later start is more likely the end of the outage.
@@ -148,6 +148,10 @@ fn has_returned(trouble: &Trouble<'_>, used: &UsedService<'_>) -> bool {
     let (Some(service), Some(at), Some(failed)) = (used.service, used.at, trouble.failures.first()) else {
         return false;
     };
+    let mut tasks = trouble.world.tasks(&service.id).iter().filter(|task| task.desired <= TaskState::Running);
+    // Tasks that were made before the trouble may have waited for a node.
+    let late_start = tasks.clone().filter_map(|task| task.since).min().filter(|up| up.since(trouble.began) > TOGETHER);
+    let Some(at) = (!trouble.is_after(at)).then_some(at).or(late_start) else { return false };
     let delay = trouble.service.restart_delay;
     let failed_until_then = failed.since.is_some_and(|end| at.since(end) <= AT_ONCE + delay);
     // A task is created before its restart delay.
@@ -155,10 +159,9 @@ fn has_returned(trouble: &Trouble<'_>, used: &UsedService<'_>) -> bool {
         Time(failed.created.unwrap_or_default().0.saturating_add(delay.as_millis().try_into().unwrap_or(i64::MAX)));
     let was_not_up = |task: &Task| match task.since {
         Some(up) if task.state == TaskState::Running => started.since(up) <= SLACK,
-        _ => started.since(at) <= AT_ONCE,
+        since => started.since(since.unwrap_or(at)) <= AT_ONCE,
     };
-    let mut tasks = trouble.world.tasks(&service.id).iter().filter(|task| task.desired <= TaskState::Running);
-    failed_until_then && trouble.health.gave_up.is_none() && tasks.any(was_not_up)
+    failed_until_then && !used.event.is_outage() && trouble.health.gave_up.is_none() && tasks.any(was_not_up)
 }
 
 fn is_down(trouble: &Trouble<'_>) -> bool {

@@ -216,10 +216,6 @@ impl<'a> Trouble<'a> {
 
     /// Returns whether the revision before its deploy was failing when that came.
     pub(super) fn failed_before_deploy(&self) -> bool {
-        let Some(deploy) = &self.deploy else { return false };
-        let crashed = self.world.tasks(&self.service.id).iter().filter(|task| has_crashed(self.service, task));
-        let shortly = Duration::from_secs(20) + self.service.restart_delay;
-        let mut ends = crashed.filter_map(|task| task.since).chain(self.world.crash_before_update(&self.service.id));
-        ends.any(|at| at < deploy.at && deploy.at.since(at) < shortly)
+        self.deploy.as_ref().is_some_and(|deploy| self.world.crash_just_before(self.service, deploy.at).is_some())
     }
 }

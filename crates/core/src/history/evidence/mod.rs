@@ -180,6 +180,14 @@ pub(super) fn of_revision(
             Some(false) => clues.failures.push(None),
             None => clues.add_journal_of_revision(revision),
         }
+        if clues.is_empty()
+            && tasks.is_empty()
+            && let Some(crash) = service.last_update().and_then(|at| world.crash_just_before(service, at))
+            && revision.is_of(crash)
+        {
+            clues.add_tasks_of_revision(&[crash]);
+            clues.excuse_replaced();
+        }
         if clues.is_empty() && !same(image, service.image()) && failed_here(world, group, service, image) {
             clues.failures.push(None);
         }

@@ -3,6 +3,7 @@
 
 use std::collections::BTreeMap;
 use std::hash::{BuildHasher as _, BuildHasherDefault, DefaultHasher};
+use std::time::Duration;
 
 use crate::swarm::id::ServiceId;
 use crate::swarm::{CrashCount, Service, Task, has_crashed, tasks_by_slot};
@@ -30,7 +31,7 @@ struct ServiceCrashes {
     /// The time since which no crash can be missing.
     complete_since: Time,
     /// The newest crash before its last update.
-    before_update: Option<Time>,
+    before_update: Option<Box<Task>>,
 }
 
 /// Returns a hash of a task's id, which takes a ninth of its memory.
@@ -39,9 +40,12 @@ fn fingerprint(task: &Task) -> u64 {
 }
 
 impl super::World {
-    /// Returns the newest crash that was seen of a service before its last update.
-    pub(crate) fn crash_before_update(&self, service: &ServiceId) -> Option<Time> {
-        self.crashes.0.get(service)?.before_update
+    /// Returns a task that crashed shortly before an update, also if the engine has since forgotten it.
+    pub(crate) fn crash_just_before(&self, service: &Service, update: Time) -> Option<&Task> {
+        let remembered = self.crashes.0.get(&service.id).and_then(|seen| seen.before_update.as_deref());
+        let shortly = Duration::from_secs(20) + service.restart_delay;
+        let mut crashed = self.tasks(&service.id).iter().filter(|task| has_crashed(service, task)).chain(remembered);
+        crashed.find(|task| task.since.is_some_and(|at| at < update && update.since(at) < shortly))
     }
 }
 
@@ -60,8 +64,10 @@ impl SeenCrashes {
             seen.complete_since = seen.complete_since.max(oldest.unwrap_or_default());
         }
         for crash in crashes {
-            if crash.since < service.last_update() {
-                seen.before_update = seen.before_update.max(crash.since);
+            if crash.since < service.last_update()
+                && seen.before_update.as_ref().is_none_or(|known| known.since < crash.since)
+            {
+                seen.before_update = Some(Box::new(crash.clone()));
             }
             if seen.counted.insert(fingerprint(crash), now.0 / MINUTE).is_none() {
                 let at = crash.since.or(crash.created).unwrap_or(now);

@@ -117,8 +117,7 @@ fn columns<'a>(
     });
     let last = Column::right("LAST", 5, |row: &RollbackCandidate| {
         let last = match row.last {
-            _ if row.is_now && row.fared == ImageRunOutcome::Runs => "now".to_owned(),
-            _ if row.is_now => "—".to_owned(),
+            _ if row.is_now => "now".to_owned(),
             // The build time of a tag says nothing about this service.
             Some(at) if row.fared != ImageRunOutcome::Never => age(model.now.since(at)),
             _ => "—".to_owned(),

@@ -664,6 +664,7 @@ fn first_failed(model: &Model, screen: &ChangeScreenState, unit: usize) -> Optio
             && task.exit_code.is_some()
             && task.image == planned.to.image
             && task.since >= began
+            && (task.created >= began || step.image().is_none_or(|image| !image.keeps_image()))
             && replaced.is_none_or(|text| task.rest.as_deref() != Some(text))
     };
     let tasks = world.tasks(planned.id);
