@@ -332,7 +332,7 @@ mod tests {
             (fresh, entries.iter().map(crate::history::TimelineEntry::describe).collect::<Vec<_>>())
         };
         let (mut logged, early) = told(&mut world);
-        assert_eq!(early, ["web: maybe earlier: 2 (was 1)"]);
+        assert_eq!(early, ["web: 2 (was 1) (maybe earlier)"]);
         world.apply(Observation::Services(vec![dated]), sample::NOW);
         let (late, right) = told(&mut world);
         assert_eq!(right, ["web: 2 (was 1)"]);
@@ -627,7 +627,7 @@ mod tests {
         for (service, lines) in [
             (edited(&[], 10, 50), vec![]),
             // The engine does not date an update that replaces no task.
-            (edited(&[replicas(3, 0)], 10, 50), vec![(50, "scaled web: maybe earlier: 3 replicas → 0 replicas")]),
+            (edited(&[replicas(3, 0)], 10, 50), vec![(50, "scaled web: 3 replicas → 0 replicas (maybe earlier)")]),
             (
                 started(edited(std::slice::from_ref(&environment), 10, 50), 60),
                 vec![(60, "edited web: environment (MODE)")],
@@ -671,7 +671,7 @@ mod tests {
     fn an_edit_while_the_connection_was_lost_has_no_time() {
         let mut world = listed(edited(&[], 10, 5000), 1000);
         world.apply(Observation::Services(vec![edited(&[replicas(3, 0)], 11, 10)]), ago(5));
-        assert_eq!(look(&mut world), said(&[(10, "scaled web: maybe earlier: 3 replicas → 0 replicas")]));
+        assert_eq!(look(&mut world), said(&[(10, "scaled web: 3 replicas → 0 replicas (maybe earlier)")]));
     }
 
     #[test]
@@ -679,14 +679,14 @@ mod tests {
         let environment = SpecDifference::of(ENV);
         let stopped = ServiceMode::Replicated(0);
         for (before, next, line) in [
-            (ServiceMode::Replicated(3), "r/web:1", "scaled web: maybe earlier: 3 replicas → 0 replicas"),
-            (stopped.clone(), "r/web:0", "deployed web: maybe earlier: 0 (was 1)"),
+            (ServiceMode::Replicated(3), "r/web:1", "scaled web: 3 replicas → 0 replicas (maybe earlier)"),
+            (stopped.clone(), "r/web:0", "deployed web: 0 (was 1) (maybe earlier)"),
         ] {
             let mut world = listed(Service { mode: before, ..edited(&[], 10, 5000) }, 1000);
             let mut service = Service { mode: stopped.clone(), ..edited(std::slice::from_ref(&environment), 12, 10) };
             (service.places, service.previous) = (sample::places(next), Some(sample::places(next)));
             world.apply(Observation::Services(vec![service]), ago(5));
-            assert_eq!(look(&mut world), said(&[(10, line), (10, "edited web: maybe earlier: environment")]));
+            assert_eq!(look(&mut world), said(&[(10, line), (10, "edited web: environment (maybe earlier)")]));
         }
     }
 
@@ -703,13 +703,13 @@ mod tests {
                 50,
                 vec![(50, "removed web: its image was r/web:1")],
             ),
-            (service(), vec![list(vec![])], 50, vec![(50, "removed web: maybe earlier: its image was r/web:1")]),
+            (service(), vec![list(vec![])], 50, vec![(50, "removed web: its image was r/web:1 (maybe earlier)")]),
             // Stopped for an hour, the console reads an old event.
             (
                 service(),
                 vec![Observation::GoneServices(vec!["web-id".into()])],
                 -3600,
-                vec![(-3600, "removed web: maybe earlier: its image was r/web:1")],
+                vec![(-3600, "removed web: its image was r/web:1 (maybe earlier)")],
             ),
             (service(), vec![unreadable, list(vec![])], 50, vec![]),
             (service(), vec![list(vec![]), list(vec![service()])], 50, vec![]),

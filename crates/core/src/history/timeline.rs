@@ -203,7 +203,7 @@ impl<'a> TimelineEntry<'a> {
     fn describe_beside(&self, group: Option<&str>) -> String {
         let of = |member: &str| if Some(member) == group { String::new() } else { format!("{member}: ") };
         let is_least = matches!(self, Self::Event(event) if event.may_be_earlier());
-        let earlier = if is_least { "maybe earlier: " } else { "" };
+        let earlier = if is_least { " (maybe earlier)" } else { "" };
         match self {
             Self::Change(entry) => {
                 let orders = entry.slot.labels.orders();
@@ -215,22 +215,22 @@ impl<'a> TimelineEntry<'a> {
                 ExternalEventKind::Deployed { member, from, to, edits, .. } => {
                     let (from, to) = apart(from, to);
                     let others = if edits.is_empty() { String::new() } else { format!("; {}", describe_edits(edits)) };
-                    format!("{}{earlier}{to} (was {from}){others}", of(member))
+                    format!("{}{to} (was {from}){others}{earlier}", of(member))
                 }
                 ExternalEventKind::Service { member, action, image, edits, .. } => match action {
                     ServiceAction::Created if image.is_empty() => format!("{}a new service", of(member)),
                     ServiceAction::Created => format!("{}with {}", of(member), without_digest(image)),
-                    ServiceAction::Edited => format!("{}{earlier}{}", of(member), describe_edits(edits)),
+                    ServiceAction::Edited => format!("{}{}{earlier}", of(member), describe_edits(edits)),
                     ServiceAction::Removed if image.is_empty() => format!("{}the whole service", of(member)),
-                    ServiceAction::Removed => format!("{}{earlier}its image was {}", of(member), without_digest(image)),
+                    ServiceAction::Removed => format!("{}its image was {}{earlier}", of(member), without_digest(image)),
                 },
                 ExternalEventKind::EngineRolledBack { member, to, .. } => {
                     format!("{}the engine rolled back to {}", of(member), short(to))
                 }
                 ExternalEventKind::Health { member, state, cause, .. } => match cause.as_str() {
-                    "" if is_well(state) => format!("{}{earlier}needs no attention any more", of(member)),
-                    "" => format!("{}{earlier}the cause was not known yet", of(member)),
-                    cause => format!("{}{earlier}{cause}", of(member)),
+                    "" if is_well(state) => format!("{}needs no attention any more{earlier}", of(member)),
+                    "" => format!("{}the cause was not known yet{earlier}", of(member)),
+                    cause => format!("{}{cause}{earlier}", of(member)),
                 },
                 ExternalEventKind::Registry { condition, .. } if condition == "reachable" => {
                     "answers this machine again".to_owned()

@@ -138,3 +138,17 @@ async fn a_root_that_waited_for_its_node_is_not_blamed_for_its_start() {
         assert_eq!(found["suspects"][0]["text"], "shop_redis, before its last start", "{found:#}");
     }
 }
+
+#[tokio::test(start_paused = true)]
+async fn without_a_suspect_a_neighbour_that_was_just_scaled_is_named() {
+    let mut incident = Incident::of(SHOP);
+    for other in ["shop_agent", "shop_docs", "blog_site", WORKER] {
+        incident.swarm.sim.with(|world| world.remove_service(other)).unwrap();
+    }
+    incident.scale(API, 0);
+    incident.set_node_3("crashing");
+    pass(20).await;
+    let found = diagnosis(&incident.swarm.at("node-1"), "shop_files").await;
+    let reason = found["suspects"][0]["reason"].as_str().unwrap();
+    assert!(reason.starts_with("shop_api was scaled (1 replica → 0 replicas)"), "{found:#}");
+}

@@ -10,7 +10,9 @@ use super::trouble::{AT_ONCE, Deploy, RECENT, SLACK, Trouble, VERY_RECENT};
 use crate::swarm::host_names::HostName;
 use crate::swarm::postmortem::Topic;
 use crate::swarm::world::{RootRemedy, ServiceEventKind, World};
-use crate::swarm::{GroupKey, HealthState, REPLICAS, STACK, Service, ServiceMode, Task, TaskState, has_started};
+use crate::swarm::{
+    GroupKey, HealthState, REPLICAS, STACK, Service, ServiceMode, SpecDifference, Task, TaskState, has_started,
+};
 use crate::time::Time;
 
 /// The most services that are looked at for one diagnosis.
@@ -168,6 +170,18 @@ fn is_down(trouble: &Trouble<'_>) -> bool {
     let health = trouble.health;
     let serves = health.running > 0 && !health.state.is_loop() && health.state != HealthState::Degraded;
     health.state.is_trouble() && !serves && trouble.survivors().is_empty()
+}
+
+/// Returns the other service of its stack that was scaled last before a trouble, with that edit. The two may compete for something.
+pub(super) fn scaled_neighbour<'a>(trouble: &Trouble<'a>) -> Option<(&'a Service, &'a SpecDifference, Time)> {
+    let group = GroupKey::of(trouble.service);
+    let others = trouble.world.members(&group).take(VISITS).filter(|other| other.id != trouble.service.id);
+    let scaled = others.filter_map(|other| {
+        Some((other, other.previous_differs.iter().find(|part| part.path == REPLICAS)?, other.updated?))
+    });
+    scaled
+        .filter(|(.., at)| trouble.is_after(*at) && trouble.began.since(*at) <= JUST_BEFORE)
+        .max_by_key(|(.., at)| *at)
 }
 
 /// Iterates over the services that the spec of a client names.

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use super::chain::scaled_neighbour;
 use super::ranking::causes;
 use super::suspect::{Cause, DeployRecord, Event, Link, UsedService};
 use super::trouble::{Deploy, Trouble};
@@ -191,7 +192,14 @@ impl Trouble<'_> {
     }
 
     pub(super) fn not_known(&self) -> Worded {
-        let reason = if self.is_start_forgotten { "Docker no longer shows when the trouble began." } else { "" };
+        let reason = match scaled_neighbour(self) {
+            Some((other, edit, at)) => {
+                let edit = describe_edits(std::slice::from_ref(edit));
+                format!("{} was scaled ({edit}) {}.", other.name, self.before_the_trouble(at))
+            }
+            None if self.is_start_forgotten => "Docker no longer shows when the trouble began.".to_owned(),
+            None => String::new(),
+        };
         Worded::new(SuspectKind::Unknown, "", "not known", mend_root(&self.service.name, None)).because(reason)
     }
 

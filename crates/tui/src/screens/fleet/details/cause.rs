@@ -1,7 +1,7 @@
 //! The diagnosis at the top of a service's details: what happens, why, and what to press.
 
 use pinnace_core::diagnosis::cause::diagnose;
-use pinnace_core::swarm::Service;
+use pinnace_core::swarm::{HealthState, Service};
 use pinnace_core::text::name_list::join_names;
 use pinnace_core::text::sanitize::clean;
 use pinnace_core::text::sentence::statement;
@@ -15,12 +15,16 @@ use crate::widgets::detail_lines::DetailLines;
 
 pub(super) fn add(page: &mut DetailLines<'_>, model: &Model, fleet: &FleetState, service: &Service) {
     let (world, before) = (model.world(), page.lines.len());
+    let found = diagnose(world, &model.cluster().facts, service).unwrap_or_default();
+    let is_over = world.state(&service.id) == HealthState::Ok && !found.suspects.is_empty();
+    if is_over {
+        page.paragraph(StyleRole::Text, "It runs now, after earlier failures.".to_owned());
+    }
     if let Some(crashes) = world.health(&service.id).and_then(|health| health.crashes.as_ref()) {
         page.paragraph(StyleRole::Text, statement(&clean(&crashes.describe_all())));
     }
-    let found = diagnose(world, &model.cluster().facts, service).unwrap_or_default();
     if let Some(words) = found.last_words.filter(|words| !super::recent::has_words(model, fleet, words)) {
-        page.paragraph(StyleRole::Failing, words);
+        page.paragraph(if is_over { StyleRole::Dim } else { StyleRole::Failing }, words);
     }
     if let Some(why) = found.no_last_words {
         page.paragraph(StyleRole::Dim, statement(&format!("its log {why}")));
