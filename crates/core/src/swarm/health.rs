@@ -85,13 +85,26 @@ pub struct Health {
     pub engine_rolled_back: bool,
     /// The most restarts that its policy allows, if a missing task has used them up and is not replaced.
     pub gave_up: Option<u64>,
-    pub(crate) outlived_failures: bool,
+    pub(crate) recovery: Recovery,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Recovery {
+    None,
+    /// All tasks have outlived the crashes before them, but not by enough to end the trouble.
+    Begun,
+    Complete,
 }
 
 impl Health {
     /// Returns whether the service runs well again after several recent failures.
     pub fn has_recovered(&self) -> bool {
-        self.state == HealthState::Ok && self.outlived_failures
+        self.state == HealthState::Ok && self.recovery == Recovery::Complete
+    }
+
+    /// Returns the word for its state on a screen.
+    pub fn label(&self) -> &'static str {
+        if self.recovery == Recovery::Begun { "up again" } else { self.state.label() }
     }
 }
 
@@ -152,7 +165,13 @@ pub(crate) fn assess(
         crashes: if is_loud || restarted.is_some() { view.crashes().map(Box::new) } else { None },
         engine_rolled_back: service.is_rolled_back_by_engine(),
         gave_up: if state == HealthState::Failing { view.gave_up() } else { None },
-        outlived_failures: restarted.is_some() && view.outlived_failures(),
+        recovery: match state {
+            HealthState::Ok if restarted.is_some() && view.outlived_failures() => Recovery::Complete,
+            HealthState::CrashLoop | HealthState::Failing if running >= desired && view.is_up_again() => {
+                Recovery::Begun
+            }
+            _ => Recovery::None,
+        },
     }
 }
 

@@ -1,9 +1,34 @@
 //! Messages and hints are clauses, so that they can follow `warning CODE:` or `hint:`. Where they stand alone, they become sentences.
 
 /// The words with which a statement begins unless it begins with a name, whose case must stay.
-const OPENERS: [&str; 26] = [
-    "a", "after", "all", "an", "another", "by", "change", "each", "every", "if", "it", "its", "no", "not", "nothing",
-    "one", "only", "that", "the", "these", "they", "this", "up", "what", "you", "your",
+const OPENERS: [&str; 27] = [
+    "a",
+    "after",
+    "all",
+    "an",
+    "another",
+    "by",
+    "change",
+    "each",
+    "every",
+    "if",
+    "it",
+    "its",
+    "no",
+    "not",
+    "nothing",
+    "one",
+    "only",
+    "something",
+    "that",
+    "the",
+    "these",
+    "they",
+    "this",
+    "up",
+    "what",
+    "you",
+    "your",
 ];
 
 /// The words with which one begins if it leaves its subject out.

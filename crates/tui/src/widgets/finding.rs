@@ -54,7 +54,12 @@ pub(crate) fn beginning(finding: &Finding, most: usize, theme: &Theme, room: usi
 
 fn statement(finding: &Finding) -> String {
     let (subject, message) = (clean(&finding.subject), clean(&finding.message));
-    sentence::statement(&if message.contains(&subject) { message } else { format!("{subject}: {message}") })
+    let text = if message.contains(&subject) { message } else { format!("{subject}: {message}") };
+    // A name keeps its case, also if it is a word such as `a`.
+    match text.strip_prefix(&subject).filter(|rest| !subject.is_empty() && rest.starts_with([' ', ':'])) {
+        Some(rest) => subject + &sentence::statement(rest),
+        None => sentence::statement(&text),
+    }
 }
 
 /// Leaves out the command or flag that follows a key in brackets, for the readers of verbs.

@@ -32,7 +32,7 @@ pub(crate) fn beside_diagnosis(
         let fresh =
             if health.fresh < health.running { format!(", {} of them new", health.fresh) } else { String::new() };
         let tasks = format!("   {}/{} tasks running{fresh}", health.running, health.desired);
-        pair("state", vec![(role, format!("{sign} {}", health.state.label())), (StyleRole::Text, tasks)]);
+        pair("state", vec![(role, format!("{sign} {}", health.label())), (StyleRole::Text, tasks)]);
     }
 
     if let Some(member) = cluster.world.membership(service) {

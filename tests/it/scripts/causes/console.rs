@@ -61,6 +61,8 @@ async fn a_victim_and_its_stack_offer_the_way_back_of_the_root() {
         desk.wait("the outcome", 120, |text| text.contains("Done.")).await;
         assert_eq!(incident.swarm.tasks(&[REDIS]).await[0].2, incident.swarm.image("redis:1.0.0").1);
         assert_eq!(incident.swarm.specs(&[API, WORKER]).await, clients);
+        desk.press("esc");
+        desk.wait("the victim's recovery", 10, |text| text.contains("up again") && !text.contains("crash-loop")).await;
     }
 }
 
@@ -124,7 +126,7 @@ async fn a_crash_loop_shows_its_key_everywhere_and_never_looks_pending() {
     desk.wait("the cause", 10, |text| text.contains("its own deploy")).await;
     for _ in 0..300 {
         desk.pass(100, |_| ()).await;
-        assert!(!desk.text().contains("why pending"), "{}", desk.text());
+        assert!(!["why pending", "up again"].iter().any(|word| desk.text().contains(word)), "{}", desk.text());
     }
     for keys in ["", "enter"] {
         desk.press(keys);

@@ -181,9 +181,9 @@ pub(super) fn of_revision(
             None => clues.add_journal_of_revision(revision),
         }
         if clues.is_empty()
-            && tasks.is_empty()
             && let Some(crash) = service.last_update().and_then(|at| world.crash_just_before(service, at))
             && revision.is_of(crash)
+            && tasks.iter().all(|task| task.id != crash.id)
         {
             clues.add_tasks_of_revision(&[crash]);
             clues.excuse_replaced();

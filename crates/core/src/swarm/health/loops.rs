@@ -1,9 +1,14 @@
 //! When crashes make a loop, and when it is over.
 
+use std::time::Duration;
+
 use super::crashes::{has_outlived, last_crashes, run_time};
 use super::{HealthInput, HealthState, LIVED, LOOP_WINDOW, RECOVERED};
 use crate::swarm::{Task, TaskState};
 use crate::time::Time;
+
+/// The time within which the end of a task becomes known.
+const REPORTED: Duration = Duration::from_secs(3);
 
 impl HealthInput<'_> {
     /// Returns the state of a service if a slot is in a loop: at least two of its tasks crashed lately, and none has outlived them.
@@ -63,6 +68,17 @@ impl HealthInput<'_> {
             }
         }
         count >= 2
+    }
+
+    /// Returns whether each slot with crashes has a task that has run longer than the last two of them did.
+    pub(super) fn is_up_again(&self) -> bool {
+        let verdicts = self.slots.iter().filter_map(|tasks| {
+            let crashes = last_crashes(self.service, tasks);
+            let longest = crashes.iter().take(2).map(|crash| run_time(self.service, crash)).max()?;
+            let up = self.running_after(tasks, crashes[0]).and_then(|next| next.since);
+            Some(up.is_some_and(|up| self.now.since(up) > longest + REPORTED))
+        });
+        verdicts.min() == Some(true)
     }
 
     /// With start-first, an older task runs beside the ones that crash, and says nothing about them.

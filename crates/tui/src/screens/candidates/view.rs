@@ -76,7 +76,7 @@ fn summary(one: &ClusterState, model: &Model, theme: &Theme, room: usize, screen
     match one.world.health(&screen.service) {
         Some(health) => {
             let (sign, role) = (symbols::state(health.state, ascii(model)), symbols::state_role(health.state));
-            pen.put(StyleRole::Dim, " · now ").put(role, &format!("{sign} {}", health.state.label()));
+            pen.put(StyleRole::Dim, " · now ").put(role, &format!("{sign} {}", health.label()));
         }
         None => {
             pen.put(StyleRole::Failing, " · the swarm no longer has the service");

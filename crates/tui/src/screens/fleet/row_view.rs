@@ -308,7 +308,7 @@ fn name_and_host(pen: &mut LineBuilder<'_>, row: &ServiceRow, model: &Model, wor
     let label = middle(&row.label, most.saturating_sub(1));
     pen.put(text_role(row), &label);
     pen.put(StyleRole::Dim, &end(&host, cells.saturating_sub(before - pen.room() + 1)));
-    pen.until(cells).column(role, row.state.label(), word);
+    pen.until(cells).column(role, row.state_label, word);
 }
 
 /// Returns the style of a row's text: dim if the service ended on purpose.

@@ -217,6 +217,7 @@ pub struct ServiceRow {
     /// True if the row is indented below the heading of a group.
     pub nested: bool,
     pub state: HealthState,
+    pub state_label: &'static str,
     /// What its users lose by its trouble.
     pub loss: ServiceLoss,
     /// The number of running tasks.

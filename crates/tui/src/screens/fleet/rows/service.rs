@@ -40,7 +40,17 @@ pub(crate) fn row(view: &FleetRowsInput<'_>, group: &GroupKey, pins: Option<&Pin
     if let Some(health) = view.world.health(&service.id) {
         let Health { state, running, desired, since, since_is_least, .. } = *health;
         let (loss, wrong) = (ServiceLoss::of(view.world, &service.id), Symptom::of(view.world, service, health));
-        row = ServiceRow { state, loss, running, desired, since, since_is_least, wrong, ..row };
+        row = ServiceRow {
+            state,
+            state_label: health.label(),
+            loss,
+            running,
+            desired,
+            since,
+            since_is_least,
+            wrong,
+            ..row
+        };
     }
     add_diagnosis(view, service, &mut row);
     row.marks = badges((view.world, view.facts), service, view.due(group, pins, service).is_some());
@@ -108,6 +118,7 @@ fn bare_row(view: &FleetRowsInput<'_>, group: &GroupKey, name: &str, member: Str
         host: None,
         nested: group.kind != GroupKind::Service && view.flat.is_none(),
         state: HealthState::Unknown,
+        state_label: HealthState::Unknown.label(),
         loss: ServiceLoss::None,
         running: 0,
         desired: 0,
@@ -155,6 +166,7 @@ pub(crate) fn missing(view: &FleetRowsInput<'_>, group: &GroupKey, entry: &Chang
     ServiceRow {
         host: (group.kind == GroupKind::Database && !step.hosts.is_empty()).then(|| clean(&step.hosts)),
         state: HealthState::Missing,
+        state_label: HealthState::Missing.label(),
         loss: ServiceLoss::Whole,
         image: left_by(entry, step),
         changed: Some(RecentServiceChange::Gone { summary: clean(&entry.slot.labels.summary), at }),
