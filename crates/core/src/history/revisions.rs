@@ -1,5 +1,5 @@
 //! The revisions of a service of which the engine has a copy: the spec, the previous spec, and the specs of the tasks. It keeps five
-//! tasks for each slot, so a crash loop leaves only the first two.
+//! tasks for each slot, so a crash loop leaves only the first two, and the one that this process has rescued.
 
 use std::cmp::Reverse;
 use std::sync::Arc;
@@ -32,6 +32,8 @@ pub fn revisions(world: &World, group: &GroupKey, service: &Service) -> Vec<Revi
     let mut all: Vec<(Revision, Vec<&Task>)> =
         of_specs(service, template).into_iter().map(|one| (one, Vec::new())).collect();
     let mut tasks: Vec<&Task> = world.tasks(&service.id).iter().collect();
+    let rescued = world.memory().endangered(&service.id, world.heard.unwrap_or_default());
+    tasks.extend(rescued.filter(|rescued| world.tasks(&service.id).iter().all(|task| task.id != rescued.id)));
     tasks.sort_by_key(|task| Reverse(task.created));
     let in_specs = all.len();
     for task in tasks {

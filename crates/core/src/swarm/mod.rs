@@ -6,6 +6,7 @@ mod api_enums;
 mod database;
 pub mod databases;
 mod editable_fields;
+mod endangered;
 pub(crate) mod exposure;
 mod group;
 mod health;
@@ -42,6 +43,7 @@ pub use editable_fields::{
     STACK_IMAGE_LABEL, UPDATE_POLICY, WHOLE_NODE,
 };
 pub(crate) use editable_fields::{NODE_ROLE, with_image};
+pub use endangered::{ENDANGERED_KEPT, endangered_task};
 pub use group::{COMPONENT, DATABASE, DB_NODE, GroupKey, GroupKind, HOST, ROLE, STACK, hex, is_postgres, member_of};
 pub(crate) use group::{SERVICE_ID, STACK_IMAGE};
 pub use health::{CrashCount, CrashSeries, Health, HealthState, ReplacedImage, TaskError};

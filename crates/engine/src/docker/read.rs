@@ -11,7 +11,7 @@ use super::json_decoder;
 use super::json_decoder::TaskDecoder;
 use pinnace_core::swarm::id::{NodeId, ServiceId};
 use pinnace_core::swarm::world::{EngineInfo, Observation};
-use pinnace_core::swarm::{Node, Service, Task, TaskState};
+use pinnace_core::swarm::{Node, Service, Task, TaskState, endangered_task};
 use pinnace_core::text::sanitize::clean;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -112,6 +112,13 @@ impl Docker {
         }
         let mut tasks = readable(what, listed, |raw| decoder.read(raw));
         keep_newest_of_slots(&mut tasks.items);
+        if let TaskFilter::History(ids) = which {
+            let templates = ids.iter().filter_map(|id| {
+                let task = endangered_task(tasks.items.iter().filter(|task| task.service == *id))?;
+                Some((id, decoder.template_of(task)?))
+            });
+            self.held().rescue(templates, self.clock().now());
+        }
         Ok(tasks)
     }
 

@@ -136,7 +136,7 @@ fn restored(spec: &Value, source: &Value, parts: &StepParts, end: &RestoreEnd, i
 }
 
 impl Docker {
-    /// Reads the templates of a service's tasks, each as a spec that has nothing else.
+    /// Reads the templates of a service's tasks, with those that were rescued, each as a spec that has nothing else.
     pub(super) async fn task_specs(&self, service: &ServiceId) -> Result<Vec<Value>, DockerError> {
         #[derive(Deserialize)]
         struct TaskJson {
@@ -145,7 +145,8 @@ impl Docker {
         }
         let filters = filters(&[("service", &[service.as_str()])]);
         let tasks: Option<Vec<TaskJson>> = self.get("reading the tasks", &format!("/tasks?{filters}")).await?;
-        Ok(tasks.into_iter().flatten().map(|task| spec_fields::with_template(task.spec)).collect())
+        let listed = tasks.into_iter().flatten().map(|task| task.spec);
+        Ok(listed.chain(self.held().rescued(service)).map(spec_fields::with_template).collect())
     }
 
     /// Finds the copy of a revision in a service's specs or among its tasks; `None` if it is gone. The same text comes first,

@@ -3,6 +3,7 @@
 mod against_docker;
 mod dead_ends;
 mod docker_rollbacks;
+mod forgotten;
 mod kills;
 mod newest_deploy;
 mod pace;

@@ -158,6 +158,8 @@ impl World {
         if self.tasks.get(&service).is_some_and(|known| known.is_repeated_by(&tasks, now)) {
             return None;
         }
+        // The engine client chooses by the times as they were listed.
+        self.memory.remember_endangered(&service, &tasks, now);
         self.correct_times(&mut tasks);
         self.memory.remember(&tasks, now);
         let failures = self.image_failures(&service, &tasks, now);

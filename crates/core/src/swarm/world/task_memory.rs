@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use crate::image::{digest_of, same};
+use crate::swarm::endangered::{ENDANGERED_KEPT, endangered_task, has_failed_since};
 use crate::swarm::id::{NodeId, ServiceId};
 use crate::swarm::{LONG_RUN, SETTLED, Service, Task, TaskState, UntouchedHash};
 use crate::time::Time;
@@ -20,6 +21,8 @@ pub(crate) struct TaskMemory {
     replaced: BTreeMap<ServiceId, BTreeMap<String, Time>>,
     /// How the revisions of a service stood when they were seen being replaced, the oldest first.
     revisions: BTreeMap<ServiceId, Vec<ReplacedRevision>>,
+    /// The [`endangered_task`] of a service, and when it was listed last.
+    endangered: BTreeMap<ServiceId, (Box<Task>, Time)>,
     /// By digest and node id.
     nodes: BTreeMap<String, BTreeMap<NodeId, ImageOnNode>>,
     /// By node id: when the newest task that came there was created.
@@ -75,6 +78,24 @@ impl TaskMemory {
             self.remember_run(task, now);
             self.remember_start(task);
         }
+    }
+
+    /// Takes in the whole task history of a service.
+    pub(super) fn remember_endangered(&mut self, service: &ServiceId, tasks: &[Task], now: Time) {
+        let kept = self.endangered(service, now).filter(|kept| !has_failed_since(kept, tasks));
+        match endangered_task(tasks.iter())
+            .filter(|task| kept.is_none_or(|kept| kept.id == task.id || kept.created < task.created))
+        {
+            Some(task) => drop(self.endangered.insert(service.clone(), (Box::new(task.clone()), now))),
+            None if kept.is_none() => drop(self.endangered.remove(service)),
+            None => {}
+        }
+    }
+
+    /// Returns the task whose template this process holds, even if the engine has forgotten it.
+    pub(crate) fn endangered(&self, service: &ServiceId, now: Time) -> Option<&Task> {
+        let (task, listed) = self.endangered.get(service)?;
+        (now.since(*listed) < ENDANGERED_KEPT).then_some(task)
     }
 
     /// Takes in tasks that failed for their image.
@@ -151,6 +172,7 @@ impl TaskMemory {
         self.failures.remove(service);
         self.replaced.remove(service);
         self.revisions.remove(service);
+        self.endangered.remove(service);
         self.starting.remove(service);
         self.starts.remove(service);
     }

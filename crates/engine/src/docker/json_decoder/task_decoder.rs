@@ -193,6 +193,11 @@ impl<'a> TaskDecoder<'a> {
         })
     }
 
+    /// Returns the JSON of the template of a task that it has read.
+    pub(in crate::docker) fn template_of(&self, task: &Task) -> Option<&'a str> {
+        self.templates.iter().find(|(_, template)| Arc::ptr_eq(&template.places, &task.places)).map(|(text, _)| *text)
+    }
+
     /// Returns a cleaned text that the tasks of this list share.
     fn shared(&mut self, member: LenientMember<'a>) -> ArcStr {
         let Some(raw) = member.0 else { return ArcStr::new() };

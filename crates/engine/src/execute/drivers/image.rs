@@ -218,7 +218,7 @@ async fn find_copy(
     copy: &SpecCopy,
     image: &str,
 ) -> Result<SourceSpec, Problem> {
-    let hint = "deploy that revision again; `pinnace history SERVICE` (`B`) lists what is left";
+    let hint = "deploy that revision again, or correct a variable with `e` on the service (`pinnace set`)";
     let gone = || Problem::new("not started: the engine's copy of the revision is gone", hint);
     service::patiently("its tasks", || docker.find_copy(now, copy, image)).await?.ok_or_else(gone)
 }

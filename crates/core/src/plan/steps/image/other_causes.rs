@@ -12,7 +12,7 @@ use crate::text::name_list::plural;
 use crate::text::sanitize::{clean, quoted};
 
 /// Says that only the operator can undo an edit.
-pub(super) const COPY_IS_GONE: &str = "the engine's copy of the revision that worked is gone: deploy the earlier stack file, or use `docker service update`";
+pub(super) const COPY_IS_GONE: &str = "the engine's copy of the revision that worked is gone: deploy the earlier stack file, or correct a variable with `e` on the service (`pinnace set`)";
 
 /// Returns the hint for a rollout that an edit of more than the image has paused: only a rollback of that edit ends it.
 pub(crate) fn way_out_of_pause(world: &World, service: &Service) -> Option<String> {
