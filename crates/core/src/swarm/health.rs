@@ -102,9 +102,14 @@ impl Health {
         self.state == HealthState::Ok && self.recovery == Recovery::Complete
     }
 
+    /// Returns whether its tasks have outlived their crashes, but not yet for long enough to end the loop.
+    pub fn is_up_again(&self) -> bool {
+        self.recovery == Recovery::Begun
+    }
+
     /// Returns the word for its state on a screen.
     pub fn label(&self) -> &'static str {
-        if self.recovery == Recovery::Begun { "up again" } else { self.state.label() }
+        if self.is_up_again() { "up again" } else { self.state.label() }
     }
 }
 

@@ -136,6 +136,17 @@ async fn a_crash_loop_shows_its_key_everywhere_and_never_looks_pending() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_bad_deploy_is_blamed_although_a_long_run_ended_just_before_it() {
+    let mut incident = Incident::of(SHOP);
+    pass(700).await;
+    incident.swarm.sim.with(|world| world.crash_tasks(WORKER));
+    pass(10).await;
+    incident.deploy(WORKER, CRASHING);
+    pass(12).await;
+    open(&incident, "Its own deploy").await;
+}
+
+#[tokio::test(start_paused = true)]
 async fn a_harmless_deploy_is_not_blamed_for_the_one_before_it() {
     let mut incident = Incident::of(SHOP);
     incident.swarm.sim.with(|world| world.remove_service(WEB)).unwrap();

@@ -278,7 +278,7 @@ impl Trouble<'_> {
         let text = match &used.event {
             Event::Changed(deploy) => format!("{name} changed{}", deploy.describe(" its")),
             Event::Restarted => format!("{name} restarted"),
-            Event::Returned => format!("{name}, before its last start"),
+            Event::Returned => format!("{name}, which has since restarted"),
             Event::Fails => format!("{name} is down"),
             Event::ScaledToZero => format!("{name} was scaled to 0"),
             Event::Removed => format!("{name} was removed"),

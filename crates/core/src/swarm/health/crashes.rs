@@ -17,7 +17,7 @@ pub struct CrashSeries {
     pub count: u64,
     /// The number of slots, or for a global service of nodes, in which tasks crashed.
     pub places: u64,
-    /// The time from the start of the first of these tasks to the end of the last.
+    /// The time from the start of the first of these tasks to the end of the last. The first counts for one interval at most.
     pub within: Duration,
     /// The mean time between two crashes in the same place; `None` for a single crash, or if the times differ much.
     pub every: Option<Duration>,
@@ -199,11 +199,15 @@ impl HealthInput<'_> {
             exits.extend(task.exit_code.or_else(|| exit_in(&task.error)));
         }
         let (many, count) = (places.len() as u64, places.values().map(Vec::len).sum::<usize>() as u64);
+        let first_crash = places.values().flatten().min().copied()?;
+        let every = interval(places.into_values());
+        // Likewise one that ran for longer than the interval.
+        let lead = first_crash.since(first).min(every.unwrap_or(LOOP_WINDOW));
         Some(CrashSeries {
             count,
             places: many,
-            within: last.since(first),
-            every: interval(places.into_values()),
+            within: last.since(first_crash) + lead,
+            every,
             exits,
             error: newest.error.to_string(),
             memory_limit: self.service.memory_limit,
@@ -363,6 +367,7 @@ mod tests {
         let killed = "killed; out of memory possible (limit 512 MiB)";
         for (service, ends, error, said) in [
             (&service, &four[..], "", "4 crashes in 98 s, about every 26 s, exit 3"),
+            (&service, &[(1, 10, 3), (1, 8, 3), (1, 6, 3)], "", "3 crashes in 6 s, about every 2 s, exit 3"),
             (&service, &[(1, 9, 137)], "", &format!("1 crash, exit 137: {killed}")),
             (&unlimited, &[(1, 9, 137)], "", "1 crash, exit 137: killed; out of memory possible (no memory limit)"),
             (

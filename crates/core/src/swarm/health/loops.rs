@@ -74,7 +74,12 @@ impl HealthInput<'_> {
     pub(super) fn is_up_again(&self) -> bool {
         let verdicts = self.slots.iter().filter_map(|tasks| {
             let crashes = last_crashes(self.service, tasks);
-            let longest = crashes.iter().take(2).map(|crash| run_time(self.service, crash)).max()?;
+            // The first of several may have run for hours before the trouble began.
+            let longest = crashes
+                .iter()
+                .take(crashes.len().saturating_sub(1).clamp(1, 2))
+                .map(|crash| run_time(self.service, crash))
+                .max()?;
             let up = self.running_after(tasks, crashes[0]).and_then(|next| next.since);
             Some(up.is_some_and(|up| self.now.since(up) > longest + REPORTED))
         });

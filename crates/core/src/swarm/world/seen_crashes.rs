@@ -6,7 +6,7 @@ use std::hash::{BuildHasher as _, BuildHasherDefault, DefaultHasher};
 use std::time::Duration;
 
 use crate::swarm::id::ServiceId;
-use crate::swarm::{CrashCount, Service, Task, has_crashed, tasks_by_slot};
+use crate::swarm::{CrashCount, LONG_RUN, Service, Task, has_crashed, tasks_by_slot};
 use crate::time::Time;
 
 const MINUTE: i64 = 60_000;
@@ -40,12 +40,15 @@ fn fingerprint(task: &Task) -> u64 {
 }
 
 impl super::World {
-    /// Returns a task that crashed shortly before an update, also if the engine has since forgotten it.
+    /// Returns a task that crashed shortly before an update, also if the engine has since forgotten it. The end of a long
+    /// run does not count: it may have been the only one.
     pub(crate) fn crash_just_before(&self, service: &Service, update: Time) -> Option<&Task> {
         let remembered = self.crashes.0.get(&service.id).and_then(|seen| seen.before_update.as_deref());
         let shortly = Duration::from_secs(20) + service.restart_delay;
         let mut crashed = self.tasks(&service.id).iter().filter(|task| has_crashed(service, task)).chain(remembered);
-        crashed.find(|task| task.since.is_some_and(|at| at < update && update.since(at) < shortly))
+        crashed.find(|task| {
+            task.lifetime() < LONG_RUN && task.since.is_some_and(|at| at < update && update.since(at) < shortly)
+        })
     }
 }
 

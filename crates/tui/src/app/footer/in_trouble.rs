@@ -1,5 +1,7 @@
 //! The keys of a row in trouble: the remedy first, and only what helps now. The help has the others.
 
+use pinnace_core::swarm::Health;
+
 use super::FooterKey;
 use crate::action::{Action, KeyContext};
 use crate::app::State;
@@ -33,6 +35,9 @@ pub(super) fn narrow(state: &State, selection: &Selection<'_>, keys: &mut Vec<Fo
     if remedy.is_none() && !state.model.world().state(service).is_trouble() {
         return;
     }
+    // What has begun to recover is watched, not rolled back.
+    let is_up_again = state.model.world().health(service).is_some_and(Health::is_up_again);
+    let remedy = remedy.or(is_up_again.then_some(Action::Logs));
     keys.retain(|key| {
         fixed.contains(&key.action)
             || (key.possible && (key.opens_change || HELPFUL.contains(&key.action) || Some(key.action) == remedy))
