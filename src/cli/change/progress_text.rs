@@ -108,7 +108,7 @@ impl Printer<'_> {
                 let took = if self.is_verbose { took(step, plan.steps.get(*unit)) } else { String::new() };
                 let checked = step.checked.as_ref().filter(|_| *state == StepState::Done);
                 let checked = checked.map(|text| format!(": {text}")).unwrap_or_default();
-                about(unit, &format!("{}{took}{checked}", plan.steps.get(*unit)?.state_word(*state)))
+                about(unit, &format!("{}{took}{checked}", plan.steps.get(*unit)?.state_word(*state, step.is_refused)))
             }
             ChangeEventKind::Phase { unit, phase, direction } if self.is_verbose => {
                 about(unit, &format!("{} …", phase.label_in(plan.steps.get(*unit), *direction)))

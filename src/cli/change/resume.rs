@@ -176,7 +176,7 @@ fn list_steps(session: &Session, entry: &ChangeEntry, record: &ChangeRecord) {
     if let Some(question) = slot.labels.question() {
         out.line(&format!("it stopped: {}", clean(&question.text)));
     }
-    let state = |at: usize| slot.labels.units.get(at).map_or("untouched", |step| step.label());
+    let state = |at: usize| slot.labels.units.get(at).map_or("untouched", |step| step.word(slot.labels.is_refused(at)));
     let rows: Vec<Vec<String>> = record
         .plan
         .active()

@@ -65,6 +65,8 @@ pub fn next(plan: &Plan, progress: &Progress, mode: ExecutionPolicy) -> Decision
         let open = match progress.state(unit) {
             StepState::Superseded => Question::Superseded { unit },
             StepState::Failed => Question::Failed { unit },
+            // There is nothing to keep or to take back.
+            StepState::RolledBack if steps.len() == 1 && progress.steps[unit].is_refused => continue,
             // The step of a rollback could not begin, or the engine reverted it.
             StepState::RolledBack if plan.is_rollback() => Question::Failed { unit },
             _ => continue,

@@ -25,6 +25,8 @@ pub struct StepProgress {
     pub phases: Vec<(StepPhase, Time)>,
     /// The version index of its newest POST in this run: an observation with a higher one was made after that update.
     pub posted_at: Option<u64>,
+    /// Set if it failed before it changed anything. Its state is then that of a rollback.
+    pub is_refused: bool,
     /// The direction of the newest phase.
     pub direction: Direction,
     /// The time at which the newest direction ended; `None` while it is in progress.
@@ -50,6 +52,13 @@ pub struct StepProgress {
 }
 
 impl StepProgress {
+    /// Returns whether it would get this state without having changed anything: a real way back passes through `RollingBack`.
+    pub fn is_refused_by(&self, state: StepState) -> bool {
+        state == StepState::RolledBack
+            && self.failure.is_some()
+            && matches!(self.state, StepState::Untouched | StepState::Updating)
+    }
+
     /// Returns the phases of the newest direction, each with its start and duration; `None` for the one in
     /// progress.
     pub fn steps(&self) -> Vec<(StepPhase, Time, Option<Duration>)> {
@@ -116,6 +125,7 @@ impl Progress {
         progress.by.clone_from(&slot.labels.by);
         for (at, (step, state)) in progress.steps.iter_mut().zip(&slot.labels.units).enumerate() {
             (step.state, step.hold) = (*state, slot.labels.hold(at));
+            step.is_refused = *state == StepState::RolledBack && slot.labels.is_refused(at);
             if matches!(state, StepState::RollingBack | StepState::RolledBack) {
                 step.direction = Direction::Back;
             }
@@ -288,6 +298,7 @@ impl Progress {
         match &event.kind {
             ChangeEventKind::Unit { state, .. } => {
                 let was = step.state;
+                step.is_refused = step.is_refused_by(*state);
                 step.state = *state;
                 self.preferred = None;
                 if !state.is_open() {

@@ -9,7 +9,7 @@ use serde::Serialize;
 
 use crate::history::{Episode, TimelineEntry, episodes, incident_timeline, node_conditions, returned, unread};
 use crate::image::registry::{FactQuery, Facts};
-use crate::journal::{ChangeEntry, ChangeState, ExternalEventKind, StepState, operator_name};
+use crate::journal::{ChangeEntry, ChangeState, ExternalEventKind, operator_name};
 use crate::pins::export;
 use crate::plan::Scope;
 use crate::swarm::world::{ConnectionState, World};
@@ -302,7 +302,7 @@ fn went_back(entry: &TimelineEntry<'_>) -> bool {
             let is_rollback = change.record.as_ref().map_or(change.slot.may_be_rollback(), |it| it.plan.is_rollback());
             is_rollback
                 || labels.state == ChangeState::RolledBackByUser
-                || labels.units.contains(&StepState::RolledBack)
+                || (0..labels.units.len()).any(|at| change.went_back(at))
         }
         TimelineEntry::Event(event) => matches!(event.what, ExternalEventKind::EngineRolledBack { .. }),
         TimelineEntry::Gap(_) => false,
@@ -314,9 +314,8 @@ fn steps_back(entry: &TimelineEntry<'_>) -> String {
     let Some((change, record)) = entry.change().and_then(|change| Some((change, change.record.as_ref()?))) else {
         return String::new();
     };
-    let steps = record.plan.steps.iter().zip(&change.slot.labels.units);
-    let back: Vec<&str> =
-        steps.filter(|(_, state)| **state == StepState::RolledBack).map(|(step, _)| step.name.as_str()).collect();
+    let steps = record.plan.steps.iter().enumerate();
+    let back: Vec<&str> = steps.filter(|(at, _)| change.went_back(*at)).map(|(_, step)| step.name.as_str()).collect();
     if back.is_empty() { String::new() } else { clean(&format!("; went back: {}", join_names(&back, ITEMS))) }
 }
 

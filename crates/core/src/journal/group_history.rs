@@ -88,6 +88,11 @@ impl ChangeEntry {
         self.record.as_ref()?.plan.names_culprits().then(|| self.slot.labels.has_failed(step))
     }
 
+    /// Returns whether a step changed its object, and took that back.
+    pub(crate) fn went_back(&self, step: usize) -> bool {
+        self.step_state(step) == StepState::RolledBack && !self.slot.labels.is_refused(step)
+    }
+
     /// Returns a step's state; `Untouched` if the slot does not list the step.
     pub fn step_state(&self, step: usize) -> StepState {
         self.slot.labels.units.get(step).copied().unwrap_or(StepState::Untouched)

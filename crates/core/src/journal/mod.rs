@@ -97,6 +97,11 @@ pub enum StepState {
 }
 
 impl StepState {
+    /// Returns its word for a reader, who must not take a refusal for a rollback.
+    pub fn word(self, is_refused: bool) -> &'static str {
+        if is_refused && self == Self::RolledBack { "refused" } else { self.label() }
+    }
+
     const ALL: [(Self, char, &'static str); 7] = [
         (Self::Untouched, '-', "untouched"),
         (Self::Updating, 'p', "updating"),

@@ -51,8 +51,8 @@ impl SlotContent {
         self.json(ANSWERED).unwrap_or_default()
     }
 
-    /// Returns whether a gate kept a step from beginning. Its letter is that of a rollback, but its image was never tried.
-    pub(crate) fn is_refused(&self, step: usize) -> bool {
+    /// Returns whether a step failed before it changed anything. Its letter is that of a rollback, but its image was never tried.
+    pub fn is_refused(&self, step: usize) -> bool {
         self.json::<BTreeSet<usize>>(REFUSED).is_some_and(|steps| steps.contains(&step))
     }
 

@@ -268,7 +268,11 @@ impl ChangeRun {
         state: StepState,
         post: Option<UpdateIntent>,
     ) -> Result<(), LeaseLost> {
+        let is_refused = self.progress.steps.get(unit).is_some_and(|step| step.is_refused_by(state));
         self.write(move |labels| {
+            if is_refused {
+                labels.add_refused(unit);
+            }
             if let Some(letter) = labels.units.get_mut(unit) {
                 *letter = state;
             }

@@ -87,5 +87,8 @@ async fn a_resume_stops_if_the_copy_is_gone() {
     let before = spec(&swarm, "web").await;
     let said = resume(&swarm.at("node-2"), "web", &["--continue"]).await.exit(1);
     assert!(said.out.contains("the engine's copy of the revision is gone"), "{said:?}");
+    assert!(!said.out.contains("rolled-back"), "{said:?}");
+    let report = swarm.at("node-3").run(&["report"]).await.out;
+    assert!(report.contains("web") && !report.contains("went back:"), "{report}");
     assert_eq!(spec(&swarm, "web").await, before);
 }

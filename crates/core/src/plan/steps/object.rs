@@ -144,12 +144,11 @@ impl Step {
     }
 
     /// Returns the word for one of its states.
-    pub fn state_word(&self, state: StepState) -> &'static str {
+    pub fn state_word(&self, state: StepState, is_refused: bool) -> &'static str {
         match (self.object(), state) {
             (Some(ObjectStep::Create { .. } | ObjectStep::CreateService { .. }), StepState::Updating) => "creating",
             (Some(ObjectStep::RemoveService { .. }), StepState::Updating) => "removing",
-            (Some(_), StepState::RolledBack) => "refused",
-            _ => state.label(),
+            (object, _) => state.word(is_refused || object.is_some()),
         }
     }
 

@@ -686,7 +686,7 @@ pub(crate) fn unit_text(model: &Model, screen: &ChangeScreenState) -> Option<Tex
         let Values { from, to } = planned.values(clean);
         lines.extend([format!("from     {from}"), format!("to       {to}")]);
     }
-    lines.push(format!("state    {}", step.state.label()));
+    lines.push(format!("state    {}", step.state.word(step.is_refused)));
     if let Some(Problem { why, hint }) = &step.failure {
         lines.extend([format!("failed   {}", clean(why)), format!("next     {}", clean(hint))]);
     }

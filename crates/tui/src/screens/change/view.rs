@@ -229,6 +229,7 @@ impl<'a> ChangeView<'a> {
         let state = question.describe(unit);
         match question {
             Question::Failed { unit: at } => match (self.unit_of(*at), self.seen.progress.steps.get(*at)) {
+                (_, Some(progress)) if progress.is_refused => format!("{} was not changed.", unit(at)),
                 (Some(step), Some(progress)) if progress.state == StepState::RolledBack => {
                     format!("{state} and was rolled back to {}.", step.values(image_at).from)
                 }

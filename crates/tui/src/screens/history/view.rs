@@ -142,7 +142,7 @@ fn unit_line(entry: &ChangeEntry, at: usize, step: &Step, model: &Model, theme: 
     let step_state = entry.step_state(at);
     let (sign, role) = symbols::unit(step_state, ascii(model));
     let mut pen = LineBuilder::new(theme, room);
-    pen.gap(18).put(role, sign).gap(1).column(role, step_state.label(), 13);
+    pen.gap(18).put(role, sign).gap(1).column(role, step_state.word(entry.slot.labels.is_refused(at)), 13);
     pen.column(StyleRole::Text, &middle(&step.short_name(), 21), 22);
     let images = (pen.room().saturating_sub(3) / 2).min(40);
     let Some(image) = step.image() else {

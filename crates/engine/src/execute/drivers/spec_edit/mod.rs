@@ -348,9 +348,6 @@ async fn bring<K: SpecEditor>(kind: &K, run: &mut ChangeRun, turn: Turn<'_>) -> 
         if !std::mem::replace(&mut is_clear, true) {
             let asked = run.now();
             if let Some(end) = Gates::before(run, turn).await? {
-                if is_forward && run.doubt.is_none() && matches!(end, WatchEnd::Failed(_)) {
-                    run.write(move |labels| labels.add_refused(at)).await?;
-                }
                 return Ok(UpdateResult::NotPosted(end));
             }
             // What was read is too old after a wait.

@@ -29,7 +29,8 @@ impl<'a> ChangeView<'a> {
         let is_of_nodes = self.noun() == "node";
         let is_of_labels = self.unit_of(0).is_some_and(Step::labels_node);
         let is_removal = self.seen.plan.is_some_and(Plan::is_irreversible);
-        let has_rolled_back = self.seen.progress.steps.iter().any(|step| step.state == StepState::RolledBack);
+        let has_rolled_back =
+            self.seen.progress.steps.iter().any(|step| step.state == StepState::RolledBack && !step.is_refused);
         // A change in several clusters has a way back in each.
         let cluster = clean(self.model.clusters[self.screen.cluster].title());
         let place = if self.model.all_clusters { format!(" in {cluster}") } else { String::new() };
@@ -144,7 +145,7 @@ impl<'a> ChangeView<'a> {
         for at in self.seen.edited.iter().filter(|at| !self.is_to_come(**at)) {
             self.edited_since(*at, lines);
         }
-        self.sentence(&self.down_on_active_nodes(), ("is still down", "are still down"), lines);
+        self.sentence(&self.down_on_active_nodes(), ("is not running yet", "are not running yet"), lines);
         if let Some(uneven) = self.screen.uneven(self.model) {
             self.say(StyleRole::Waiting, &format!("The {}.", uneven.describe()), lines);
         }

@@ -69,6 +69,7 @@ impl ChangeView<'_> {
             StepState::Updating => "updating",
             StepState::Done => "done",
             StepState::RollingBack => "rolling back",
+            StepState::RolledBack if step.is_refused => "refused",
             StepState::RolledBack => "rolled back",
             StepState::Failed => "failed",
             StepState::Superseded => "superseded",
