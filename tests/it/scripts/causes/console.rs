@@ -171,3 +171,20 @@ async fn a_harmless_deploy_is_not_blamed_for_the_one_before_it() {
         desk.text()
     );
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_new_service_that_worked_is_not_blamed_once_its_first_task_is_forgotten() {
+    for (seconds, is_blamed) in [(0, true), (18, false)] {
+        let mut incident = Incident::of(SHOP);
+        for other in ["shop_agent", "shop_docs", "shop_files", "blog_site", "blog_redis", WORKER, WEB, API, REDIS] {
+            incident.swarm.sim.with(|world| world.remove_service(other)).unwrap();
+        }
+        incident.create_on_node_3("new");
+        pass(seconds).await;
+        incident.set_node_3("crashing");
+        pass(8).await;
+        let (_operator, mut desk) = open(&incident, "CAUSE").await;
+        desk.pass(60_000, |_| ()).await;
+        assert_eq!(desk.text().contains("own spec or image"), is_blamed, "{}", desk.text());
+    }
+}

@@ -52,6 +52,14 @@ impl Incident {
         incident
     }
 
+    fn create_on_node_3(&self, name: &str) {
+        let (_, image) = self.swarm.image("app:1.0.0");
+        let task =
+            json!({ "ContainerSpec": { "Image": image }, "Placement": { "Constraints": ["node.hostname==node-3"] } });
+        let spec = json!({ "Name": name, "TaskTemplate": task });
+        self.swarm.sim.with(|world| world.create_service(&spec, None)).unwrap();
+    }
+
     async fn on_node_3(defect: &str) -> Self {
         let mut incident = Self::of(SHOP);
         incident.set_node_3(defect);

@@ -111,11 +111,7 @@ async fn a_mended_root_stays_the_cause_and_is_blamed_no_further() {
 async fn a_new_service_is_blamed_only_if_it_never_worked() {
     for (seconds, is_blamed) in [(0, true), (18, false)] {
         let mut incident = Incident::of(SHOP);
-        let (_, image) = incident.swarm.image("app:1.0.0");
-        let task =
-            json!({ "ContainerSpec": { "Image": image }, "Placement": { "Constraints": ["node.hostname==node-3"] } });
-        let spec = json!({ "Name": "new", "TaskTemplate": task });
-        incident.swarm.sim.with(|world| world.create_service(&spec, None)).unwrap();
+        incident.create_on_node_3("new");
         pass(seconds).await;
         incident.set_node_3("crashing");
         pass(20).await;

@@ -120,6 +120,13 @@ fn deploy<'a>(trouble: &Trouble<'a>, lacks_memory: bool) -> Option<Suspect<'a>> 
 /// Returns whether the first task that failed did so at its start, or no later than its successors do.
 fn failed_from_the_start(trouble: &Trouble<'_>) -> bool {
     let Some(first) = trouble.failures.last() else { return false };
+    if first.since > Some(trouble.began) {
+        // The engine has forgotten the first one, of which only the end was seen.
+        return trouble
+            .service
+            .created
+            .is_some_and(|created| trouble.began.since(created) < START.max(first.lifetime()));
+    }
     let is_alike =
         |next: &&Task| next.id != first.id && next.series() == first.series() && first.lifetime() <= next.lifetime();
     never_came_up(first) || first.lifetime() < START || trouble.failures.iter().any(is_alike)

@@ -222,6 +222,8 @@ impl HealthInput<'_> {
 const STEADY: Duration = Duration::from_secs(600);
 /// The time after the creation of a service within which its first tasks are made.
 const FIRST: Duration = Duration::from_secs(10);
+/// The number of tasks that the engine keeps of a slot by default.
+const FULL_HISTORY: usize = 5;
 
 /// The least run time of a task that ran well, beside others that failed much sooner.
 const WELL: Duration = Duration::from_secs(20);
@@ -332,7 +334,9 @@ fn of_slot(service: &Service, tasks: &[&Task], now: Time) -> Option<TroubleStart
         }
     }
     let oldest = tasks.last().and_then(|task| task.created);
-    let is_first = oldest.zip(service.created).is_some_and(|(task, service)| task.since(service) < FIRST);
+    // In a full history, the oldest task may be the successor of one that crashed at once.
+    let limit = if tasks.len() < FULL_HISTORY { FIRST } else { Duration::from_secs(1) };
+    let is_first = oldest.zip(service.created).is_some_and(|(task, service)| task.since(service) < limit);
     began.map(|at| TroubleStart { at, is_least: !is_first })
 }
 

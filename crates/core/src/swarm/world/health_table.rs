@@ -187,7 +187,7 @@ impl World {
             health = Health { state: HealthState::Degraded, since, since_is_least: true, ..health };
         }
         let began = last.filter(|last| last.state.is_trouble() && health.state.is_trouble() && health.since_is_least);
-        if let Some(last) = began.filter(|last| last.since.is_some() && last.since < health.since) {
+        if let Some(last) = began.filter(|last| last.since.is_some() && last.since <= health.since) {
             // The engine has forgotten what began the trouble.
             (health.since, health.since_is_least) = (last.since, last.since_is_least);
         }
@@ -282,6 +282,30 @@ mod tests {
         }
         let health = world.health(&service.id).unwrap();
         ((health.since.unwrap().0 - sample::NOW.0) / 1000, health.since_is_least)
+    }
+
+    #[test]
+    fn the_beginning_stays_known_when_a_slot_that_failed_later_forgets_first() {
+        let service = crate::swarm::Service {
+            mode: crate::swarm::ServiceMode::Replicated(2),
+            ..sample::service("web", "r/web:1")
+        };
+        let mut world = World::default();
+        world.apply(Observation::Services(vec![service.clone()]), sample::NOW);
+        let at = |slot: u8, crash: i64| Time(sample::NOW.0 + crash * 30_000 + i64::from(slot));
+        for oldest in [0, 1] {
+            let listed = (0..4).map(|crash| (1, crash)).chain((oldest..4).map(|crash| (2, crash)));
+            let tasks = listed.map(|(slot, crash): (u8, i64)| Task {
+                slot: Some(slot.into()),
+                desired: TaskState::Shutdown,
+                created: Some(at(slot, if crash == 0 { -1000 } else { crash - 1 })),
+                since: Some(at(slot, crash)),
+                ..sample::task(&format!("{slot}.{crash}"), &service, "a", TaskState::Failed, 0)
+            });
+            world.apply(Observation::Tasks { service: service.id.clone(), tasks: tasks.collect() }, at(2, 3));
+            let health = world.health(&service.id).unwrap();
+            assert_eq!((health.since, health.since_is_least), (Some(at(1, 0)), false));
+        }
     }
 
     #[test]
