@@ -334,8 +334,9 @@ async fn an_image_is_looked_into_by_keys() {
     desk.wait("the service alone", 10, |text| text.contains("1 shown")).await;
     desk.press("g g G i");
     desk.wait("what it is", 10, |text| text.contains("PLATFORMS") && text.contains("base       unknown")).await;
-    desk.press("f");
-    desk.wait("that its layers were read", 10, |text| !text.contains("being read")).await;
+    desk.press("f G");
+    assert!(desk.text().contains("reading layer"), "{}", desk.text());
+    desk.wait("that its layers were read", 10, |text| !text.contains("reading layer")).await;
     desk.press("G");
     desk.wait("its files", 10, |text| text.contains("FILES") && text.contains(" unpacked")).await;
     desk.press("esc");

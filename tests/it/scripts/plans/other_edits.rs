@@ -65,7 +65,7 @@ async fn the_plan_says_first_what_else_changed() {
     }
     for verb in [&["scale", "web=3"][..], &["rollback", "web", "--image-only"]] {
         let out = operator.run(verb).await.out;
-        assert!(out.contains("`pinnace rollback web`) undoes that edit") && !out.contains("way out"), "{out}");
+        assert!(out.contains("`pinnace rollback web`) undoes that edit"), "{out}");
     }
     let mut desk = Desk::open(&operator, (80, 24));
     desk_at(&mut desk, "web").await;

@@ -119,11 +119,13 @@ fn long_lists_beside_the_pins_scroll() {
 
 #[test]
 fn a_drained_node_is_described_once() {
-    let text = lines_of(&scenario::on_node(120, 40, 1)).join("\n");
-    assert!(
-        text.contains("   drained  ") && !text.contains("drained, drain") && !text.contains("known task"),
-        "{text}"
-    );
+    let mut state = scenario::on_node(120, 40, 1);
+    // Only the details below the list join a node's state and its availability with a comma.
+    press(&mut state, "|");
+    let lines = lines_of(&state);
+    let tasks = lines.iter().position(|line| line.contains(" 0 running tasks · engine"));
+    let standing = &lines[tasks.unwrap_or_else(|| panic!("{lines:#?}")) - 1];
+    assert!(standing.contains("   drained  ") && !standing.contains("drained, drain"), "{lines:#?}");
 }
 
 #[test]

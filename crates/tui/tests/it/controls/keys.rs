@@ -4,7 +4,7 @@ use pinnace_core::image::registry::FactQuery;
 use pinnace_core::journal::{ExternalEvent, ExternalEventKind};
 use pinnace_core::swarm::world::{ConnectionState, Observation};
 use pinnace_core::time::Time;
-use pinnace_tui::action::KeyContext;
+use pinnace_tui::action::{Action, KeyContext};
 use pinnace_tui::app::stack::OpenScreen;
 use pinnace_tui::app::update::update;
 use pinnace_tui::app::{Dialog, State};
@@ -313,7 +313,7 @@ fn every_command_can_be_pressed_everywhere_without_harm() {
     {
         let mut opened = night();
         press(&mut opened, screen);
-        for action in pinnace_tui::action::Action::ALL {
+        for action in Action::ALL {
             let mut state = opened.clone();
             let keys: Vec<String> = pinnace_tui::action::KeyContext::ALL
                 .iter()
@@ -388,10 +388,9 @@ fn the_history_of_a_service_says_so_and_names_the_key_for_the_whole_cluster() {
     seen.extend(fixture::history());
     let mut state = console(120, 40, seen);
     state.fleet.cursor = Some(FleetRowId::Service("shop_web-id".into()));
-    press(&mut state, "enter ?");
-    let help = lines_of(&state).join("\n");
-    assert!(!help.contains("all changes of this cluster"), "{help}");
-    press(&mut state, "esc h");
+    let help = Action::History.help();
+    assert!(help.contains("those of the service or group that this screen is about"), "{help}");
+    press(&mut state, "enter h");
     let shown = lines_of(&state);
     assert!(shown[0].contains("shop_web › changes"), "{shown:#?}");
     assert!(shown[1].contains("of this service") && shown[1].contains("v all events"), "{shown:#?}");
