@@ -291,7 +291,9 @@ fn to_json(
         checked.extend(step.checked.iter().map(|text| json!({ "service": name, "text": text })));
         if let Some(Problem { why, hint }) = &step.failure {
             let diagnosis = diagnosed.iter().find(|(service, _)| service == name).map(|(_, found)| found);
-            failures.push(json!({ "service": name, "why": why, "hint": hint, "diagnosis": diagnosis }));
+            let output: Vec<&str> = step.output.iter().map(|line| line.text.as_str()).collect();
+            failures
+                .push(json!({ "service": name, "why": why, "hint": hint, "diagnosis": diagnosis, "output": output }));
         }
         notes.extend(step.notes.iter().map(|note| json!({ "service": name, "note": note })));
         for (phase, at, took) in step.steps() {

@@ -88,6 +88,12 @@ impl Printer<'_> {
         }
         match &event.kind {
             ChangeEventKind::Failed { hint, .. } => self.out.entry(CLOCK, &format!("{:CLOCK$}hint: {hint}", "")),
+            ChangeEventKind::Quoted { output, .. } => {
+                self.clear_bar();
+                for line in output {
+                    self.out.entry(CLOCK, &format!("{:CLOCK$}log: {}", "", line.text));
+                }
+            }
             ChangeEventKind::Asked { question: Question::Held { unit } } => {
                 progress.steps[*unit].comparison.iter().for_each(|comparison| compare(self.out, comparison));
             }
@@ -134,6 +140,7 @@ impl Printer<'_> {
             | ChangeEventKind::Asked { .. }
             | ChangeEventKind::Preferred { .. }
             | ChangeEventKind::Halted { .. }
+            | ChangeEventKind::Quoted { .. }
             | ChangeEventKind::Withdrawn
             | ChangeEventKind::Hold { .. }
             | ChangeEventKind::Announced { .. }

@@ -8,7 +8,8 @@ use super::question::{OpenQuestion, OperatorCommand, Question};
 use super::wait::Wait;
 use crate::journal::{ChangeState, Direction, StepState};
 use crate::plan::Step;
-use crate::swarm::TaskState;
+use crate::swarm::postmortem::OutputLine;
+use crate::swarm::{TaskState, has_started};
 use crate::time::Time;
 
 /// One event of a change. The first is [`ChangeEventKind::Begun`]; [`ChangeEventKind::Ended`] reports the outcome, [`ChangeEventKind::Lost`]
@@ -95,6 +96,17 @@ pub struct TaskLine {
 }
 
 impl TaskLine {
+    /// Returns the new task whose log may explain a failed step: one that does not become healthy, else the newest that runs.
+    /// `None` if a new task has ended with an error, because the diagnosis reads that one.
+    pub fn surviving(tasks: &[Self]) -> Option<&Self> {
+        let mut new = tasks.iter().filter(|task| task.fresh);
+        if new.clone().any(|task| task.is_over() && !task.error.is_empty()) {
+            return None;
+        }
+        let starting = new.clone().find(|task| task.state == TaskState::Starting.as_str());
+        starting.or_else(|| new.find(|task| !task.is_over() && has_started(&task.state.clone().into(), &task.error)))
+    }
+
     /// Returns whether the task has ended.
     pub fn is_over(&self) -> bool {
         TaskState::from(self.state.clone()).is_over()
@@ -152,6 +164,12 @@ pub enum ChangeEventKind {
         unit: usize,
         why: String,
         hint: String,
+    },
+    /// The end of the log of a new task that still ran when its step failed; it is not kept.
+    Quoted {
+        unit: usize,
+        #[serde(skip)]
+        output: Vec<OutputLine>,
     },
     /// A note about a step that does not stop it.
     Noted {
@@ -221,6 +239,7 @@ impl ChangeEventKind {
             Self::Announced { .. }
                 | Self::Tasks { .. }
                 | Self::Logged { .. }
+                | Self::Quoted { .. }
                 | Self::Compared { .. }
                 | Self::Preferred { .. }
                 | Self::Halted { .. }

@@ -10,6 +10,7 @@ use super::wait::Wait;
 use crate::journal::{ChangeSlot, ChangeState, Direction, StepState};
 use crate::plan::{NoWayBack, Plan, PlannedGate, Step};
 use crate::swarm::has_started;
+use crate::swarm::postmortem::OutputLine;
 use crate::text::problem::Problem;
 use crate::time::Time;
 
@@ -40,6 +41,8 @@ pub struct StepProgress {
     pub wait: Option<Wait>,
     /// The cause of the failure and its remediation.
     pub failure: Option<Problem>,
+    /// The end of the log of a new task that still ran at the failure.
+    pub output: Vec<OutputLine>,
     /// Further notes for display, without duplicates.
     pub notes: Vec<String>,
     /// The last lines in the log of the control plane's task.
@@ -284,6 +287,7 @@ impl Progress {
             | ChangeEventKind::Tasks { unit, .. }
             | ChangeEventKind::Noted { unit, .. }
             | ChangeEventKind::Logged { unit, .. }
+            | ChangeEventKind::Quoted { unit, .. }
             | ChangeEventKind::Hold { unit, .. }
             | ChangeEventKind::Compared { unit, .. }
             | ChangeEventKind::Checked { unit, .. }
@@ -344,6 +348,7 @@ impl Progress {
                 };
                 step.failure = Some(Problem::new(why, hint));
             }
+            ChangeEventKind::Quoted { output, .. } if step.output.is_empty() => step.output.clone_from(output),
             ChangeEventKind::Hold { state, .. } => step.hold = *state,
             ChangeEventKind::Compared { comparison, .. } => step.comparison = Some(comparison.clone()),
             ChangeEventKind::Checked { text, .. } => step.checked = Some(text.clone()),

@@ -32,6 +32,7 @@ pub(super) fn log_event(record: &ChangeRecord, event: &ChangeEventKind) {
         ChangeEventKind::Preferred { unit } => tracing::info!("change {change}: {} goes first", name(unit)),
         ChangeEventKind::Tasks { .. }
         | ChangeEventKind::Halted { .. }
+        | ChangeEventKind::Quoted { .. }
         | ChangeEventKind::Announced { .. }
         | ChangeEventKind::Compared { .. } => {}
         ChangeEventKind::Withdrawn => tracing::info!("change {change} asks no more"),

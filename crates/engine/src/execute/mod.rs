@@ -4,6 +4,7 @@
 mod concurrent_checks;
 mod drivers;
 mod event_log;
+mod failed_output;
 mod gates;
 mod jobs;
 mod lease;

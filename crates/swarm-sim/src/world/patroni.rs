@@ -55,6 +55,10 @@ pub struct Patroni {
     pub after_crash: AfterCrash,
     /// The members that stream slower than the primary writes.
     pub lagging: BTreeSet<String>,
+    /// For how long after a switchover the old primary rewinds its data. If it is stopped meanwhile, it never streams again.
+    pub rewind_seconds: u64,
+    /// The member that the last switchover demoted, and its task.
+    demoted: Option<(String, Id)>,
     /// When the leader was promoted.
     promoted: Nanos,
     /// The members that have run, each with the time since when it does not.
@@ -110,6 +114,7 @@ impl World {
         self.now >= task.since + if variable(task, "SIM_DELAYED").is_some() { DELAY } else { CONNECTS }
             && variable(task, "SIM_NOSTREAM").is_none()
             && self.behaviour(task) != Behaviour::NoStream
+            && cluster.rewinding(&task.id, self.now).is_none()
             && !cluster.diverged.contains(&task.spec.name)
     }
 
@@ -135,6 +140,7 @@ impl World {
         let Some(of) = self.tasks.get(id).and_then(scope).map(str::to_owned) else { return };
         let mut cluster = self.patroni(&of).clone();
         let members = self.members(&of);
+        cluster.diverged.extend(cluster.rewinding(id, self.now).map(str::to_owned));
         cluster.known.values_mut().for_each(|stopped| *stopped = stopped.or(Some(self.now)));
         cluster.known.extend(members.iter().map(|task| (task.spec.name.clone(), None)));
         if members.iter().any(|task| cluster.leader.as_ref() == Some(&task.spec.name)) {
@@ -196,6 +202,8 @@ impl World {
             }
             state["replication"] =
                 streaming.iter().map(|name| json!({ "application_name": name, "state": "streaming" })).collect();
+        } else if cluster.rewinding(&task.id, self.now).is_some() {
+            state["state"] = "stopped".into();
         } else {
             let received = match () {
                 () if cluster.lagging.contains(name) => written - 1000 - (self.now - task.since) / SECOND * 5,
@@ -292,7 +300,9 @@ impl World {
             }
             () => {
                 let now = self.now;
-                self.patroni(&of).promote(Some(&candidate), true, now);
+                let cluster = self.patroni(&of);
+                cluster.demoted.clone_from(&cluster.led);
+                cluster.promote(Some(&candidate), true, now);
                 (200, "Successfully switched over")
             }
         })
@@ -314,6 +324,12 @@ impl World {
 }
 
 impl Patroni {
+    /// Returns the name of the member, if it rewinds its data in this task.
+    fn rewinding(&self, task: &Id, now: Nanos) -> Option<&str> {
+        let (name, demoted) = self.demoted.as_ref()?;
+        (demoted == task && now < self.promoted + self.rewind_seconds * SECOND).then_some(name)
+    }
+
     fn promote(&mut self, task: Option<&Task>, has_all_rows: bool, now: Nanos) {
         self.promoted = now;
         self.leader = task.map(|task| task.spec.name.clone());

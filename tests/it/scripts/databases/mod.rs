@@ -6,6 +6,7 @@ mod control_plane;
 mod kills;
 mod labelled;
 mod new_primary;
+mod old_primary;
 mod rollouts;
 mod stakes;
 mod stop_and_start;
@@ -69,6 +70,7 @@ impl Stack {
             ("no-stream", "no-stream"),
             ("no-start", "exit:1"),
             ("slow", "healthy-after:15"),
+            ("hangs", "healthy-after:900"),
             ("dies", "works-for:5"),
             ("dies-late", "works-for:33"),
         ];

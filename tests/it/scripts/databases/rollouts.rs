@@ -400,3 +400,14 @@ async fn a_bad_variable_is_rolled_back_in_the_primary_too() {
     swarm.at("node-1").run(&["rollback", "db", "--ack"]).await.exit(0);
     assert_eq!(swarm.specs(&MEMBERS[..2]).await, before);
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_member_that_fails_without_a_crash_is_quoted() {
+    for tag in ["hangs", "no-stream", "dies"] {
+        let said = pin(&stack(Reach::Port).led_by(1).at("node-1"), "apply", tag, &["--stuck=10"]).await.exit(1);
+        says(&said, "log: INFO: no action. I am (db_pg-2)");
+    }
+    let swarm = stack(Reach::Port).led_by(1);
+    let result = pin(&swarm.at("node-1"), "apply", "no-stream", &["--stuck=10", "--json"]).await.exit(1).json();
+    assert!(result["failures"][0]["output"].to_string().contains("I am (db_pg-2)"), "{result}");
+}

@@ -70,7 +70,9 @@ impl Peers {
 /// Marks the step of a member that was done as failed.
 pub(super) async fn fail_later(run: &mut ChangeRun, at: usize, problem: Problem) -> Result<(), LeaseLost> {
     run.fail(at, problem);
-    run.mark(at, StepState::Failed, run.doubt).await
+    run.mark(at, StepState::Failed, run.doubt).await?;
+    run.quote_output(at).await;
+    Ok(())
 }
 
 /// A rollback is not over because a member may not stop now: its step stays to be taken.

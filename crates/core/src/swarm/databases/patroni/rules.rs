@@ -171,6 +171,16 @@ impl PatroniCluster {
         }
     }
 
+    /// Returns whether a member that has handed over the lead is not a replica yet. Patroni may be rewinding its data, and a stop
+    /// in the middle of that ruins it. A build that is on its way out may never stream, so its server only has to run.
+    pub fn is_rejoining(&self, service: &ServiceId, now: &Situation) -> bool {
+        let Some(member) = self.member(service).filter(|member| member.task.is_some()) else { return false };
+        let has_successor = self.primary().is_some_and(|primary| !primary.is(service));
+        let has_rejoined =
+            if now.goes_back || now.is_drain { member.state == MemberState::Replica } else { member.works() };
+        has_successor && !has_rejoined
+    }
+
     /// Returns what keeps the cluster from being whole.
     fn gap(&self) -> Option<String> {
         if self.primary().is_none() {

@@ -162,6 +162,9 @@ async fn record(
     }
     // The slot keeps naming a POST of another step that is in doubt.
     run.mark(turn.at, state, run.doubt).await?;
+    if state == StepState::Failed && turn.step.service().is_some() {
+        run.quote_output(turn.at).await;
+    }
     Ok(Some(state))
 }
 

@@ -195,6 +195,9 @@ impl PatroniGate {
                 return Ok(ruling);
             }
         }
+        // An earlier owner of the change may have made the planned switchover.
+        let has_led = now.has_switched || (self.rule.switches_over && turn.direction == Direction::Forward);
+        let is_rejoining = has_led && seen.as_ref().is_ok_and(|cluster| cluster.is_rejoining(&self.rule.service, &now));
         let problem = match seen {
             Err(_) if is_beyond_harm => return Ok(Ruling::Pass),
             Err(why) if self.rule.was_reached || now.has_switched => {
@@ -214,6 +217,9 @@ impl PatroniGate {
                 return Ok(Ruling::Ask(Some(Concern::WithoutPatroni(turn.at)), text));
             }
             Ok(cluster) => match cluster.way(&self.rule, &now) {
+                Way::Clear(_) if is_rejoining && waited < run.options.stuck => {
+                    return Ok(Ruling::Wait(GateWait::Cluster("it has not rejoined as a replica yet".to_owned())));
+                }
                 Way::Clear(_) if !now.is_drain && self.may_be_delayed(run, &cluster) => {
                     return Ok(Ruling::Wait(GateWait::Cluster(
                         "it has not replayed all that it has received".to_owned(),
@@ -221,6 +227,9 @@ impl PatroniGate {
                 }
                 Way::Clear(cost) => {
                     run.progress.answered.remove(&Concern::FailingPrimary(self.rule.service.clone()));
+                    if is_rejoining {
+                        run.note(turn.at, "it did not rejoin as a replica in time, and is stopped anyway".to_owned());
+                    }
                     if let Some(cost) = cost {
                         run.note(turn.at, cost.to_owned());
                     } else if now.has_switched

@@ -32,6 +32,9 @@ const IN_DOUBT: &str = "unknown";
 /// The word for a step whose change was closed before the update ended.
 const UNFOLLOWED: &str = "not followed to its end";
 
+/// The most lines that are shown of the log of a task that still ran when its step failed.
+const QUOTED_LINES: usize = 4;
+
 impl ChangeView<'_> {
     /// Adds the lines of a step: its images and state, its steps, its notes, and its tasks while it has the focus.
     pub(crate) fn unit(&self, at: usize, step: &StepProgress, focus: bool, lines: &mut Vec<Line<'static>>) {
@@ -115,6 +118,11 @@ impl ChangeView<'_> {
                 self.cause(planned, lines);
             }
             self.failed_task(failed, lines);
+        } else if focus {
+            for line in &step.output[step.output.len().saturating_sub(QUOTED_LINES)..] {
+                let role = if line.is_error { StyleRole::Failing } else { StyleRole::Dim };
+                self.below(role, &format!("log: {}", line.text), lines);
+            }
         }
     }
 
