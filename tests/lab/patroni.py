@@ -81,6 +81,8 @@ def up(stack: str, options: argparse.Namespace) -> dict[str, str]:
         member = services[f"pg-{node}"] = service(f"pg-{node}", max(node, 2) if options.away else node)
         member["environment"] = [f"NAME=pg-{node}", f"SCOPE={stack}", "ETCD=" + ",".join(f"{name}:2379" for name in etcds), *options.env]
         member["volumes"] = [f"data-{node}:/var/lib/postgresql/data"]
+        # As process 1, Patroni 3 reaps the children that it waits for, and logs in that signal handler, where it can deadlock.
+        member["init"] = True
         if options.port:
             member["ports"] = [{"target": 8008, "published": options.port, "mode": "host"}]
         if not options.no_health:
@@ -111,6 +113,15 @@ def count(stack: str) -> dict[str, int]:
     return counted
 
 
+def logs(stack: str) -> None:
+    """Prints the tasks, and the state, the health checks and the log of each container, also of those that have ended."""
+    print(docker("stack", "ps", "--no-trunc", stack), file=sys.stderr, flush=True)
+    for node, socket in enumerate(os.environ["PINNACE_LAB_SOCKETS"].split(":"), 1):
+        for container in docker("ps", "-aq", "--filter", f"label=com.docker.stack.namespace={stack}", node=node).split():
+            for command in (["inspect", "--format", "==> {{.Name}} {{json .State}}"], ["logs", "--timestamps"]):
+                subprocess.run(["docker", "-H", f"unix://{socket}", *command, container], stdout=sys.stderr, check=False)
+
+
 def down(stack: str) -> None:
     for writer in docker("ps", "-aq", "--filter", f"name=^{stack}-writer$").split():
         docker("rm", "-f", writer)
@@ -122,7 +133,7 @@ def down(stack: str) -> None:
 
 def parser() -> argparse.ArgumentParser:
     line = argparse.ArgumentParser(description=__doc__)
-    line.add_argument("verb", choices=["up", "state", "whole", "lead", "write", "count", "down"],
+    line.add_argument("verb", choices=["up", "state", "whole", "lead", "write", "count", "logs", "down"],
                       help="state: who leads and streams; whole: wait until both replicas stream; write: start a writer; count: stop it")
     line.add_argument("stack")
     line.add_argument("member", type=int, nargs="?", default=1, help="for lead: the new primary")
@@ -139,7 +150,7 @@ def parser() -> argparse.ArgumentParser:
 if __name__ == "__main__":
     given = parser().parse_args()
     verbs: dict[str, Callable[[str], object]] = {"up": lambda stack: up(stack, given), "lead": lambda stack: lead(stack, given.member),
-                                                 "state": state, "whole": whole, "write": write, "count": count, "down": down}
+                                                 "state": state, "whole": whole, "write": write, "count": count, "logs": logs, "down": down}
     try:
         print(json.dumps(verbs[given.verb](given.stack)))
     except subprocess.CalledProcessError as error:

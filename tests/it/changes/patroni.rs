@@ -1,5 +1,4 @@
-//! Real PostgreSQL under Patroni, with a writer that counts acknowledged rows. `tests/run patroni` adds Patroni 4, members that
-//! only a job reaches, each first primary, and kills.
+//! Real PostgreSQL under Patroni, with a writer that counts acknowledged rows. A test that fails prints the members' logs.
 
 use std::path::Path;
 use std::process::Command;
@@ -72,6 +71,7 @@ impl Stack {
             said.out,
             said.err
         );
+        assert!(said.has("  log: "), "{said:#?}");
         assert_eq!(self.tool("state", &[])["primary"], primary);
         self.is_unharmed(0, &said);
     }
@@ -79,13 +79,16 @@ impl Stack {
 
 impl Drop for Stack {
     fn drop(&mut self) {
+        if std::thread::panicking() {
+            let _ = self.command("logs").status();
+        }
         self.keeper = None;
         let _ = self.command("down").output();
     }
 }
 
 #[test]
-#[ignore = "needs the lab"]
+#[ignore = "belongs to `tests/run patroni`"]
 fn a_good_build_loses_no_row() {
     let lab = Lab::get();
     Stack::up(&lab, &[]).takes(&lab, "v2");

@@ -1,5 +1,5 @@
 #!/bin/sh
-# Patroni as process 1, with its default timings unless LOOP_WAIT is set. The REST address is the task's IP address: Patroni
+# Patroni, with its default timings unless LOOP_WAIT is set. The REST address is the task's IP address: Patroni
 # caches names for 600 s, and with dnsrr each new task has another address.
 set -eu
 cat >/tmp/patroni.yml <<YML
