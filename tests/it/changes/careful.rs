@@ -82,7 +82,7 @@ impl Drop for Shop {
 }
 
 #[test]
-#[ignore = "needs the lab"]
+#[ignore = "belongs to `tests/run lab-more`"]
 fn a_bad_build_reaches_one_replica_and_a_missing_layer_none() {
     let lab = Lab::get();
     let shop = Shop::up(&lab);

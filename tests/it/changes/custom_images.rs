@@ -5,6 +5,7 @@ use serde_json::{Value, json};
 
 use crate::lab::{Group, Image, Lab, Program, instance, name, wait_for};
 use crate::support::proxy::Proxy;
+use crate::support::pull_errors::in_classic_words;
 
 const TAG: &str = "17.9-spock5.0.6-standard-2";
 
@@ -135,7 +136,7 @@ const N1: &str = "n1 on node-1, node-2, node-3";
 
 /// Cases 1 and 4: no image is named, or the manifest's. It runs in three services on three hosts, without warnings.
 #[test]
-#[ignore = "needs the lab"]
+#[ignore = "belongs to `tests/run lab-more`"]
 fn the_manifests_image_named_or_not_is_nothing_to_warn_of() {
     let script = Script::start();
     let image = script.manifest.text.clone();
@@ -181,7 +182,7 @@ fn an_image_that_is_not_there_is_refused_and_undone() {
         (row["state"] == "failing" && row["running"] == 0).then_some(row)
     });
     assert_eq!((&row["name"], &row["image"]), (&json!(script.ours.services[0]), &json!(image)), "trouble comes first");
-    assert_eq!(row["error"], format!("No such image: {image}"));
+    assert_eq!(in_classic_words(row["error"].as_str().unwrap()), format!("No such image: {image}"));
     let back = script.json(&["rollback", &script.ours.name, "--settle", "0"], 0);
     assert_eq!((&back["outcome"], &back["units"]), (&json!("done"), &json!(["done"])));
     assert_eq!((script.ours.specs(), script.ids()), (specs, ids), "to the letter, and in place");
@@ -227,7 +228,7 @@ fn dropping_a_failing_image_mends_the_services_in_place() {
     wait_for("all three to fail for want of their image", 60, || {
         let status = script.program.run(&["status", &script.ours.name, "--json"]).json();
         let failing = |row: &Value| {
-            let error = row["error"].as_str().unwrap_or_default();
+            let error = in_classic_words(row["error"].as_str().unwrap_or_default());
             row["state"] == "failing" && row["running"] == 0 && error.starts_with("No such image: ")
         };
         status["services"].as_array().unwrap().iter().all(failing).then_some(())
@@ -251,7 +252,7 @@ fn dropping_a_failing_image_mends_the_services_in_place() {
 
 /// Checks that a cleared pin without a manifest image keeps the running image, and that the console says so.
 #[test]
-#[ignore = "needs the lab"]
+#[ignore = "belongs to `tests/run lab-more`"]
 fn a_cleared_pin_of_a_stack_keeps_what_runs() {
     let lab = Lab::get();
     let old = lab.push("it/cleared/web:1.0.0", "sleep", &[]);

@@ -31,7 +31,7 @@ fn a_database_whose_new_image_exits() {
 }
 
 #[test]
-#[ignore = "needs the lab"]
+#[ignore = "belongs to `tests/run lab-more`"]
 fn a_stack_whose_second_new_image_exits() {
     let lab = Lab::get();
     let (old, new) = (lab.push("it/half/app:1", "sleep", &[]), lab.push("it/half/app:2", "sleep", &[]));

@@ -5,7 +5,7 @@ use serde_json::json;
 use crate::lab::{Group, Lab, part, wait_for};
 
 #[test]
-#[ignore = "needs the lab"]
+#[ignore = "belongs to `tests/run lab-more`"]
 fn tasks_follow_a_label_and_its_rollback() {
     let lab = Lab::get();
     let engine = lab.engine(1);

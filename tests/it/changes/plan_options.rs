@@ -6,6 +6,7 @@ use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use serde_json::{Value, json};
 
 use crate::lab::{Group, Image, Lab, Program, part};
+use crate::support::pull_errors::in_classic_words;
 
 /// Returns a program with a login at the private registry.
 fn logged_in(lab: &Lab, node: usize) -> Program {
@@ -30,7 +31,7 @@ fn a_service_moves_to_a_private_registry_and_back_by_whom_has_no_credentials() {
     // With the old credentials the nodes cannot pull: the update fails, and the cause is reported.
     let failed = operator.run(&[&apply[..], &["--keep-credentials"]].concat()).exit(1).json();
     assert_eq!(failed["outcome"], "failed");
-    let told = failed["failures"].to_string();
+    let told = in_classic_words(failed["failures"][0]["why"].as_str().unwrap());
     assert!(told.contains("No such image"), "{told}");
     assert_eq!(group.specs(), before);
     let done = operator.run(&[&apply[..], &["--ack"]].concat()).exit(0).json();
@@ -77,7 +78,7 @@ fn start_first_keeps_the_old_tasks_until_the_new_ones_serve() {
 }
 
 #[test]
-#[ignore = "needs the lab"]
+#[ignore = "belongs to `tests/run lab-more`"]
 fn a_saved_plan_runs_once_and_tasks_start_anew() {
     let lab = Lab::get();
     let old = lab.push("it/ways/saved:1", "sleep", &[]);

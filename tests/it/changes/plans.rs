@@ -44,7 +44,7 @@ fn a_tag_that_is_not_there() {
 }
 
 #[test]
-#[ignore = "needs the lab"]
+#[ignore = "belongs to `tests/run lab-more`"]
 fn no_edit_is_nothing_to_do() {
     let lab = Lab::get();
     let proxy = Proxy::watching(&lab.socket(1));
@@ -73,7 +73,7 @@ fn no_edit_is_nothing_to_do() {
 }
 
 #[test]
-#[ignore = "needs the lab"]
+#[ignore = "belongs to `tests/run lab-more`"]
 fn a_pin_of_what_runs_changes_only_the_pins() {
     let lab = Lab::get();
     let old = lab.push("it/pin/pg:1", "sleep", &[]);
@@ -103,7 +103,7 @@ fn a_pin_of_what_runs_changes_only_the_pins() {
 }
 
 #[test]
-#[ignore = "needs the lab"]
+#[ignore = "belongs to `tests/run lab-more`"]
 fn a_registry_with_a_password() {
     let lab = Lab::get();
     let (user, password) = (std::env::var("PINNACE_LAB_AUTH_USER"), std::env::var("PINNACE_LAB_AUTH_PASSWORD"));
@@ -124,7 +124,7 @@ fn a_registry_with_a_password() {
 }
 
 #[test]
-#[ignore = "needs the lab"]
+#[ignore = "belongs to `tests/run lab-more`"]
 fn an_image_for_other_machines() {
     let lab = Lab::get();
     let arm = lab.push("it/arm/pg:1", "sleep", &["--platform", "linux/arm64/v8", "--index", "oci"]);
@@ -139,7 +139,7 @@ fn an_image_for_other_machines() {
 }
 
 #[test]
-#[ignore = "needs the lab"]
+#[ignore = "belongs to `tests/run lab-more`"]
 fn errors_block_their_own_units() {
     let lab = Lab::get();
     let (old, new) = (lab.push("it/partial/app:1", "sleep", &[]), lab.push("it/partial/app:2", "sleep", &[]));
@@ -157,7 +157,7 @@ fn errors_block_their_own_units() {
 }
 
 #[test]
-#[ignore = "needs the lab"]
+#[ignore = "belongs to `tests/run lab-more`"]
 fn what_cannot_be_meant_or_reached() {
     let lab = Lab::get();
     let image = format!("{}/mcp:1.0.0", lab.registry);

@@ -164,7 +164,7 @@ fn kitchen_sink(lab: &Lab, image: &str) -> Group {
 }
 
 #[test]
-#[ignore = "needs the lab"]
+#[ignore = "belongs to `tests/run lab-more`"]
 fn every_field_of_a_service_survives_a_change_and_its_way_back() {
     let lab = Lab::get();
     let old = lab.push("it/sink/app:1", "sleep:143", &[]);

@@ -20,7 +20,7 @@ fn told(plan: &Value) -> BTreeSet<u64> {
 }
 
 #[test]
-#[ignore = "needs the lab"]
+#[ignore = "belongs to `tests/run lab-more`"]
 fn up_down_to_zero_and_back() {
     let lab = Lab::get();
     let image = lab.push("it/scaling/web:1", "sleep", &[]);
@@ -85,7 +85,7 @@ fn not_during_a_paused_rollout() {
 }
 
 #[test]
-#[ignore = "needs the lab"]
+#[ignore = "belongs to `tests/run lab-more`"]
 fn a_database_instance_stops_and_starts_and_never_has_two_tasks() {
     let lab = Lab::get();
     let image = lab.push("it/scaling/pg:1", "sleep", &[]);

@@ -5,7 +5,7 @@ use std::process::Command;
 use crate::lab::{Group, Lab, name};
 
 #[test]
-#[ignore = "needs the lab"]
+#[ignore = "belongs to `tests/run lab-more`"]
 fn a_deploy_of_the_written_file_restarts_nothing() {
     let lab = Lab::get();
     let stack = name("written");

@@ -68,6 +68,7 @@ fn bless(engine: &str, name: &str, seen: &str) {
     if engine != NEWEST && std::fs::read_to_string(folder(NEWEST).join(format!("{name}.txt"))).unwrap() == seen {
         drop(std::fs::remove_file(own));
     } else {
+        std::fs::create_dir_all(folder(engine)).unwrap();
         std::fs::write(own, seen).unwrap();
     }
 }

@@ -5,7 +5,7 @@ use serde_json::json;
 use crate::lab::{Group, Lab, part, wait_for};
 
 #[test]
-#[ignore = "needs the lab"]
+#[ignore = "belongs to `tests/run lab-more`"]
 fn an_unhealthy_task_says_why_where_its_engine_is_reached() {
     let lab = Lab::get();
     let image = lab.push("health/app:1", "sleep", &[]);

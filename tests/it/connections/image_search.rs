@@ -12,7 +12,7 @@ fn found(answer: &Value) -> Vec<(String, String)> {
 }
 
 #[test]
-#[ignore = "needs the lab"]
+#[ignore = "belongs to `tests/run lab-more`"]
 fn an_image_is_found_by_digest_platform_and_base_and_the_other_cluster_is_named() {
     let lab = Lab::get();
     let base = lab.push("it/where/base:1", "sleep", &["--seed", "base"]);
@@ -59,7 +59,7 @@ fn an_image_is_found_by_digest_platform_and_base_and_the_other_cluster_is_named(
 }
 
 #[test]
-#[ignore = "needs the lab"]
+#[ignore = "belongs to `tests/run lab-more`"]
 fn a_package_of_one_platform_is_found_and_a_platform_without_a_list_is_named() {
     let lab = Lab::get();
     let platforms = ["--platform=linux/amd64", "--platform=linux/arm64", "--platform=linux/s390x"];

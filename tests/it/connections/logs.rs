@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 use crate::lab::{Group, Lab, part, wait_for};
 
 #[test]
-#[ignore = "needs the lab"]
+#[ignore = "belongs to `tests/run lab-more`"]
 fn the_logs_of_a_stack_with_a_service_that_fails() {
     let lab = Lab::get();
     let (chatty, failing) = (lab.push("it/logs/chatty:1", "chatty:1", &[]), lab.push("it/logs/fails:1", "exit:3", &[]));
@@ -35,7 +35,7 @@ const LONG_LINES: &str = r#"n() { head -c $1 /dev/zero | tr '\0' $2; }
 echo "$(n 16380 x)order-4711"; echo "$(n 100000 Q)"; n 20000 O; echo between >&2; echo; n 16384 Z; sleep 999"#;
 
 #[test]
-#[ignore = "needs the lab"]
+#[ignore = "belongs to `tests/run lab-more`"]
 fn long_lines_are_whole_with_and_without_a_terminal() {
     let lab = Lab::get();
     let image = lab.push("it/logs/long:1", "sleep", &[]);

@@ -3,7 +3,7 @@
 use crate::lab::{Group, Lab, part, wait_for};
 
 #[test]
-#[ignore = "needs the lab"]
+#[ignore = "belongs to `tests/run lab-more`"]
 fn a_removal_that_nobody_watched_is_an_event() {
     let lab = Lab::get();
     let image = lab.push("remembered/app:1", "sleep", &[]);

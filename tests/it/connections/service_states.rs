@@ -65,7 +65,7 @@ fn one_that_runs_a_while_and_ends_again_is_looping() {
 
 /// Runs a service that exits soon after each start: most polls find it running, but it must never be `ok`.
 #[test]
-#[ignore = "needs the lab"]
+#[ignore = "belongs to `tests/run lab-more`"]
 fn one_that_ends_soon_after_each_start_is_never_ok() {
     let lab = Lab::get();
     let restart = json!({"Condition": "any", "Delay": 500_000_000});

@@ -181,7 +181,7 @@ fn the_whole_workflow_over_ssh() {
 
 /// Reads and follows more logs than there are channels, while other calls go on.
 #[test]
-#[ignore = "needs the lab"]
+#[ignore = "belongs to `tests/run lab-more`"]
 fn logs_and_calls_share_four_channels() {
     let lab = Lab::get();
     let hosts = SshHosts::start(&lab, 34);
@@ -232,7 +232,7 @@ fn a_lost_connection_loses_no_change() {
 }
 
 #[test]
-#[ignore = "needs the lab"]
+#[ignore = "belongs to `tests/run lab-more`"]
 fn a_login_that_fails_says_why() {
     let lab = Lab::get();
     let hosts = SshHosts::start(&lab, 33);

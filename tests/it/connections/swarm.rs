@@ -22,6 +22,7 @@ use serde_json::json;
 use tokio::sync::watch;
 
 use crate::lab::Lab;
+use crate::support::pull_errors::in_classic_words;
 
 fn docker(socket: &Path, read_only: bool) -> Docker {
     let given = EndpointInputs { host_flag: Some(format!("unix://{}", socket.display())), ..EndpointInputs::default() };
@@ -300,7 +301,7 @@ async fn observing() {
         world.health(&made.id.as_str().into()).and_then(|health| health.error.clone())
     })
     .await;
-    assert!(error.text.starts_with("No such image"), "{error:?}");
+    assert!(in_classic_words(&error.text).starts_with("No such image"), "{error:?}");
     assert!(world.lock().unwrap().knows_history(&made.id.as_str().into()));
     let gone = made.id.clone();
     drop(made);

@@ -33,7 +33,7 @@ fn engine(lab: &Lab, node: usize, client: &str) -> Vec<(String, String)> {
 }
 
 #[test]
-#[ignore = "needs the lab"]
+#[ignore = "belongs to `tests/run lab-more`"]
 fn the_whole_workflow_over_tls() {
     let lab = Lab::get();
     let variables = engine(&lab, WITH_TLS, "operator");
@@ -80,7 +80,7 @@ fn a_wrong_or_expired_certificate_is_named_with_the_way_out() {
 }
 
 #[test]
-#[ignore = "needs the lab"]
+#[ignore = "belongs to `tests/run lab-more`"]
 fn the_contexts_that_docker_made_are_read_with_their_certificates() {
     let lab = Lab::get();
     let program = lab.program(WITH_TLS).started_by(beside(&lab, WITH_TLS));

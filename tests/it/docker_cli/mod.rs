@@ -17,6 +17,7 @@ use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _, DuplexStream};
 use tokio::net::{UnixListener, UnixStream};
 
 use crate::lab::{Lab, limit, name};
+use crate::support::pull_errors::in_classic_words;
 use text::{Notes, Show};
 
 /// The images of the scripts, by tag.
@@ -78,7 +79,7 @@ impl Cli {
         let mut command = tokio::process::Command::from(self.command(args));
         let done = tokio::time::timeout(limit(120), command.kill_on_drop(true).output()).await;
         let done = done.unwrap_or_else(|_| panic!("docker {args:?} did not end: {}", self.notes.text())).unwrap();
-        let text = |bytes: Vec<u8>| String::from_utf8(bytes).unwrap();
+        let text = |bytes: Vec<u8>| in_classic_words(&String::from_utf8(bytes).unwrap());
         (done.status.code(), text(done.stdout), text(done.stderr))
     }
 
@@ -240,7 +241,7 @@ fn a_bad_image_that_pauses() {
 }
 
 #[test]
-#[ignore = "needs the lab"]
+#[ignore = "belongs to `tests/run lab-more`"]
 fn a_bad_image_that_is_rolled_back() {
     hold("rolled_back", &scripts::rolled_back);
 }

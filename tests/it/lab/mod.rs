@@ -1,6 +1,6 @@
 //! The lab for tests of the whole program: sockets, groups and images.
 //!
-//! A test that uses it is marked `#[ignore = "needs the lab"]`, and fails if it is run without one.
+//! A test that uses it is ignored with a reason that `tests/README.md` lists, and fails if it is run without one.
 
 mod engine;
 mod group;

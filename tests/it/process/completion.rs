@@ -9,7 +9,7 @@ use crate::support::terminal::Terminal;
 const SOON: Duration = Duration::from_secs(30);
 
 #[test]
-#[ignore = "needs the lab"]
+#[ignore = "belongs to `tests/run lab-more`"]
 fn bash_completes_repositories_and_tags() {
     let lab = Lab::get();
     let tag = "complete/me:2.8.0-rc1";

@@ -76,7 +76,7 @@ fn a_check_that_could_not_be_made_is_said() {
 }
 
 #[test]
-#[ignore = "needs the lab"]
+#[ignore = "belongs to `tests/run lab-more`"]
 fn docker_runs_it_as_a_plugin_with_its_context() {
     let lab = Lab::get();
     let group = Group::stack(&lab, &[("app", &lab.push("it/plugin:1", "sleep", &[]).text)]);
@@ -97,7 +97,7 @@ fn docker_runs_it_as_a_plugin_with_its_context() {
 }
 
 #[test]
-#[ignore = "needs the lab"]
+#[ignore = "belongs to `tests/run lab-more`"]
 fn logs_start_with_as_many_lines_as_dockers() {
     let lab = Lab::get();
     let image = lab.push("it/tail:1", "sleep", &[]);

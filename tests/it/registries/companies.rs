@@ -117,7 +117,7 @@ impl Drop for Company {
 const TLS: &str = ", tls: {certificate: server.crt, key: server.key}";
 
 #[test]
-#[ignore = "needs the lab"]
+#[ignore = "belongs to `tests/run lab-more`"]
 fn a_self_signed_certificate_and_a_client_certificate() {
     let lab = Lab::get();
     let (mut company, image) = (Company::new(&lab), lab.push("it/company/certified:1", "sleep", &[]));
@@ -146,7 +146,7 @@ fn a_self_signed_certificate_and_a_client_certificate() {
 }
 
 #[test]
-#[ignore = "needs the lab"]
+#[ignore = "belongs to `tests/run lab-more`"]
 fn a_proxy_is_used_as_the_variables_say() {
     let lab = Lab::get();
     let (mut company, image) = (Company::new(&lab), lab.push("it/company/proxied:1", "sleep", &[]));
@@ -179,7 +179,7 @@ fn a_proxy_is_used_as_the_variables_say() {
 }
 
 #[test]
-#[ignore = "needs the lab"]
+#[ignore = "belongs to `tests/run lab-more`"]
 fn the_engines_mirror_serves_docker_hub() {
     let lab = Lab::get();
     let (mut company, image) = (Company::new(&lab), lab.push("it/company/mirrored:1", "sleep", &[]));
@@ -204,7 +204,7 @@ fn the_engines_mirror_serves_docker_hub() {
 }
 
 #[test]
-#[ignore = "needs the lab"]
+#[ignore = "belongs to `tests/run lab-more`"]
 fn credentials_come_from_the_variable_before_the_file() {
     let lab = Lab::get();
     let company = Company::new(&lab);

@@ -115,7 +115,7 @@ impl Signing {
 }
 
 #[test]
-#[ignore = "needs the lab"]
+#[ignore = "needs micromamba"]
 fn only_a_signature_of_this_digest_by_this_key_counts() {
     let signing = Signing::with_keys();
     signing.refuses_each_forgery(false);
@@ -124,7 +124,7 @@ fn only_a_signature_of_this_digest_by_this_key_counts() {
 }
 
 #[test]
-#[ignore = "needs the lab"]
+#[ignore = "belongs to `tests/run lab-more`"]
 fn a_keyless_signature_needs_its_identity_issuer_authority_and_log() {
     let signing = Signing::new();
     signing.tool("keyless.py root");

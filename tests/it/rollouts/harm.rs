@@ -13,7 +13,7 @@ fn most_servers(lab: &Lab, service: &str) -> String {
 }
 
 #[test]
-#[ignore = "needs the lab"]
+#[ignore = "belongs to `tests/run lab-more`"]
 fn a_start_first_database_gets_one_server_at_a_time() {
     let lab = Lab::get();
     let [old, new] = ["16.3", "16.4"].map(|tag| lab.push(&format!("it/harm/postgres:{tag}"), "sleep", &[]));
@@ -67,7 +67,7 @@ fn docker_waits_only_a_minute_for_a_database_to_stop() {
 }
 
 #[test]
-#[ignore = "needs the lab"]
+#[ignore = "belongs to `tests/run lab-more`"]
 fn a_wrong_variable_is_undone_as_the_warning_says() {
     let lab = Lab::get();
     let [old, new] = ["1.0.0", "1.1.0"].map(|tag| lab.push(&format!("it/harm/app:{tag}"), "sleep", &[]));

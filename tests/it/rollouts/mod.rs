@@ -79,7 +79,7 @@ fn hold(lab: &Lab, row: &Row, old: &Image, new: &Image) {
 }
 
 #[test]
-#[ignore = "needs the lab"]
+#[ignore = "belongs to `tests/run lab-more`"]
 fn every_row() {
     let lab = Lab::get();
     let old = lab.push("it/rollouts/app:1", "sleep", &[]);

@@ -3,6 +3,8 @@
 
 use serde_json::{Value, json};
 
+use crate::support::pull_errors::in_classic_words;
+
 /// One second, in nanoseconds.
 const SECOND: u64 = 1_000_000_000;
 
@@ -153,7 +155,7 @@ impl Row {
         assert_eq!(told["outcome"], self.outcome, "{}: {told:#}", self.name);
         let unit = if self.outcome == "done" { "done" } else { "rolled-back" };
         assert_eq!(told["units"], json!([unit]), "{}", self.name);
-        let said = told["failures"][0]["why"].as_str().unwrap_or_default();
+        let said = in_classic_words(told["failures"][0]["why"].as_str().unwrap_or_default());
         // An engine that breaks off the start of a task rolls back by its policy, maybe before the image has shown its own fault.
         let is_broken_off = self.says.contains(&ENGINE_WENT_BACK)
             && errors.iter().any(|error| error.ends_with("context canceled"))

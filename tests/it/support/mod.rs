@@ -2,6 +2,7 @@
 
 pub(crate) mod drain_worlds;
 pub(crate) mod proxy;
+pub(crate) mod pull_errors;
 pub(crate) mod sample;
 pub(crate) mod simulated;
 pub(crate) mod terminal;

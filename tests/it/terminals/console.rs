@@ -37,7 +37,7 @@ fn a_panic_gives_the_terminal_back_before_it_reports() {
 }
 
 #[test]
-#[ignore = "needs the lab"]
+#[ignore = "belongs to `tests/run lab-more`"]
 fn without_a_terminal_it_says_so() {
     let lab = Lab::get();
     let said = lab.program(1).run(&[]);
@@ -88,7 +88,7 @@ fn forty_services_at_any_size() {
 
 /// Checks that changes by other clients appear automatically.
 #[test]
-#[ignore = "needs the lab"]
+#[ignore = "belongs to `tests/run lab-more`"]
 fn changes_made_elsewhere_show() {
     let lab = Lab::get();
     let (one, two) = (lab.push("console/seen:1", "sleep", &[]), lab.push("console/seen:2", "sleep", &[]));
@@ -107,7 +107,7 @@ fn changes_made_elsewhere_show() {
 /// Checks that a killed container process appears: tasks send no events, so the console
 /// finds it in the next task list.
 #[test]
-#[ignore = "needs the lab"]
+#[ignore = "belongs to `tests/run lab-more`"]
 fn a_killed_process_shows() {
     let lab = Lab::get();
     let image = lab.push("console/killed:1", "sleep", &[]);

@@ -34,7 +34,7 @@ fn pin(terminal: &mut Terminal, group: &Group, old: &str, new: &str) {
 }
 
 #[test]
-#[ignore = "needs the lab"]
+#[ignore = "belongs to `tests/run lab-more`"]
 fn from_a_bad_pin_to_the_question() {
     let lab = Lab::get();
     let (old, _) = (lab.push("it/story/pg:1", "sleep", &[]), lab.push("it/story/pg:bad", "exit:3", &[]));

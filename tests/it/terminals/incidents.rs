@@ -20,7 +20,7 @@ fn filter(terminal: &mut Terminal, text: &str, shown: &str) {
 
 /// Kills the program in the middle of a change. On another manager, the keys in the footer lead to its end.
 #[test]
-#[ignore = "needs the lab"]
+#[ignore = "belongs to `tests/run lab-more`"]
 fn the_footer_alone_finishes_the_change_of_another_manager() {
     let lab = Lab::get();
     let (old, new) = (lab.push("it/left/app:1", "sleep", &[]), lab.push("it/left/app:2", "sleep", &[]));

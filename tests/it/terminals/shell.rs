@@ -10,7 +10,7 @@ use crate::support::terminal::Terminal;
 const SOON: Duration = Duration::from_secs(60);
 
 #[test]
-#[ignore = "needs the lab"]
+#[ignore = "belongs to `tests/run lab-more`"]
 fn the_console_steps_aside_for_a_shell_and_comes_back() {
     let lab = Lab::get();
     let image = lab.push("shell/app:1", "sleep", &[]);

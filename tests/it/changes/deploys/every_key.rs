@@ -93,13 +93,13 @@ fn with_docker_20() {
 }
 
 #[test]
-#[ignore = "needs the spare lab"]
+#[ignore = "needs micromamba"]
 fn with_docker_28() {
     equals_dockers(&SpareLab::take().lab, 28);
 }
 
 #[test]
-#[ignore = "needs the spare lab"]
+#[ignore = "needs micromamba"]
 fn with_docker_29() {
     equals_dockers(&SpareLab::take().lab, 29);
 }

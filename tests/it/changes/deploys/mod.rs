@@ -246,7 +246,7 @@ fn the_same_command_finishes_a_deploy_that_was_killed_at_any_write() {
 }
 
 #[test]
-#[ignore = "needs the lab"]
+#[ignore = "belongs to `tests/run lab-more`"]
 fn a_missing_docker_program_is_named() {
     let program = Lab::get().program(1).with("PATH", "/nowhere");
     assert!(program.run(&["deploy", "shop", "-f", "-"]).exit(2).err.contains("needs the `docker` program"));

@@ -38,7 +38,7 @@ fn extension(lab: &Lab, tag: &str, without: &str, with: &[&str]) -> Image {
 }
 
 #[test]
-#[ignore = "needs the lab"]
+#[ignore = "belongs to `tests/run lab-more`"]
 fn an_extension_image_keeps_its_contract_however_it_is_packed() {
     let lab = Lab::get();
     for packed in ["gzip", "zstd", "none"] {
@@ -60,7 +60,7 @@ fn an_extension_image_keeps_its_contract_however_it_is_packed() {
 }
 
 #[test]
-#[ignore = "needs the lab"]
+#[ignore = "belongs to `tests/run lab-more`"]
 fn an_extension_image_that_breaks_its_contract_says_where() {
     let lab = Lab::get();
     let broken: &[(&str, &str, &[&str], &str, &str)] = &[
@@ -112,7 +112,7 @@ const TOLD: [&str; 25] = [
 ];
 
 #[test]
-#[ignore = "needs the lab"]
+#[ignore = "belongs to `tests/run lab-more`"]
 fn an_index_is_told_by_its_images_and_what_else_it_lists() {
     let lab = Lab::get();
     let path = format!("it/reg/{}", name("told"));
@@ -158,7 +158,7 @@ fn an_index_is_told_by_its_images_and_what_else_it_lists() {
 }
 
 #[test]
-#[ignore = "needs the lab"]
+#[ignore = "belongs to `tests/run lab-more`"]
 fn what_cannot_be_inspected_says_why() {
     let lab = Lab::get();
     let private = Image::push(&format!("{}/it/reg/inspected:1.0.0", lab.auth_registry), "sleep", &[]);

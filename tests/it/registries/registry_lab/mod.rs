@@ -55,7 +55,7 @@ fn login() -> (String, String) {
 }
 
 #[test]
-#[ignore = "needs the lab"]
+#[ignore = "belongs to `tests/run lab-more`"]
 fn a_private_image_with_all_kinds_of_credentials() {
     let lab = Lab::get();
     let open = lab.push("it/reg/open:1", "sleep", &[]);
@@ -86,7 +86,7 @@ fn a_private_image_with_all_kinds_of_credentials() {
 }
 
 #[test]
-#[ignore = "needs the lab"]
+#[ignore = "belongs to `tests/run lab-more`"]
 fn a_credential_helper_that_hangs_is_given_up_and_named() {
     let lab = Lab::get();
     let open = lab.push("it/reg/helped:1", "sleep", &[]);
@@ -116,7 +116,7 @@ fn a_credential_helper_that_hangs_is_given_up_and_named() {
 }
 
 #[test]
-#[ignore = "needs the lab"]
+#[ignore = "belongs to `tests/run lab-more`"]
 fn an_index_with_attestations_is_judged_by_its_images() {
     let lab = Lab::get();
     let open = lab.push("it/reg/attested:1", "sleep", &[]);
@@ -138,7 +138,7 @@ fn an_index_with_attestations_is_judged_by_its_images() {
 }
 
 #[test]
-#[ignore = "needs the lab"]
+#[ignore = "belongs to `tests/run lab-more`"]
 fn what_runs_may_move_and_go() {
     let lab = Lab::get();
     let path = format!("it/reg/{}", name("moving"));
@@ -161,7 +161,7 @@ fn what_runs_may_move_and_go() {
 }
 
 #[test]
-#[ignore = "needs the lab"]
+#[ignore = "belongs to `tests/run lab-more`"]
 fn a_base_that_moved_on_is_told_by_annotation_and_by_layers() {
     let lab = Lab::get();
     let path = format!("it/reg/{}", name("based"));

@@ -117,13 +117,14 @@ async fn until_runs(swarm: &Swarm, service: &str, image: &str, count: usize) -> 
 }
 
 /// Plays a row, in which the nodes break off so many starts.
-async fn row(row: &Row, broken_starts: u32) {
+async fn row(row: &Row, engine: &str, broken_starts: u32) {
     let spec = toml::to_string(&json!({ "spec": row.spec() })).unwrap();
     // The members go into the service's table.
     let spec = spec.replace("[spec", "[service.spec").replace("[service.spec]\n", "");
     let text =
         format!("[[service]]\nname = 'row'\nimage = '{HUB}/app:1'\npinned = true\nreplicas = {}\n{spec}", row.replicas);
     let swarm = Swarm::of(&world(row.image, &text));
+    swarm.sim.with(|world| engine.clone_into(&mut world.engine.version));
     let (before, (_, old), (_, new)) = (swarm.spec("row").await, swarm.image("app:1"), swarm.image("app:new"));
     let count = usize::try_from(row.replicas).unwrap();
     let first = until_runs(&swarm, "row", &old, count).await;
@@ -161,7 +162,10 @@ async fn row(row: &Row, broken_starts: u32) {
 #[tokio::test(start_paused = true)]
 async fn every_row() {
     for one in ROWS {
-        row(one, 0).await;
+        row(one, "28.5.2", 0).await;
+    }
+    for one in ROWS.iter().filter(|one| one.gone) {
+        row(one, "29.7.2", 0).await;
     }
 }
 
@@ -169,7 +173,7 @@ async fn every_row() {
 #[tokio::test(start_paused = true)]
 async fn every_row_when_the_engine_breaks_off_a_start() {
     for one in ROWS {
-        row(one, 1).await;
+        row(one, "28.5.2", 1).await;
     }
 }
 
