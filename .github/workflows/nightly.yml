@@ -17,7 +17,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        part: [lab, lab-more, docs, exhaustive, kills, crowd, incidents, causes, patroni, engines, mutations, release, install]
+        part: [lab, lab-more, clients, docs, exhaustive, cost, kills, crowd, incidents, causes, patroni, engines, mutations, release, install]
     runs-on: ubuntu-24.04
     timeout-minutes: 75
     # The lab needs root on Debian 12. Its engines keep their data in /tmp, which must not be an overlay.
@@ -29,4 +29,9 @@ jobs:
         with:
           persist-credentials: false
       - run: git config --global --add safe.directory '*'
+      - if: matrix.part == 'clients'
+        uses: mamba-org/setup-micromamba@4b9113af4fba0e9e1124b252dd6497a419e7396d # v1.11.0
+        with:
+          micromamba-version: 1.5.8-0
+          init-shell: none
       - run: ./tests/run ${{ matrix.part }}

@@ -21,7 +21,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        part: [checks, simulated]
+        part: [checks, simulated programs]
     runs-on: ubuntu-24.04
     timeout-minutes: 40
     steps:
@@ -29,7 +29,7 @@ jobs:
         with:
           persist-credentials: false
       - run: rustup toolchain install --profile minimal --component clippy,rustfmt "$RUSTUP_TOOLCHAIN"
-      - name: Install the linters of scripts
-        if: matrix.part == 'checks'
-        run: pipx install ruff==0.16.9 && pipx install mypy==2.3.0
+      - name: Install tmux
+        if: matrix.part != 'checks'
+        run: sudo apt-get update && sudo apt-get install --yes --no-install-recommends tmux
       - run: ./tests/run ${{ matrix.part }}

@@ -18,12 +18,6 @@ AUTH_HTPASSWD="$AUTH_USER"':$2b$05$pinnaceLabFixedSaltxx.SBcEo.JiIflDCOFuNKE0/QE
 say() { echo "lab: $*" >&2; }
 die() { echo "lab: $*" >&2; exit 1; }
 
-# The Debian release whose docker.io is each engine that the lab can have.
-declare -A ENGINE_SUITES=([20.10]=bookworm [26.1]=trixie [28.5]=forky)
-own_engine() { dockerd --version 2>/dev/null | sed -n 's/^Docker version \([0-9]*\.[0-9]*\).*/\1/p'; }
-# engine_root VERSION: where the packages of an engine are unpacked that is not the machine's own.
-engine_root() { echo "${XDG_CACHE_HOME:-${HOME:-/root}/.cache}/pinnace-lab/engine-$1"; }
-
 # lab_names [NAME]: everything a lab owns is named after it, so that labs of two checkouts do not meet. With
 # PINNACE_LAB_SPARE set, the names are those of the lab's spare one.
 lab_names() {
@@ -190,7 +184,7 @@ share_mounts() {
 # installations from engine 29 on: swarms are mixed for years. That store breaks off a start now and then, which no recorded
 # transcript can allow for, so the spare lab does without it.
 image_store() {
-    if [ "$1" = 3 ] && [ -z "${PINNACE_LAB_SPARE:-}" ] && [ "$(cat "$LAB/engine")" = 28.5 ] && [ "$(storage_driver)" = overlay2 ]; then
+    if [ "$1" = 3 ] && [ -z "${PINNACE_LAB_SPARE:-}" ] && [ "$(cut -d. -f1 "$LAB/engine-version")" -ge 28 ] && [ "$(storage_driver)" = overlay2 ]; then
         echo --feature containerd-snapshotter=true --storage-driver overlayfs
     else
         echo --storage-driver "$(storage_driver)"
@@ -229,15 +223,18 @@ network_host() {
 }
 # in_node N PIDFILE LOG CMD...: a daemon in the node's network namespace, with the node's host name. Not `ip netns exec`:
 # that remounts /sys, and then dockerd finds no cgroups. An engine of another release finds that release's /usr, and all
-# else as it is on the machine.
+# else as it is on the machine. One from a folder finds the programs of that folder first.
 in_node() {
-    local n=$1 pidfile=$2 log=$3 root unshare=(unshare --uts)
+    local n=$1 pidfile=$2 log=$3 root folder unshare=(unshare --uts)
     shift 3
     root=$(cat "$LAB/engine-root" 2>/dev/null)
+    folder=$(cat "$LAB/engine-folder" 2>/dev/null)
+    # The release's own programs come before a dockerd that the machine has elsewhere.
+    [ -z "$root" ] || folder=/usr/sbin:/usr/bin
     [ -z "$root" ] || unshare+=(--mount --propagation unchanged)
     # GOGC trades memory for time. Do not limit GOMAXPROCS: with one thread, an engine hardly answers while it unpacks an image.
     # shellcheck disable=SC2016  # expanded by the inner shell
-    GOGC=400 detach "$log" nsenter --net="/run/netns/$(ns "$n")" "${unshare[@]}" sh -c '
+    PATH="${folder:+$folder:}$PATH" GOGC=400 detach "$log" nsenter --net="/run/netns/$(ns "$n")" "${unshare[@]}" sh -c '
         hostname "$1" && echo $$ >"$2" || exit
         if [ -n "$3" ]; then
             for place in / /usr; do ! mountpoint -q "$place" || mount --make-private "$place" || exit; done

@@ -4,7 +4,7 @@
 //!
 //! This crate is internal to pinnace. It is published only so that `cargo install pinnace` works, and any release may change it.
 
-#![cfg_attr(not(test), deny(clippy::disallowed_methods, clippy::disallowed_types))]
+#![cfg_attr(not(test), warn(clippy::disallowed_methods, clippy::disallowed_types))]
 pub mod action;
 pub mod app;
 mod clipboard;

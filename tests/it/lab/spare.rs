@@ -22,7 +22,8 @@ impl SpareLab {
         let shared = Lab::get();
         let turn = File::create(shared.folder.join("spare.lock")).unwrap();
         turn.lock().unwrap();
-        let text = script("up", &["--engine", &shared.version]);
+        let engine = std::fs::read_to_string(shared.folder.join("engine")).unwrap();
+        let text = script("up", &["--engine", engine.trim_end()]);
         let exports: BTreeMap<&str, &str> =
             text.lines().filter_map(|line| line.strip_prefix("export ")?.split_once('=')).collect();
         let lab = Lab::named(|name| exports[name].trim_matches('\'').to_owned());
