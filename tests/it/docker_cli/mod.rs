@@ -16,7 +16,7 @@ use swarm_sim::{Scenario, ServerKind, Sim, connect, outside};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _, DuplexStream};
 use tokio::net::{UnixListener, UnixStream};
 
-use crate::lab::{Lab, limit, name};
+use crate::lab::{Lab, docker_folder, limit, name};
 use crate::support::pull_errors::in_classic_words;
 use text::{Notes, Show};
 
@@ -26,16 +26,6 @@ const IMAGES: &[(&str, &str)] = &[("v1", "sleep"), ("v2", "sleep"), ("crash", "e
 const REGISTRY: &str = "10.0.0.1:5000";
 /// The time that passes in the simulator with each request. The command line makes three for each look at a rollout.
 const TICK: Duration = Duration::from_millis(100);
-
-/// Returns the path of `docker`. The distribution's binary in `/usr/bin` is preferred to later installed ones.
-fn docker() -> PathBuf {
-    let path = std::env::var_os("PATH").unwrap_or_default();
-    std::iter::once(PathBuf::from("/usr/bin"))
-        .chain(std::env::split_paths(&path))
-        .map(|folder| folder.join("docker"))
-        .find(|file| file.is_file())
-        .expect("docker is on the PATH")
-}
 
 /// A `docker` command line connected to one engine, with its transcript.
 pub struct Cli {
@@ -144,7 +134,8 @@ impl Drop for Cli {
 
 /// Runs the script against the simulator and the lab at the same time and compares both with the expectation.
 fn hold(script: &'static str, run: &impl AsyncFn(&mut Cli)) {
-    let binary = docker();
+    // Each version prints a little differently.
+    let binary = Path::new(&docker_folder(20)).join("docker");
     let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(2).enable_all().build().unwrap();
     let expected = Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("tests/it/docker_cli/expected/{script}.txt"));
     runtime.block_on(async {

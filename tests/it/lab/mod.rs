@@ -104,6 +104,14 @@ pub fn images(args: &[&str]) -> Value {
     serde_json::from_slice(&done.stdout).unwrap()
 }
 
+/// Returns the folder of the `docker` program with this major version.
+pub fn docker_folder(version: u32) -> String {
+    let script = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/lab/docker-cli");
+    let done = Command::new(script).arg(version.to_string()).output().unwrap();
+    assert!(done.status.success(), "{done:?}");
+    String::from_utf8(done.stdout).unwrap().trim().to_owned()
+}
+
 /// A pushed image.
 #[derive(Clone, Debug)]
 pub struct Image {

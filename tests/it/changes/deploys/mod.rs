@@ -7,7 +7,7 @@ use std::process::Command;
 
 use serde_json::{Value, json};
 
-use crate::lab::{Group, Image, Lab, Program, Running, Said, name};
+use crate::lab::{Group, Image, Lab, Program, Running, Said, docker_folder, name};
 use crate::support::proxy::{Act, Proxy, When};
 
 /// A stack whose files name the repository of their images `$IMAGE`.
@@ -20,12 +20,7 @@ struct Stack {
 
 impl Stack {
     fn with_cli(lab: &Lab, version: u32) -> Self {
-        let folder = Command::new(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/lab/docker-cli"))
-            .arg(version.to_string())
-            .output()
-            .unwrap();
-        assert!(folder.status.success(), "{folder:?}");
-        Self::with_path(lab, String::from_utf8(folder.stdout).unwrap().trim().to_owned())
+        Self::with_path(lab, docker_folder(version))
     }
 
     fn new(lab: &Lab) -> Self {
