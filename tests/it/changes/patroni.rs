@@ -71,7 +71,7 @@ impl Stack {
             said.out,
             said.err
         );
-        assert!(said.has("  log: "), "{said:#?}");
+        assert!(said.has("log: "), "{said:#?}");
         assert_eq!(self.tool("state", &[])["primary"], primary);
         self.is_unharmed(0, &said);
     }

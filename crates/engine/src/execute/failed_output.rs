@@ -10,7 +10,7 @@ use crate::logs::last_lines;
 
 const LINES: u32 = 10;
 /// The most time by which a silent node delays the rollback.
-const PATIENCE: Duration = Duration::from_secs(2);
+const PATIENCE: Duration = Duration::from_secs(5);
 
 impl ChangeRun {
     pub(super) async fn quote_output(&mut self, at: usize) {
