@@ -14,7 +14,7 @@ choose_engine() {
     local suite=${ENGINE_SUITES[$1]:-$NEWEST_SUITE}
     engine_root='' engine_folder=''
     if [ "$1" != newest ] && [[ ! $1 =~ ^[0-9]+\.[0-9]+$ ]]; then
-        engine_folder=$(cd "$1" 2>/dev/null && pwd -P) || { say "the engine '$1' is not 'newest', a version such as 26.1, or a folder"; return 1; }
+        engine_folder=$(cd "$1" 2>/dev/null && pwd -P) || { say "the engine '$1' is not 'newest', a version of two numbers such as 26.1, or a folder"; return 1; }
         engine_version=$(version_of "$engine_folder/dockerd")
         [ -n "$engine_version" ] || { say "$engine_folder has no dockerd that runs here and prints its version"; return 1; }
     elif [[ $(version_of dockerd) == "$1".* ]]; then

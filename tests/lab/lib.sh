@@ -24,9 +24,9 @@ lab_names() {
     LAB_NAME=${1:-${PINNACE_LAB_NAME:-}}
     LAB_NAME_GIVEN=$LAB_NAME
     [ -n "$LAB_NAME" ] || LAB_NAME="checkout:$(cd "$HERE/../.." && pwd -P)"
-    LAB_ID=$(printf %s "$LAB_NAME${PINNACE_LAB_SPARE:+:spare}" | sha256sum | cut -c1-8)
-    local tmp=${TMPDIR:-/tmp}
-    tmp=$(cd "$tmp" && pwd -P) || die "no such folder: ${TMPDIR:-/tmp}"
+    local given=${PINNACE_LAB_TMPDIR:-${TMPDIR:-/tmp}} tmp
+    tmp=$(cd "$given" && pwd -P) || die "no such folder: $given"
+    LAB_ID=$(printf %s "$LAB_NAME${PINNACE_LAB_SPARE:+:spare}${tmp#/tmp}" | sha256sum | cut -c1-8)
     LAB="$tmp/pinnace-lab-$LAB_ID"
     LOCK="$LAB.lock"
     [ ${#LAB} -le 60 ] || die "$LAB is too long a path for the sockets below it; set TMPDIR to a shorter one"

@@ -4,7 +4,7 @@
 why_no_install() (
     # shellcheck source=/dev/null
     . /etc/os-release 2>/dev/null || true
-    if [ "${ID:-} ${VERSION_ID:-} $(uname -m)" != "debian 12 x86_64" ] && [ -z "${PINNACE_LAB_UNTESTED:-}" ]; then
+    if [ "${ID:-} ${VERSION_ID:-} $(uname -m)" != "debian 12 x86_64" ] && [ "${PINNACE_LAB_UNTESTED:-}" != 1 ]; then
         echo "needs Debian 12 on x86_64, and this is ${PRETTY_NAME:-$(uname -s)} on $(uname -m) (as root, PINNACE_LAB_UNTESTED=1 tries it anyway)"
     elif [ "$(id -u)" != 0 ]; then
         echo "needs root"
