@@ -154,4 +154,4 @@ if __name__ == "__main__":
     try:
         print(json.dumps(verbs[given.verb](given.stack)))
     except subprocess.CalledProcessError as error:
-        sys.exit(f"{' '.join(error.cmd)}: {error.stderr}")
+        sys.exit(f"{error} {error.stderr}")
