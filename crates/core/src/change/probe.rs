@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use crate::swarm::Service;
 use crate::swarm::safety_labels::PROBE_LABEL;
+use crate::swarm::{PublishMode, PublishedPort, Service};
 use crate::text::sanitize::clean;
 
 /// The longest text of a probe, in bytes.
@@ -32,15 +32,12 @@ impl Probe {
     /// Returns the probe that a service's label asks for, if that can be read.
     pub fn of_label(service: &Service) -> Option<Self> {
         let probe = Self::read(service.safety_label(PROBE_LABEL)?).ok()??;
-        Some(Self { published: probe.on_host(service).flatten(), ..probe })
+        Some(Self { published: probe.host_port(service).and_then(|port| port.published), ..probe })
     }
 
-    /// Returns whether a service publishes its port in host mode, with the number unless the engine chooses it.
-    #[expect(clippy::option_option, reason = "three cases")]
-    pub(crate) fn on_host(&self, service: &Service) -> Option<Option<u16>> {
-        let target = format!(":{}/tcp (host)", self.port);
-        let entry = service.names.ports.iter().find(|entry| entry.ends_with(&target) || *entry == &target[1..])?;
-        Some(entry.strip_suffix(&target).and_then(|port| port.parse().ok()))
+    /// Returns the entry by which a service publishes the probed port in host mode.
+    pub(crate) fn host_port<'a>(&self, service: &'a Service) -> Option<&'a PublishedPort> {
+        service.names.ports.iter().find(|port| port.mode == PublishMode::Host && port.leads_to_tcp(self.port))
     }
 
     /// Reads `http://:PORT/PATH` or `tcp://:PORT`; `None` for `off`.

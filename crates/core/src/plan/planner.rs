@@ -18,7 +18,7 @@ use crate::plan::{ImageRecord, check};
 use crate::swarm::databases::control_plane::ManagedDatabase;
 use crate::swarm::id::{ChangeId, ServiceId};
 use crate::swarm::world::World;
-use crate::swarm::{EditableFields, GroupKey, GroupKind, Service, member_of};
+use crate::swarm::{EditableFields, GroupKey, GroupKind, Port, Service, member_of};
 use crate::text::sanitize::clean;
 use crate::time::Time;
 
@@ -109,7 +109,7 @@ pub(super) struct Planner<'a> {
     /// Set if independent services go together.
     pub(super) is_parallel: bool,
     /// The ports of the routing mesh that services have afterwards, by their names, if a deploy or its rollback sets them.
-    pub(super) claimed_ports: BTreeMap<String, BTreeSet<String>>,
+    pub(super) claimed_ports: BTreeMap<String, BTreeSet<Port>>,
     pub(super) image_places: std::cell::OnceCell<crate::history::ImagePlaces>,
 }
 

@@ -169,8 +169,8 @@ impl Planner<'_> {
         let (why, hint) = match Probe::read(text) {
             Ok(None) => return None,
             Ok(_) if service.mode.is_job() || step.effect.restarts + step.effect.starts == 0 => return None,
-            Ok(Some(probe)) if probe.on_host(service).is_some() || !service.names.networks.is_empty() => {
-                return Some(Probe { published: probe.on_host(service).flatten(), ..probe });
+            Ok(Some(probe)) if probe.host_port(service).is_some() || !service.names.networks.is_empty() => {
+                return Some(Probe { published: probe.host_port(service).and_then(|port| port.published), ..probe });
             }
             Ok(Some(probe)) => (
                 format!(

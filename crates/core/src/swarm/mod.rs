@@ -14,6 +14,7 @@ pub mod host_names;
 pub mod id;
 pub mod logs;
 mod placement;
+mod ports;
 pub mod postmortem;
 pub mod safety_labels;
 pub mod secret_reference;
@@ -49,10 +50,11 @@ pub(crate) use group::{SERVICE_ID, STACK_IMAGE};
 pub use health::{CrashCount, CrashSeries, Health, HealthState, ReplacedImage, TaskError};
 pub(crate) use health::{STUCK, TroubleStart, assess, has_crashed, trouble_start};
 pub use placement::{
-    EnginePlugin, HostModePort, NodeDescription, NodeLoads, OwnTasks, Refusal, ResourceKind, Resources, Shortage,
-    TaskNeeds, candidates,
+    EnginePlugin, NodeDescription, NodeLoads, OwnTasks, Refusal, ResourceKind, Resources, Shortage, TaskNeeds,
+    candidates,
 };
 pub(crate) use placement::{admits, admitted_platforms, compared_value, impossible, satisfies};
+pub use ports::{Port, PublishMode, PublishedPort};
 pub use servers::HealthCheck;
 pub use spec_difference::SpecDifference;
 pub use spec_names::{Clustering, CommandSigns, NameList, SpecNames};
@@ -369,7 +371,7 @@ impl Service {
 
     /// Returns whether it publishes a port through the routing mesh.
     pub(crate) fn uses_ingress(&self) -> bool {
-        self.names.ports.iter().any(|port| !port.ends_with("(host)"))
+        self.names.ports.iter().any(|port| port.mode == PublishMode::Ingress)
     }
 
     /// Returns whether it has another spec than in an earlier reading. The engine also writes it on its own.

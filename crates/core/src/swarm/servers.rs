@@ -79,7 +79,8 @@ mod tests {
         let health_check = HealthCheck::Defined { fails_after: Duration::from_secs(90) };
         let checked = Service { health_check, ..plain.clone() };
         let mut published = plain.clone();
-        published.names.ports = ["80:80/tcp".to_owned()].into_iter().collect();
+        published.names.ports =
+            crate::swarm::PublishedPort::of_endpoint(&serde_json::json!({ "Ports": [{ "TargetPort": 80 }] }));
         let ended = |state, lived: i64, ago: i64| Task {
             created: Some(Time(sample::NOW.0 - (lived + ago) * 1000)),
             exit_code: Some(0),

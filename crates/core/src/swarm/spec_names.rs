@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use crate::swarm::PublishedPort;
 use crate::swarm::host_names::HostNames;
 use crate::swarm::secret_reference::SecretReference;
 
@@ -32,8 +33,7 @@ impl FromIterator<String> for NameList {
 /// and configs are never kept.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct SpecNames {
-    /// The published ports in Docker's notation: `8080:80/tcp`, with ` (host)` for one published on the node itself.
-    pub ports: NameList,
+    pub ports: Vec<PublishedPort>,
     /// The mounts in Docker's notation: `pgdata:/var/lib/postgresql`, with `:ro` for one that cannot be written.
     pub mounts: NameList,
     pub networks: NameList,

@@ -9,7 +9,7 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 use sha2::{Digest as _, Sha256};
 
-use super::{HostModePort, PlacementRules, SpecDifference, UntouchedHash, WritableMount, hex};
+use super::{PlacementRules, Port, SpecDifference, UntouchedHash, WritableMount, hex};
 use crate::swarm::secret_reference::SecretKind;
 
 /// The JSON pointer of the task template in a service spec.
@@ -138,7 +138,7 @@ pub struct TemplateParts {
 pub struct OuterParts {
     /// Sorted by their keys.
     pub parts: Vec<SpecPart>,
-    pub host_ports: Vec<HostModePort>,
+    pub host_ports: Vec<Port>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]

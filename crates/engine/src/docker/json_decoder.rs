@@ -26,8 +26,8 @@ use pinnace_core::swarm::safety_labels::resembled;
 use pinnace_core::swarm::secret_reference::{SecretKind, SecretReference};
 use pinnace_core::swarm::{
     Availability, ComparedSpecs, FailureAction, HealthCheck, Node, NodeState, OuterParts, PORTS, PlacementRules,
-    REPLICAS, RestartCondition, Role, RollbackPolicy, Service, ServiceMode, SpecContent, SpecDifference, SpecNames,
-    TemplateParts, UpdatePolicy, UpdateState, UpdateStatus, WritableMount, is_bookkeeping,
+    PublishMode, PublishedPort, REPLICAS, RestartCondition, Role, RollbackPolicy, Service, ServiceMode, SpecContent,
+    SpecDifference, SpecNames, TemplateParts, UpdatePolicy, UpdateState, UpdateStatus, WritableMount, is_bookkeeping,
 };
 use pinnace_core::text::sanitize::clean;
 use pinnace_core::time::{ClockOffset, Time};
@@ -326,7 +326,7 @@ fn health_check(spec: &Value) -> HealthCheck {
 
 /// Returns whether the service publishes ports on its host.
 fn has_host_port(spec: &Value) -> bool {
-    list(spec, "/EndpointSpec/Ports").iter().any(|port| text(port, "/PublishMode") == "host")
+    PublishedPort::of_endpoint(&spec["EndpointSpec"]).iter().any(|port| port.mode == PublishMode::Host)
 }
 
 /// Returns the bind mounts and named volumes that the service writes to.
@@ -374,7 +374,7 @@ fn spec_names(spec: &Value, endpoint: &str) -> SpecNames {
     SpecNames {
         aliases: aliases.chain(addresses).collect(),
         hosts: HostNames::in_spec(container("/Env").filter_map(Value::as_str), arguments),
-        ports: list(spec, "/EndpointSpec/Ports").iter().map(port).collect(),
+        ports: PublishedPort::of_endpoint(&spec["EndpointSpec"]),
         mounts: container("/Mounts").map(mount).collect(),
         networks: networks.iter().map(|network| text(network, "/Target")).collect(),
         secrets: container("/Secrets").map(|secret| text(secret, "/SecretName")).collect(),
@@ -405,15 +405,6 @@ fn reference(entry: &Value, kind: SecretKind, key: &str) -> SecretReference {
     ];
     let (id, name) = (text(entry, &format!("/{key}ID")), text(entry, &format!("/{key}Name")));
     SecretReference { kind, id, name, options: options.concat() }
-}
-
-pub(super) fn port(port: &Value) -> String {
-    let published = number(port, "/PublishedPort").filter(|number| *number > 0);
-    let published = published.map_or_else(|| "auto".to_owned(), |number| number.to_string());
-    let protocol: String = word(port, "/Protocol", "tcp");
-    let host = if text(port, "/PublishMode") == "host" { " (host)" } else { "" };
-    let target = number(port, "/TargetPort").unwrap_or(0);
-    format!("{published}:{target}/{protocol}{host}")
 }
 
 fn mount(mount: &Value) -> String {
@@ -576,7 +567,10 @@ mod tests {
             "",
         );
         let listed = |names: &pinnace_core::swarm::NameList| names.iter().collect::<Vec<_>>().join(" ");
-        assert_eq!(listed(&names.ports), "8080:80/tcp 5432:5432/tcp (host) auto:53/udp");
+        assert_eq!(
+            listed(&names.ports.iter().map(ToString::to_string).collect()),
+            "8080:80/tcp 5432:5432/tcp (host) auto:53/udp"
+        );
         assert_eq!(listed(&names.mounts), "pgdata:/data /etc/tls:/tls:ro tmpfs:/tmp");
         assert_eq!((listed(&names.networks), listed(&names.secrets)), ("net1".into(), "tls-key".into()));
         assert_eq!(

@@ -3,9 +3,7 @@
 use std::fmt;
 
 use super::{JudgedNode, PlacementInput};
-use crate::swarm::{
-    EnginePlugin, HostModePort, OwnTasks, Refusal, ResourceKind, Service, admitted_platforms, compared_value,
-};
+use crate::swarm::{EnginePlugin, OwnTasks, Port, Refusal, ResourceKind, Service, admitted_platforms, compared_value};
 
 /// A condition that a node has to meet for a task.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -21,7 +19,7 @@ pub enum PlacementCondition {
     /// The node has one of these platforms.
     Platform(Vec<String>),
     /// No task on the node publishes this port.
-    HostModePort(HostModePort),
+    HostModePort(Port),
     /// The node has fewer tasks of the service than this.
     MaxPerNode(u64),
     /// The node can mount this cluster volume.

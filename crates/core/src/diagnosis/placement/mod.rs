@@ -357,9 +357,7 @@ mod tests {
     use super::*;
     use crate::sample;
     use crate::swarm::world::Observation;
-    use crate::swarm::{
-        Availability, HostModePort, NodeState, PlacementRules, Resources, Role, SpecField, UpdateStatus,
-    };
+    use crate::swarm::{Availability, NodeState, PlacementRules, Port, Resources, Role, SpecField, UpdateStatus};
 
     const GIB: u64 = 1 << 30;
 
@@ -426,7 +424,7 @@ mod tests {
             setup.web.places = arm(&setup.web.places);
         }),
         ("port 80/tcp", "used by proxy", "host-mode port already in use on 1 node", |setup| {
-            let ports = vec![HostModePort { number: 80, protocol: "tcp".into() }];
+            let ports = vec![Port { number: 80, protocol: "tcp".into() }];
             (setup.web.needs.ports, setup.other.needs.ports) = (ports.clone(), ports);
             setup.tasks.push(sample::task("proxy", &setup.other, "a", TaskState::Running, 60));
         }),

@@ -122,7 +122,7 @@ mod tests {
     use super::*;
     use crate::sample;
     use crate::swarm::world::Observation;
-    use crate::swarm::{HostModePort, Resources, Task, TaskState};
+    use crate::swarm::{Port, Resources, Task, TaskState};
 
     const GB: u64 = 1 << 30;
 
@@ -176,7 +176,7 @@ mod tests {
         };
         let all = ["a", "b", "c"];
         let limited = with(|service| service.needs.max_per_node = 1);
-        let port = with(|service| service.needs.ports = vec![HostModePort { number: 80, protocol: "tcp".into() }]);
+        let port = with(|service| service.needs.ports = vec![Port { number: 80, protocol: "tcp".into() }]);
         let heavy = with(|service| service.needs.reserved.memory = 3 * GB);
         let huge = with(|service| service.needs.reserved.memory = 9 * GB);
         let global = Service { mode: ServiceMode::Global, ..huge.clone() };

@@ -7,25 +7,19 @@ use serde_json::Value;
 use crate::plan::finding::{Code, Finding, Severity};
 use crate::plan::planner::Planner;
 use crate::plan::{Proposal, Step};
-use crate::swarm::{Service, member_of};
+use crate::swarm::{Port, PublishMode, PublishedPort, Service, member_of};
 use crate::text::sanitize::{clean, quoted};
 
-/// Returns the ports of a service that have a fixed number, as `80/tcp`.
-fn published(service: &Service) -> BTreeSet<String> {
-    let in_mesh = service.names.ports.iter().filter(|port| !port.ends_with("(host)"));
-    in_mesh
-        .filter_map(|port| {
-            Some(format!("{}/{}", port.split_once(':')?.0.parse::<u16>().ok()?, port.split_once('/')?.1))
-        })
-        .collect()
+fn claims(ports: &[PublishedPort]) -> BTreeSet<Port> {
+    ports.iter().filter_map(|port| port.claim(PublishMode::Ingress)).collect()
 }
 
-/// Returns the same for the ports of a spec.
-pub(super) fn published_in(endpoint: &Value) -> BTreeSet<String> {
-    let in_mesh = endpoint["Ports"].as_array().into_iter().flatten().filter(|port| port["PublishMode"] != "host");
-    in_mesh
-        .filter_map(|port| Some(format!("{}/{}", port["PublishedPort"].as_u64()?, port["Protocol"].as_str()?)))
-        .collect()
+fn published(service: &Service) -> BTreeSet<Port> {
+    claims(&service.names.ports)
+}
+
+pub(super) fn published_in(endpoint: &Value) -> BTreeSet<Port> {
+    claims(&PublishedPort::of_endpoint(endpoint))
 }
 
 impl Planner<'_> {

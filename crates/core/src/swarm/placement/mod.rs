@@ -12,10 +12,11 @@ use std::fmt;
 use serde_json::Value;
 
 use super::{EditableFields, Node, PLATFORMS, Service, Task, TaskState};
+use crate::swarm::Port;
 use crate::swarm::id::{NodeId, ServiceId};
 
 pub(crate) use constraint::compared_value;
-pub use resources::{EnginePlugin, HostModePort, NodeDescription, ResourceKind, Resources, Shortage, TaskNeeds};
+pub use resources::{EnginePlugin, NodeDescription, ResourceKind, Resources, Shortage, TaskNeeds};
 
 /// Returns the nodes that satisfy a service's constraints, ready or not.
 pub fn candidates<'a>(service: &Service, nodes: impl Iterator<Item = &'a Node>) -> Vec<&'a Node> {
@@ -85,7 +86,7 @@ pub enum Refusal {
     /// The platforms in the spec do not admit the node.
     Platform,
     /// A task on the node publishes this port already.
-    HostModePort(HostModePort),
+    HostModePort(Port),
     /// The node has this many tasks of the service, the maximum for one node.
     MaxPerNode(u64),
 }
@@ -119,7 +120,7 @@ struct NodeLoad<'a> {
     reserved: Resources,
     services: BTreeMap<&'a ServiceId, ServiceLoad>,
     /// The services that publish a port on the node, by id.
-    ports: BTreeMap<&'a HostModePort, Vec<&'a ServiceId>>,
+    ports: BTreeMap<&'a Port, Vec<&'a ServiceId>>,
 }
 
 /// The treatment of a service's own tasks while a node is judged for another one of them.
@@ -269,7 +270,7 @@ impl<'a> NodeLoads<'a> {
     }
 
     /// Iterates over the services that publish a port on a node, by id.
-    pub(crate) fn publishers(&self, node: &Node, port: &HostModePort) -> impl Iterator<Item = &'a ServiceId> {
+    pub(crate) fn publishers(&self, node: &Node, port: &Port) -> impl Iterator<Item = &'a ServiceId> {
         self.0.get(&node.id).and_then(|load| load.ports.get(port)).into_iter().flatten().copied()
     }
 
@@ -359,7 +360,7 @@ mod tests {
 
     use super::*;
     use crate::sample;
-    use crate::swarm::{Availability, HostModePort, Resources, SpecField};
+    use crate::swarm::{Availability, Port, Resources, SpecField};
     // Table tests of the scheduler's rules.
 
     /// Returns a node with 2 CPUs, 4 GB and the usual plugins.
@@ -377,7 +378,7 @@ mod tests {
         service.needs = TaskNeeds {
             reserved: Resources { memory: 5 << 29, ..Resources::default() },
             plugins: vec![("Log".into(), "gelf".into()), ("Network".into(), "weave".into())],
-            ports: vec![HostModePort { number: 5432, protocol: "tcp".into() }],
+            ports: vec![Port { number: 5432, protocol: "tcp".into() }],
             has_preferences: false,
             max_per_node: 1,
             local_data: Vec::new(),
@@ -484,7 +485,7 @@ mod tests {
         let mut service = sample::service(name, "r/a:1");
         service.needs.reserved.memory = memory;
         service.needs.max_per_node = max_per_node;
-        service.needs.ports = if port { vec![HostModePort { number: 80, protocol: "tcp".into() }] } else { Vec::new() };
+        service.needs.ports = if port { vec![Port { number: 80, protocol: "tcp".into() }] } else { Vec::new() };
         service
     }
 

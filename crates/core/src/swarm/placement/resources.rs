@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
+use crate::swarm::Port;
 use crate::text::size::memory;
 
 /// CPUs, memory and generic resources: the offer of a node, or the reservation of a task.
@@ -125,20 +126,6 @@ impl fmt::Display for Shortage {
     }
 }
 
-/// A port that a service publishes on the nodes of its tasks (mode `host`).
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub struct HostModePort {
-    pub number: u64,
-    /// The protocol, such as `tcp`.
-    pub protocol: String,
-}
-
-impl fmt::Display for HostModePort {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}/{}", self.number, self.protocol)
-    }
-}
-
 /// A plugin of an engine, by type and name: `Volume`, `local`.
 pub type EnginePlugin = (String, String);
 
@@ -160,7 +147,7 @@ pub struct TaskNeeds {
     /// The plugins for its volumes and its log.
     pub plugins: Vec<EnginePlugin>,
     /// The ports that it publishes on its node.
-    pub ports: Vec<HostModePort>,
+    pub ports: Vec<Port>,
     /// The maximum number of tasks on one node; 0 means no limit.
     pub max_per_node: u64,
     /// The binds and local volumes that it writes to, by path or name: they stay on their node.

@@ -5,8 +5,10 @@ use std::time::Duration;
 
 use serde_json::Value;
 
-use super::{flag, list, member, nanos, number, text, word};
-use pinnace_core::swarm::{EnginePlugin, HostModePort, NodeDescription, Resources, RestartLimit, TaskNeeds};
+use super::{flag, list, member, nanos, number, text};
+use pinnace_core::swarm::{
+    EnginePlugin, NodeDescription, PublishMode, PublishedPort, Resources, RestartLimit, TaskNeeds,
+};
 
 /// Reads what a node offers to tasks.
 pub(super) fn offer(node: &Value) -> NodeDescription {
@@ -22,11 +24,7 @@ pub(super) fn offer(node: &Value) -> NodeDescription {
 
 /// Reads what each task of a service needs of its node.
 pub(super) fn needs(spec: &Value) -> TaskNeeds {
-    let ports = list(spec, "/EndpointSpec/Ports").iter().filter(|port| text(port, "/PublishMode") == "host");
-    let ports = ports.filter_map(|port| {
-        let number = number(port, "/PublishedPort").filter(|number| *number > 0)?;
-        Some(HostModePort { number, protocol: word(port, "/Protocol", "tcp") })
-    });
+    let ports = PublishedPort::of_endpoint(&spec["EndpointSpec"]);
     let mounts = list(spec, "/TaskTemplate/ContainerSpec/Mounts");
     let of_cluster = mounts.iter().filter(|mount| text(mount, "/Type") == "cluster");
     let drivers = mounts
@@ -41,7 +39,7 @@ pub(super) fn needs(spec: &Value) -> TaskNeeds {
             .map(|driver| ("Volume".to_owned(), driver))
             .chain(log.map(|driver| ("Log".to_owned(), driver)))
             .collect(),
-        ports: ports.collect(),
+        ports: ports.iter().filter_map(|port| port.claim(PublishMode::Host)).collect(),
         max_per_node: number(spec, "/TaskTemplate/Placement/MaxReplicas").unwrap_or(0),
         local_data: local_data(spec),
         has_preferences: !list(spec, "/TaskTemplate/Placement/Preferences").is_empty(),
@@ -148,7 +146,7 @@ mod tests {
                     {"Type": "bind", "Source": "/srv"}, {"Type": "bind", "Source": "/etc/x", "ReadOnly": true},
                     {"Type": "cluster", "Source": "pgdata"},
                     {"Type": "bind", "Source": "/var/run/docker.sock"}]}}}));
-        assert_eq!(needs.ports, [HostModePort { number: 5432, protocol: "tcp".into() }]);
+        assert_eq!(needs.ports, [pinnace_core::swarm::Port { number: 5432, protocol: "tcp".into() }]);
         assert_eq!((needs.max_per_node, needs.reserved.nano_cpus), (2, 5));
         assert_eq!(needs.reserved.generic, [("gpu".to_owned(), 2), ("ssd".to_owned(), 3)].into());
         assert_eq!(needs.cluster_volumes, ["pgdata"]);

@@ -4,14 +4,13 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::Value;
 
-use crate::docker::json_decoder;
 use crate::docker::spec_fields::{DEEP, entries};
 use crate::docker::spec_parts::{CONTAINER_LABELS, LABELS, named_entries};
 use pinnace_core::history::field_word;
 use pinnace_core::image::{ImageRef, apart};
 use pinnace_core::plan::{PartChange, PartEdit};
 use pinnace_core::swarm::{
-    CPU_LIMIT, IMAGE, MEMORY_LIMIT, MODE, PLATFORMS, PORTS, PartKey, REPLICAS, STACK_IMAGE_LABEL,
+    CPU_LIMIT, IMAGE, MEMORY_LIMIT, MODE, PLATFORMS, PORTS, PartKey, PublishedPort, REPLICAS, STACK_IMAGE_LABEL,
 };
 use pinnace_core::text::sanitize::clean;
 use pinnace_core::text::size;
@@ -115,8 +114,7 @@ fn values(path: &str, from: &Value, to: &Value) -> Option<[String; 2]> {
         }
         REPLICAS => numbers(|count| count.to_string()),
         PORTS => [from, to].map(|endpoint| {
-            let ports: Vec<String> =
-                endpoint["Ports"].as_array().into_iter().flatten().map(json_decoder::port).collect();
+            let ports: Vec<String> = PublishedPort::of_endpoint(endpoint).iter().map(ToString::to_string).collect();
             let ports = if ports.is_empty() { "none".to_owned() } else { ports.join(" ") };
             if endpoint["Mode"] == "dnsrr" { format!("{ports} (dnsrr)") } else { ports }
         }),

@@ -1,6 +1,6 @@
 //! The placement tab: why a task is pending, node by node.
 
-use pinnace_core::swarm::{Availability, HostModePort, Node, Role, TaskState};
+use pinnace_core::swarm::{Availability, Node, Port, Role, TaskState};
 use pinnace_tui::app::{Dialog, State};
 use pinnace_tui::msg::Effect;
 use serde_json::json;
@@ -36,7 +36,7 @@ fn pending(width: u16, height: u16) -> State {
     let api = One::new("shop_api", "reg.example.com/shop/api:2.8.1", 1).stack("shop").reserves(3).with(|one| {
         one.service.constraints = vec!["node.labels.zone==eu-1".into()];
         one.service.places.platforms.value = Some(json!([{ "Architecture": "amd64", "OS": "linux" }]));
-        one.service.needs.ports = vec![HostModePort { number: 8443, protocol: "tcp".into() }];
+        one.service.needs.ports = vec![Port { number: 8443, protocol: "tcp".into() }];
         one.service.needs.max_per_node = 1;
         one.service.running = Some(0);
     });

@@ -5,7 +5,7 @@ use pinnace_core::image::registry::FactQuery;
 use pinnace_core::journal::{ChangeState, Direction, StepState};
 use pinnace_core::swarm::host_names::HostNames;
 use pinnace_core::swarm::world::Observation;
-use pinnace_core::swarm::{SpecNames, TaskState, UpdateState};
+use pinnace_core::swarm::{PublishMode, PublishedPort, SpecNames, TaskState, UpdateState};
 use pinnace_core::time::Time;
 use pinnace_tui::app::State;
 use pinnace_tui::model::clusters::ClusterId;
@@ -24,7 +24,12 @@ fn named() -> Vec<One> {
         hosts: HostNames::default(),
         command: pinnace_core::swarm::CommandSigns::default(),
         safety_labels: [].into(),
-        ports: names(&["8080:80/tcp"]),
+        ports: vec![PublishedPort {
+            published: Some(8080),
+            target: 80,
+            protocol: "tcp".into(),
+            mode: PublishMode::Ingress,
+        }],
         mounts: names(&["assets:/srv/assets:ro"]),
         networks: names(&["net1", "net2"]),
         secrets: names(&["tls-key"]),

@@ -111,8 +111,7 @@ fn certainty(service: &Service) -> Option<bool> {
 }
 
 fn published(service: &Service, port: u16) -> Option<u16> {
-    let target = format!(":{port}/tcp");
-    service.names.ports.iter().find_map(|entry| entry.split_once(&target)?.0.parse().ok())
+    service.names.ports.iter().filter(|entry| entry.leads_to_tcp(port)).find_map(|entry| entry.published)
 }
 
 /// Returns the services of one group that may be members; none if that is a single PostgreSQL without a sign of Patroni.

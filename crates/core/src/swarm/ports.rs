@@ -1,0 +1,71 @@
+//! The ports that a service publishes.
+
+use std::fmt;
+
+use serde_json::Value;
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum PublishMode {
+    /// On every node, through the routing mesh.
+    Ingress,
+    /// On the nodes of its tasks.
+    Host,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct PublishedPort {
+    /// `None` if the engine chooses the number.
+    pub published: Option<u16>,
+    pub target: u16,
+    pub protocol: String,
+    pub mode: PublishMode,
+}
+
+impl PublishedPort {
+    /// Reads the ports of an `EndpointSpec`.
+    pub fn of_endpoint(endpoint: &Value) -> Vec<Self> {
+        endpoint["Ports"].as_array().into_iter().flatten().map(Self::read).collect()
+    }
+
+    fn read(entry: &Value) -> Self {
+        let number = |key: &str| entry[key].as_u64().and_then(|number| u16::try_from(number).ok());
+        Self {
+            published: number("PublishedPort").filter(|number| *number > 0),
+            target: number("TargetPort").unwrap_or(0),
+            protocol: entry["Protocol"].as_str().filter(|name| !name.is_empty()).unwrap_or("tcp").to_owned(),
+            mode: if entry["PublishMode"] == "host" { PublishMode::Host } else { PublishMode::Ingress },
+        }
+    }
+
+    pub(crate) fn leads_to_tcp(&self, target: u16) -> bool {
+        self.target == target && self.protocol == "tcp"
+    }
+
+    /// Returns what it occupies, if it has this mode and a fixed number.
+    pub fn claim(&self, mode: PublishMode) -> Option<Port> {
+        let number = self.published.filter(|_| self.mode == mode)?;
+        Some(Port { number: number.into(), protocol: self.protocol.clone() })
+    }
+}
+
+impl fmt::Display for PublishedPort {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let published = self.published.map_or_else(|| "auto".to_owned(), |number| number.to_string());
+        let mode = if self.mode == PublishMode::Host { " (host)" } else { "" };
+        write!(f, "{published}:{}/{}{mode}", self.target, self.protocol)
+    }
+}
+
+/// A port that only one service can have: on a node, or in the routing mesh.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Port {
+    pub number: u64,
+    /// The protocol, such as `tcp`.
+    pub protocol: String,
+}
+
+impl fmt::Display for Port {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}/{}", self.number, self.protocol)
+    }
+}
