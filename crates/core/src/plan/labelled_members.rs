@@ -6,6 +6,7 @@ use super::planner::Planner;
 use super::{PlanKind, PlannedGate, Step, StepAction, ignored_labels};
 use crate::swarm::databases::labelled::{LabelledMember, NamedMember};
 use crate::swarm::exposure::Exposure;
+use crate::swarm::members::cluster_members;
 use crate::swarm::safety_labels::{READY_LABEL, STEP_DOWN_LABEL};
 use crate::swarm::world::World;
 use crate::swarm::{GroupKey, Service, member_of};
@@ -14,10 +15,11 @@ use crate::text::name_list::join_names;
 /// The most members that a finding names.
 const NAMED: usize = 4;
 
-/// Returns the services of a group that have the same command as one of them.
+/// Returns a service's cluster, among the services of its group with the same command.
 fn members<'a>(world: &'a World, service: &'a Service) -> Vec<&'a Service> {
     let Some(command) = service.member_command(READY_LABEL) else { return vec![service] };
-    world.members(&GroupKey::of(service)).filter(|other| other.member_command(READY_LABEL) == Some(command)).collect()
+    let group = GroupKey::of(service);
+    cluster_members(service, world.members(&group).filter(|other| other.member_command(READY_LABEL) == Some(command)))
 }
 
 /// States the gates of a member. The words are the same for each member of a cluster, so the plan says them once.

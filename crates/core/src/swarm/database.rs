@@ -1,6 +1,7 @@
 //! The one answer to "is this service a database?", and to whether two of its tasks would share a data directory: two
 //! servers on one directory destroy it.
 
+use super::members::may_connect;
 use super::{Clustering, GroupKey, ROLE, Service, is_postgres, member_of};
 use crate::image::ImageRef;
 use crate::image::product::Product;
@@ -160,7 +161,9 @@ impl<'a> Database<'a> {
             // What has no known product is a database by its labels.
             _ => self.is_labelled() && other.is_labelled(),
         };
-        is_same_product && GroupKey::of(self.service) == GroupKey::of(other.service)
+        is_same_product
+            && GroupKey::of(self.service) == GroupKey::of(other.service)
+            && may_connect(self.service, other.service)
     }
 }
 

@@ -13,6 +13,7 @@ mod health;
 pub mod host_names;
 pub mod id;
 pub mod logs;
+pub(crate) mod members;
 mod placement;
 mod ports;
 pub mod postmortem;

@@ -139,3 +139,18 @@ async fn the_hints_end_their_warnings() {
     meddle(&swarm, "x_it", |spec| spec["Labels"]["pinnace.data"] = json!("disposable"));
     swarm.at("node-1").run(&["redeploy", "x_it"]).await.exit(0);
 }
+
+#[tokio::test(start_paused = true)]
+async fn two_clusters_in_a_stack_have_a_majority_each() {
+    let by_hosts = command("etcd --initial-cluster m1=http://x_@1:2380,m2=http://x_@2:2380,m3=http://x_@3:2380");
+    for keys in ["networks = ['net_@']\n", &by_hosts] {
+        let mut text = nodes_and_registry(3) + &format!("[[image]]\nref = '{HUB}/etcd:3'\n");
+        for name in ["a1", "a2", "a3", "b1", "b2", "b3"] {
+            let _ = writeln!(text, "[[service]]\nname = 'x_{name}'\nstack = 'x'\nimage = '{HUB}/etcd:3'");
+            text += &(keys.replace('@', &name[..1]) + &volume("/etcd-data"));
+        }
+        let operator = Swarm::of(&text).at("node-1");
+        says(&operator.run(&["scale", "x_a1=0", "x_a2=0"]).await.exit(3), "1 of 3 members of this etcd would run");
+        operator.run(&["scale", "x_a1=0", "x_b1=0", "--settle=0"]).await.exit(0);
+    }
+}

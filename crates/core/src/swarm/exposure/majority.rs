@@ -1,5 +1,6 @@
 //! Clusters that work only while most of their members run.
 
+use crate::swarm::members::cluster_members;
 use crate::swarm::world::World;
 use crate::swarm::{Clustering, Database, GroupKey, GroupKind, Service};
 
@@ -25,7 +26,7 @@ impl Ballot {
     }
 }
 
-/// The services that vote together: those of one stack, or those without any.
+/// The services that vote together: one cluster among those of a stack, or among those without any.
 pub(crate) struct Voters<'a> {
     pub ballot: Ballot,
     pub services: Vec<&'a Service>,
@@ -40,7 +41,7 @@ impl<'a> Voters<'a> {
         let stack = |service: &Service| Some(GroupKey::of(service)).filter(|group| group.kind != GroupKind::Service);
         let own = stack(service);
         let votes = |other: &&Service| Ballot::of(other).as_ref() == Some(&ballot) && stack(other) == own;
-        let services: Vec<&Service> = world.services.values().filter(votes).collect();
+        let services = cluster_members(service, world.services.values().filter(votes));
         let healths = || services.iter().filter_map(|service| world.health(&service.id));
         let (members, running) =
             (healths().map(|one| one.desired.max(1)).sum(), healths().map(|one| one.running).sum());

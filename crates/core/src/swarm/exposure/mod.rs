@@ -11,6 +11,7 @@ use super::databases::control_plane::ManagedDatabase;
 use super::safety_labels::{READY_LABEL, STEP_DOWN_LABEL};
 use super::world::World;
 use super::{Database, GroupKey, MemberRole, Node, Service, ServiceMode, admits, member_of, tasks_by_slot};
+use crate::swarm::members::cluster_members;
 
 /// Variables of images that make a Redis a part of a cluster.
 const REPLICATION_VARIABLES: [&str; 4] =
@@ -55,7 +56,7 @@ impl<'a> Exposure<'a> {
             other.id != self.service.id
                 && own.zip(Database::of(other)).is_some_and(|(own, other)| own.is_peer_of(&other))
         };
-        self.world.members(&GroupKey::of(self.service)).filter(is_peer).collect::<Vec<_>>().into_iter()
+        cluster_members(self.service, self.world.members(&GroupKey::of(self.service)).filter(is_peer)).into_iter()
     }
 
     /// A stack may have several caches that know nothing of each other. A config may hide their replication, and so may names
