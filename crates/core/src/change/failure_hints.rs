@@ -1,8 +1,8 @@
 //! Remediations for a task that stays pending, and for one that failed.
 //!
-//! The matched texts are those of swarmkit's scheduler (`manager/scheduler/filter.go`) and of its container executor.
+//! The matched texts are those of swarmkit's scheduler (`manager/scheduler/filter.go`).
 
-use crate::swarm::is_about_image;
+use crate::swarm::reason::{Reason, exit_code};
 
 pub(super) const ACTIVATE: &str = "activate the node: `docker node update --availability active NODE`";
 
@@ -28,23 +28,26 @@ pub(super) fn for_pending(error: &str) -> Option<&'static str> {
 }
 
 pub fn for_failure(error: &str) -> &'static str {
-    const KNOWN: [(&str, &str); 8] = [
-        ("context canceled", "apply it again: the engine broke off a start, and the image is not to blame"),
-        ("ip addresses may be exhausted", "run fewer tasks in its networks, or move it to one with a larger subnet"),
-        ("unhealthy", "its health check fails: look at the service's logs"),
-        ("(137)", "it was killed, possibly out of memory: look at its logs and its memory limit"),
-        ("non-zero exit", "the program exited: look at the service's logs"),
-        ("bind source path does not exist", "create that folder on the node, or run the service where it exists"),
-        ("unable to find user", "set a user that exists in the image"),
-        ("no longer meets constraints", "check the node's labels and availability: `docker node inspect NODE`"),
-    ];
-    match KNOWN.iter().find(|(words, _)| error.contains(words)) {
-        Some((_, helps)) => helps,
-        None if is_about_image(error) => "the node could not get the image: run `pinnace check` for the likely reason",
-        None if error.contains("starting container failed") => {
-            "the image lacks what the service's command needs: look at its entry point"
+    match Reason::of(error) {
+        Reason::StartCancelled => "apply it again: the engine broke off a start, and the image is not to blame",
+        Reason::NoAddress => "run fewer tasks in its networks, or move it to one with a larger subnet",
+        Reason::Unhealthy => "its health check fails: look at the service's logs",
+        Reason::Exited if exit_code(error) == Some(137) => {
+            "it was killed, possibly out of memory: look at its logs and its memory limit"
         }
-        None => "look at the service's tasks and logs",
+        Reason::Exited => "the program exited: look at the service's logs",
+        Reason::MissingBindSource => "create that folder on the node, or run the service where it exists",
+        Reason::MissingSecret => "give the service a secret or config that exists",
+        Reason::UnknownUser => "set a user that exists in the image",
+        Reason::Evicted => "check the node's labels and availability: `docker node inspect NODE`",
+        Reason::Pull => "the node could not get the image: run `pinnace check` for the likely reason",
+        Reason::NotStarted => "the image lacks what the service's command needs: look at its entry point",
+        Reason::PortTaken => "free that port on the node, or publish another one",
+        Reason::Volume => "check the volume's options, and that the node reaches its server",
+        Reason::LogDriver => "check the log driver's options, and that the node reaches its server",
+        Reason::Network => "the node could not connect the task to its network: look at the log of that node's engine",
+        Reason::DiskFull => "free disk space on the node",
+        Reason::ContainerLost | Reason::Other => "look at the service's tasks and logs",
     }
 }
 
@@ -72,13 +75,13 @@ mod tests {
     fn every_known_failure_has_its_help() {
         let other = for_failure("something new");
         for why in [
-            "rejected: No such image: r/a:1",
-            "failed: task: non-zero exit (1)",
-            "failed: task: non-zero exit (137): dockerexec: unhealthy container",
-            "failed: starting container failed: failed to create shim task: OCI runtime create failed",
-            "rejected: invalid mount config for type \"bind\": bind source path does not exist: /nosuch/dir",
-            "failed: starting container failed: unable to find user nosuchuser",
-            "rejected: assigned node no longer meets constraints",
+            "No such image: r/a:1",
+            "task: non-zero exit (1)",
+            "task: non-zero exit (137): dockerexec: unhealthy container",
+            "starting container failed: failed to create shim task: OCI runtime create failed",
+            "invalid mount config for type \"bind\": bind source path does not exist: /nosuch/dir",
+            "starting container failed: unable to find user nosuchuser",
+            "assigned node no longer meets constraints",
         ] {
             assert_ne!(for_failure(why), other, "{why}");
         }

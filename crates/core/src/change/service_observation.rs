@@ -8,6 +8,7 @@ use super::wait::{NextTask, SilentNode, Wait};
 use crate::journal::Direction;
 use crate::plan::check::rollout_end::monitor_time;
 use crate::swarm::id::NodeId;
+use crate::swarm::reason::{Reason, reports_out_of_memory};
 use crate::swarm::{
     Node, NodeState, PLACEMENT, RestartCondition, RollbackOrigin, Service, ServiceMode, SpecPart, Task, TaskPair,
     TaskState, TemplateParts, UpdateState, admits, candidates, share_slot, shared_database,
@@ -312,7 +313,7 @@ impl ServiceObservation<'_> {
     /// Describes how an engine ended a task by itself; `None` if the task ended otherwise.
     pub(crate) fn engine_fault(&self, task: &Task) -> Option<String> {
         let host = self.host(task);
-        if task.was_interrupted() && task.lost_its_container() {
+        if task.was_interrupted() && task.reason() == Reason::ContainerLost {
             return Some(format!("the engine on {host} restarted, which ended a task there"));
         }
         if self.ended_with_its_engine(task) {
@@ -335,7 +336,7 @@ impl ServiceObservation<'_> {
     /// Returns when a new task was killed, if its node was written at about that time. An engine that connects causes such a
     /// write, but so do overlay networks and labels, so a cause that the task's error names comes first.
     fn killed_by_restart(&self, task: &Task) -> Option<Time> {
-        if task.was_unhealthy() || task.error.contains("OOM") {
+        if task.was_unhealthy() || reports_out_of_memory(&task.error) {
             return None;
         }
         // Without a successor, the step would wait for ever while the service is down.

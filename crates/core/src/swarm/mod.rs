@@ -17,6 +17,7 @@ pub(crate) mod members;
 mod placement;
 mod ports;
 pub mod postmortem;
+pub mod reason;
 pub mod safety_labels;
 pub mod secret_reference;
 pub mod selector;
@@ -66,7 +67,7 @@ pub use spec_parts::{
 pub(crate) use spec_parts::{PartDifference, part_differences};
 pub(crate) use task::has_started;
 pub(crate) use task::tasks_by_slot;
-pub use task::{RestartLimit, Task, is_about_image, share_slot};
+pub use task::{RestartLimit, Task, share_slot};
 pub(crate) use tasks_ended_by_scaling::scale_down;
 
 /// One node of the swarm, from `/nodes`.

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use futures_util::future::join_all;
 use pinnace_core::swarm::databases::labelled::{CommandAnswer, LabelledMember};
 use pinnace_core::swarm::id::{NodeId, ServiceId};
+use pinnace_core::swarm::reason::reports_exit;
 use pinnace_core::swarm::{Node, NodeState, nodes_by_id, safety_labels};
 use pinnace_core::text::sanitize::clean;
 use serde::Deserialize as _;
@@ -124,7 +125,7 @@ impl Docker {
         let error = status["Err"].as_str().unwrap_or_default();
         Ok(match status["ContainerStatus"]["ExitCode"].as_i64() {
             _ if status["State"] == "complete" => CommandAnswer::Exit(0),
-            Some(code) if error.starts_with("task: non-zero exit") => CommandAnswer::of_exit(code),
+            Some(code) if reports_exit(error) => CommandAnswer::of_exit(code),
             // The engine's words about a container that did not start quote the command.
             _ if status["State"] == "failed" => CommandAnswer::NotAsked("its program cannot be started".to_owned()),
             _ => CommandAnswer::NotAsked(format!("its job did not start: {}", clean(error))),

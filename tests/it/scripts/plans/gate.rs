@@ -88,3 +88,16 @@ async fn a_spec_that_would_be_ignored_is_refused() {
     let pin = format!("--pin=api={HUB}/shop/api:1.2");
     says(&shop().run(&["apply", "shop", &pin, "--spec=db.json", "--ack"]).await.exit(1), "`--spec` is only for");
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_release_that_went_back_for_a_fault_of_its_node_passes() {
+    let operator = shop();
+    crate::scripts::rollouts::node(&operator.wire.swarm, "node-1", "full");
+    let pin = format!("--pin=api={HUB}/shop/api:1.3");
+    says(
+        &operator.run(&["apply", "shop", &pin, "--start-first", "--ack"]).await.exit(1),
+        "free disk space on the node",
+    );
+    let said = operator.run(&["check", "shop", &file(&operator, "1.3")]).await.exit(0);
+    assert!(!said.has("failed-here"), "{said:?}");
+}

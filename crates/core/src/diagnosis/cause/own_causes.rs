@@ -5,6 +5,7 @@ use std::time::Duration;
 use super::suspect::{Cause, DeployRecord, Suspect, Weight};
 use super::trouble::{AT_ONCE, RECENT, Trouble, VERY_RECENT};
 use crate::swarm::postmortem::Topic;
+use crate::swarm::reason::{Reason, missing_bind_source, reports_full_disk, reports_out_of_memory};
 use crate::swarm::{HealthState, Task, TaskState};
 use crate::time::Time;
 
@@ -47,19 +48,19 @@ pub(super) fn find<'a>(trouble: &Trouble<'a>) -> Vec<Suspect<'a>> {
 fn resource<'a>(trouble: &Trouble<'a>, task: &'a Task) -> Option<Suspect<'a>> {
     let (error, postmortem) = (task.error.as_str(), trouble.postmortem());
     let was_out_of_memory = postmortem.and_then(|found| found.was_out_of_memory);
-    let (weight, cause) = if error.contains("no space left on device") {
+    let (weight, cause) = if reports_full_disk(error) {
         (Weight::Proven, Cause::Disk { is_certain: true })
-    } else if let Some((_, path)) = error.split_once("bind source path does not exist: ") {
+    } else if let Some(path) = missing_bind_source(error) {
         (Weight::Proven, Cause::BindSource(path))
     } else if let Some(volume) = postmortem.and_then(|found| found.stale_volume.as_ref()) {
         (if task.exited_with_error() { Weight::Plausible } else { Weight::Proven }, Cause::Volume(volume))
     } else if task.lacked_its_image() {
         (Weight::Proven, Cause::Image)
-    } else if task.found_its_port_taken() {
+    } else if task.reason() == Reason::PortTaken {
         (Weight::Proven, Cause::Port)
     } else if was_out_of_memory == Some(true) {
         (Weight::Proven, Cause::Memory { is_certain: true })
-    } else if trouble.topic() == Topic::Memory || error.contains("OOM") {
+    } else if trouble.topic() == Topic::Memory || reports_out_of_memory(error) {
         (Weight::Named, Cause::Memory { is_certain: false })
     } else if trouble.topic() == Topic::Disk {
         (Weight::Named, Cause::Disk { is_certain: false })

@@ -2,8 +2,9 @@
 
 use super::trouble::Trouble;
 use crate::swarm::id::NodeId;
+use crate::swarm::reason::{Reason, reports_exit, reports_full_disk};
 use crate::swarm::world::World;
-use crate::swarm::{Health, HealthState, NodeState, Service, TaskState, is_about_image};
+use crate::swarm::{Health, HealthState, NodeState, Service, TaskState};
 use crate::text::name_list::counted;
 use crate::text::sanitize::clean;
 use crate::time::Time;
@@ -77,7 +78,7 @@ fn crashes(world: &World, health: &Health) -> Option<Symptom> {
     if !is_loud || !is_newest || (crashes.count == 1 && explained.is_none()) {
         return None;
     }
-    let is_exit = crashes.error.is_empty() || crashes.error.starts_with("task: non-zero exit");
+    let is_exit = crashes.error.is_empty() || reports_exit(&crashes.error);
     let (text, brief) = if is_exit {
         let explained = explained.map(|text| format!(": {text}")).unwrap_or_default();
         (format!("{}{explained}", crashes.describe()), crashes.brief())
@@ -151,21 +152,20 @@ fn are(hosts: &[String]) -> String {
 
 /// Returns an error without the image reference, which the row shows already.
 pub fn short_error(text: &str, image: &str) -> String {
-    let text = clean(text);
+    let mut text = clean(text);
     let bare = image.split('@').next().unwrap_or(image);
-    let cut = [image, bare].iter().filter(|name| name.contains(['/', ':'])).find_map(|name| {
-        let (before, after) = text.split_once(*name)?;
-        let before = before.trim_end_matches([':', ' ', '"']);
-        let after = after.trim_start_matches([':', '"']);
-        Some(format!("{before}{after}"))
-    });
-    cut.filter(|text| text.len() > 5).unwrap_or(text)
+    for name in [image, bare].into_iter().filter(|name| name.contains(['/', ':'])) {
+        // It goes with the words that lead up to it.
+        for form in [format!(" \"{name}\""), format!(": {name}"), format!(" for {name}")] {
+            text = text.replace(&form, "");
+        }
+    }
+    text
 }
 
 /// Names the node before an error that may be its own.
 fn on_node(world: &World, node: Option<&NodeId>, error: String) -> String {
-    let is_anywhere =
-        error.starts_with("task: non-zero exit") || (is_about_image(&error) && !error.contains("no space left"));
+    let is_anywhere = reports_exit(&error) || (Reason::of(&error) == Reason::Pull && !reports_full_disk(&error));
     match node.and_then(|id| world.nodes.get(id)) {
         Some(node) if !is_anywhere => format!("{}: {error}", node.hostname),
         _ => error,

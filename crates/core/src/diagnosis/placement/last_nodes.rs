@@ -7,6 +7,7 @@ use super::{JudgedNode, PlacementInput};
 use crate::journal::ExternalEventKind;
 use crate::swarm::exposure::Exposure;
 use crate::swarm::id::NodeId;
+use crate::swarm::reason::reports_failed_start;
 use crate::swarm::world::World;
 use crate::swarm::{Node, NodeState, Task, TaskState, share_slot, tasks_by_slot};
 use crate::text::name_list::join_names;
@@ -108,7 +109,7 @@ fn has_run(task: &Task) -> bool {
         TaskState::Running | TaskState::Complete => true,
         // The engine rejects a running task when its node loses a label.
         TaskState::Rejected => task.was_evicted(),
-        TaskState::Failed => !task.error.contains("starting container failed"),
+        TaskState::Failed => !reports_failed_start(&task.error),
         _ => task.state.is_over() && (task.exit_code.is_some() || task.container.is_some()),
     }
 }

@@ -9,7 +9,7 @@ use crate::journal::{ChangeEntry, ChangeState, StepState};
 use crate::plan::finding::Code;
 use crate::plan::{ImageRecord, PlacedImageStep, Replaced, RewriteEnd, Step};
 use crate::swarm::world::World;
-use crate::swarm::{GroupKey, Service, SpecCopy, Task};
+use crate::swarm::{GroupKey, Service, SpecCopy, Task, has_crashed};
 use crate::time::Time;
 
 impl Clues<'_> {
@@ -151,10 +151,13 @@ fn journal_says(
             _ if plan.finds(Code::OtherEdit, &service.name) || entry.slot.labels.is_refused(at) => {}
             // Of a change that the operator took back or left in part, a step can have failed on its way back.
             (StepState::Failed | StepState::RolledBack, ChangeState::Failed) if is_culprit => {
-                if !lacked_since(world, service, text, began) {
+                let failures = failures_since(world, service, text, began);
+                if failures.is_empty() || !failures.iter().all(|task| task.spares_its_image()) {
                     return Some((JournalVerdict::Failed, began));
                 }
-                lacked = lacked.or(Some((JournalVerdict::Lacked, began)));
+                if failures.iter().any(|task| task.lacked_its_image()) {
+                    lacked = lacked.or(Some((JournalVerdict::Lacked, began)));
+                }
             }
             _ => {}
         }
@@ -162,13 +165,8 @@ fn journal_says(
     lacked
 }
 
-/// Returns whether all tasks with an image that were created since then, at least one, ended because their node could not get
-/// it.
-fn lacked_since(world: &World, service: &Service, image: &str, since: Option<Time>) -> bool {
-    let mut tasks = world
-        .tasks(&service.id)
-        .iter()
-        .filter(|task| same(image, &task.image) && task.created >= since && !task.was_interrupted())
-        .peekable();
-    tasks.peek().is_some() && tasks.all(Task::lacked_its_image)
+/// Returns the tasks with an image that were created since then, and failed or crashed.
+fn failures_since<'a>(world: &'a World, service: &Service, image: &str, since: Option<Time>) -> Vec<&'a Task> {
+    let tasks = world.tasks(&service.id).iter().filter(|task| same(image, &task.image) && task.created >= since);
+    tasks.filter(|task| task.failed() || has_crashed(service, task)).collect()
 }

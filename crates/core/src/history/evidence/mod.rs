@@ -341,6 +341,8 @@ mod tests {
                 false,
             ),
             (vec![lived(TaskState::Failed, 9999, "starting container failed: no such file")], FailedHere, false),
+            (vec![lived(TaskState::Failed, 4, "starting container failed: Address already in use")], NotKnown, false),
+            (vec![lived(TaskState::Rejected, 4, "assigned node no longer meets constraints")], NotKnown, false),
             (vec![lived(TaskState::Rejected, 4, "No such image")], FailedHere, false),
             // The node broke off the start: that says nothing about the image.
             (

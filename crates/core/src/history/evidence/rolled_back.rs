@@ -10,6 +10,7 @@ use crate::image::registry::FactQuery;
 use crate::image::{Digest, ImageRef};
 use crate::journal::{ChangeState, StepState};
 use crate::plan::Rewrite;
+use crate::swarm::reason::Fault;
 use crate::swarm::world::World;
 use crate::swarm::{GroupKey, RollbackOrigin, Service, has_crashed};
 
@@ -91,6 +92,9 @@ impl RolledBack {
                 _ => {}
             }
         }
+        words.retain(|image, word| {
+            *word != Some(Reversal::AfterFailure) || !failed_for_its_node(world, group, service, image)
+        });
         let crashed =
             world.tasks(&service.id).iter().filter(|task| task.image != service.image() && has_crashed(service, task));
         for image in crashed.map(|task| task.image.as_str()).collect::<BTreeSet<_>>() {
@@ -114,4 +118,10 @@ impl RolledBack {
     pub fn task_query(world: &World, service: &Service) -> Option<FactQuery> {
         (service.previous.is_some() && !world.knows_history(&service.id)).then(|| FactQuery::Tasks(service.id.clone()))
     }
+}
+
+/// Returns whether a node kept a task with this image from running, and no failure counts against the image itself.
+fn failed_for_its_node(world: &World, group: &GroupKey, service: &Service, image: &str) -> bool {
+    let mut failed = world.tasks(&service.id).iter().filter(|task| task.image == image && task.failed());
+    failed.any(|task| task.reason().fault() == Fault::Node) && !evidence(world, group, service, image).has_failed()
 }

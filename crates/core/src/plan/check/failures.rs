@@ -85,9 +85,8 @@ fn has_failed(case: &ImageCheckInput<'_>, texts: &[String], service: &Service) -
 /// Returns whether the image of a failing service may be why it fails: a container of it ended. A node that rejects a task,
 /// such as for a missing folder, or cannot get the image, never started one.
 fn is_to_blame(world: &World, service: &Service) -> bool {
-    let crashed = |task: &&Task| {
-        same(&task.image, service.image()) && has_crashed(service, task) && !task.was_refused_by_its_node()
-    };
+    let crashed =
+        |task: &&Task| same(&task.image, service.image()) && has_crashed(service, task) && !task.spares_its_image();
     let now = world.heard.unwrap_or_default();
     !world.without_other_edits(&service.id, world.tasks(&service.id), now, crashed).is_empty()
 }

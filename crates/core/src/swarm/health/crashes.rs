@@ -4,7 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use super::{HealthInput, LOOP_WINDOW, RECOVERED};
-use crate::swarm::task::{TaskSlotKey, is_about_health, slot_key};
+use crate::swarm::reason::{Reason, exit_code, reports_out_of_memory};
+use crate::swarm::task::{TaskSlotKey, slot_key};
 use crate::swarm::{HealthCheck, RestartCondition, Service, Task, TaskState};
 use crate::text::size::memory;
 use crate::time::{Time, span};
@@ -61,7 +62,7 @@ impl CrashSeries {
     /// says that the engine killed the container.
     pub fn brief(&self) -> String {
         let cause = match self.error.as_str() {
-            error if is_about_health(error) => ", health check failed".to_owned(),
+            error if Reason::of(error) == Reason::Unhealthy => ", health check failed".to_owned(),
             _ if self.is_out_of_memory => ", out of memory".to_owned(),
             _ if self.may_be_unhealthy() => ", exit 0: health check?".to_owned(),
             _ => self.exit(),
@@ -101,7 +102,7 @@ impl CrashSeries {
     /// The engine kills a container that exceeds its memory limit, and one that does not stop in time. Only the error
     /// says which, and only sometimes: `container init was OOM-killed` (runc).
     pub fn explain(&self) -> Option<String> {
-        if is_about_health(&self.error) {
+        if Reason::of(&self.error) == Reason::Unhealthy {
             return Some("stopped because its health check failed".to_owned());
         }
         if self.may_be_unhealthy() {
@@ -150,12 +151,6 @@ pub(super) fn is_crash(service: &Service, task: &Task) -> bool {
     has_crashed(service, task) && is_current(service, task)
 }
 
-/// Returns the exit code in the engine's error, `task: non-zero exit (137): …`.
-fn exit_in(error: &str) -> Option<i64> {
-    let (_, rest) = error.split_once("non-zero exit (")?;
-    rest.split_once(')')?.0.parse().ok()
-}
-
 /// Returns the mean time between two crashes in the same place. A mean over a run that went well, or for a place with a
 /// single crash, would describe none of them: then it is `None`.
 fn interval(places: impl Iterator<Item = Vec<Time>>) -> Option<Duration> {
@@ -196,7 +191,7 @@ impl HealthInput<'_> {
             // A task that ran for days before its end says nothing about the length of the series.
             let start = task.created.filter(|created| since.since(*created) < LOOP_WINDOW);
             first = first.min(start.unwrap_or(since)).min(since);
-            exits.extend(task.exit_code.or_else(|| exit_in(&task.error)));
+            exits.extend(task.exit_code.or_else(|| exit_code(&task.error)));
         }
         let (many, count) = (places.len() as u64, places.values().map(Vec::len).sum::<usize>() as u64);
         let first_crash = places.values().flatten().min().copied()?;
@@ -211,7 +206,7 @@ impl HealthInput<'_> {
             exits,
             error: newest.error.to_string(),
             memory_limit: self.service.memory_limit,
-            is_out_of_memory: newest.error.contains("OOM"),
+            is_out_of_memory: reports_out_of_memory(&newest.error),
             health_check: self.service.health_check.at_end_of(newest),
             last_hour: CrashCount { count, is_complete: false },
         })

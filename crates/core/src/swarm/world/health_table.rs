@@ -6,7 +6,8 @@ use std::time::Duration;
 
 use super::World;
 use crate::swarm::id::ServiceId;
-use crate::swarm::{GroupKey, Health, HealthState, SETTLED, STUCK, Service, Task, assess, is_about_image};
+use crate::swarm::reason::Reason;
+use crate::swarm::{GroupKey, Health, HealthState, SETTLED, STUCK, Service, Task, assess};
 use crate::time::Time;
 
 /// The health of each service, by its id.
@@ -28,7 +29,7 @@ pub(super) struct HealthTable {
 }
 
 fn failed_image(health: &Health) -> Option<&str> {
-    health.error.as_ref().filter(|error| is_about_image(&error.text)).map(|error| error.image.as_str())
+    health.error.as_ref().filter(|error| Reason::of(&error.text) == Reason::Pull).map(|error| error.image.as_str())
 }
 
 impl HealthTable {

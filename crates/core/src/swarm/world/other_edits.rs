@@ -170,10 +170,10 @@ impl World {
         good.filter(runs).filter(|task| task.image == service.image()).count()
     }
 
-    /// Returns the failed tasks, among all of a service, that count against their images: a node had the image, and the
+    /// Returns the failed tasks, among all of a service, that count against their images: the program was at fault, and the
     /// failure did not come with another edit.
     pub(crate) fn image_failures<'a>(&self, service: &ServiceId, tasks: &'a [Task], now: Time) -> Vec<&'a Task> {
-        let failed = |task: &&Task| task.failed() && !task.lacked_its_image() && !task.lacked_a_secret();
+        let failed = |task: &&Task| task.failed() && !task.spares_its_image();
         self.without_other_edits(service, tasks, now, failed)
     }
 

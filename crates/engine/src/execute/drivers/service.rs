@@ -19,9 +19,8 @@ use pinnace_core::image::registry::{Fact, LookupError, ResolvedImage};
 use pinnace_core::journal::{Direction, TemporaryPolicy};
 use pinnace_core::plan::{EditedObject, ImageStep, Replaced, SpecEdit, Step};
 use pinnace_core::swarm::id::{NodeId, ServiceId};
-use pinnace_core::swarm::{
-    FailureAction, Node, Task, TaskState, TemplateParts, UntouchedHash, is_about_image, nodes_by_id,
-};
+use pinnace_core::swarm::reason::Reason;
+use pinnace_core::swarm::{FailureAction, Node, Task, TaskState, TemplateParts, UntouchedHash, nodes_by_id};
 use pinnace_core::text::problem::Problem;
 use pinnace_core::time::Time;
 
@@ -251,7 +250,7 @@ impl ServiceMemory {
             && let Some(task) = look.failure()
         {
             self.first = Some(look.describe(task));
-            if is_about_image(&task.error) {
+            if task.reason() == Reason::Pull {
                 let platform = look.node(task).map(|node| node.platform.clone());
                 self.without_image = Some(AssignedNode { name: look.host(task), platform });
             }

@@ -9,7 +9,8 @@ use pinnace_core::image::ImageRef;
 use pinnace_core::journal::{Direction, StepState};
 use pinnace_core::plan::{GateWait, Step};
 use pinnace_core::swarm::id::ServiceId;
-use pinnace_core::swarm::{Node, Task, TaskState, is_about_image};
+use pinnace_core::swarm::reason::Reason;
+use pinnace_core::swarm::{Node, Task, TaskState};
 use pinnace_core::text::name_list::plural;
 use pinnace_core::text::problem::Problem;
 use pinnace_core::time::span;
@@ -179,7 +180,7 @@ impl NodePull {
         match tasks.iter().find(|task| task.service == *job) {
             Some(Task { state: Rejected, error, .. }) => {
                 let problem = Problem::new(format!("{host} cannot pull the image: {error}"), for_failure(error));
-                if !is_about_image(error) {
+                if Reason::of(error) != Reason::Pull {
                     return Some(problem);
                 }
                 let node = AssignedNode { name: host, platform: Some(self.node.platform.clone()) };

@@ -724,7 +724,13 @@ mod tests {
             (
                 "pull access denied for reg/app:1.7, repository gone",
                 "reg/app:1.7",
-                "pull access denied for, repository gone",
+                "pull access denied, repository gone",
+            ),
+            ("manifest for r/a:9 not found: manifest unknown", "r/a:9", "manifest not found: manifest unknown"),
+            (
+                r#"failed to resolve reference "r/a:9": r/a:9: not found"#,
+                "r/a:9",
+                "failed to resolve reference: not found",
             ),
             ("evil\u{1b}[2J text", "x", "evil text"),
         ] {

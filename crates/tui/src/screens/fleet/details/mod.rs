@@ -14,6 +14,7 @@ use pinnace_core::pins;
 use pinnace_core::pins::{MANIFEST, PinScope};
 use pinnace_core::plan::Scope;
 use pinnace_core::plan::finding::Severity;
+use pinnace_core::swarm::reason::reports_exit;
 use pinnace_core::swarm::world::ConnectionState;
 use pinnace_core::swarm::{GroupKey, HealthState, NodeState, Service};
 use pinnace_core::text::name_list::plural;
@@ -268,7 +269,7 @@ pub(crate) fn add_service(
         .world()
         .health(&service.id)
         .and_then(|health| health.error.as_ref())
-        .is_some_and(|error| error.text.starts_with("task: non-zero exit"));
+        .is_some_and(|error| reports_exit(&error.text));
     for line in &facts {
         match line.label {
             // The suspects and the crashes say as much.

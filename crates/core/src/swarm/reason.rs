@@ -1,0 +1,230 @@
+//! Why a task ended, from the engine's error. The words are those of Docker 20.10 to 29.7, with both image stores.
+
+/// What the error of an ended task means.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Reason {
+    /// The program ended with another exit code than 0.
+    Exited,
+    Unhealthy,
+    UnknownUser,
+    /// The container did not start, for none of the other reasons.
+    NotStarted,
+    /// The node could not get the image.
+    Pull,
+    /// A secret or a config of the spec was removed.
+    MissingSecret,
+    MissingBindSource,
+    PortTaken,
+    Volume,
+    LogDriver,
+    /// The node could not join it to an overlay network.
+    Network,
+    NoAddress,
+    DiskFull,
+    /// The node no longer satisfies its constraints.
+    Evicted,
+    /// With containerd's image store, the engine breaks off a start if the wanted state changes at that moment.
+    StartCancelled,
+    /// The engine crashed, and did not find the container again.
+    ContainerLost,
+    /// There is no error, or one that is not known.
+    Other,
+}
+
+/// Whose fault the end of a task is.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Fault {
+    /// That of the image, or of how the spec runs it.
+    Program,
+    /// The spec asks for something that is not there. Any image would fail.
+    Spec,
+    Node,
+    Registry,
+}
+
+const EXITED: &str = "task: non-zero exit";
+const NOT_STARTED: &str = "starting container failed";
+const NO_BIND_SOURCE: &str = "bind source path does not exist";
+
+/// The engine wraps errors in more general ones, so the first match counts.
+const PHRASES: [(&str, Reason); 17] = [
+    ("no longer meets constraints", Reason::Evicted),
+    ("from secret store", Reason::MissingSecret),
+    ("from config store", Reason::MissingSecret),
+    (NO_BIND_SOURCE, Reason::MissingBindSource),
+    ("unable to find user", Reason::UnknownUser),
+    ("failed to initialize logging driver", Reason::LogDriver),
+    ("error while mounting volume", Reason::Volume),
+    ("failed to mount local volume", Reason::Volume),
+    ("port is already allocated", Reason::PortTaken),
+    ("address already in use", Reason::PortTaken),
+    // With a capital letter it is about an address in an overlay network.
+    ("Address already in use", Reason::Network),
+    ("ip addresses may be exhausted", Reason::NoAddress),
+    ("node is missing network attachments", Reason::NoAddress),
+    ("failed to set up container networking", Reason::Network),
+    ("sandbox join failed", Reason::Network),
+    ("error creating vxlan interface", Reason::Network),
+    ("Pool overlaps with other one", Reason::Network),
+];
+
+impl Reason {
+    pub fn of(error: &str) -> Self {
+        if let Some(reason) = Self::interruption(error) {
+            return reason;
+        }
+        // An outage has thousands of the first few.
+        match error {
+            "" => Self::Other,
+            _ if error.starts_with("No such image") => Self::Pull,
+            _ if error.contains("unhealthy container") => Self::Unhealthy,
+            _ if reports_exit(error) => Self::Exited,
+            _ if let Some((_, reason)) = PHRASES.iter().find(|(phrase, _)| error.contains(phrase)) => *reason,
+            _ if is_failed_pull(error) => Self::Pull,
+            _ if reports_full_disk(error) => Self::DiskFull,
+            _ if reports_failed_start(error) => Self::NotStarted,
+            _ => Self::Other,
+        }
+    }
+
+    /// Returns the reason if the engine ended the task by itself.
+    pub(super) fn interruption(error: &str) -> Option<Self> {
+        if error.starts_with("No such container") {
+            return Some(Self::ContainerLost);
+        }
+        error.ends_with("context canceled").then_some(Self::StartCancelled)
+    }
+
+    pub(crate) fn fault(self) -> Fault {
+        match self {
+            Self::Exited | Self::Unhealthy | Self::UnknownUser | Self::NotStarted | Self::Other => Fault::Program,
+            Self::MissingSecret | Self::MissingBindSource | Self::PortTaken | Self::Volume | Self::LogDriver => {
+                Fault::Spec
+            }
+            Self::Network
+            | Self::NoAddress
+            | Self::DiskFull
+            | Self::Evicted
+            | Self::StartCancelled
+            | Self::ContainerLost => Fault::Node,
+            Self::Pull => Fault::Registry,
+        }
+    }
+}
+
+// What an error can say beside its reason.
+
+pub fn reports_exit(error: &str) -> bool {
+    error.starts_with(EXITED)
+}
+
+pub(crate) fn reports_failed_start(error: &str) -> bool {
+    error.contains(NOT_STARTED)
+}
+
+pub(crate) fn reports_full_disk(error: &str) -> bool {
+    error.contains("no space left on device")
+}
+
+pub(crate) fn reports_out_of_memory(error: &str) -> bool {
+    error.contains("OOM")
+}
+
+pub(crate) fn exit_code(error: &str) -> Option<i64> {
+    error.split_once("non-zero exit (")?.1.split_once(')')?.0.parse().ok()
+}
+
+pub(crate) fn missing_bind_source(error: &str) -> Option<&str> {
+    error.split_once(NO_BIND_SOURCE)?.1.strip_prefix(": ")
+}
+
+/// Parts of the errors of failed pulls, in lower case. Up to Docker 29.5 a task has only the first; later engines pass on the
+/// pull's own error, whose words depend on the image store and on the registry.
+const FAILED_PULL: [&str; 31] = [
+    "no such image",
+    "manifest unknown",
+    "not found: manifest",
+    "name unknown",
+    "unknown blob",
+    "no matching manifest",
+    "no match for platform",
+    "pull access denied",
+    "no basic auth credentials",
+    "authentication required",
+    "unauthorized:",
+    "requested access to the resource is denied",
+    "authorization token has expired",
+    "toomanyrequests",
+    "pull rate limit",
+    "error from registry",
+    "received unexpected http status",
+    "error parsing http",
+    "failed to resolve reference",
+    "failed to authorize",
+    "failed to pull",
+    "error pulling image",
+    "httpreadseeker",
+    "failed to register layer",
+    "failed to extract layer",
+    "layer verification failed",
+    "download failed after",
+    "failed to copy:",
+    "short read:",
+    "failed commit on ref",
+    "failed to prepare extraction snapshot",
+];
+
+/// Returns whether an error says that a node could not get an image, so that the registry's answer can explain it.
+fn is_failed_pull(error: &str) -> bool {
+    let lower = error.to_lowercase();
+    // A request to a registry or its token service that failed: `Get "https://r.example/v2/": dial tcp …`.
+    let is_request = lower.contains("\"http") && ["/v2/", "scope=repository"].iter().any(|part| lower.contains(part));
+    let is_denied = lower.starts_with("denied:") || lower.contains(": denied:");
+    is_request || is_denied || FAILED_PULL.iter().any(|part| lower.contains(part))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::Reason;
+
+    #[test]
+    fn errors_are_known_in_the_words_of_each_engine() {
+        for (error, expected) in [
+            ("No such image: r.example/unhealthy:9", Reason::Pull),
+            ("manifest for r.example/app:9 not found: manifest unknown: manifest unknown", Reason::Pull),
+            (r#"Head "http://r.example/v2/app/manifests/1": no basic auth credentials"#, Reason::Pull),
+            (r#"Get "https://r.example/v2/": dial tcp 10.0.0.1:443: connect: connection refused"#, Reason::Pull),
+            (r#"failed to resolve reference "r.example/app:9": r.example/app:9: not found"#, Reason::Pull),
+            ("toomanyrequests: You have reached your unauthenticated pull rate limit", Reason::Pull),
+            ("denied: Your authorization token has expired. Reauthenticate and try again.", Reason::Pull),
+            ("no matching manifest for linux/amd64 in the manifest list entries", Reason::Pull),
+            ("short read: expected 512 bytes but got 0: unexpected EOF", Reason::Pull),
+            ("invalid mount config: bind source path does not exist: /srv/v2/data", Reason::MissingBindSource),
+            ("invalid pool request: Pool overlaps with other one on this address space", Reason::Network),
+            ("task: non-zero exit (1)", Reason::Exited),
+            ("task: non-zero exit (137): dockerexec: unhealthy container", Reason::Unhealthy),
+            ("assigned node no longer meets constraints", Reason::Evicted),
+            ("No such container: web.1.x", Reason::ContainerLost),
+            ("no command specified", Reason::Other),
+        ] {
+            assert_eq!(Reason::of(error), expected, "{error}");
+        }
+    }
+
+    #[test]
+    fn the_innermost_error_of_a_failed_start_counts() {
+        for (error, expected) in [
+            (r#"exec: "/app": permission denied: unknown"#, Reason::NotStarted),
+            ("unable to find user nosuch: no matching entries in passwd file", Reason::UnknownUser),
+            ("failed to set up container networking: Address already in use", Reason::Network),
+            ("failed to set up container networking: bind: address already in use", Reason::PortTaken),
+            ("failed to set up container networking: context canceled", Reason::StartCancelled),
+            ("network sandbox join failed: error creating vxlan interface: file exists", Reason::Network),
+            ("failed to initialize logging driver: dial tcp: connection refused", Reason::LogDriver),
+            ("error while mounting volume '/data': connection timed out", Reason::Volume),
+            ("mkdir /var/lib/docker/x: no space left on device", Reason::DiskFull),
+        ] {
+            assert_eq!(Reason::of(&format!("starting container failed: {error}")), expected, "{error}");
+        }
+    }
+}
