@@ -26,7 +26,7 @@ pub(super) async fn carry_out(
 ) {
     let (remote, plan) = (task.watch.cluster.clone(), admitted.plan().id.clone());
     let refuse = |Problem { why, hint }| {
-        inbox.send(Msg::ChangeRefused { cluster, plan: plan.clone(), why, hint });
+        inbox.send(Msg::ChangeRefused { cluster, plan: plan.clone(), why, hint: hint.into() });
     };
     let start =
         match ExecutionStart::prepare(&remote, admitted, change.clone(), |slot| task.watch.is_silent(slot)).await {

@@ -146,7 +146,7 @@ pub fn not_taken_over(change: &str, refusal: TakeoverRefusal) -> Failure {
         return fault.into();
     }
     let Problem { why, hint } = refusal.problem(change);
-    Failure { message: why, hint, exit: Exit::Choice }
+    Failure { message: why, hint: hint.into(), exit: Exit::Choice }
 }
 
 /// Applies a change and prints its events. A signal lets the current step finish and detaches the change.

@@ -97,7 +97,7 @@ pub(super) fn report(
             finding.severity = Severity::Warning;
             finding.guess = Some(Guess::Allowed);
             finding.shared_hint = None;
-            "you allowed this".clone_into(&mut finding.hint);
+            finding.hint = "you allowed this".into();
         } else {
             exit = Exit::Trouble;
         }

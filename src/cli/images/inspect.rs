@@ -101,7 +101,7 @@ fn lacking(view: &InspectionInput<'_>, lack: &MissingInfo) -> Failure {
         MissingInfo::Failed(why) => {
             let said = failure(view.image, why, false);
             let hint = format!("add `--plain-http {}` to allow it for this command", view.image.host);
-            trouble(said.message, if why.is_plain_http() { hint } else { said.hint })
+            trouble(said.message, if why.is_plain_http() { hint } else { said.hint.into() })
         }
         MissingInfo::OtherPlatforms(platform, made) => {
             let made: Vec<String> = made.iter().map(ToString::to_string).collect();

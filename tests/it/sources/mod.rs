@@ -102,3 +102,20 @@ fn every_dependency_is_used() {
     }
     assert!(unused.is_empty(), "in Cargo.toml and in no source:\n{}", unused.join("\n"));
 }
+
+/// A keymap may have another key, and the reader of a verb has none. A hint names a `Control` instead.
+#[test]
+fn core_and_engine_spell_no_key() {
+    let key = regex::Regex::new(r"`([A-Za-z]|space|enter|esc)`|[Pp]ress `|`.`(, | \()`(--|pinnace)").unwrap();
+    assert!(key.is_match("`l` shows the logs") && key.is_match("`*` (`--with all`)"));
+    let mut files = Vec::new();
+    walk(&root().join("crates/core/src"), &mut files);
+    walk(&root().join("crates/engine/src"), &mut files);
+    assert!(files.len() > 100);
+    for file in files {
+        let text = read(&file).unwrap_or_default();
+        for line in text.lines().take_while(|line| *line != "mod tests {") {
+            assert!(line.trim_start().starts_with("//") || !key.is_match(line), "{file}: {line}");
+        }
+    }
+}

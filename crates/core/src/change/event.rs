@@ -10,6 +10,7 @@ use crate::journal::{ChangeState, Direction, StepState};
 use crate::plan::Step;
 use crate::swarm::postmortem::OutputLine;
 use crate::swarm::{TaskState, has_started};
+use crate::text::hint::Hint;
 use crate::time::Time;
 
 /// One event of a change. The first is [`ChangeEventKind::Begun`]; [`ChangeEventKind::Ended`] reports the outcome, [`ChangeEventKind::Lost`]
@@ -163,7 +164,7 @@ pub enum ChangeEventKind {
     Failed {
         unit: usize,
         why: String,
-        hint: String,
+        hint: Hint,
     },
     /// The end of the log of a new task that still ran when its step failed; it is not kept.
     Quoted {

@@ -346,7 +346,7 @@ impl Progress {
                     }
                     _ => why.clone(),
                 };
-                step.failure = Some(Problem::new(why, hint));
+                step.failure = Some(Problem::new(why, hint.clone()));
             }
             ChangeEventKind::Quoted { output, .. } if step.output.is_empty() => step.output.clone_from(output),
             ChangeEventKind::Hold { state, .. } => step.hold = *state,

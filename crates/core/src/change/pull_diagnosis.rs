@@ -7,6 +7,7 @@
 use crate::image::registry::{Fact, LookupError, ResolvedImage};
 use crate::image::{ImageRef, Platform};
 use crate::plan::check::refusal;
+use crate::text::hint::{Control, Hint};
 use crate::text::problem::Problem;
 
 /// The look-ups of an image that a diagnosis is based on.
@@ -28,7 +29,11 @@ pub struct AssignedNode {
 }
 
 /// The engine keeps the credentials that a service was given, also after they expire: a login alone changes nothing.
-const SEND: &str = "plan again with `--send-credentials` (`c` in the console, `--with-registry-auth` in a deploy), so that yours replace the service's";
+fn send_credentials() -> Hint {
+    let option =
+        Hint::from("`--send-credentials` (`--with-registry-auth` in a deploy)").in_console(Control::Credentials);
+    "plan again with " + option + ", so that yours replace the service's"
+}
 
 /// Returns the likely cause and its remediation; `None` if nothing is known about the image.
 pub fn cause(image: &ImageRef, asked: &ImageLookups, node: &AssignedNode) -> Option<Problem> {
@@ -36,7 +41,7 @@ pub fn cause(image: &ImageRef, asked: &ImageLookups, node: &AssignedNode) -> Opt
     let known = match (&asked.ours, asked.ours.failed()) {
         (_, Some(why)) => {
             let refusal = refusal(image, why);
-            let hint = if why.concerns_login() { format!("{}; then {SEND}", refusal.hint) } else { refusal.hint };
+            let hint = if why.concerns_login() { refusal.hint + "; then " + send_credentials() } else { refusal.hint };
             return Some(Problem::new(refusal.cause, hint));
         }
         (Fact::Known { value, .. }, _) => value,
@@ -52,12 +57,13 @@ pub fn cause(image: &ImageRef, asked: &ImageLookups, node: &AssignedNode) -> Opt
         ));
     }
     match asked.bare.failed() {
-        Some(why) if why.concerns_login() => {
-            Some(Problem::new(format!("{host} has it, but requires credentials: the service has none that work"), SEND))
-        }
+        Some(why) if why.concerns_login() => Some(Problem::new(
+            format!("{host} has it, but requires credentials: the service has none that work"),
+            send_credentials(),
+        )),
         Some(LookupError::NotFound) => Some(Problem::new(
             format!("{host} has it with the credentials used here, but not without credentials"),
-            SEND,
+            send_credentials(),
         )),
         Some(why) => Some(Problem::new(
             format!("{host} has it, but the engine here cannot get it: {}", why.text()),

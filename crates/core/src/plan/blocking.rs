@@ -6,6 +6,7 @@ use super::StepAction;
 use super::finding::{Code, Guess, Severity};
 use super::planner::Planner;
 use crate::swarm::Database;
+use crate::text::hint::Control;
 
 /// The errors that rest on a guess from names, or on a risk that only the operator can weigh. They may be allowed, on the
 /// record.
@@ -30,7 +31,7 @@ impl Planner<'_> {
             let mut databases = error.services.iter().filter_map(|name| Database::of(self.world.service_named(name)?));
             if error.is(Code::SimilarStack) && self.options.allow.contains(Code::SimilarStack.name()) {
                 (error.severity, error.guess, error.hint) =
-                    (Severity::Warning, Some(Guess::Allowed), "you allowed this".to_owned());
+                    (Severity::Warning, Some(Guess::Allowed), "you allowed this".into());
                 continue;
             }
             let is_certain = (error.is(Code::DatabaseReplicas) || error.is(Code::DatabaseStartFirst))
@@ -39,11 +40,12 @@ impl Planner<'_> {
                 if self.options.allow.contains(code.name()) {
                     error.severity = Severity::Warning;
                     error.guess = Some(Guess::Allowed);
-                    "you allowed this; the reason of the change records it".clone_into(&mut error.hint);
+                    error.hint = "you allowed this; the reason of the change records it".into();
                     continue;
                 }
                 error.guess = Some(Guess::Blocks);
-                error.hint = format!("{}; if you know better: `O` (`--allow {code}`)", error.hint);
+                error.hint =
+                    error.hint.clone() + "; if you know better: " + Control::Override.or(format!("--allow {code}"));
             }
             if is_delegated {
                 // Each request to the control plane builds on the one before, so none can be left out.

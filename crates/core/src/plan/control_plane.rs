@@ -14,9 +14,12 @@ use crate::plan::finding::{Code, Finding, Severity};
 use crate::swarm::databases::control_plane::{Delegation, ImageLayout, ManagedDatabase};
 use crate::swarm::databases::{DatabaseReport, Effort, Respondent};
 use crate::swarm::{EditableFields, GroupKind, SERVICE_ID, Service, is_postgres, member_of};
+use crate::text::hint::{Control, Hint};
 use crate::text::problem::Problem;
 
-const DIRECT: &str = "`--via direct` (`V`) updates the services themselves";
+fn direct() -> Hint {
+    Control::Via.or("--via direct") + " updates the services themselves"
+}
 
 /// A db node, or a supporting service by its id. Db nodes come first.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -82,7 +85,7 @@ impl<'a> Planner<'a> {
             _ if named.is_none() => return Ok(()),
             _ => {
                 let why = if is_database { "no control plane is known" } else { "it is no database of pgEdge" };
-                let hint = format!("name its control plane in `[[control_plane]]` of the configuration; {DIRECT}");
+                let hint = "name its control plane in `[[control_plane]]` of the configuration; " + direct();
                 return Err(Problem::new(why, hint));
             }
         };
@@ -92,7 +95,7 @@ impl<'a> Planner<'a> {
         let (service, spec_file) = (service.clone(), spec_file.clone());
         let managed = match self.report(query) {
             Some(DatabaseReport::Managed(managed)) => managed,
-            Some(DatabaseReport::Silent(why)) if named.is_some() => return Err(Problem::new(why, DIRECT)),
+            Some(DatabaseReport::Silent(why)) if named.is_some() => return Err(Problem::new(why, direct())),
             _ => return Ok(()),
         };
         self.managed = Some(managed);
@@ -112,7 +115,7 @@ impl<'a> Planner<'a> {
         // The steps become those that the control plane takes: one request for each db node, unless it upgrades.
         if !managed.takes_images() {
             let why = format!("control plane {} ignores images in a spec: that needs 0.10", managed.version);
-            return Err(Problem::new(why, DIRECT));
+            return Err(Problem::new(why, direct()));
         }
         self.want(FactQuery::Versions);
         if !self.wants.is_empty() {
@@ -172,7 +175,7 @@ impl<'a> Planner<'a> {
             let message = "it may restart these too: their services have a digest, platforms or a force counter that its spec lacks";
             let finding =
                 Finding::new(Severity::Warning, Code::ControlPlaneRestarts, Vec::from_iter(names).join(", "), message);
-            self.findings.push(finding.hint(format!("choose a quiet time; {DIRECT}")));
+            self.findings.push(finding.hint("choose a quiet time; " + direct()));
         }
     }
 
@@ -206,7 +209,7 @@ impl<'a> Planner<'a> {
             };
             let Some(part) = part_of(service).filter(is_in_spec) else {
                 if is_planned {
-                    return Err(Problem::new(format!("{} is not in the control plane's spec", service.name), DIRECT));
+                    return Err(Problem::new(format!("{} is not in the control plane's spec", service.name), direct()));
                 }
                 continue;
             };
@@ -273,9 +276,8 @@ impl<'a> Planner<'a> {
                 Part::Service(id) => target.pin == layout.services[id],
             })
         };
-        let hint = format!(
-            "give the complete spec, as it was posted last, with `--spec FILE` or the setting `specs`; {DIRECT}"
-        );
+        let hint =
+            "give the complete spec, as it was posted last, with `--spec FILE` or the setting `specs`; " + direct();
         match &managed.completion {
             _ if managed.losses.is_empty() => Ok(None),
             Some(Ok(completion)) => {
@@ -396,5 +398,5 @@ fn check_versions(managed: &ManagedDatabase, layout: &ImageLayout) -> Result<(),
     let Some(missing) = versions.find(|version| !managed.versions.contains(*version)) else { return Ok(()) };
     let known = managed.versions.iter().cloned().collect::<Vec<_>>().join(", ");
     let why = format!("the control plane's manifest has no PostgreSQL {missing} with Spock {}", layout.spock_version);
-    Err(Problem::new(why, format!("choose an image of a version that it has ({known}); {DIRECT}")))
+    Err(Problem::new(why, Hint::from(format!("choose an image of a version that it has ({known}); ")) + direct()))
 }

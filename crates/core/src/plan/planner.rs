@@ -19,6 +19,7 @@ use crate::swarm::databases::control_plane::ManagedDatabase;
 use crate::swarm::id::{ChangeId, ServiceId};
 use crate::swarm::world::World;
 use crate::swarm::{EditableFields, GroupKey, GroupKind, Port, Service, member_of};
+use crate::text::hint::{Control, Hint};
 use crate::text::sanitize::clean;
 use crate::time::Time;
 
@@ -73,7 +74,7 @@ pub fn plan(goal: &Goal, options: &PlanOptions, world: &World, facts: &Facts, no
         Goal::Permanent { .. } => {}
     }
     if let Err(problem) = planner.ask_control_plane(goal) {
-        planner.raise(Severity::Error, Code::ControlPlaneRefuses, problem.why, &problem.hint);
+        planner.raise(Severity::Error, Code::ControlPlaneRefuses, problem.why, problem.hint);
     }
     planner.finish()
 }
@@ -155,7 +156,7 @@ impl<'a> Planner<'a> {
         match world.journal_fault() {
             Some(fault) => {
                 let message = format!("changes and pins are not known: {}", clean(&fault.why));
-                planner.raise(Severity::Error, Code::JournalUnreadable, message, &clean(&fault.hint));
+                planner.raise(Severity::Error, Code::JournalUnreadable, message, clean(&fault.hint));
             }
             None if !world.knows_journal() => planner.want(FactQuery::Journal),
             None => {}
@@ -235,7 +236,7 @@ impl<'a> Planner<'a> {
     }
 
     /// Adds a finding about the group as a whole.
-    pub(super) fn raise(&mut self, severity: Severity, code: Code, message: impl Into<String>, hint: &str) {
+    pub(super) fn raise(&mut self, severity: Severity, code: Code, message: impl Into<String>, hint: impl Into<Hint>) {
         self.findings.push(Finding::new(severity, code, self.group.to_string(), message).hint(hint));
     }
 
@@ -368,11 +369,10 @@ impl<'a> Planner<'a> {
         }
         let (change, labels) = (entry.slot.name(), &entry.slot.labels);
         let message = format!("change {change} by {} is not finished ({})", labels.by, labels.state.label());
-        let hint = |place: &str| {
-            format!("wait for its end, or end it: `h` opens it{place}, `pinnace resume {change}` elsewhere")
-        };
+        let hint =
+            "wait for its end, or end it: " + Control::History.or(format!("pinnace resume {change}")) + " opens it";
         let finding = Finding::new(Severity::Error, Code::ChangeUnfinished, self.group.to_string(), message);
-        self.findings.push(finding.key_hint(hint).on(self.steps.iter().map(|step| step.name.clone())));
+        self.findings.push(finding.hint(hint).on(self.steps.iter().map(|step| step.name.clone())));
     }
 
     /// Warns of unfinished changes of other groups that touch the same tasks, and returns them.
@@ -388,15 +388,11 @@ impl<'a> Planner<'a> {
                 continue;
             }
             if let Some(found) = Interference::of_change(self.group, &self.steps, &entry.slot, entry.record.as_ref()) {
-                let hint = |place: &str| {
-                    format!(
-                        "wait for its end, or end it first: `h` opens it{place}, `pinnace resume {}` elsewhere",
-                        entry.slot.name()
-                    )
-                };
+                let resume = Control::History.or(format!("pinnace resume {}", entry.slot.name()));
+                let hint = "wait for its end, or end it first: " + resume + " opens it";
                 let subject = self.group.to_string();
                 self.findings
-                    .push(Finding::new(Severity::Warning, Code::ConcurrentChange, subject, found.text).key_hint(hint));
+                    .push(Finding::new(Severity::Warning, Code::ConcurrentChange, subject, found.text).hint(hint));
                 changes.push(entry.slot.change.clone());
             }
         }

@@ -12,6 +12,7 @@ use crate::history::redone;
 use crate::image::registry::{FactQuery, Facts};
 use crate::image::{ImageRef, same};
 use crate::swarm::{GroupKind, HealthState, NodeLoads, STACK_IMAGE, Service};
+use crate::text::hint::Hint;
 use crate::text::sanitize::quoted;
 
 impl Planner<'_> {
@@ -114,7 +115,7 @@ impl Planner<'_> {
             found.iter_mut().filter(|one| image.rewrite.is_some() && starts_first && one.is(Code::DatabaseStartFirst))
         {
             finding.hint =
-                format!("first run `docker service update --update-order stop-first {}`", quoted(&service.name));
+                format!("first run `docker service update --update-order stop-first {}`", quoted(&service.name)).into();
         }
         // The control plane does not overwrite what it was asked for.
         if step.via().is_none() {
@@ -123,7 +124,7 @@ impl Planner<'_> {
         if image.restored_parts().is_some() && service.label(STACK_IMAGE).is_some() {
             let message = "the next `docker stack deploy` brings back what this plan undoes, if the stack file has it";
             let finding = Finding::new(Severity::Info, Code::WillBeOverwritten, self.group.to_string(), message);
-            found.push(finding.key_hint(|place| format!("`Y`{place} copies what to change there")));
+            found.push(finding.hint(Hint::permanent_fix(&quoted(&self.group.name)) + " what to change there"));
         }
         found
     }

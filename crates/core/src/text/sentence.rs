@@ -38,20 +38,27 @@ pub fn statement(clause: &str) -> String {
     if VERBS.iter().any(|verb| clause.starts_with(verb)) {
         return statement(&format!("it {clause}"));
     }
-    sentence(clause, |word| OPENERS.contains(&word))
+    end(&begin(clause, |word| OPENERS.contains(&word)))
 }
 
 /// Makes the sentence of a hint, which begins with a verb unless it begins with a command or a key.
 pub fn instruction(clause: &str) -> String {
-    sentence(clause, |word| {
+    end(&begin_instruction(clause))
+}
+
+pub fn begin_instruction(clause: &str) -> String {
+    begin(clause, |word| {
         word.bytes().all(|byte| byte.is_ascii_lowercase()) && !["pinnace", "docker", "etcd"].contains(&word)
     })
 }
 
-fn sentence(clause: &str, is_plain_word: fn(&str) -> bool) -> String {
+fn begin(clause: &str, is_plain_word: fn(&str) -> bool) -> String {
     let first = clause.split([' ', ',']).next().unwrap_or_default();
-    let text = if is_plain_word(first) { capitalised(clause) } else { clause.to_owned() };
-    if text.is_empty() || text.ends_with(['.', '?', '!', '…']) { text } else { text + "." }
+    if is_plain_word(first) { capitalised(clause) } else { clause.to_owned() }
+}
+
+pub fn end(text: &str) -> String {
+    if text.is_empty() || text.ends_with(['.', '?', '!', '…']) { text.to_owned() } else { format!("{text}.") }
 }
 
 pub(crate) fn capitalised(text: &str) -> String {

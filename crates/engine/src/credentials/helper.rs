@@ -51,17 +51,12 @@ pub(super) async fn ask(helper: &str, key: &str, path: Option<&OsStr>) -> Creden
     let name = format!("docker-credential-{helper}");
     let fail = |why: String, hint: String| CredentialError { cause: clean(&format!("{name}: {why}")), hint };
     if !helper.bytes().all(|b| b.is_ascii_alphanumeric() || matches!(b, b'-' | b'_' | b'.')) {
-        let hint =
-            "correct `credHelpers` or `credsStore` in Docker's `config.json`, or press `L` in the console".to_owned();
+        let hint = "correct `credHelpers` or `credsStore` in Docker's `config.json`".to_owned();
         return Err(fail("not a valid helper name".to_owned(), hint));
     }
-    let unlock = || {
-        format!(
-            "unlock it in another terminal: `echo {key} | {name} get >/dev/null`; or press `L` in the console to log in"
-        )
-    };
+    let unlock = || format!("unlock it in another terminal: `echo {key} | {name} get >/dev/null`");
     let process = start(&name, path).map_err(|error| {
-        let hint = format!("install `{name}`, or remove it from Docker's `config.json`; or press `L` in the console");
+        let hint = format!("install `{name}`, or remove it from Docker's `config.json`");
         fail(error.to_string(), hint)
     })?;
     let Ok(done) = tokio::time::timeout(LIMIT, talk(process, key)).await else {

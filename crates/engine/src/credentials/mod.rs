@@ -216,10 +216,10 @@ impl CredentialStore {
 
     async fn find_stored(&self, host: &str, path: &str) -> CredentialResult {
         let stored = self.stored();
-        let config = stored.as_ref().as_ref().map_err(|why| CredentialError {
-            cause: why.clone(),
-            hint: "correct the file, or press `L` in the console to log in without it".to_owned(),
-        })?;
+        let config = stored
+            .as_ref()
+            .as_ref()
+            .map_err(|why| CredentialError { cause: why.clone(), hint: "correct the file".to_owned() })?;
         let source = config.source_for(host, path);
         let cached = {
             let mut read = lock(&self.0.read);
@@ -234,7 +234,7 @@ impl CredentialStore {
                 let entry = source.entry.as_ref().map_or(Ok(None), |key| config.entry(key));
                 entry.map_err(|why| CredentialError {
                     cause: format!("the credentials for {host} in Docker's `config.json` cannot be read: {why}"),
-                    hint: format!("run `docker login {host}` again, or press `L` in the console"),
+                    hint: format!("run `docker login {host}` again"),
                 })
             };
             let Some(name) = &source.helper else { return entry() };

@@ -127,7 +127,7 @@ impl DockerError {
     fn certificate_problem(&self) -> Option<Problem> {
         let (Self::Unreachable { address, why, .. } | Self::Broken { address, why, .. }) = self else { return None };
         let &(_, statement, hint) = PROBLEMS.iter().find(|(text, ..)| why.contains(text))?;
-        Some(Problem { why: format!("{address} cannot be used: {statement}"), hint: hint.to_owned() })
+        Some(Problem { why: format!("{address} cannot be used: {statement}"), hint: hint.into() })
     }
 
     fn says(&self, text: &str) -> bool {
@@ -226,7 +226,7 @@ impl DockerError {
     pub fn hint(&self) -> String {
         let hint = match self {
             Self::Endpoint { hint, .. } => hint,
-            _ if let Some(problem) = self.certificate_problem() => return problem.hint,
+            _ if let Some(problem) = self.certificate_problem() => return problem.hint.into(),
             Self::Unreachable { why, address, .. } | Self::Broken { why, address, .. }
                 if let Some(hint) = ssh_hint(why, address) =>
             {

@@ -183,7 +183,7 @@ fn left_running(tasks: &[Task]) -> Vec<ServiceId> {
 /// Returns the observation that the journal's slots cannot be read.
 pub fn unreadable(fault: &DockerError) -> Observation {
     tracing::warn!(%fault, "the journal's slots cannot be read");
-    Observation::UnreadableJournal(Problem { why: fault.why(), hint: fault.hint() })
+    Observation::UnreadableJournal(Problem::new(fault.why(), fault.hint()))
 }
 
 /// Reads the journal's slots, with their texts cleaned for the screen; a process that writes a slot reads it

@@ -387,7 +387,7 @@ mod tests {
         let reason = LookupError::Credentials {
             cause: "the credentials for reg.example in Docker's `config.json` cannot be read: `auth` is not base64"
                 .into(),
-            hint: "run `docker login reg.example` again, or press `L` in the console".into(),
+            hint: "run `docker login reg.example` again".into(),
         };
         assert_eq!(why(basic_server()).await, Some(reason.clone()));
         assert_eq!(why(token_server(true, 9)).await, Some(reason));

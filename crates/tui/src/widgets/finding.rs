@@ -5,27 +5,30 @@ use pinnace_core::text::sanitize::clean;
 use pinnace_core::text::sentence;
 use ratatui::text::Line;
 
-use crate::config::{StyleRole, Theme};
+use crate::action::KeyContext;
+use crate::config::{Keymap, StyleRole, Theme};
 use crate::widgets::detail_lines::wrapped_parts;
 use crate::widgets::line_builder::LineBuilder;
-use crate::widgets::symbols;
+use crate::widgets::{hint, symbols};
 use crate::wrap::wrapped;
 
 /// Builds the lines of a finding; long text is wrapped, never cut.
-pub(crate) fn lines(finding: &Finding, theme: &Theme, room: usize, ascii: bool) -> Vec<Line<'static>> {
+pub(crate) fn lines(
+    finding: &Finding,
+    keymap: &Keymap,
+    here: KeyContext,
+    theme: &Theme,
+    room: usize,
+    ascii: bool,
+) -> Vec<Line<'static>> {
     let (sign, role) = symbols::severity(finding.severity, ascii);
     let role = if finding.severity == Severity::Info { StyleRole::Text } else { role };
     let mut parts = vec![(role, statement(finding))];
-    let hint = sentence::instruction(&clean(finding.console_hint.as_ref().unwrap_or(&finding.hint)));
-    for word in without_commands(&hint).split_whitespace() {
-        match word.as_bytes() {
-            [b'`', key, b'`', ..] if key.is_ascii_alphabetic() || *key == b'!' => {
-                parts.push((StyleRole::Key, format!(" {}", char::from(*key))));
-                parts.extend((word.len() > 3).then(|| (StyleRole::Hint, word[3..].to_owned())));
-            }
-            _ => parts.push((StyleRole::Hint, format!(" {word}"))),
-        }
+    let mut hint = hint::parts(&finding.hint, keymap, here);
+    if let Some((_, first)) = hint.first_mut() {
+        first.insert(0, ' ');
     }
+    parts.extend(hint);
     let mut lines = Vec::new();
     for pieces in wrapped_parts(&parts, room.saturating_sub(4)) {
         let mut pen = LineBuilder::new(theme, room);
@@ -60,17 +63,4 @@ fn statement(finding: &Finding) -> String {
         Some(rest) => subject + &sentence::statement(rest),
         None => sentence::statement(&text),
     }
-}
-
-/// Leaves out the command or flag that follows a key in brackets, for the readers of verbs.
-fn without_commands(hint: &str) -> String {
-    let mut pieces = hint.split("` (`");
-    let mut text = pieces.next().unwrap_or_default().to_owned();
-    for piece in pieces {
-        match piece.split_once("`)") {
-            Some((_, rest)) if piece.starts_with("--") || piece.starts_with("pinnace ") => text.extend(["`", rest]),
-            _ => text.extend(["` (`", piece]),
-        }
-    }
-    text
 }

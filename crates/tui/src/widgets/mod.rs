@@ -4,6 +4,7 @@ pub(crate) mod counts;
 pub(crate) mod detail_lines;
 pub(crate) mod diagnosis;
 pub(crate) mod finding;
+pub(crate) mod hint;
 pub(crate) mod line_builder;
 pub(crate) mod line_input;
 pub(crate) mod node_summary;

@@ -1,5 +1,6 @@
 //! The details of a step, beside the steps of a plan or of a change: what it changes, why, and what runs now.
 
+use crate::action::KeyContext;
 use crate::widgets::line_builder::{ascii, draw_lines};
 use crate::widgets::timeline_table::add_entries;
 use pinnace_core::history::{describe, timeline};
@@ -118,8 +119,9 @@ pub(crate) fn add_unit(page: &mut DetailLines<'_>, model: &Model, plan: &Plan, s
     if !findings.is_empty() {
         page.section("FINDINGS", "");
     }
+    let here = if view == StepView::Planned { KeyContext::Plan } else { KeyContext::Change };
     for finding in findings {
-        let lines = finding::lines(finding, page.theme, page.room, ascii(model));
+        let lines = finding::lines(finding, &model.config.keymap, here, page.theme, page.room, ascii(model));
         page.lines.extend(lines);
     }
 }

@@ -212,13 +212,12 @@ async fn holds(case: &'static Case) {
     let found = found.unwrap_or_else(|| panic!("{} {}: {codes:?}", case.weight, case.code));
     let text = |key: &str| found[key].as_str().unwrap().to_owned();
     assert!(!text("message").is_empty() && !text("subject").is_empty(), "{found}");
-    // The console leaves out that the keys of a plan are meant in the console.
-    let hint = text("hint").replace("`Y` in the console", "`Y`").replace("opens it in the console", "opens it");
-    // It also leaves out the command beside a key, and the way to reasons that it shows itself.
-    let for_verbs = regex::Regex::new(r"(`) \(`(--|pinnace )[^`]*`\)|^`pinnace why \S+` has the reasons$").unwrap();
-    let hint = for_verbs.replace_all(&hint, "$1").into_owned();
-    let message = text("message");
-    let whole = |text: &str| [&message, &hint].iter().all(|part| squeezed(text).contains(&squeezed(part)));
+    // The console may have a key in the place of a command, and shows the reasons itself.
+    let for_verbs = r"^`pinnace why \S+` has the reasons$|(add |afterwards, )?`(--|pinnace )[^`]*`( prints)?";
+    let (message, hint) = (text("message"), text("hint"));
+    let parts: Vec<String> =
+        regex::Regex::new(for_verbs).unwrap().split(&hint).chain([&*message]).map(squeezed).collect();
+    let whole = |text: &str| parts.iter().all(|part| squeezed(text).contains(part));
     let mut desk = set.open(case).await;
     if matches!(case.at, At::Plan | At::Back) && case.weight == "info" {
         desk.wait("the plan", 60, |text| text.contains("up to date")).await;

@@ -65,7 +65,7 @@ async fn the_plan_says_first_what_else_changed() {
     }
     for verb in [&["scale", "web=3"][..], &["rollback", "web", "--image-only"]] {
         let out = operator.run(verb).await.out;
-        assert!(out.contains("`pinnace rollback web`) undoes that edit"), "{out}");
+        assert!(out.contains("`pinnace rollback web` undoes that edit"), "{out}");
     }
     let mut desk = Desk::open(&operator, (80, 24));
     desk_at(&mut desk, "web").await;
@@ -159,7 +159,7 @@ async fn a_rollback_without_a_target_names_the_edit() {
     pass(20).await;
     let operator = swarm.at("node-1");
     let said = operator.run(&["rollback", "cron-box", "--image-only"]).await.exit(1);
-    assert!(said.out.contains("`pinnace rollback cron-box`) undoes that edit"), "{}", said.out);
+    assert!(said.out.contains("`pinnace rollback cron-box` undoes that edit"), "{}", said.out);
     let mut desk = Desk::open(&operator, (80, 24));
     desk_at(&mut desk, "cron-box").await;
     desk.press("R");

@@ -466,7 +466,7 @@ only = ["/usr/**", "/root/**"]
         assert!(hint.starts_with("use `description`"));
         let Problem { why: message, hint } = contracts.get("nobody").unwrap_err();
         assert_eq!(
-            (message.as_str(), hint.as_str()),
+            (message.as_str(), &*hint),
             ("unknown contract `nobody`", "choose one of: bad, cnpg-extension, service")
         );
     }

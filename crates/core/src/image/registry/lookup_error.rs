@@ -180,13 +180,11 @@ impl LookupError {
         match self {
             Self::NotFound => format!("check the spelling, and that {host} got the build and still keeps it"),
             // Docker Hub and Quay answer so for a repository that does not exist, too.
-            Self::Denied => format!(
-                "a misspelled repository, missing rights or an expired token: run `docker login {host}` again, or press `L` in the console"
-            ),
+            Self::Denied => {
+                format!("a misspelled repository, missing rights or an expired token: run `docker login {host}` again")
+            }
             Self::NoCredentials => {
-                format!(
-                    "if the repository's name is right, run `docker login {host}` as the user that runs pinnace, or press `L` in the console"
-                )
+                format!("if the repository's name is right, run `docker login {host}` as the user that runs pinnace")
             }
             Self::ImageId => "name the image by its repository and tag, or make sure that its nodes have it".to_owned(),
             Self::OldFormat(_) => "build and push it again with a current version of Docker".to_owned(),

@@ -4,6 +4,7 @@ use super::image_check_input::FindingWithoutSubject;
 use crate::plan::finding::{Code, Finding, Severity};
 use crate::swarm::world::World;
 use crate::swarm::{FailureAction, Service, ServiceMode, Task, TaskPair, shared_database};
+use crate::text::hint::Control;
 use crate::text::sanitize::quoted;
 
 /// Reports what can start a second server on a database's data. `starts_first` is the order of this update.
@@ -42,7 +43,7 @@ fn order(service: &Service, data: &str, starts_first: bool) -> Option<FindingWit
     if starts_first {
         let message =
             format!("{data}, and its update order is start-first: two servers would run on one data directory");
-        let hint = "`U` (`--stop-first`) makes this plan stop the old server first";
+        let hint = Control::StopFirst.or("--stop-first") + " makes this plan stop the old server first";
         return Some(FindingWithoutSubject::new(Severity::Error, Code::DatabaseStartFirst, message, hint));
     }
     if !service.policy.rollback.start_first || service.policy.on_failure != FailureAction::Rollback {

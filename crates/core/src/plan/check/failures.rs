@@ -6,6 +6,7 @@ use crate::image::same;
 use crate::plan::finding::{Code, Finding, Severity};
 use crate::swarm::world::World;
 use crate::swarm::{GroupKey, GroupKind, HealthState, Service, Task, has_crashed, member_of};
+use crate::text::hint::Hint;
 use crate::text::name_list::join_names;
 
 /// The most services that a message names.
@@ -31,7 +32,8 @@ pub(crate) fn failed_before(case: &ImageCheckInput<'_>) -> Vec<Finding> {
             return None;
         };
         let message = format!("{} {what}", case.image.short(false));
-        let hint = "find the reason first, in the history (`h`) and the logs (`l`)";
+        let hint =
+            "find the reason first, in the history (" + Hint::history() + ") and the logs (" + Hint::logs() + ")";
         Some(FindingWithoutSubject::new(Severity::Warning, Code::FailedHere, message, hint))
     })
 }

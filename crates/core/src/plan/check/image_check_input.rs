@@ -9,6 +9,7 @@ use crate::pins::PinDoc;
 use crate::plan::finding::{Code, Finding, Severity};
 use crate::swarm::world::World;
 use crate::swarm::{GroupKey, Service, member_of};
+use crate::text::hint::Hint;
 
 /// The reason why the services would run the image.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -82,11 +83,11 @@ pub struct FindingWithoutSubject {
     pub code: Code,
     pub message: String,
     /// The next step for the operator; may be empty.
-    pub hint: String,
+    pub hint: Hint,
 }
 
 impl FindingWithoutSubject {
-    pub fn new(severity: Severity, code: Code, message: impl Into<String>, hint: impl Into<String>) -> Self {
+    pub fn new(severity: Severity, code: Code, message: impl Into<String>, hint: impl Into<Hint>) -> Self {
         Self { severity, code, message: message.into(), hint: hint.into() }
     }
 

@@ -11,6 +11,7 @@ use crate::plan::check::{about_image, about_reference, data_step, image_check_in
 use crate::plan::finding::{Code, Finding, Severity};
 use crate::swarm::world::World;
 use crate::swarm::{GroupKey, Service, is_postgres};
+use crate::text::hint::Hint;
 
 /// An image that a document sets for some services, or the reason why there is none.
 pub(super) struct PinnedImage<'a> {
@@ -115,7 +116,7 @@ impl PinnedImage<'_> {
             (None, Some(problem)) => format!("its pin is cleared: keeps what it runs, {image} ({problem})"),
             (None, None) => format!("its pin is cleared: keeps what it runs, {image}"),
         };
-        let hint = "press `R` to roll back instead, or set `image = \"…\"` to another image";
+        let hint = "roll back instead with " + Hint::rollback("SERVICE") + ", or set `image = \"…\"` to another image";
         Some(Finding::new(Severity::Info, Code::FallsBack, subject, message).hint(hint))
     }
 }

@@ -10,6 +10,7 @@ use crate::image::registry::{FactQuery, Facts, LookupError};
 use crate::plan::CandidateNode;
 use crate::plan::finding::{Code, Severity};
 use crate::swarm::Service;
+use crate::text::hint::Control;
 
 /// Returns why no registry has an image without a digest. Docker Hub asks for a login for a name that it does not know, and a
 /// swarm without a registry may not reach it at all.
@@ -71,7 +72,8 @@ pub(crate) fn assess(case: &ImageCheckInput<'_>, service: &Service) -> Option<Fi
         others => format!("; it is not known to be on {}", crate::text::name_list::join_names(others, 4)),
     };
     let message = format!("{} is taken for a local image ({cause}){here}{elsewhere}", case.image.text);
-    let hint = "press `!` (`--unverified`) to go on without a registry: a node that lacks the image cannot start it";
+    let hint = Control::AcceptUnverified.press_or_add("--unverified")
+        + " to go on without a registry: a node that lacks the image cannot start it";
     Some(FindingWithoutSubject::new(Severity::Warning, Code::NotVerified, message, hint))
 }
 

@@ -4,13 +4,14 @@ use super::image_check_input::FindingWithoutSubject;
 use crate::image::ImageRef;
 use crate::image::registry::LookupError;
 use crate::plan::finding::{Code, Severity};
+use crate::text::hint::Hint;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct LookupDiagnosis {
     pub code: Code,
     /// The cause in one sentence, such as `ghcr.io refuses the credentials used here`.
     pub cause: String,
-    pub hint: String,
+    pub hint: Hint,
 }
 
 pub fn refusal(image: &ImageRef, why: &LookupError) -> LookupDiagnosis {
@@ -25,8 +26,11 @@ pub fn refusal(image: &ImageRef, why: &LookupError) -> LookupDiagnosis {
         _ => Code::RegistryFailed,
     };
     let hint = match why {
-        LookupError::NotFound => format!("a node that lacks it cannot start it; {}", why.hint(host)),
-        _ => why.hint(host),
+        LookupError::NotFound => format!("a node that lacks it cannot start it; {}", why.hint(host)).into(),
+        LookupError::Denied | LookupError::NoCredentials | LookupError::Credentials { .. } => {
+            Hint::from(why.hint(host)).or_log_in()
+        }
+        _ => why.hint(host).into(),
     };
     LookupDiagnosis { code, cause, hint }
 }

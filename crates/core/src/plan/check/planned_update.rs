@@ -16,6 +16,7 @@ use crate::swarm::{
     Availability, COMPONENT, EditableFields, FailureAction, GroupKey, GroupKind, Node, NodeLoads, NodeState,
     RestartCondition, STACK_IMAGE, Service, ServiceMode, Task, UpdateState, candidates, impossible,
 };
+use crate::text::hint::Hint;
 use crate::text::sanitize::quoted;
 use crate::time::Time;
 
@@ -202,7 +203,7 @@ pub(crate) fn owner(group: &GroupKey, service: &Service, target: &EditableFields
     let info = |message| Finding::new(Severity::Info, Code::WillBeOverwritten, group.to_string(), message);
     Some(match group.kind {
         GroupKind::Database => info("the pgEdge control plane replaces this image at its next update of the database")
-            .key_hint(|place| format!("`Y`{place} copies the `orchestrator_opts.swarm.image` for its spec")),
+            .hint(Hint::permanent_fix(&quoted(&group.name)) + " the `orchestrator_opts.swarm.image` for its spec"),
         GroupKind::Stack => info("the next `docker stack deploy` may bring back the stack file's image")
             .hint(format!("`pinnace pins {} --write FILE` makes the change last", quoted(&group.name))),
         GroupKind::Service | GroupKind::Nodes => return None,

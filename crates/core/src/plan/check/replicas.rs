@@ -12,6 +12,7 @@ use crate::swarm::{
     COMPONENT, GroupKey, GroupKind, Node, NodeLoads, NodeNames, OwnTasks, STACK_IMAGE, Service, Task, TaskPair,
     UpdateState, admits, is_postgres, shared_database,
 };
+use crate::text::hint::{Control, Hint};
 use crate::text::sanitize::clean;
 use crate::time::Time;
 
@@ -50,15 +51,15 @@ pub fn rollout(service: &Service, tasks: &[Task], to: u64, now: Time) -> Option<
         UpdateState::Updating if is_left_over(service, tasks, now) => return None,
         UpdateState::Updating => (
             "its rollout is running, and another number of replicas would restart it",
-            format!("wait until it ends, or end it with `R` (`pinnace rollback {name}`); then scale"),
+            "wait until it ends, or end it with " + Hint::rollback(&name) + "; then scale",
         ),
         UpdateState::RollbackStarted => (
             "the engine is rolling it back, and another number of replicas would interfere",
-            "wait until the rollback ends; then scale".to_owned(),
+            "wait until the rollback ends; then scale".into(),
         ),
         UpdateState::Paused | UpdateState::RollbackPaused => (
             "its rollout is paused, and another number of replicas would resume it",
-            format!("end it first with `R` (`pinnace rollback {name}`); then scale"),
+            "end it first with " + Hint::rollback(&name) + "; then scale",
         ),
         _ => return None,
     };
@@ -123,10 +124,12 @@ fn resets(group: &GroupKey, service: &Service, to: u64, world: &World) -> Vec<Fi
         );
     }
     match group.kind {
-        GroupKind::Stack if service.label(STACK_IMAGE).is_some() => found
-            .push(info("the next `docker stack deploy` sets the number of the stack file again").key_hint(|place| {
-                format!("set `deploy.replicas: {to}` there to keep it: `Y`{place} copies the lines")
-            })),
+        GroupKind::Stack if service.label(STACK_IMAGE).is_some() => {
+            found.push(info("the next `docker stack deploy` sets the number of the stack file again").hint(
+                Hint::from(format!("set `deploy.replicas: {to}` there to keep it"))
+                    + Hint::default().in_console(Hint::from(": ") + Control::CopyFix + " copies the lines"),
+            ));
+        }
         GroupKind::Database if service.label(COMPONENT).is_some() && !is_postgres(service) => found.push(
             info("the pgEdge control plane sets its own number the next time it updates this service")
                 .hint("the database's spec has no number of replicas: there is no permanent fix"),

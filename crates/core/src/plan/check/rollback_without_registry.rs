@@ -10,6 +10,7 @@ use crate::plan::check::image_check_input::{FindingWithoutSubject, ImageCheckInp
 use crate::plan::finding::{Code, Severity};
 use crate::swarm::world::World;
 use crate::swarm::{GroupKey, Service};
+use crate::text::hint::Control;
 
 /// Judges a failed look-up for a service that rolls back to the image.
 ///
@@ -34,7 +35,7 @@ pub(crate) fn assess(case: &ImageCheckInput<'_>, service: &Service, why: &Lookup
         return said;
     }
     let message = format!("{}; {}", reason(case.image, why), where_it_ran(case, service));
-    let hint = "press `!` (`--unverified`) to go on without the registry";
+    let hint = Control::AcceptUnverified.press_or_add("--unverified") + " to go on without the registry";
     FindingWithoutSubject::new(Severity::Warning, Code::NotVerified, message, hint)
 }
 

@@ -11,6 +11,7 @@ use crate::swarm::world::World;
 use crate::swarm::{
     Availability, EditableFields, Node, NodeLoads, OwnTasks, Refusal, Service, ServiceMode, UpdateState, admits,
 };
+use crate::text::hint::{Control, Hint};
 use crate::text::name_list::join_names;
 use crate::text::sanitize::quoted;
 
@@ -59,16 +60,21 @@ pub(super) fn check(
         let refusals: Vec<_> = refusals(OwnTasks::Stay).collect();
         let message = format!("start-first needs room for one more task, and no node has it: {}", listed(&refusals));
         let hint = match order {
-            ReplacementOrder::StartFirstChosen => "leave start-first off: the old task then makes room for the new one",
-            _ if service.exclusive => "`U` (`--stop-first`) makes this plan stop the old task first, which makes room",
+            ReplacementOrder::StartFirstChosen => {
+                "leave start-first off: the old task then makes room for the new one".into()
+            }
+            _ if service.exclusive => {
+                Control::StopFirst.or("--stop-first") + " makes this plan stop the old task first, which makes room"
+            }
             // With another order, the present rollout would stop tasks that still run well.
             _ if service.update.as_ref().is_some_and(|update| update.state == UpdateState::Updating) => {
                 "free room on a node first: another edit of the service would spread the image of its present rollout"
+                    .into()
             }
-            _ => &format!(
+            _ => Hint::from(format!(
                 "run `docker service update --update-order stop-first {}` first: the old task then makes room",
                 quoted(&service.name)
-            ),
+            )),
         };
         return Some(FindingWithoutSubject::new(Severity::Error, Code::NoRoom, message, hint));
     }

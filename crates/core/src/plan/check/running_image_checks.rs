@@ -12,6 +12,7 @@ use crate::plan::check::image_content;
 use crate::plan::finding::{Code, Finding, Severity};
 use crate::swarm::world::World;
 use crate::swarm::{GroupKey, Service, ServiceMode, is_postgres};
+use crate::text::hint::Control;
 
 /// Returns whether a service runs permanently. Jobs and services with 0 replicas are not checked.
 fn runs(service: &Service) -> bool {
@@ -165,8 +166,10 @@ fn drifted(group: &GroupKey, in_force: &PinDoc, service: &Service, world: &World
     let drift = drift::of(world, group, in_force, service)?;
     let (due, has) = apart(&drift.due, &drift.has);
     let message = format!("pinned to {due}, runs {has}: {}", drift.describe());
-    let hint =
-        "press `=` to plan the pin again (`pinnace apply GROUP --drift`), or `A` to pin what runs (`--drift=accept`)";
+    let hint = "plan the pin again with "
+        + Control::ToPin.or("pinnace apply GROUP --drift")
+        + ", or pin what runs with "
+        + Control::AcceptDrift.or("--drift=accept");
     Some(FindingWithoutSubject::new(Severity::Info, Code::Drifted, message, hint))
 }
 

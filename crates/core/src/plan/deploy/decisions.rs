@@ -5,6 +5,7 @@ use crate::plan::finding::{Code, Severity};
 use crate::plan::planner::{Planner, about};
 use crate::plan::{PartChange, ProposedService, Replicas, Rewrite};
 use crate::swarm::{GroupKind, Service};
+use crate::text::hint::{Control, Hint};
 use crate::text::sanitize::quoted;
 
 impl Planner<'_> {
@@ -18,11 +19,11 @@ impl Planner<'_> {
                 GroupKind::Service | GroupKind::Nodes => return,
             };
             let hint = if group.kind == GroupKind::Stack {
-                format!("`Y` ({lines}) gives the lines for it")
+                Hint::from(&lines).in_console(Control::CopyFix) + " gives the lines for it"
             } else {
-                String::new()
+                Hint::default()
             };
-            return self.raise(Severity::Info, Code::WillBeOverwritten, message, &hint);
+            return self.raise(Severity::Info, Code::WillBeOverwritten, message, hint);
         }
         let mut warn = |code, message: String, hint: String| {
             self.findings.push(about(service, Severity::Warning, code, message).hint(hint));

@@ -2,6 +2,7 @@
 
 use crate::plan::finding::{Code, Severity};
 use crate::plan::planner::Planner;
+use crate::text::hint::Hint;
 
 impl Planner<'_> {
     /// Fits the findings of the checks that all plans share to a stack file, which would overwrite a remedy by hand.
@@ -28,11 +29,11 @@ impl Planner<'_> {
         for finding in &mut self.findings {
             if finding.is(Code::WillRunAgain) {
                 // That is why a file changes a job.
-                (finding.severity, finding.hint) = (Severity::Info, String::new());
+                (finding.severity, finding.hint) = (Severity::Info, Hint::default());
             } else if let Some((_, remedy)) =
                 REMEDIES.iter().find(|(code, _)| finding.is(*code) && !finding.hint.is_empty())
             {
-                (finding.hint, finding.shared_hint) = ((*remedy).to_owned(), None);
+                (finding.hint, finding.shared_hint) = (remedy.into(), None);
             }
         }
     }

@@ -82,12 +82,12 @@ codes! {
     Denied = "image-denied", "error":
         "The registry refuses the credentials used here.";
         "image \"ghcr.io/acme/api:2.8\" could not be verified: ghcr.io refuses the credentials used here";
-        "Log in again: run `docker login`, or press `L` in the console.";
+        "Log in again: run `docker login`, or log in from the console.";
         "OCI distribution-spec, DENIED and UNAUTHORIZED";
     NoCredentials = "no-credentials", "error; warning for an image that ran here":
         "The registry requires a login, and pinnace has none. The services have credentials of their own.";
         "image \"ghcr.io/acme/api:2.8\" could not be verified: ghcr.io requires a login, and pinnace has none";
-        "Run `docker login` as the user that runs pinnace, or press `L` in the console.";
+        "Run `docker login` as the user that runs pinnace, or log in from the console.";
         "OCI distribution-spec, authentication";
     Unreachable = "registry-unreachable", "error":
         "The registry could not be reached, or did not answer in time.";
@@ -262,7 +262,7 @@ codes! {
     RolloutActive = "rollout-active", "warning; info for a rollback; error for another number of replicas":
         "The service's rollout is running or paused; any edit resumes it. A one-shot that has run to its end has none, although Docker says `paused`.";
         "its rollout is paused; this plan takes its place";
-        "Wait for it to end, or roll back (`R`); otherwise the engine compares all its tasks with the new spec.";
+        "Wait for it to end, or roll back; otherwise the engine compares all its tasks with the new spec.";
         "observed on Docker Engine 20.10";
     WillRunAgain = "will-run-again", "warning; info for a rollback":
         "The service is a job or a one-shot that the change would run again.";
@@ -282,7 +282,7 @@ codes! {
     WillBeOverwritten = "will-be-overwritten", "info; warning if a database instance is stopped or started":
         "Another tool owns this service and will replace its image or its number of replicas.";
         "the next `docker stack deploy` replaces this image with the one in the stack file, unless it runs with `--resolve-image changed` or `never` and the file's image is unchanged";
-        "Make the same change there: `Y` in the console copies what to write.";
+        "Make the same change there: `pinnace pins GROUP --permanent` prints what to write.";
         "pgEdge control-plane documentation; docker stack deploy, --resolve-image";
     NotScalable = "not-scalable", "error":
         "The service has no number of replicas: it is global, or a job.";
@@ -297,7 +297,7 @@ codes! {
     DatabaseStartFirst = "database-start-first", "error; warning if only Docker's automatic rollback has that order":
         "The update order of a database is start-first: the new server would start on the data directory of the old one. That holds for a volume for each slot too, because the new task has the same slot. `--allow` overrides this, except for pgEdge instances.";
         "it keeps a database in /var/lib/postgresql/data (`pgdata`), and its update order is start-first: two servers would run on one data directory";
-        "Press `U` in the plan, or add `--stop-first`; and set `order: stop-first` in the stack file.";
+        "Add `--stop-first`, and set `order: stop-first` in the stack file.";
         "Dokploy/dokploy issue 4560; confirmed on Docker Engine 28.5.2";
     DatabaseSlowStop = "database-slow-stop", "warning":
         "The stop grace period of a database is a minute or more. Even stop-first, Docker waits only a minute for the old task: if the server needs longer, the new one starts on the same data directory.";
@@ -312,7 +312,7 @@ codes! {
     FallsBack = "falls-back", "info":
         "A pin in force is cleared; the finding names the image that the service falls back to, and its source.";
         "its pin is cleared: falls back to pgedge-postgres:17.9-spock5.0.6-standard-2, the manifest image for 17.9_5 (built in)";
-        "Press `R` to roll back instead, or pin another image.";
+        "Roll back instead, or pin another image.";
         "pgEdge control-plane: a database without an image of its own uses the manifest's";
     PinsCleared = "pins-cleared", "warning":
         "The plan clears pins in force, and no `--unpin` names them.";
@@ -322,7 +322,7 @@ codes! {
     Drifted = "drifted", "info":
         "The service does not run the image of its pin in force: another client, or the engine, changed it. In a plan that accepts drift, also what a service has again after a rollback took it out.";
         "pinned to 17.9-spock5.0.6-standard-2, runs my-custom-image: changed by another client, maybe the pgEdge control plane";
-        "Press `=` (`--drift`) to plan the pin again, or `A` (`--drift=accept`) to pin what runs; pinnace plans neither automatically.";
+        "Plan the pin again with `--drift`, or pin what runs with `--drift=accept`; pinnace plans neither automatically.";
         "pinnace's pins: a plan contains only what you edited";
 
     // The plan.
@@ -334,12 +334,12 @@ codes! {
     NoWayBack = "no-way-back", "info; warning if the plan tries the previous spec all the same; error if you name a target, or if the copy of the revision that worked is gone":
         "No earlier image is proven to have run well here, or every revision that the engine still has failed.";
         "nothing to do: no earlier image is known to have run well in shop_api";
-        "Choose one of the images that the service had (`B`, `--to`), or pin the image it should run.";
+        "Choose one of the images that the service had (`--to`), or pin the image it should run.";
         "pinnace's rollbacks: without a named target, a rollback uses only images that ran well here";
     OtherEdit = "other-edit", "warning; info if the edit came after the image that is rolled back":
         "The service's task template differs in more than the image from the last one that ran well, and no task has run well with it; or from the one with which the target of a rollback ran. The plan does not undo that edit, so new tasks would have it too, and its write makes the engine drop the previous spec.";
         "environment (DB_URL) changed, and no task is known to have run well since; this plan does not undo that, and may cost the only running task";
-        "Roll back the whole revision first (`R`, `pinnace rollback`), as long as the engine has a copy of it.";
+        "Roll back the whole revision first (`pinnace rollback`), as long as the engine has a copy of it.";
         "observed on Docker Engine 28.5.2: each update overwrites the previous spec";
     PartMissing = "part-missing", "warning; error if nothing is left to restore, or if you name a part that does not differ":
         "A part of the earlier revision names a secret, a config or a network that was removed. The plan restores the rest.";
@@ -389,7 +389,7 @@ codes! {
     FailedHere = "failed-here", "warning":
         "This image failed here before, or was rolled back.";
         "2.9 failed here before";
-        "Find the reason first: press `h` for the history, `l` for the logs.";
+        "Find the reason first, in the history and the logs.";
         "pinnace's history, and the engine's task history";
     FailsElsewhere = "fails-elsewhere", "warning":
         "This image fails now in another service of the cluster, or failed before in another db node of the same database.";
@@ -399,17 +399,17 @@ codes! {
     NotKnownToRun = "not-known-to-run", "warning":
         "A rollback goes to an image that the service had, and nothing proves that it ran: no change, no console and no task that lived long enough.";
         "1.6 is not known to have run here";
-        "Choose an image that ran with `B`, or make sure of this one: `h` for the history, `l` for the logs.";
+        "Choose an image that ran with `--to`, or check this one in the history and the logs.";
         "observed on Docker Engine 28.5.2: a task that was replaced before it started looks like one that ran and was stopped";
     OnlyInJournal = "only-in-journal", "warning":
         "A way back leads to an image of which only the journal says that the service had it. Whoever may create configs in the swarm can write that.";
         "only the journal says that r.io/web:1.6 was here: change shop#3 by root";
-        "Make sure of the image and of who wrote the entry: `i` shows the image, `h` the change.";
+        "Make sure of the image and of who wrote the entry: `pinnace inspect` shows the image, `pinnace history` the change.";
         "pinnace's journal: the engine keeps few old tasks, and this machine's log only what was done or seen from here";
     OtherRepository = "other-repository", "warning":
         "A way back leads to another repository than the one the service runs from.";
         "goes back to another repository: ghcr.io/acme/web instead of ghcr.io/acme/web-next (known from change shop#3 by root)";
-        "Make sure that this repository is meant: `i` shows the image.";
+        "Make sure that this repository is meant: `pinnace inspect` shows the image.";
         "pinnace's rollbacks: another repository may be anybody's";
     RolesUnknown = "roles-unknown", "warning in a stack; info for a pgEdge database":
         "Several members of a database restart one after another. pinnace does not know which one is the primary, or whether a replica has caught up.";
@@ -509,7 +509,7 @@ codes! {
     NotVerified = "not-verified", "warning with a separate acknowledgement":
         "No registry verifies the image. It is that of the previous spec or a digest that ran here, so nodes that ran it may have it cached; or it is taken for an image that was built on the nodes, because it ran in the service, the engine has it, or the service's present image is in no registry either.";
         "ghcr.io cannot be reached: connection refused; starts on host-2, which had the image: likely still cached";
-        "Press `!` in the plan, or use `--unverified`, to go on without the registry; `w` and `--ack` do not accept it.";
+        "Add `--unverified` to go on without the registry; `--ack` does not accept it.";
         "observed on Docker Engine 20.10: a node starts a digest it has cached without asking the registry";
     NotSigned = "not-signed", "error":
         "A rule of `[[trust]]` covers the repository, and the digest has no signature that the rule accepts, or none could be read. An attestation is no signature. A rollback to what the service had needs none.";
@@ -589,7 +589,7 @@ codes! {
     ReturnsChanged = "returns-changed", "warning":
         "The successor of a stopped task runs the service's present spec, not that of the task: during a paused or failed rollout this is the image that failed.";
         "its successor runs 2.9 instead of 2.8: its rollout is paused";
-        "Roll the service back first (`R`), or wait for the end of its rollout.";
+        "Roll the service back first, or wait for the end of its rollout.";
         "observed on Docker Engine 28.5.2: drains spread the image of a paused rollout";
     DataEnds = "data-ends", "warning":
         "A database has no mount for its data, so the data ends with its task. The other members of a cluster may copy the empty one. A lone Redis, Valkey or KeyDB counts as a cache, and is spared.";

@@ -9,6 +9,7 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
+use crate::text::hint::Hint;
 use crate::text::sanitize::quoted;
 
 /// The severity of a finding; the order of the variants is the display order.
@@ -44,13 +45,10 @@ pub struct Finding {
     pub message: String,
     /// The hint for the operator; empty if nothing has to be done.
     #[serde(default)]
-    pub hint: String,
-    /// The same for the console, if that needs other words. It is not stored: a plan is made again before it is reviewed.
-    #[serde(skip)]
-    pub console_hint: Option<String>,
+    pub hint: Hint,
     /// The same for several services, in case it is merged with their findings.
     #[serde(skip)]
-    pub shared_hint: Option<String>,
+    pub shared_hint: Option<Hint>,
     /// The names of the services whose steps an error blocks. Empty for none, or, for an
     /// error of the pin document, for all.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -77,8 +75,7 @@ impl Finding {
             severity,
             subject: subject.into(),
             message: message.into(),
-            hint: String::new(),
-            console_hint: None,
+            hint: Hint::default(),
             shared_hint: None,
             services: Vec::new(),
             guess: None,
@@ -86,18 +83,9 @@ impl Finding {
     }
 
     #[must_use]
-    pub fn hint(mut self, hint: impl Into<String>) -> Self {
+    pub fn hint(mut self, hint: impl Into<Hint>) -> Self {
         self.hint = hint.into();
         self
-    }
-
-    /// Sets a hint that names a key. `words` gets what a verb has to add about where that is pressed.
-    pub(crate) fn key_hint(self, words: impl Fn(&str) -> String) -> Self {
-        Self { hint: words(" in the console"), console_hint: Some(words("")), ..self }
-    }
-
-    pub(crate) fn in_console(self, hint: &str) -> Self {
-        Self { console_hint: Some(hint.to_owned()), ..self }
     }
 
     /// Sets the services that it concerns.
@@ -110,7 +98,7 @@ impl Finding {
     /// Sets a hint with a command. `words` gets the name of its only service, or a placeholder for several.
     pub(crate) fn service_hint(self, words: impl Fn(&str) -> String) -> Self {
         match &self.services[..] {
-            [only] => Self { hint: words(&quoted(only)), shared_hint: Some(words("SERVICE")), ..self },
+            [only] => Self { hint: words(&quoted(only)).into(), shared_hint: Some(words("SERVICE").into()), ..self },
             _ => self.hint(words("SERVICE")),
         }
     }
@@ -142,7 +130,7 @@ pub fn gathered(findings: Vec<Finding>) -> Vec<Finding> {
     let mut places = BTreeMap::new();
     for mut finding in findings {
         let hint = finding.shared_hint.take().unwrap_or_else(|| finding.hint.clone());
-        let key = (finding.severity, finding.code.clone(), finding.message.clone(), hint.clone());
+        let key = (finding.severity, finding.code.clone(), finding.message.clone(), hint.to_string());
         let at = *places.entry(key).or_insert(all.len());
         match all.get_mut(at) {
             Some(known) => known.add(finding.hint(hint)),

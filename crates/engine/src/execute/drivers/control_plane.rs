@@ -13,6 +13,7 @@ use pinnace_core::change::{ChangeEventKind, StepPhase};
 use pinnace_core::journal::{Direction, StepState};
 use pinnace_core::plan::{DelegatedStep, SpecImage, Step};
 use pinnace_core::swarm::databases::control_plane::{Delegation, is_open};
+use pinnace_core::text::hint::{Control, Hint};
 use pinnace_core::text::problem::Problem;
 use pinnace_core::text::sanitize::{clean, quoted};
 
@@ -198,11 +199,10 @@ async fn follow(
     }
 }
 
-fn spec_stays(database: &str) -> String {
+fn spec_stays(database: &str) -> Hint {
     let group = quoted(&format!("database/{database}"));
-    format!(
-        "the control plane's spec keeps the new image: `V` (`pinnace apply {group} --via control-plane`) makes what runs last"
-    )
+    let apply = Control::MakePermanent.or(format!("pinnace apply {group} --via control-plane"));
+    "the control plane's spec keeps the new image: " + apply + " makes what runs last"
 }
 
 /// Watches the services as after any update. Where the spec has no pin, the control plane's manifest may name another build.
@@ -252,7 +252,7 @@ async fn back(request: &Delegation, run: &mut ChangeRun, mut steps: Vec<(usize, 
     if let Err(why) = cancelled.await {
         run.note(*first, format!("its task may go on: {why}"));
     }
-    run.note(*first, spec_stays(&request.database));
+    run.note(*first, spec_stays(&request.database).into());
     for (at, step) in &steps {
         match step.image().filter(|image| !image.edits.is_empty()) {
             Some(image) => {

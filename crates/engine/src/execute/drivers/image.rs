@@ -22,6 +22,7 @@ use pinnace_core::plan::{
 use pinnace_core::swarm::id::ServiceId;
 use pinnace_core::swarm::safety_labels::READY_LABEL;
 use pinnace_core::swarm::{PLACEMENT, Service, ServiceMode, SpecCopy, TaskState, candidates, nodes_by_id};
+use pinnace_core::text::hint::Hint;
 use pinnace_core::text::name_list::plural;
 use pinnace_core::text::problem::Problem;
 use pinnace_core::time::span;
@@ -107,7 +108,7 @@ impl SpecEditor for ImageStep {
         {
             return Err(problem);
         }
-        let hint = "log in (`docker login`, or `L` in the console), or plan without sending credentials";
+        let hint = "run `docker login`, or plan without sending credentials";
         let auth = credentials(self, &run.cluster, &now.service, turn.direction).await;
         let auth = auth.map_err(|why| Problem::new(why, hint))?;
         Ok(Preparation { source, ..service::prepare(&run.cluster.docker, &self.service, auth).await? })
@@ -218,7 +219,7 @@ async fn find_copy(
     copy: &SpecCopy,
     image: &str,
 ) -> Result<SourceSpec, Problem> {
-    let hint = "deploy that revision again, or correct a variable with `e` on the service (`pinnace set`)";
+    let hint = "deploy that revision again, or correct a variable with " + Hint::set_variable();
     let gone = || Problem::new("not started: the engine's copy of the revision is gone", hint);
     service::patiently("its tasks", || docker.find_copy(now, copy, image)).await?.ok_or_else(gone)
 }

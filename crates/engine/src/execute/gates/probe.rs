@@ -6,6 +6,7 @@ use pinnace_core::change::{HoldState, Probe, ProbeAnswer, ServiceObservation, Ve
 use pinnace_core::journal::Direction;
 use pinnace_core::plan::GateWait;
 use pinnace_core::swarm::TaskState;
+use pinnace_core::text::hint::Hint;
 use pinnace_core::text::problem::Problem;
 
 use super::{Gate, Ruled, Ruling, Sight};
@@ -79,7 +80,7 @@ impl Gate for ProbeGate {
             };
             let doubt = match &wait {
                 GateWait::Probe { is_undecided: false, .. } if is_late => {
-                    let hint = "`l` (`pinnace logs`) shows what the task said";
+                    let hint = Hint::logs() + " shows what the task said";
                     return Ok(Ruling::Fail(Problem::new(wait.to_string(), hint)));
                 }
                 GateWait::Probe { is_undecided: false, .. } => return Ok(Ruling::Wait(wait)),

@@ -9,6 +9,7 @@ use pinnace_core::plan::{GateWait, Step};
 use pinnace_core::swarm::databases::labelled::{Clearance, CommandAnswer, LabelledMember};
 use pinnace_core::swarm::id::ServiceId;
 use pinnace_core::swarm::safety_labels::READY_LABEL;
+use pinnace_core::text::hint::Hint;
 use pinnace_core::text::problem::Problem;
 use pinnace_core::time::span;
 
@@ -19,7 +20,9 @@ use crate::execute::drivers::spec_edit::watch::Watch;
 use crate::execute::lease::LeaseLost;
 use crate::execute::run::{ChangeRun, Turn};
 
-const LOGS: &str = "`l` (`pinnace logs`) shows what its server says";
+fn see_logs() -> Hint {
+    Hint::logs() + " shows what its server says"
+}
 
 type Answers = Vec<(ServiceId, CommandAnswer)>;
 
@@ -101,7 +104,7 @@ impl Gate for ReadyGate {
                 return Ok(Ruling::Wait(GateWait::Cluster(lack)));
             }
             Ok(Ruling::Fail(
-                Problem::new(lack, LOGS).causing(&format!("its gate failed after {}", span(run.options.stuck))),
+                Problem::new(lack, see_logs()).causing(&format!("its gate failed after {}", span(run.options.stuck))),
             ))
         })
     }
@@ -152,7 +155,7 @@ impl ReadyGate {
             }
             Clearance::Relapsed(_) if is_late && !now.goes_back => {
                 for (id, answer) in answers.iter().filter(|(id, answer)| now.passed.contains(id) && !answer.passes()) {
-                    let problem = Problem::new(self.rule.describe(READY_LABEL, id, answer), LOGS);
+                    let problem = Problem::new(self.rule.describe(READY_LABEL, id, answer), see_logs());
                     fail_later(
                         run,
                         peers.step_of(id).unwrap_or(turn.at),

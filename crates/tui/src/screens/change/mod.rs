@@ -40,6 +40,7 @@ use crate::msg::{Effect, Msg};
 use crate::prompts::{ActionToConfirm, Confirmation, FooterInputPurpose, TextDialog};
 use crate::screens::commands::{self, NO_RETURN};
 use crate::screens::{ActionOutcome, Click, FooterPlace, Intent, News, Resolution, Screen, local_if, resolve_common};
+use crate::widgets::hint;
 
 /// The state of the change screen: which change it shows, and the chosen step.
 #[derive(Clone, Debug)]
@@ -688,7 +689,10 @@ pub(crate) fn unit_text(model: &Model, screen: &ChangeScreenState) -> Option<Tex
     }
     lines.push(format!("state    {}", step.state.word(step.is_refused)));
     if let Some(Problem { why, hint }) = &step.failure {
-        lines.extend([format!("failed   {}", clean(why)), format!("next     {}", clean(hint))]);
+        lines.extend([
+            format!("failed   {}", clean(why)),
+            format!("next     {}", hint::text(hint, &model.config.keymap, KeyContext::Change)),
+        ]);
     }
     let wait = step.wait.as_ref().map(ToString::to_string).unwrap_or_default();
     for (name, text) in [("engine", &step.update), ("pending", &wait)] {

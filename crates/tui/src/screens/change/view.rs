@@ -12,6 +12,7 @@ mod unit;
 
 use crate::layout::Area as _;
 use crate::model::changes::{ChangeStage, StopRequest, find, name_cells};
+use crate::widgets::hint;
 use crate::widgets::symbols;
 use crate::wrap::{end, width, wrapped};
 use pinnace_core::plan::{NodeAction, Plan, Step, StepAction};
@@ -276,7 +277,11 @@ impl<'a> ChangeView<'a> {
             self.say(StyleRole::Text, &clean(&why), &mut lines);
             // The hint is about what another client replaced.
             if edited.is_none() {
-                self.say(StyleRole::Hint, &instruction(&clean(&hint)), &mut lines);
+                self.say(
+                    StyleRole::Hint,
+                    &hint::text(&hint, &self.model.config.keymap, KeyContext::Change),
+                    &mut lines,
+                );
             }
         }
         if let Some(unit) = edited {

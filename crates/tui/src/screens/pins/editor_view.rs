@@ -9,17 +9,18 @@
 
 use pinnace_core::plan::finding::Finding;
 use pinnace_core::text::sanitize::clean;
-use pinnace_core::text::sentence::instruction;
 use ratatui::Frame;
 use ratatui::layout::Rect;
 use ratatui::text::{Line, Span};
 use unicode_width::UnicodeWidthChar as _;
 
+use crate::action::KeyContext;
 use crate::config::{StyleRole, Theme};
 use crate::model::Model;
 use crate::model::clusters::ClusterState;
 use crate::screens::pins::text::EditedPins;
 use crate::screens::pins::{PinsMode, PinsState, completion};
+use crate::widgets::hint;
 use crate::widgets::line_builder::{LineBuilder, ascii, draw_lines, window};
 use crate::widgets::symbols;
 use crate::widgets::tag_list::view::CompletionLines;
@@ -195,7 +196,11 @@ impl EditorRenderer<'_> {
             self.wrapped(StyleRole::Dim, &format!("for {}", clean(&finding.subject)), lines);
         }
         if !finding.hint.is_empty() {
-            self.wrapped(StyleRole::Hint, &instruction(&clean(&finding.hint)), lines);
+            self.wrapped(
+                StyleRole::Hint,
+                &hint::text(&finding.hint, &self.model.config.keymap, KeyContext::Pins),
+                lines,
+            );
         }
     }
 

@@ -19,7 +19,6 @@ use pinnace_core::swarm::id::ServiceId;
 use pinnace_core::swarm::{GroupKey, Service};
 use pinnace_core::text::name_list::plural;
 use pinnace_core::text::sanitize::clean;
-use pinnace_core::text::sentence::instruction;
 use pinnace_core::text::size::size;
 use pinnace_core::time::Time;
 use ratatui::Frame;
@@ -41,6 +40,7 @@ use crate::model::unavailable::Unavailable;
 use crate::msg::{Effect, Msg};
 use crate::prompts::TextDialog;
 use crate::screens::{ActionOutcome, Click, Intent, News, Resolution, Screen, resolve_common};
+use crate::widgets::hint;
 use crate::widgets::tag_list::CompletionState;
 use crate::{layout, motion};
 
@@ -284,7 +284,7 @@ impl Screen for PinsState {
                     copy(model, &text, effects);
                 }
             }
-            Action::Details => return ActionOutcome::show(details(self)),
+            Action::Details => return ActionOutcome::show(details(model, self)),
             _ if self.pane == PinsPane::Images => {
                 let area = if parts.is_both() { parts.images } else { parts.text };
                 let len = images_length(model, self, area);
@@ -494,7 +494,7 @@ fn next_trouble(screen: &mut PinsState, forward: bool) {
 }
 
 /// Builds the text with the findings of the cursor's line, or with all findings if the line has none.
-fn details(screen: &PinsState) -> Option<TextDialog> {
+fn details(model: &Model, screen: &PinsState) -> Option<TextDialog> {
     let text = screen.text.as_ref()?;
     let line = text.editor.cursor().0;
     let all = |here: bool| text.placed.iter().filter(move |placed| !here || text.line_of(placed.at.start) == line);
@@ -505,7 +505,7 @@ fn details(screen: &PinsState) -> Option<TextDialog> {
         lines.extend([format!("{} {}", finding.severity, clean(&finding.code)), clean(&finding.subject)]);
         lines.push(clean(&finding.message));
         if !finding.hint.is_empty() {
-            lines.push(instruction(&clean(&finding.hint)));
+            lines.push(hint::text(&finding.hint, &model.config.keymap, KeyContext::Pins));
         }
         lines.push(String::new());
     }

@@ -8,6 +8,7 @@ use ratatui::Frame;
 use ratatui::layout::Rect;
 use ratatui::text::Line;
 
+use crate::action::KeyContext;
 use crate::config::{StyleRole, Theme};
 use crate::layout;
 use crate::model::Model;
@@ -159,7 +160,7 @@ fn image_lines(
         if lines.len() >= end {
             break;
         }
-        lines.extend(finding::lines(finding, theme, room, ascii(model)));
+        lines.extend(finding::lines(finding, &model.config.keymap, KeyContext::Pins, theme, room, ascii(model)));
     }
     lines
 }

@@ -7,6 +7,7 @@ pub(crate) mod readiness;
 mod view;
 mod waiting;
 
+use crate::widgets::hint;
 use crate::widgets::unit_details::effects;
 use crate::wrap::middle;
 use std::collections::BTreeSet;
@@ -660,7 +661,11 @@ fn details(model: &Model, screen: &PlanState) -> Option<TextDialog> {
     let plan = &screen.shown.plan;
     let Some(step) = plan.steps.get(screen.at) else {
         let finding = screen.chosen_finding()?;
-        let lines = vec![clean(&finding.subject), clean(&finding.message), clean(&finding.hint)];
+        let lines = vec![
+            clean(&finding.subject),
+            clean(&finding.message),
+            hint::text(&finding.hint, &model.config.keymap, KeyContext::Plan),
+        ];
         return Some(TextDialog::new(format!("{} {}", finding.severity, clean(&finding.code)), lines));
     };
     let Values { from, to } = step.values(clean);
@@ -678,7 +683,10 @@ fn details(model: &Model, screen: &PlanState) -> Option<TextDialog> {
         plan.findings.iter().filter(|one| one.services.contains(&step.name) || !one.services.iter().any(has_step))
     {
         lines.push(clean(&format!("{:<8} {}: {}", finding.severity.to_string(), finding.code, finding.message)));
-        lines.extend((!finding.hint.is_empty()).then(|| format!("         {}", clean(&finding.hint))));
+        lines.extend(
+            (!finding.hint.is_empty())
+                .then(|| format!("         {}", hint::text(&finding.hint, &model.config.keymap, KeyContext::Plan))),
+        );
     }
     lines.extend(view::pin_changes(plan));
     lines.push(format!("plan     {}", plan.id));

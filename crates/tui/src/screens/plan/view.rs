@@ -9,6 +9,7 @@
 
 mod headline;
 
+use crate::action::KeyContext;
 use crate::model::changes::name_cells;
 use crate::widgets::unit_details::{self, StepView, add_present_tasks, add_unit, remark_role};
 use pinnace_core::plan::{ImageStep, Plan, PlannedPart, Step, StepAction, Values};
@@ -226,7 +227,7 @@ impl<'a> PlanView<'a> {
         let mut shown =
             Finding { subject: if is_implied { String::new() } else { finding.subject.clone() }, ..finding.clone() };
         if finding.is(Code::NotVerified) && self.screen.unchecked == AcknowledgementState::Given {
-            shown.console_hint = Some(String::new());
+            shown.hint = "".into();
         }
         shown
     }
@@ -250,7 +251,14 @@ impl<'a> PlanView<'a> {
                 if is_tight && finding.severity == Severity::Info {
                     lines.extend(finding::beginning(&finding, 1, self.theme, self.room, ascii(self.model)));
                 } else {
-                    lines.extend(finding::lines(&finding, self.theme, self.room, ascii(self.model)));
+                    lines.extend(finding::lines(
+                        &finding,
+                        &self.model.config.keymap,
+                        KeyContext::Plan,
+                        self.theme,
+                        self.room,
+                        ascii(self.model),
+                    ));
                 }
                 *item = from..lines.len();
             }

@@ -38,7 +38,7 @@ pub fn trouble(model: &Model, cluster: &ClusterState, list: &CompletionState) ->
 }
 
 fn problem(why: &str, hint: &str) -> Problem {
-    Problem { why: clean(why), hint: hint.to_owned() }
+    Problem { why: clean(why), hint: hint.into() }
 }
 
 fn tags(model: &Model, cluster: &ClusterState, list: &CompletionState) -> Option<Problem> {

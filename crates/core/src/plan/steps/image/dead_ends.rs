@@ -1,12 +1,13 @@
 //! Why a rollback leaves services as they are. These findings are on the services that stay down, which decides the exit code.
 
-use super::other_causes::COPY_IS_GONE;
+use super::other_causes::copy_is_gone;
 use crate::history::{DockerRollback, RunVerdict, is_mended_by_docker, revisions};
 use crate::plan::Scope;
 use crate::plan::finding::{Code, Finding, Severity};
 use crate::plan::planner::Planner;
 use crate::swarm::id::ChangeId;
 use crate::swarm::{HealthState, Service};
+use crate::text::hint::Hint;
 use crate::text::sanitize::quoted;
 
 /// A part of a rollback's scope that does not go back.
@@ -43,7 +44,7 @@ impl Planner<'_> {
         scope: &Scope,
         dead_ends: Vec<DeadEnd>,
         others_go: bool,
-        offer: Option<&str>,
+        offer: Option<&Hint>,
     ) -> Vec<Finding> {
         let world = self.world;
         let mut findings = Vec::new();
@@ -78,11 +79,9 @@ impl Planner<'_> {
                 Scope::Group | Scope::Services(_) => self.group.to_string(),
             };
             let names = services.join(", ");
-            let mut hint = offer
-                .unwrap_or(
-                    "choose another target with `--to CHANGE` or `--to IMAGE`; `pinnace history SERVICE` lists them",
-                )
-                .to_owned();
+            let mut hint = offer.cloned().unwrap_or_else(|| {
+                "choose another target with `--to CHANGE` or `--to IMAGE`; `pinnace history SERVICE` lists them".into()
+            });
             let needless = match cause {
                 DeadEndCause::RolledBackBy(change) => {
                     let change = self.world.history(self.group).name_of(&change);
@@ -95,7 +94,7 @@ impl Planner<'_> {
                 DeadEndCause::TakenBack(None) => Some(format!("the newest deploy was already rolled back in {names}")),
                 DeadEndCause::ImageStayed => Some(format!("the newest deploy replaced no image in {names}")),
                 DeadEndCause::OneShot => {
-                    hint = format!("if that does no harm, ask for it: `pinnace rollback {}`", quoted(&names));
+                    hint = format!("if that does no harm, ask for it: `pinnace rollback {}`", quoted(&names)).into();
                     Some(format!("{names} runs once, and would run again"))
                 }
                 DeadEndCause::NoneKnown | DeadEndCause::Victim => world
@@ -109,15 +108,14 @@ impl Planner<'_> {
                 continue;
             }
             let parts_are_lost = services.iter().filter_map(|name| self.failed_revisions_differ(name)).max();
-            let choose = "`pinnace history SERVICE` (`B`) lists what it had: choose with `--to IMAGE`, or pin the image it should run";
+            let choose =
+                Hint::revisions() + " lists what it had: choose with `--to IMAGE`, or pin the image it should run";
             let hint = match (offer, parts_are_lost) {
-                (Some(offer), _) => offer.to_owned(),
+                (Some(offer), _) => offer.clone(),
                 // Images are in the journal, and other parts are not.
-                (None, Some(true)) => COPY_IS_GONE.to_owned(),
-                (None, Some(false)) => {
-                    format!("{choose}; if more than the image changed, the copy of what worked is gone")
-                }
-                (None, None) => choose.to_owned(),
+                (None, Some(true)) => copy_is_gone(),
+                (None, Some(false)) => choose + "; if more than the image changed, the copy of what worked is gone",
+                (None, None) => choose,
             };
             if is_choice && world.service_named(&subject).is_some() {
                 chosen.push(subject);

@@ -11,6 +11,7 @@ use crate::plan::options::default_policy;
 use crate::plan::planner::{Planner, about};
 use crate::plan::{Scope, StepAction};
 use crate::swarm::{EditableFields, HealthState, Service, SpecField, UpdatePolicy};
+use crate::text::hint::Control;
 
 impl Planner<'_> {
     /// Plans nothing but the end of such delays, if they are all that is wrong in a scope; returns whether they are.
@@ -25,7 +26,7 @@ impl Planner<'_> {
         }
         for service in held {
             let reason = if service.rollback().is_some() {
-                "keeps the canary that Docker rolled back to; `B` (`--to`) goes to another image"
+                "keeps the canary that Docker rolled back to, unless you choose another image"
             } else {
                 "keeps its image"
             };
@@ -55,7 +56,7 @@ impl Planner<'_> {
         self.findings.push(if *target == service.places && waiting > 0 {
             let message = format!("{message}, and the rollout that stands still goes on");
             about(service, Severity::Warning, Code::LeftoverHold, message)
-                .hint("to go back instead, choose an image with `B` (`--to IMAGE`)")
+                .hint("to go back instead, choose an image with " + Control::Candidates.or("--to IMAGE"))
         } else {
             about(service, Severity::Info, Code::LeftoverHold, message)
         });

@@ -8,18 +8,22 @@ use crate::plan::finding::{Code, Finding, Severity};
 use crate::plan::planner::about;
 use crate::swarm::world::{OtherEdit, World};
 use crate::swarm::{GroupKey, HealthState, Service, UpdateState};
+use crate::text::hint::{Control, Hint};
 use crate::text::name_list::plural;
 use crate::text::sanitize::{clean, quoted};
 
 /// Says that only the operator can undo an edit.
-pub(super) const COPY_IS_GONE: &str = "the engine's copy of the revision that worked is gone: deploy the earlier stack file, or correct a variable with `e` on the service (`pinnace set`)";
+pub(super) fn copy_is_gone() -> Hint {
+    "the engine's copy of the revision that worked is gone: deploy the earlier stack file, or correct a variable with "
+        + Hint::set_variable()
+}
 
 /// Returns the hint for a rollout that an edit of more than the image has paused: only a rollback of that edit ends it.
-pub(crate) fn way_out_of_pause(world: &World, service: &Service) -> Option<String> {
+pub(crate) fn way_out_of_pause(world: &World, service: &Service) -> Option<Hint> {
     if !service.is_rollout_paused() {
         return None;
     }
-    Some(format!("{} changed: {}", edited(&world.other_edit(service)?), way_out(world, service, false)))
+    Some(Hint::from(edited(&world.other_edit(service)?)) + " changed: " + way_out(world, service, false))
 }
 
 pub(crate) fn check(world: &World, service: &Service, step: &Step, is_rollback: bool) -> Option<Finding> {
@@ -77,8 +81,10 @@ fn edit_since(world: &World, service: &Service, step: &ImageStep) -> Option<Find
         all.iter().any(|one| same(&one.places.image, service.image()) && one.template.parts == earlier.template.parts)
     });
     let hint = match earlier {
-        Some(_) => "if this image needs the earlier state, take those parts too (`*`, `--with all`)",
-        None => "make sure that this image works with it",
+        Some(_) => {
+            "if this image needs the earlier state, take those parts too (" + Control::MarkAll.or("--with all") + ")"
+        }
+        None => "make sure that this image works with it".into(),
     };
     let (severity, message) = if came_later && !world.is_unsettled(service) {
         (Severity::Info, format!("{edit} changed since {image} ran, and stays"))
@@ -119,17 +125,17 @@ fn can_undo(world: &World, service: &Service) -> bool {
 }
 
 /// Says how an edit is undone. `is_posted` is set if the plan updates the service, which overwrites its previous spec.
-fn way_out(world: &World, service: &Service, is_posted: bool) -> String {
+fn way_out(world: &World, service: &Service, is_posted: bool) -> Hint {
     let all = revisions(world, &GroupKey::of(service), service);
     let rollback = if all.first().is_some_and(|present| is_failing(world, service, present)) {
-        format!("`R` (`pinnace rollback {}`) undoes that edit", quoted(&service.name))
+        Hint::rollback(&quoted(&service.name)) + " undoes that edit"
     } else {
-        format!("`R` offers to undo that edit (`pinnace rollback {} --with all`)", quoted(&service.name))
+        Hint::rollback(&format!("{} --with all", quoted(&service.name))) + " can undo that edit"
     };
     match (can_undo(world, service), is_posted) {
-        (true, true) => format!("{rollback}; after this plan, the engine may have no copy left of what worked"),
+        (true, true) => rollback + "; after this plan, the engine may have no copy left of what worked",
         (true, false) => rollback,
-        (false, _) => COPY_IS_GONE.to_owned(),
+        (false, _) => copy_is_gone(),
     }
 }
 
@@ -157,7 +163,7 @@ fn not_the_image(world: &World, service: &Service, what: &str) -> Option<Finding
 }
 
 fn cause_in_doubt(service: &Service, message: String) -> Finding {
-    about(service, Severity::Warning, Code::NotTheImage, message)
-        .hint(format!("find the cause first: `pinnace why {}`", quoted(&service.name)))
-        .in_console("find the cause first: `l` shows the logs")
+    let how =
+        Hint::from(format!("`pinnace why {}`", quoted(&service.name))).in_console(Hint::logs() + " shows the logs");
+    about(service, Severity::Warning, Code::NotTheImage, message).hint("find the cause first: " + how)
 }

@@ -21,6 +21,7 @@ use crate::plan::steps::revision::planning::is_last_resort;
 use crate::plan::{ChangeRecord, PlanKind, RollbackChoice, Scope, Step, StepAction, StepParts, Target, check};
 use crate::swarm::id::ChangeId;
 use crate::swarm::{Database, GroupKind, STACK_IMAGE, Service, member_of};
+use crate::text::hint::{Control, Hint};
 
 /// Says that a failing service was deployed again with a tag that may name another build now.
 fn built_again(service: &Service) -> Option<Finding> {
@@ -115,7 +116,7 @@ impl Planner<'_> {
         (is_skipped && evidence(self.world, self.group, service, image).verdict == RunVerdict::NotKnown).then(|| {
             let message = format!("this goes back past {}, which is not known to have run", short(image));
             about(service, Severity::Info, Code::NotKnownToRun, message)
-                .hint("if that one worked, choose it with `B` (`--to`)")
+                .hint("if that one worked, choose it with " + Control::Candidates.or("--to"))
         })
     }
 
@@ -143,8 +144,12 @@ impl Planner<'_> {
             let way = RollbackTarget { places, source: CandidateSource::Now, undoes: None, at: None, revision: None };
             if let Some(chosen) = self.choose_parts(service, &way) {
                 let image_only = self.options.rollback.image_only;
-                let how = if image_only { "`--with all` instead of `--image-only`" } else { "`*` (`--with all`)" };
-                offer = Some(format!("{} changed: {how} takes that back", chosen.parts.describe(false)));
+                let how = if image_only {
+                    "`--with all` instead of `--image-only`".into()
+                } else {
+                    Control::MarkAll.or("--with all")
+                };
+                offer = Some(Hint::from(chosen.parts.describe(false)) + " changed: " + how + " takes that back");
                 restores |= chosen.parts.restore.is_some();
                 let reasons = stays(&chosen.parts).into_iter().collect();
                 self.push_with_parts(service, &chosen.places.clone(), StepAction::Rollback, reasons, Some(chosen));
@@ -153,7 +158,7 @@ impl Planner<'_> {
         if restores {
             return;
         }
-        let findings = self.dead_end_findings(scope, dead_ends, !ways.is_empty(), offer.as_deref());
+        let findings = self.dead_end_findings(scope, dead_ends, !ways.is_empty(), offer.as_ref());
         // An error says already that the way back is gone.
         if findings.iter().all(|finding| finding.severity != Severity::Error) {
             self.findings.extend(
@@ -210,7 +215,8 @@ impl Planner<'_> {
                 .map_or_else(|| rollback.image.is_some_and(|out| same(out, &places.image)), |one| one.is_rolled_back)
         {
             let message = format!("{}, and this plan brings that back", rollback.describe());
-            let hint = "find the reason first, in the history (`h`) and the logs (`l`)";
+            let hint =
+                "find the reason first, in the history (" + Hint::history() + ") and the logs (" + Hint::logs() + ")";
             self.findings.push(about(service, Severity::Warning, Code::FailedHere, message).hint(hint));
         } else {
             self.check_revision(service, way, keeps_image || !unknown);
@@ -276,8 +282,13 @@ impl Planner<'_> {
         } else {
             if unknown {
                 let message = format!("{} is not known to have run here", image.short(false));
-                let hint =
-                    "choose an image that ran (`B`), or make sure of this one: `h` shows the history, `l` the logs";
+                let hint = "choose an image that ran ("
+                    + Control::Candidates.or("--to")
+                    + "), or make sure of this one: "
+                    + Hint::history()
+                    + " shows the history, "
+                    + Hint::logs()
+                    + " the logs";
                 found.push(case.all(Severity::Warning, Code::NotKnownToRun, message).hint(hint));
             }
             if !has_run {
@@ -312,7 +323,8 @@ impl Planner<'_> {
             Some(RunVerdict::FailedHere) => (Code::FailedHere, "this revision failed here before"),
             _ => return,
         };
-        let hint = "make sure of it: `B` lists the revisions, `l` shows the logs";
+        let hint =
+            "make sure of it: " + Hint::revisions() + " lists the revisions, " + Hint::logs() + " shows the logs";
         self.findings.push(about(service, Severity::Warning, code, message).hint(hint));
     }
 
@@ -410,7 +422,11 @@ impl Planner<'_> {
             Ok(false) => {
                 let by = by().unwrap_or_else(|| "an entry that is not read".to_owned());
                 let message = format!("only the journal says that {} was here: {by}", image.without_digest());
-                let hint = "make sure of the image and of who wrote the entry: `i` shows the image, `h` the change";
+                let hint = "make sure of the image and of who wrote the entry: "
+                    + Control::Inspect.or("pinnace inspect IMAGE")
+                    + " shows the image, "
+                    + Hint::history()
+                    + " the change";
                 self.findings.push(about(service, Severity::Warning, Code::OnlyInJournal, message).hint(hint));
             }
             Err(wants) => self.wants.extend(wants),
@@ -421,7 +437,9 @@ impl Planner<'_> {
             let (to, from) = (image.repository(), present.repository());
             let by = by().map(|by| format!(" (known from {by})")).unwrap_or_default();
             let message = format!("goes back to another repository: {to} instead of {from}{by}");
-            let hint = "make sure that this repository is meant: `i` shows the image";
+            let hint = "make sure that this repository is meant: "
+                + Control::Inspect.or("pinnace inspect IMAGE")
+                + " shows the image";
             self.findings.push(about(service, Severity::Warning, Code::OtherRepository, message).hint(hint));
         }
     }

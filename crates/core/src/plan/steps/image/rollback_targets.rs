@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use super::dead_ends::{DeadEnd, DeadEndCause};
-use super::other_causes::COPY_IS_GONE;
+use super::other_causes::copy_is_gone;
 use crate::diagnosis::cause::breaks_others;
 use crate::history::{
     NewestDeploy, RollbackTarget, RunVerdict, TargetSearch, has_own_trouble, image_way_back, is_mended_by_docker,
@@ -17,6 +17,7 @@ use crate::plan::finding::{Code, Finding, Severity};
 use crate::plan::planner::{Planner, about};
 use crate::swarm::id::ChangeId;
 use crate::swarm::{Database, GroupKind, HealthState, Service, member_of};
+use crate::text::hint::{Control, Hint};
 use crate::text::name_list::join_names;
 
 /// The time within which the updates of healthy services count as the last one of their group.
@@ -96,9 +97,9 @@ impl Planner<'_> {
             && !previous.is_rolled_back
             && service.previous_template.is_some();
         let hint = if has_lost_parts {
-            COPY_IS_GONE
+            copy_is_gone()
         } else {
-            "find the cause first: `l` shows the logs, and `B` (`pinnace history SERVICE`) what it had"
+            "find the cause first: " + Hint::logs() + " shows the logs, and " + Hint::revisions() + " what it had"
         };
         let message =
             "no earlier revision is known to work; this plan tries the previous spec, as Docker's rollback would";
@@ -210,7 +211,12 @@ impl Planner<'_> {
             ways.extend(others);
         } else {
             let message = format!("{changed}; this plan leaves what runs alone");
-            self.raise(Severity::Info, Code::SameDeploy, message, "`A` (`--whole-deploy`) rolls all of it back");
+            self.raise(
+                Severity::Info,
+                Code::SameDeploy,
+                message,
+                Control::WholeDeploy.or("--whole-deploy") + " rolls all of it back",
+            );
         }
     }
 

@@ -8,6 +8,7 @@ use crate::plan::finding::{Code, Finding, Severity};
 use crate::plan::planner::{Planner, about};
 use crate::swarm::world::RootRemedy;
 use crate::swarm::{GroupKey, Service};
+use crate::text::hint::Hint;
 use crate::text::sanitize::quoted;
 
 impl Planner<'_> {
@@ -63,7 +64,8 @@ impl Planner<'_> {
             let message = format!("{lead}its last deploy is {}", blame(&diagnosis.victims));
             let victim = diagnosis.victims.first().unwrap_or(&service.name);
             let hint = format!("`pinnace why {}` has the reasons", quoted(victim));
-            self.findings.push(about(service, severity, Code::LikelyCause, message).hint(hint).in_console(""));
+            self.findings
+                .push(about(service, severity, Code::LikelyCause, message).hint(Hint::from(hint).in_console("")));
         }
     }
 }

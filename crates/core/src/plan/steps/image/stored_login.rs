@@ -10,6 +10,7 @@ use crate::plan::finding::{Code, Finding, Severity};
 use crate::plan::planner::{Planner, about};
 use crate::plan::{CredentialOrigin, CredentialPolicy, PlanKind};
 use crate::swarm::{Service, Task};
+use crate::text::hint::Control;
 use crate::time::Time;
 
 impl Planner<'_> {
@@ -55,8 +56,8 @@ impl Planner<'_> {
         );
         let severity = if self.kind == PlanKind::Rollback { Severity::Info } else { Severity::Warning };
         let finding = about(service, severity, Code::StoredLogin, message);
-        let how = if self.deploys_file() { "add `--with-registry-auth`" } else { "press `c` (`--send-credentials`)" };
-        Some(finding.hint(format!("{how}, so that yours replace them")))
+        let flag = if self.deploys_file() { "--with-registry-auth" } else { "--send-credentials" };
+        Some(finding.hint(Control::Credentials.press_or_add(flag) + ", so that yours replace them"))
     }
 
     /// Returns the newest change whose credentials stayed in a service, and when it began.

@@ -218,8 +218,7 @@ impl Planner<'_> {
             });
             if let Some(image) = &task.returns_with {
                 let message = format!("its successor runs the service's present spec, {}", short(image));
-                let hint =
-                    "if its rollout is paused or failed, roll the service back first (`R`); else wait for its end";
+                let hint = "if its rollout is paused or failed, roll the service back first; else wait for its end";
                 self.findings.push(about(Code::ReturnsChanged, message, hint));
             }
         }
@@ -439,7 +438,7 @@ impl Planner<'_> {
                 Finding::new(severity, code, subject, message).hint(hint).on([node.hostname.clone()])
             };
             if let Some(Problem { why: message, hint }) = removal_obstacle(node) {
-                self.findings.push(about(Severity::Error, Code::NodeUnusable, name, message, hint));
+                self.findings.push(about(Severity::Error, Code::NodeUnusable, name, message, hint.into()));
                 continue;
             }
             let message = "the removal cannot be taken back".to_owned();

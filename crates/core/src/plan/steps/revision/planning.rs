@@ -14,6 +14,7 @@ use crate::swarm::{
     Database, EditableFields, IMAGE, MOUNTS, PLACEMENT, PORTS, PartDifference, PartKey, PartReference, PartsHash,
     Service, SpecCopy, SpecPart, UntouchedHash, member_of,
 };
+use crate::text::hint::Control;
 use crate::text::sanitize::clean;
 
 /// What a rollback does to a service of which more than the image differs.
@@ -141,7 +142,7 @@ impl Planner<'_> {
         if parts.restore.is_some() && !is_known && lost.is_empty() {
             let message =
                 "this combination is not known to have run, and the engine may drop its copy of the earlier revision";
-            let hint = "take every part to go back to what ran (`*`, `--with all`)";
+            let hint = "take every part to go back to what ran (" + Control::MarkAll.or("--with all") + ")";
             self.findings.push(about(service, Severity::Warning, Code::NewCombination, message).hint(hint));
         }
         let mounts: Vec<&str> =
@@ -151,7 +152,9 @@ impl Planner<'_> {
                 "it is a database, and this restores the mount {}: it may start on other data",
                 mounts.join(", ")
             );
-            let hint = "make sure where the newest data is, or leave the mount out (`space`, `--without mounts`)";
+            let hint = "make sure where the newest data is, or leave the mount out ("
+                + Control::ToggleFold.or("--without mounts")
+                + ")";
             self.findings.push(about(service, Severity::Warning, Code::DatabaseMounts, message).hint(hint));
         }
     }

@@ -18,6 +18,7 @@ use crate::plan::{
 };
 use crate::swarm::id::ChangeId;
 use crate::swarm::{NodeLoads, REPLICAS, Service, ServiceMode, Task, member_of, scale_down};
+use crate::text::hint::Control;
 use crate::text::name_list::{join_names, plural};
 use crate::text::sanitize::clean;
 use crate::time::age;
@@ -82,8 +83,8 @@ impl<'a> Planner<'a> {
                     "it has {} now, not the {after} that this change set: another client or a later change set them",
                     counted_replicas(now)
                 );
-                let hint =
-                    format!("`#` (`pinnace scale {}={before}`) sets the number all the same", clean(&service.name));
+                let hint = Control::SetReplicas.or(format!("pinnace scale {}={before}", clean(&service.name)))
+                    + " sets the number all the same";
                 let found = FindingWithoutSubject::new(Severity::Error, Code::NoWayBack, message, hint);
                 self.findings.push(found.about(&[service], world));
             }

@@ -9,6 +9,7 @@ use super::{Member, MemberService, MemberState, PatroniCluster};
 use crate::plan::finding::Code;
 use crate::swarm::databases::Situation;
 use crate::swarm::id::ServiceId;
+use crate::text::hint::Hint;
 use crate::text::problem::Problem;
 use crate::text::sanitize::quoted;
 use crate::text::size::size;
@@ -194,8 +195,10 @@ impl PatroniCluster {
 
     fn not_whole(&self, why: String) -> Problem {
         let diverged = self.members.iter().find(|member| member.has_diverged);
-        let mend = diverged
-            .map_or_else(|| "mend that first: `l` shows the logs, `R` goes back".to_owned(), |one| self.reinit(one));
+        let mend = diverged.map_or_else(
+            || "fix that first: " + Hint::logs() + " shows the logs, " + Hint::rollback("SERVICE") + " goes back",
+            |one| self.reinit(one).into(),
+        );
         Problem::new(why, mend)
     }
 
@@ -241,8 +244,8 @@ impl PatroniCluster {
     /// Judges a restarted member: the primary lists it as streaming, and it has reached `mark`, the position that the primary
     /// showed just before. Health endpoints and equal timelines prove neither.
     pub fn gate(&self, service: &ServiceId, mark: Option<u64>) -> MemberCheck {
-        let logs = "`l` (`pinnace logs`) shows what its server says";
-        let waits = |why: &str, hint: &str| MemberCheck::Waits(Problem::new(why, hint));
+        let logs = Hint::logs() + " shows what its server says";
+        let waits = |why: &str, hint: Hint| MemberCheck::Waits(Problem::new(why, hint));
         let Some(member) = self.member(service).filter(|member| member.position.is_some()) else {
             let is_down = self.member(service).is_some_and(|member| member.state == MemberState::Down);
             return waits(if is_down { "PostgreSQL does not run" } else { "its Patroni does not answer" }, logs);
@@ -259,7 +262,7 @@ impl PatroniCluster {
             ),
             None if member.works() => MemberCheck::Passed("runs, and replays from the archive"),
             Some(true) => waits(&format!("it is {} behind the primary", size(member.lag.unwrap_or(0))), logs),
-            _ if member.has_diverged => waits("it has diverged from the primary", &self.reinit(member)),
+            _ if member.has_diverged => waits("it has diverged from the primary", self.reinit(member).into()),
             _ => waits("it does not stream", logs),
         }
     }

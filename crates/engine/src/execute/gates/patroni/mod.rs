@@ -278,7 +278,7 @@ impl PatroniGate {
                             }
                         }
                     }
-                    let hint = format!("{hint}; if you know better, plan again with `--allow {code}`");
+                    let hint = hint + format!("; if you know better, plan again with `--allow {code}`");
                     return Ok(Ruling::Fail(Problem::new(why, hint).causing("not started")));
                 }
                 Way::Blocked(_, problem) => problem,

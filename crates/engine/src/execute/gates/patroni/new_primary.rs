@@ -9,6 +9,7 @@ use pinnace_core::plan::GateWait;
 use pinnace_core::swarm::databases::Situation;
 use pinnace_core::swarm::databases::patroni::{Member, NEW_PRIMARY, PatroniCluster, Promotion, PromotionCheck};
 use pinnace_core::swarm::id::ServiceId;
+use pinnace_core::text::hint::Hint;
 use pinnace_core::text::problem::Problem;
 
 use super::PatroniGate;
@@ -115,7 +116,7 @@ impl PatroniGate {
                 Ruling::Yield
             }
             None => Ruling::Fail(
-                Problem { hint: "roll the updated members back".to_owned(), ..problem.clone() }.causing("not started"),
+                Problem { hint: "roll the updated members back".into(), ..problem.clone() }.causing("not started"),
             ),
         }))
     }
@@ -129,7 +130,7 @@ impl PatroniGate {
     ) -> Result<Problem, LeaseLost> {
         let problem = Problem::new(
             format!("{member} failed as the primary: {what}"),
-            "`l` (`pinnace logs`) shows what its server says",
+            Hint::logs() + " shows what its server says",
         );
         let (peers, record) = (self.peers(run), run.record.clone());
         let build = |at: usize| record.plan.steps[at].image().map(|image| &image.to);

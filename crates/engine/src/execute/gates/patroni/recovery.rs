@@ -6,6 +6,7 @@ use pinnace_core::change::{Concern, Verdict};
 use pinnace_core::plan::GateWait;
 use pinnace_core::swarm::TaskState;
 use pinnace_core::swarm::databases::patroni::{MemberCheck, PatroniCluster};
+use pinnace_core::text::hint::Hint;
 use pinnace_core::text::problem::Problem;
 use pinnace_core::time::span;
 
@@ -64,7 +65,7 @@ impl PatroniGate {
                 return Ok(Ruling::Pass);
             }
             Verdict::Pending(wait) => {
-                (Problem::new(wait.to_string(), "`l` (`pinnace logs`) shows what its server says"), Ruling::Pass)
+                (Problem::new(wait.to_string(), Hint::logs() + " shows what its server says"), Ruling::Pass)
             }
             Verdict::Converged => {
                 if self.recovery.looked.is_none() {
@@ -95,10 +96,8 @@ impl PatroniGate {
                 return Ok(Some(Ruling::Pass));
             }
             Err(why) => {
-                self.recovery.lack = Problem::new(
-                    format!("Patroni cannot be reached: {why}"),
-                    "`l` (`pinnace logs`) shows what it says",
-                );
+                self.recovery.lack =
+                    Problem::new(format!("Patroni cannot be reached: {why}"), Hint::logs() + " shows what it says");
             }
             Ok((cluster, source)) => {
                 match cluster.gate(&self.rule.service, self.recovery.mark) {

@@ -11,14 +11,15 @@ use pinnace_core::swarm::NodeState;
 use pinnace_core::swarm::logs::LogOrigin;
 use pinnace_core::text::problem::Problem;
 use pinnace_core::text::sanitize::clean;
-use pinnace_core::text::sentence::instruction;
 use pinnace_core::time::age;
 use ratatui::text::Line;
 
+use crate::action::KeyContext;
 use crate::config::StyleRole;
 use crate::model::changes::FailedTaskLog;
 use crate::screens::change::view::{ChangeView, span};
 use crate::widgets::detail_lines::DetailLines;
+use crate::widgets::hint;
 use crate::widgets::line_builder::{ascii, plain_line, wrapped_lines};
 use crate::widgets::symbols;
 use crate::widgets::unit_details::{self, StepView};
@@ -100,7 +101,7 @@ impl ChangeView<'_> {
             && !matches!(self.seen.progress.asking, Some(Question::Failed { unit } | Question::Superseded { unit }) if unit == at)
         {
             self.below(StyleRole::Failing, &clean(why), lines);
-            self.below(StyleRole::Hint, &instruction(&clean(hint)), lines);
+            self.below(StyleRole::Hint, &hint::text(hint, &self.model.config.keymap, KeyContext::Change), lines);
         }
         if let Some(comparison) = comparison {
             let last = comparison.last_lines.iter().map(|line| (StyleRole::Dim, format!("new task: {line}")));
