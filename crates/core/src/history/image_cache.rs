@@ -163,13 +163,18 @@ fn is_bound(world: &World, service: &ServiceId, host: &str) -> bool {
 
 /// Describes in one sentence which of these nodes had the image, and for which that is not known.
 pub fn describe(lands: &[CandidateNode], now: Time) -> String {
+    describe_nodes(lands, lands.len() == 1, now)
+}
+
+/// Does the same for some of the nodes; `is_only` is set if tasks can start on no other.
+pub(crate) fn describe_nodes(lands: &[CandidateNode], is_only: bool, now: Time) -> String {
     let until = |land: &CandidateNode| land.until.map_or(String::new(), |at| format!(" ({} ago)", age(now.since(at))));
     let names = |ran: bool| {
         let of = lands.iter().filter(move |land| land.ran == ran);
         of.map(|land| format!("{}{}", clean(&land.node), until(land))).collect::<Vec<_>>()
     };
     let (ran, not) = (names(true), names(false));
-    let verb = if lands.len() == 1 { "starts on" } else { "may start on" };
+    let verb = if is_only { "starts on" } else { "may start on" };
     let mut parts = Vec::new();
     if !ran.is_empty() {
         parts.push(format!("{verb} {}, which had the image: likely still cached", join_names(&ran, NAMED)));

@@ -44,7 +44,7 @@ pub use external_event_detection::external_events;
 pub(crate) use external_event_detection::{EventSearch, search_events};
 pub use health_watch::HealthWatch;
 pub use image_cache::describe;
-pub(crate) use image_cache::{ImagePlaces, landings, nodes_by_text, nodes_that_ran};
+pub(crate) use image_cache::{ImagePlaces, describe_nodes, landings, nodes_by_text, nodes_that_ran};
 pub use needed_images::{NeededImage, needed_image_queries, needed_images};
 pub(crate) use newest_deploy::{NewestDeploy, were_deployed_together};
 pub use node_condition::{ConditionOrigin, NodeCondition, condition_queries, node_conditions};

@@ -162,6 +162,17 @@ pub(super) fn image(world: &World, call: &EngineCall, id: &str) -> Option<String
     (!names.is_empty()).then(|| json!({ "Id": id, "RepoDigests": names }).to_string())
 }
 
+/// Describes an image that this node has pulled, by its reference.
+pub(super) fn named_image(world: &World, call: &EngineCall, name: &str) -> HandlerResult {
+    let find = || {
+        let wanted = crate::reference(name)?;
+        let images = &own(world, call)?.images;
+        images.get(&wanted.to_string()).or_else(|| images.values().find(|held| wanted.digest.as_deref() == Some(held)))
+    };
+    let digest = find().ok_or_else(|| ApiError::new(404, format!("No such image: {name}")))?;
+    Ok((200, json!({ "Id": digest.as_ref() }).to_string()))
+}
+
 fn network_value(network: &Network) -> Value {
     json!({ "Name": network.name, "Id": network.id.as_ref(), "Created": rfc3339(network.created), "Scope": "swarm",
         "Driver": network.driver, "EnableIPv6": false, "IPAM": { "Driver": "default", "Options": null, "Config": [] },

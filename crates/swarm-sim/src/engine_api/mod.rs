@@ -195,6 +195,9 @@ async fn route(sim: &Arc<Sim>, call: EngineCall) -> Result<Response<Body>, ApiEr
         ("GET", ["images", id, "json"]) if let Some(image) = sim.with(|world| info::image(world, &call, id)) => {
             told(Ok((200, image)))
         }
+        ("GET", ["images", name @ .., "json"]) => {
+            told(sim.with(|world| info::named_image(world, &call, &name.join("/"))))
+        }
         ("POST", ["containers", _, "exec"]) => sim.with(|world| beside::create_exec(world, &call)),
         ("GET", ["exec", _, "json"]) => sim.with(|world| beside::inspect_exec(world, &call)),
         ("POST", ["exec", _, "start"]) => sim.with(|world| beside::start_exec(world, &call)),

@@ -3,6 +3,7 @@
 
 mod external_edits;
 mod node_failures;
+mod pruned_images;
 mod rollback_external;
 mod two_operators;
 

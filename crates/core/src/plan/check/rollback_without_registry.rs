@@ -1,7 +1,7 @@
 //! Rollbacks to an image that its registry does not verify: allowed for a digest that ran here, after a
 //! separate acknowledgement (`!`, `--unverified`).
 
-use super::local_images::where_it_ran;
+use super::local_images::{confirmed, is_on_no_node, whereabouts};
 use super::lookup_diagnosis::failure;
 use crate::history::{evidence, landings, ran_here};
 use crate::image::ImageRef;
@@ -22,10 +22,20 @@ pub(crate) fn assess(case: &ImageCheckInput<'_>, service: &Service, why: &Lookup
     if said.severity != Severity::Error {
         return said;
     }
+    if matches!(why, LookupError::NotFound | LookupError::ImageId) && is_on_no_node(case, service) {
+        let message = said.message + &whereabouts(case, service);
+        return FindingWithoutSubject::new(
+            Severity::Error,
+            said.code,
+            message,
+            "build or push it again, or choose another image",
+        );
+    }
     if let Some(local) = super::local_images::assess(case, service) {
         return local;
     }
     let lands = landings(case.world, case.group, service, &case.image.text);
+    let lands = confirmed(lands, case.world, case.facts, &case.image.text);
     let ran = case.image.digest.is_some() && ran_here(case.world, case.group, service, &case.image.text);
     let cached = !lands.is_empty() && lands.iter().all(|land| land.ran);
     let is_gone = *why == LookupError::NotFound && !cached;
@@ -34,7 +44,7 @@ pub(crate) fn assess(case: &ImageCheckInput<'_>, service: &Service, why: &Lookup
     if !is_last_hope && !may_be_cached {
         return said;
     }
-    let message = format!("{}; {}", reason(case.image, why), where_it_ran(case, service));
+    let message = format!("{}{}", reason(case.image, why), whereabouts(case, service));
     let hint = Control::AcceptUnverified.press_or_add("--unverified") + " to go on without the registry";
     FindingWithoutSubject::new(Severity::Warning, Code::NotVerified, message, hint)
 }

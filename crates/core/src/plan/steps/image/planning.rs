@@ -287,11 +287,13 @@ impl Planner<'_> {
             return Vec::new();
         }
         // Finding all images costs about as much as finding ten, one by one.
-        if self.steps.len() < 10 {
-            return landings(self.world, self.group, service, &target.image);
-        }
-        let places = self.image_places.get_or_init(|| crate::history::ImagePlaces::of(self.world, self.group));
-        places.landings(self.world, service, &target.image)
+        let nodes = if self.steps.len() < 10 {
+            landings(self.world, self.group, service, &target.image)
+        } else {
+            let places = self.image_places.get_or_init(|| crate::history::ImagePlaces::of(self.world, self.group));
+            places.landings(self.world, service, &target.image)
+        };
+        check::local_images::confirmed(nodes, self.world, self.facts, &target.image)
     }
 
     /// Returns whether the plan switches a service to start-first: the operator chose it, the service's

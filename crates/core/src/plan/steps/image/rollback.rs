@@ -297,9 +297,7 @@ impl Planner<'_> {
             // A tag that was chosen from the registry's list is nobody's claim.
             self.check_provenance(service, image);
         }
-        if is_new {
-            self.want_all(check::local_images::queries(&case, service));
-        }
+        self.want_all(check::local_images::queries(&case, service));
         self.findings.extend(found);
         if fact.failed().is_some() {
             // Without the registry's answer, the service's history decides whether a rollback to this image is allowed.
