@@ -58,7 +58,12 @@ pub fn run(
         let mut taken = 0;
         while let Some(message) = next {
             frames.dirty = true;
-            frames.answers_key |= matches!(message.msg, Msg::Key(_));
+            let is_key = matches!(message.msg, Msg::Key(_));
+            frames.answers_key |= is_key;
+            // In a window that is too small, keys are ignored.
+            if is_key && catch_up_with_size(state, console, &mut carry_out)?.is_break() {
+                return Ok(());
+            }
             if take_in(state, message, console, &mut carry_out)?.is_break() {
                 return Ok(());
             }
@@ -76,15 +81,8 @@ pub fn run(
             return Ok(());
         }
         if frames.is_due(console.is_ready()) {
-            // The frame must have the terminal's current size; a message about it may be pending or outdated.
-            let size = size()?;
-            if size != state.model.size {
-                let resize = ArrivedMsg { at: now(), msg: Msg::Resize(size) };
-                if take_in(state, resize, console, &mut carry_out)?.is_break()
-                    || perform(update::follow_up(state), state, console, &mut carry_out)?.is_break()
-                {
-                    return Ok(());
-                }
+            if catch_up_with_size(state, console, &mut carry_out)?.is_break() {
+                return Ok(());
             }
             console.draw(state)?;
             frames.drawn();
@@ -93,6 +91,22 @@ pub fn run(
         }
         frames.dirty |= update::is_behind(state);
     }
+}
+
+/// Gives the state the terminal's current size: a message about it may be pending or outdated.
+fn catch_up_with_size(
+    state: &mut State,
+    console: &mut ConsoleTerminal,
+    carry_out: &mut impl FnMut(Effect),
+) -> io::Result<ControlFlow<()>> {
+    // A terminal that has vanished has no size, and a running change outlives it.
+    let Some(size) = size().ok().filter(|size| *size != state.model.size) else {
+        return Ok(ControlFlow::Continue(()));
+    };
+    if take_in(state, ArrivedMsg { at: now(), msg: Msg::Resize(size) }, console, carry_out)?.is_break() {
+        return Ok(ControlFlow::Break(()));
+    }
+    perform(update::follow_up(state), state, console, carry_out)
 }
 
 /// Processes one message and its effects; breaks if the console has to end.

@@ -182,6 +182,22 @@ fn a_window_that_is_dragged_while_keys_are_pressed_ends_with_the_right_screen() 
     }
 }
 
+#[test]
+fn a_key_counts_that_overtakes_the_news_of_a_larger_window() {
+    let (mut terminal, _folder) = demo((120, 40));
+    terminal.wait("the first screen", SOON, |text| text.contains("ENOTFOUND redsi"));
+    for (key, shown) in [("h", "› changes"), (ESCAPE, " SERVICES ")].repeat(5) {
+        terminal.resize((59, 15));
+        terminal.wait("the note on the size", SOON, |text| text.contains("this is 59x15"));
+        // It finds the signal and the key at the same moment.
+        terminal.signal(Signal::STOP);
+        terminal.resize((120, 40));
+        terminal.press(key);
+        terminal.signal(Signal::CONT);
+        terminal.wait(shown, SOON, |text| text.contains(shown));
+    }
+}
+
 /// A window that is dragged away and back between two frames has the old size, but not the old content.
 #[test]
 fn a_resize_to_the_same_size_and_ctrl_l_draw_every_cell_again() {
