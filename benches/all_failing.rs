@@ -7,9 +7,9 @@
 use std::time::{Duration, Instant};
 
 use pinnace_core::swarm::id::ServiceId;
-use pinnace_core::swarm::world::Observation;
 use pinnace_core::swarm::{Task, TaskState};
 use pinnace_core::time::Time;
+use pinnace_core::world::Observation;
 use pinnace_tui::app::State;
 use pinnace_tui::app::update::{follow_up, take_in, update};
 use pinnace_tui::model::clusters::ClusterId;

@@ -6,15 +6,14 @@
 use std::hint::black_box;
 use std::time::Instant;
 
+use pinnace_core::change::ChangeState;
 use pinnace_core::image::registry::tags::{CandidateInput, candidates};
-use pinnace_core::journal::ChangeState;
 use pinnace_core::journal::local_log::{LocalEvent, LoggedEventKind, fold};
-use pinnace_core::pins;
-use pinnace_core::plan::check;
-use pinnace_core::plan::{Goal, PlanOptions, plan};
-use pinnace_core::sample;
-use pinnace_core::swarm::world::Observation;
+use pinnace_core::plan::{Goal, PlanOptions};
+use pinnace_core::planner::{check, plan};
 use pinnace_core::swarm::{GroupKey, TaskState};
+use pinnace_core::world::Observation;
+use pinnace_core::{pins, sample};
 use pinnace_tui::app::State;
 use pinnace_tui::app::update::{follow_up, take_in};
 use pinnace_tui::model::clusters::ClusterId;

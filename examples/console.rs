@@ -5,7 +5,7 @@
 use pinnace::console::event_loop::{MsgSender, run, size, watch_signals, watch_size};
 use pinnace::console::terminal::{ConsoleTerminal, install_panic_hook};
 use pinnace::console::terminal_input::read_terminal;
-use pinnace_core::plan::finding::Severity;
+use pinnace_core::finding::Severity;
 use pinnace_engine::clock::now;
 use pinnace_tui::config::ColorDepth;
 use pinnace_tui::model::Notice;

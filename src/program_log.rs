@@ -7,6 +7,13 @@ use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 use std::sync::{Mutex, PoisonError};
 
+use pinnace_core::finding::Severity;
+use pinnace_core::text::sanitize::{clean, cut};
+use pinnace_engine::clock::now;
+use pinnace_engine::private_files::private_file;
+use pinnace_engine::text_files::is_standard_stream;
+use pinnace_tui::model::Notice;
+use pinnace_tui::msg::Msg;
 use tracing::Level;
 use tracing_subscriber::filter::Targets;
 use tracing_subscriber::fmt::format::Writer;
@@ -15,13 +22,6 @@ use tracing_subscriber::util::SubscriberInitExt as _;
 
 use crate::background_writer::BackgroundWriter;
 use crate::out::Out;
-use pinnace_core::plan::finding::Severity;
-use pinnace_core::text::sanitize::{clean, cut};
-use pinnace_engine::clock::now;
-use pinnace_engine::private_files::private_file;
-use pinnace_engine::text_files::is_standard_stream;
-use pinnace_tui::model::Notice;
-use pinnace_tui::msg::Msg;
 
 /// The size at which a log file is renamed and a new one begun.
 const LARGEST: u64 = 10_000_000;

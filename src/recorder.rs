@@ -3,13 +3,12 @@
 use std::io;
 use std::time::Duration;
 
-use rustix::process::Signal;
-use tokio::signal::unix::{SignalKind, signal};
-
 use pinnace_core::settings::{Settings, WriteProtection};
-use pinnace_core::swarm::world::World;
+use pinnace_core::world::World;
 use pinnace_engine::cluster::Cluster;
 use pinnace_engine::watch::Follower;
+use rustix::process::Signal;
+use tokio::signal::unix::{SignalKind, signal};
 
 /// The interval between two looks at what arrived.
 const INTERVAL: Duration = Duration::from_secs(1);

@@ -4,14 +4,15 @@ mod deploy;
 
 use std::path::PathBuf;
 
+use clap::{Arg, Command, CommandFactory as _, FromArgMatches as _, Parser, Subcommand, ValueEnum};
 pub use deploy::{DeployArgs, ProposalArgs, SetArgs, WaitArgs};
+use pinnace_core::finding::Code;
+use pinnace_core::plan::{CareOptions, PartChoice, RollbackOptions};
+use pinnace_core::planner::GUESSES;
+use pinnace_core::swarm::Probe;
+use pinnace_core::swarm::logs::parse_seconds;
 
 use super::help;
-use clap::{Arg, Command, CommandFactory as _, FromArgMatches as _, Parser, Subcommand, ValueEnum};
-use pinnace_core::change::Probe;
-use pinnace_core::plan::finding::Code;
-use pinnace_core::plan::{CareOptions, GUESSES, PartChoice, RollbackOptions};
-use pinnace_core::swarm::logs::parse_seconds;
 
 /// Terminal console for Docker Swarm: see what is wrong and why, roll back, and deploy with a preview
 #[derive(Debug, Parser)]

@@ -2,10 +2,11 @@
 
 use std::process::ExitCode;
 
-use crate::out::Out;
-use pinnace_core::swarm::selector::NameMatchError;
+use pinnace_core::world::selector::NameMatchError;
 use pinnace_engine::docker::DockerError;
 use pinnace_engine::execute::StartRefusal;
+
+use crate::out::Out;
 
 /// The result of a verb; the number is the exit code of the process.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -18,28 +18,28 @@ mod help;
 mod merged_lines;
 mod several_clusters;
 
-use crate::console::ConsoleSetup;
-pub use crate::out::Out;
-use crate::out::standard_output;
-use crate::program_log::ProgramLog;
-use connect::config_files::settings;
-use connect::session::{CliContext, offset};
-pub use failure::{Exit, Failure};
-use failure::{trouble, usage};
-
 use std::path::PathBuf;
 use std::process::ExitCode;
 
 use args::{Args, ConfigVerb, JournalVerb, Verb};
 use change::{apply, check, node, plan, resume, scale};
 pub use connect::clusters::TestContext;
+use connect::config_files::settings;
 use connect::console_clusters;
+use connect::session::{CliContext, offset};
+pub use failure::{Exit, Failure};
+use failure::{trouble, usage};
 use images::{image_search, inspect};
 use live::{logs, show_pins, status, why};
 use past::{events, history, journal, record};
 use pinnace_core::plan::{Goal, RedeployImage, RollbackChoice, RollbackOptions};
-use pinnace_core::swarm::world::World;
+use pinnace_core::world::World;
 use tools::{completion, config, demo, replay, sim};
+
+use crate::console::ConsoleSetup;
+pub use crate::out::Out;
+use crate::out::standard_output;
+use crate::program_log::ProgramLog;
 
 /// Parses the command line and runs a verb or the console.
 pub fn run() -> ExitCode {

@@ -2,17 +2,17 @@
 
 use std::sync::Arc;
 
-use tokio::sync::mpsc;
-
-use super::cluster_task::ClusterTask;
-use super::messages::MsgSender;
+use pinnace_core::admission::Admitted;
 use pinnace_core::change::SentCommand;
-use pinnace_core::change::admission::Admitted;
 use pinnace_core::swarm::id::ChangeId;
 use pinnace_core::text::problem::Problem;
 use pinnace_engine::execute::{ChangeChannels, ExecuteOptions, ExecutionStart, RunOutcome, execute};
 use pinnace_tui::model::clusters::ClusterId;
 use pinnace_tui::msg::Msg;
+use tokio::sync::mpsc;
+
+use super::cluster_task::ClusterTask;
+use super::messages::MsgSender;
 
 /// Applies a change or takes it over, and sends its start, its events and its end.
 pub(super) async fn carry_out(

@@ -8,17 +8,17 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
-use tokio::runtime::Handle;
-use tokio::sync::{Notify, watch};
-
-use super::messages::{MsgSender, notice};
-use pinnace_core::plan::finding::Severity;
+use pinnace_core::finding::Severity;
 use pinnace_core::settings::WriteProtection;
-use pinnace_core::swarm::world::Observation;
+use pinnace_core::world::Observation;
 use pinnace_engine::cluster::Cluster;
 use pinnace_engine::watch::{ClusterWatch, News};
 use pinnace_tui::model::clusters::ClusterId;
 use pinnace_tui::msg::Msg;
+use tokio::runtime::Handle;
+use tokio::sync::{Notify, watch};
+
+use super::messages::{MsgSender, notice};
 
 /// The longest time that other clusters wait for the one on the screen: reading the lists of dozens would delay the first screen.
 const HEAD_START: Duration = Duration::from_millis(150);

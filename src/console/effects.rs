@@ -5,18 +5,10 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
-use tokio::runtime::Handle;
-use tokio::sync::mpsc;
-use tokio::task::JoinHandle;
-
-use super::change_runner::carry_out;
-use super::cluster_task::{ClusterTask, ConsoleCluster};
-use super::messages::{MsgSender, notice};
-use super::screen_values::ScreenValues;
 use pinnace_core::change::{OperatorCommand, SentCommand};
-use pinnace_core::image::ImageRef;
+use pinnace_core::finding::Severity;
 use pinnace_core::image::registry::ImageFilesState;
-use pinnace_core::plan::finding::Severity;
+use pinnace_core::reference::ImageRef;
 use pinnace_core::settings::Settings;
 use pinnace_core::swarm::GroupKey;
 use pinnace_core::swarm::id::ChangeId;
@@ -26,6 +18,14 @@ use pinnace_engine::logs::{LogRequest, last_lines, read_logs};
 use pinnace_engine::pin_drafts::PinDraftStore;
 use pinnace_tui::model::clusters::ClusterId;
 use pinnace_tui::msg::{Effect, Msg};
+use tokio::runtime::Handle;
+use tokio::sync::mpsc;
+use tokio::task::JoinHandle;
+
+use super::change_runner::carry_out;
+use super::cluster_task::{ClusterTask, ConsoleCluster};
+use super::messages::{MsgSender, notice};
+use super::screen_values::ScreenValues;
 
 /// The number of lines that are read of a failed task.
 const LAST_LINES: u32 = 10;

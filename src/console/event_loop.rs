@@ -5,11 +5,7 @@ use std::ops::ControlFlow;
 use std::sync::mpsc::RecvTimeoutError;
 use std::time::Duration;
 
-use rustix::process::{Signal, getpgid, getpgrp, getsid};
-use tokio::runtime::Handle;
-use tokio::signal::unix::{SignalKind, signal};
-
-use pinnace_core::plan::finding::Severity;
+use pinnace_core::finding::Severity;
 use pinnace_core::time::Time;
 use pinnace_engine::clock::now;
 use pinnace_tui::app::State;
@@ -18,6 +14,9 @@ use pinnace_tui::app::update::{self, TickRate, pace};
 use pinnace_tui::layout::TerminalSize;
 use pinnace_tui::model::Notice;
 use pinnace_tui::msg::{ArrivedMsg, Effect, Msg};
+use rustix::process::{Signal, getpgid, getpgrp, getsid};
+use tokio::runtime::Handle;
+use tokio::signal::unix::{SignalKind, signal};
 
 use super::frame_scheduler::FrameScheduler;
 pub use super::messages::{MsgQueue, MsgSender};

@@ -3,15 +3,14 @@
 use std::io;
 use std::path::{Path, PathBuf};
 
-use tokio::runtime::Handle;
-use tokio::sync::watch;
-use tokio::task::JoinHandle;
-
-use super::messages::{MsgSender, notice};
-use pinnace_core::plan::finding::Severity;
+use pinnace_core::finding::Severity;
 use pinnace_engine::private_files::{private_folder, read_own_text, replace};
 use pinnace_tui::app::remembered::RememberedLayout;
-use tokio::task::spawn_blocking;
+use tokio::runtime::Handle;
+use tokio::sync::watch;
+use tokio::task::{JoinHandle, spawn_blocking};
+
+use super::messages::{MsgSender, notice};
 
 /// The name of the file.
 const NAME: &str = "console.json";

@@ -3,7 +3,7 @@
 use std::sync::mpsc::{Receiver, RecvTimeoutError, Sender};
 use std::time::Duration;
 
-use pinnace_core::plan::finding::Severity;
+use pinnace_core::finding::Severity;
 use pinnace_engine::clock::now;
 use pinnace_tui::model::Notice;
 use pinnace_tui::msg::{ArrivedMsg, Msg};

@@ -11,14 +11,15 @@ use std::ops::ControlFlow;
 use std::path::Path;
 use std::time::Duration;
 
-use super::messages::{MsgSender, notice};
-use crate::background_writer::{BackgroundWriter, Unwritten};
-use pinnace_core::plan::finding::Severity;
+use pinnace_core::finding::Severity;
 use pinnace_core::text::size::size;
 use pinnace_core::time::Time;
 use pinnace_engine::clock::now;
 use pinnace_engine::private_files::new_private_file;
 use pinnace_tui::layout::TerminalSize;
+
+use super::messages::{MsgSender, notice};
+use crate::background_writer::{BackgroundWriter, Unwritten};
 
 /// The size at which a recording ends: more than a day of a busy console.
 const LARGEST: u64 = 200_000_000;

@@ -4,18 +4,8 @@ use std::env;
 use std::io::{self, IsTerminal as _};
 use std::path::{Path, PathBuf};
 
-use tokio::runtime::Handle;
-
-use super::cluster_task::ConsoleCluster;
-use super::effects::EffectRunner;
-use super::event_loop::{self, MsgSender};
-use super::layout_file;
-use super::screen_recorder::ScreenRecorder;
-use super::terminal::{ConsoleTerminal, install_panic_hook};
-use super::terminal_input::read_terminal;
-use crate::{program_log, recorder};
-use pinnace_core::plan::finding::Severity;
-use pinnace_core::swarm::world::World;
+use pinnace_core::finding::Severity;
+use pinnace_core::world::World;
 use pinnace_engine::clock;
 use pinnace_engine::journal::LOCAL_JOURNAL;
 use pinnace_tui::app::State;
@@ -26,7 +16,17 @@ use pinnace_tui::model::Notice;
 use pinnace_tui::model::clusters::ClusterState;
 use pinnace_tui::model::tour::Tour;
 use pinnace_tui::msg::{Effect, Msg};
+use tokio::runtime::Handle;
 use tokio::task::spawn_blocking;
+
+use super::cluster_task::ConsoleCluster;
+use super::effects::EffectRunner;
+use super::event_loop::{self, MsgSender};
+use super::layout_file;
+use super::screen_recorder::ScreenRecorder;
+use super::terminal::{ConsoleTerminal, install_panic_hook};
+use super::terminal_input::read_terminal;
+use crate::{program_log, recorder};
 
 /// The arguments of the console.
 pub struct ConsoleSetup {

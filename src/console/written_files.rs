@@ -2,12 +2,13 @@
 
 use std::path::PathBuf;
 
-use super::effects::EffectRunner;
-use super::messages::notice;
-use pinnace_core::plan::finding::Severity;
+use pinnace_core::finding::Severity;
 use pinnace_core::text::name_list::plural;
 use pinnace_engine::private_files::{private_folder, replace, safe_name};
 use pinnace_tui::msg::Msg;
+
+use super::effects::EffectRunner;
+use super::messages::notice;
 
 impl EffectRunner {
     /// Keeps a copied text in a file: a terminal may drop what is sent to its clipboard without saying so.

@@ -5,17 +5,16 @@ pub(crate) mod standard_output;
 use std::io::{IsTerminal as _, Write as _};
 use std::sync::{Arc, Mutex, PoisonError};
 
-use serde::Serialize;
-use tokio::sync::mpsc::UnboundedSender;
-
-use pinnace_core::image::digest_of;
-use pinnace_core::image::inspect::{LabelledLine, LineTone, Section};
-use pinnace_core::plan::finding::{Finding, Severity};
+use pinnace_core::finding::{Finding, Severity};
 use pinnace_core::plan::{Step, Values};
+use pinnace_core::reference::digest_of;
+use pinnace_core::report::inspect::{LabelledLine, LineTone, Section};
 use pinnace_core::text::name_list::plural;
 use pinnace_core::text::sanitize::{self, clean};
 use pinnace_core::time::Time;
 use pinnace_core::wire::v1::ClusterLine;
+use serde::Serialize;
+use tokio::sync::mpsc::UnboundedSender;
 
 /// The destination of a verb's output.
 #[derive(Clone, Debug, Default)]

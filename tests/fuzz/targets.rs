@@ -5,13 +5,14 @@ use std::collections::BTreeMap;
 
 use pinnace::console::player::Player;
 use pinnace::console::screen_recording::ScreenRecording;
-use pinnace_core::image::ImageRef;
+use pinnace_core::change::ChangeRecord;
+use pinnace_core::finding::Code;
 use pinnace_core::image::registry::{Package, VersionManifest, VersionManifestOrigin};
 use pinnace_core::journal::StoredConfig;
 use pinnace_core::journal::local_log::{LocalEvent, fold};
 use pinnace_core::pins;
-use pinnace_core::plan::finding::Code;
-use pinnace_core::plan::{ChangeRecord, SavedPlan};
+use pinnace_core::plan::SavedPlan;
+use pinnace_core::reference::ImageRef;
 use pinnace_core::swarm::databases::control_plane::{Answers, DatabaseSpec, ManagedDatabase};
 use pinnace_core::swarm::databases::patroni;
 use pinnace_tui::config::{ConfigWarning, Keymap, SourceText, Theme};
@@ -71,7 +72,7 @@ fn pin_document(data: &[u8]) {
 }
 
 fn stack_file(data: &[u8]) {
-    use pinnace_core::pins::stack_file::{Variables, write};
+    use pinnace_core::pinning::stack_file::{Variables, write};
     let images = ["a", "b", "c", "d"].map(|service| (service.to_owned(), "r/a:9".to_owned())).into();
     if let Ok(written) = write(&text(data), &images, &Variables::new()) {
         let again = write(&written.text, &images, &Variables::new()).unwrap();

@@ -4,13 +4,20 @@
 
 #![cfg_attr(not(test), warn(clippy::disallowed_methods, clippy::disallowed_types))]
 
+pub mod admission;
 pub mod change;
 pub mod diagnosis;
+pub mod finding;
 pub mod history;
 pub mod image;
 pub mod journal;
+pub mod pinning;
 pub mod pins;
 pub mod plan;
+pub mod planner;
+pub mod reference;
+pub mod report;
+pub mod rollout;
 #[cfg(any(test, feature = "test-support"))]
 pub mod sample;
 pub mod settings;
@@ -18,3 +25,4 @@ pub mod swarm;
 pub mod text;
 pub mod time;
 pub mod wire;
+pub mod world;

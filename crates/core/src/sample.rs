@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use super::image::Platform;
 use crate::image::registry::{Fact, Facts, LookupError};
+use crate::reference::Platform;
 use crate::swarm::{
     Availability, EditableFields, Node, NodeDescription, NodeState, RestartCondition, Role, Service, ServiceMode,
     SpecField, Task, TaskNeeds, TaskState, UntouchedHash, UpdatePolicy,

@@ -4,6 +4,10 @@
 use std::path::PathBuf;
 use std::sync::Arc;
 
+use pinnace_core::image::registry::LookupError;
+use pinnace_core::journal::local_log::{LocalEvent, external_events};
+use pinnace_core::journal::{ExternalEvent, unknown_events};
+use pinnace_core::swarm::ControlPlaneSettings;
 use tokio::sync::OnceCell;
 
 use crate::credentials::{CredentialStore, Redacted, RegistryCredential};
@@ -12,10 +16,6 @@ use crate::journal::{Journal, LocalLog, LocalLogError};
 use crate::private_files::safe_name;
 use crate::registry::{ConnectionPolicy, EngineFallbackResolver, RegistryClient, RegistrySettings};
 use crate::version_manifest::VersionManifestLoader;
-use pinnace_core::image::registry::LookupError;
-use pinnace_core::journal::local_log::{LocalEvent, external_events};
-use pinnace_core::journal::{ExternalEvent, unknown_events};
-use pinnace_core::settings::ControlPlaneSettings;
 
 /// The networks that every engine declares insecure, used when the engine does not answer (moby,
 /// `registry/config.go`).

@@ -1,29 +1,29 @@
 //! The resolution of queries: the facts that a plan or a check needs, and the loop that plans until no query is
 //! left.
 
-use pinnace_core::diagnosis::cause;
-use pinnace_core::diagnosis::health_check::Checkup;
-use pinnace_core::swarm::id::ServiceId;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::StreamExt as _;
+use pinnace_core::diagnosis::cause;
+use pinnace_core::image::registry::{
+    Fact, FactQuery, FactSource, FactUpdate, Facts, ImageFilesState, ImageInfo, LayerReadProgress, LookupError,
+    PackageList, ResolvedImage, Tags, VersionManifest,
+};
+use pinnace_core::pins::PinDoc;
+use pinnace_core::plan::{Goal, PlanOptions};
+use pinnace_core::planner::{PlanDraft, check, plan};
+use pinnace_core::reference::ImageRef;
+use pinnace_core::swarm::id::ServiceId;
+use pinnace_core::swarm::{Checkup, GroupKey};
+use pinnace_core::world::{Observation, World};
 
 use crate::cluster::Cluster;
 use crate::credentials::Redacted;
 use crate::docker::DockerError;
 use crate::observe::histories_of;
 use crate::registry::{LayerLimits, RegistryClient};
-use pinnace_core::image::ImageRef;
-use pinnace_core::image::registry::{
-    Fact, FactQuery, FactSource, FactUpdate, Facts, ImageFilesState, ImageInfo, LayerReadProgress, LookupError,
-    PackageList, ResolvedImage, Tags, VersionManifest,
-};
-use pinnace_core::pins::PinDoc;
-use pinnace_core::plan::{Goal, PlanDraft, PlanOptions, check, plan};
-use pinnace_core::swarm::GroupKey;
-use pinnace_core::swarm::world::{Observation, World};
 
 /// The number of queries that run at the same time.
 const AT_ONCE: usize = 8;
@@ -291,7 +291,7 @@ impl Cluster {
         self.ask_registry(text, async |registry, image| registry.image_info(image).await.map(Arc::new)).await
     }
 
-    async fn digest(&self, text: &str) -> Fact<pinnace_core::image::Digest> {
+    async fn digest(&self, text: &str) -> Fact<pinnace_core::reference::Digest> {
         self.ask_registry(text, async |registry, image| registry.digest(image).await).await
     }
 

@@ -6,12 +6,11 @@ use std::os::unix::fs::{DirBuilderExt as _, MetadataExt as _, OpenOptionsExt as 
 use std::path::Path;
 use std::time::{Duration, Instant};
 
+use pinnace_core::text::hash::hex;
+use pinnace_core::text::size::size;
 use rustix::fs::OFlags;
 use rustix::io::Errno;
 use sha2::{Digest as _, Sha256};
-
-use pinnace_core::swarm::hex;
-use pinnace_core::text::size::size;
 
 /// The longest wait for a lock that another process holds.
 pub(super) const LOCK: Duration = Duration::from_secs(5);

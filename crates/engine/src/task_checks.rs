@@ -3,11 +3,10 @@
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use pinnace_core::change::{Comparison, ComparisonQuery, LogCount, Probe, ProbeAnswer, Side};
-use pinnace_core::image::ImageRef;
+use pinnace_core::reference::ImageRef;
 use pinnace_core::swarm::id::ServiceId;
 use pinnace_core::swarm::logs::LogOrigin;
-use pinnace_core::swarm::{Node, TaskState};
+use pinnace_core::swarm::{Comparison, ComparisonQuery, LogCount, Node, Probe, ProbeAnswer, Side, TaskState};
 use pinnace_core::text::sanitize::clean;
 use pinnace_core::time::Time;
 

@@ -1,6 +1,6 @@
 //! Texts for the clipboard of the operator's terminal.
 
-use pinnace_core::plan::finding::Severity;
+use pinnace_core::finding::Severity;
 use pinnace_core::text::sanitize;
 
 use crate::model::Model;

@@ -9,10 +9,10 @@ pub(crate) mod completion;
 use std::collections::BTreeSet;
 
 use pinnace_core::image::registry::{FactQuery, Facts};
-use pinnace_core::image::search::{SearchSubject, is_searched};
+use pinnace_core::report::image_search::{SearchSubject, is_searched};
 use pinnace_core::swarm::logs::find;
-use pinnace_core::swarm::world::World;
 use pinnace_core::swarm::{GroupKey, HealthState, Service, member_of};
+use pinnace_core::world::World;
 
 use crate::model::badges::{Badge, badges, with_implied};
 
@@ -285,8 +285,8 @@ pub(crate) fn label_is(service: &Service, wanted: &str) -> bool {
 #[cfg(test)]
 mod tests {
     use pinnace_core::sample;
-    use pinnace_core::swarm::world::Observation;
     use pinnace_core::swarm::{Availability, Node, TaskState};
+    use pinnace_core::world::Observation;
 
     use super::*;
 

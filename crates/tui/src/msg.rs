@@ -3,18 +3,18 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use pinnace_core::change::admission::Admitted;
+use pinnace_core::admission::Admitted;
 use pinnace_core::change::{ChangeEvent, ExecutionPolicy, OperatorCommand};
 use pinnace_core::history::recording::Recording;
-use pinnace_core::image::Digest;
 use pinnace_core::image::registry::{FactQuery, FactUpdate, ImageFilesState, ImageInfo};
 use pinnace_core::plan::{Hotfix, HotfixTargets, ImageStep, Proposal};
+use pinnace_core::reference::Digest;
 use pinnace_core::swarm::GroupKey;
 use pinnace_core::swarm::id::{ChangeId, NodeId, ServiceId};
 use pinnace_core::swarm::logs::{LogEntry, LogNews};
-use pinnace_core::swarm::world::Observation;
 use pinnace_core::text::redacted::Redacted;
 use pinnace_core::time::Time;
+use pinnace_core::world::Observation;
 use termina::event::{MouseButton, MouseEvent, MouseEventKind};
 
 use crate::config::Key;

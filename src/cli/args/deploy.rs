@@ -3,10 +3,11 @@
 use std::path::PathBuf;
 
 use clap::ArgGroup;
+use pinnace_core::finding::Code;
+use pinnace_core::plan::Hotfix;
+use pinnace_core::planner::GUESSES;
 
 use super::{AckArgs, CareArgs, SharedApplyArgs, not_blank, parse_seconds};
-use pinnace_core::plan::finding::Code;
-use pinnace_core::plan::{GUESSES, Hotfix};
 
 #[derive(Clone, Debug, clap::Args)]
 pub struct DeployArgs {

@@ -1,32 +1,32 @@
 //! `pinnace apply`, `rollback` and `redeploy`: plan a change and apply it.
 
-use super::{plan_text, progress_text};
 use std::path::Path;
 
+use pinnace_core::admission::{Admitted, Need};
+use pinnace_core::change::{
+    ChangeState, ExecutionPolicy, OnFailure, OperatorCommand, PolicyChoice, Progress, SentCommand, default_policy,
+};
+use pinnace_core::diagnosis::Diagnosis;
+use pinnace_core::finding::Severity;
+use pinnace_core::plan::{Goal, ObjectStep, Plan, PlanKind, PlanOptions, RollbackOptions, Scope, Step, Target};
+use pinnace_core::swarm::GroupKey;
+use pinnace_core::text::problem::Problem;
+use pinnace_core::text::sanitize::quoted;
+use pinnace_core::world::{World, selector};
+use pinnace_engine::execute::{
+    ChangeChannels, ExecuteOptions, ExecutionStart, RunOutcome, TakeoverRefusal, change_id, execute,
+};
 use serde_json::{Value, json};
 use tokio::sync::mpsc;
 
 use super::planning::{self, PlanWithInput};
+use super::{plan_text, progress_text};
 use crate::cli::args::{OnFailureArg, PlanApplyArgs, PlanArgs, SharedApplyArgs};
 use crate::cli::connect::cluster_guard::{admit_change, admit_journal_write, consent};
 use crate::cli::connect::session::{CliContext, Session};
 use crate::cli::live::diagnoses;
 use crate::cli::{Exit, Failure, trouble, usage};
 use crate::out::Out;
-use pinnace_core::change::admission::{Admitted, Need};
-use pinnace_core::change::{ExecutionPolicy, OnFailure, OperatorCommand, PolicyChoice, Progress, SentCommand};
-use pinnace_core::journal::ChangeState;
-use pinnace_core::plan::finding::Severity;
-use pinnace_core::plan::{Goal, ObjectStep, Plan, PlanKind, PlanOptions, RollbackOptions, Scope, Step, Target};
-use pinnace_core::settings::default_policy;
-use pinnace_core::swarm::world::World;
-use pinnace_core::swarm::{GroupKey, selector};
-use pinnace_core::text::problem::Problem;
-use pinnace_core::text::sanitize::quoted;
-use pinnace_core::wire::v1::Diagnosis;
-use pinnace_engine::execute::{
-    ChangeChannels, ExecuteOptions, ExecutionStart, RunOutcome, TakeoverRefusal, change_id, execute,
-};
 
 /// Plans an edit of the pins, or the resolution of drift, and applies it; or applies the plan of a file.
 pub async fn apply(

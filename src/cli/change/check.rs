@@ -1,5 +1,13 @@
 //! `pinnace check`: prints findings about a group's pins and what it runs.
 
+use pinnace_core::finding::{Code, Finding, Guess, Severity, gathered};
+use pinnace_core::image::registry::Facts;
+use pinnace_core::pins;
+use pinnace_core::plan::{Goal, PlanOptions, Scope};
+use pinnace_core::planner::{check, data_at_stake, ignored_labels};
+use pinnace_core::reference::ImageRef;
+use pinnace_core::swarm::GroupKey;
+use pinnace_core::world::{World, selector};
 use serde_json::json;
 
 use super::pin_edit::{self, EditedPinDoc};
@@ -8,13 +16,6 @@ use crate::cli::args::PinEditArgs;
 use crate::cli::connect::session::{CliContext, Session};
 use crate::cli::{Exit, Failure, usage};
 use crate::out::{Out, counted};
-use pinnace_core::image::ImageRef;
-use pinnace_core::image::registry::Facts;
-use pinnace_core::pins;
-use pinnace_core::plan::finding::{Code, Finding, Guess, Severity, gathered};
-use pinnace_core::plan::{Goal, PlanOptions, Scope, check, data_at_stake, ignored_labels};
-use pinnace_core::swarm::world::World;
-use pinnace_core::swarm::{GroupKey, selector};
 
 /// Prints the findings about the pins in force, with an edit applied, and about what runs; an error is exit code 1.
 pub async fn run(

@@ -2,22 +2,22 @@
 
 use std::sync::Arc;
 
+use pinnace_core::admission::Request;
+use pinnace_core::change::{OperatorCommand, Progress};
+use pinnace_core::finding::Severity;
+use pinnace_core::image::registry::{FactQuery, Facts};
+use pinnace_core::plan::{Goal, Hotfix, Proposal, ServiceFate, StepState};
+use pinnace_core::swarm::GroupKey;
+use pinnace_core::text::fuzzy::nearest;
+use pinnace_core::text::sanitize::clean;
+use pinnace_core::world::World;
+use pinnace_engine::docker::{DockerError, StackCommand, StackError};
+
 use super::planning::PlanWithInput;
 use super::{apply, resume, scale, stack_file};
 use crate::cli::args::{DeployArgs, PlanArgs, ProposalArgs, SetArgs};
 use crate::cli::connect::session::{CliContext, Session};
 use crate::cli::{Exit, Failure, trouble, usage};
-use pinnace_core::change::admission::Request;
-use pinnace_core::change::{OperatorCommand, Progress};
-use pinnace_core::image::registry::{FactQuery, Facts};
-use pinnace_core::journal::StepState;
-use pinnace_core::plan::finding::Severity;
-use pinnace_core::plan::{Goal, Hotfix, Proposal, ServiceFate};
-use pinnace_core::swarm::GroupKey;
-use pinnace_core::swarm::world::World;
-use pinnace_core::text::fuzzy::nearest;
-use pinnace_core::text::sanitize::clean;
-use pinnace_engine::docker::{DockerError, StackCommand, StackError};
 
 pub async fn deploy(cli: &CliContext, args: &DeployArgs) -> Result<Exit, Failure> {
     let group = stack_file::named_stack(&args.stack)?;

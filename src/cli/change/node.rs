@@ -1,15 +1,15 @@
 //! `pinnace node`: plans a change of nodes, and applies it.
 
+use pinnace_core::plan::{Goal, NodeAction, NodeLabels};
+use pinnace_core::swarm::id::NodeId;
+use pinnace_core::world::{World, selector};
+
 use super::apply;
 use super::planning::PlanWithInput;
 use crate::cli::args::{NodeLabelArgs, NodeOptions, NodeVerb, PlanArgs};
 use crate::cli::connect::session::{CliContext, Session};
 use crate::cli::failure::usage;
 use crate::cli::{Exit, Failure};
-use pinnace_core::plan::{Goal, NodeAction, NodeLabels};
-use pinnace_core::swarm::id::NodeId;
-use pinnace_core::swarm::selector;
-use pinnace_core::swarm::world::World;
 
 /// Plans a change of nodes, and applies it unless it has only to be shown or saved.
 pub async fn run(cli: &CliContext, verb: &NodeVerb) -> Result<Exit, Failure> {

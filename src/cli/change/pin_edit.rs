@@ -2,18 +2,21 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use pinnace_core::finding::Finding;
+use pinnace_core::pinning;
+use pinnace_core::pins::{self, PinScope};
+use pinnace_core::plan::Scope;
+use pinnace_core::planner::check::members;
+use pinnace_core::swarm::{GroupKey, GroupKind};
+use pinnace_core::text::name_list::first_names;
+use pinnace_core::text::sanitize::quoted;
+use pinnace_core::world::{World, selector};
+use pinnace_engine::text_files::{FileKind, name_of, read_text};
+
 use crate::cli::args::PinEditArgs;
 use crate::cli::connect::session::Session;
 use crate::cli::images::short_digests::whole_reference;
 use crate::cli::{Failure, usage};
-use pinnace_core::pins::{self, PinScope};
-use pinnace_core::plan::Scope;
-use pinnace_core::plan::check::{first_names, members};
-use pinnace_core::plan::finding::Finding;
-use pinnace_core::swarm::world::World;
-use pinnace_core::swarm::{GroupKey, GroupKind, selector};
-use pinnace_core::text::sanitize::quoted;
-use pinnace_engine::text_files::{FileKind, name_of, read_text};
 
 /// An edited pin document, with findings about its import.
 #[derive(Default)]
@@ -44,11 +47,11 @@ pub async fn edited(
         let name = name_of(file);
         let text = read_text(file, FileKind::Pins)
             .map_err(|error| usage(format!("cannot read {name}: {error}"), "name a readable TOML file"))?;
-        if !pins::is_json(&text) {
+        if !pinning::is_json(&text) {
             return Ok(EditedPinDoc { text, ..EditedPinDoc::default() });
         }
         let taken =
-            pins::import(&text, group, world).map_err(|error| usage(format!("{name}: {error}"), error.hint()))?;
+            pinning::import(&text, group, world).map_err(|error| usage(format!("{name}: {error}"), error.hint()))?;
         return Ok(EditedPinDoc { text: taken.text, remarks: taken.remarks, ..EditedPinDoc::default() });
     }
     let mut text = session.pins_in_force(world, group).await?;
@@ -73,7 +76,7 @@ pub async fn edited(
     }
     let mut earlier = BTreeMap::new();
     for change in &changes {
-        let other = earlier.insert(pins::synonyms(world, group, &change.key), change);
+        let other = earlier.insert(pinning::synonyms(world, group, &change.key), change);
         if let Some(other) = other.filter(|other| other.image != change.image) {
             let message =
                 format!("`{}` and `{}` contradict each other: they name the same pin", other.typed, change.typed);
@@ -88,7 +91,7 @@ pub async fn edited(
         };
         edits.push((key, image));
     }
-    let set = pins::edit(&mut text, world, group, &edits);
+    let set = pinning::edit(&mut text, world, group, &edits);
     Ok(EditedPinDoc { text, set, ..EditedPinDoc::default() })
 }
 
@@ -120,7 +123,7 @@ fn key(world: &World, (group, scope): (&GroupKey, &Scope), member: Option<&str>)
             Err(usage(format!("{group} has one image for each service: name one, `--pin SERVICE=REF`"), known()))
         }
         None => Ok(PinScope::Group),
-        Some(member) => pins::key_for(world, group, member)
+        Some(member) => pinning::key_for(world, group, member)
             .ok_or_else(|| usage(format!("{group} has no member or service `{member}`"), known())),
     }
 }

@@ -2,15 +2,15 @@
 
 use std::path::Path;
 
+use pinnace_core::finding::gathered;
+use pinnace_core::plan::{DriftResolution, Goal};
+use pinnace_core::world::{World, selector};
+
 use super::planning::PlanWithInput;
 use super::{pin_edit, update};
 use crate::cli::args::{DriftChoice, PinArgs, PlanArgs};
 use crate::cli::connect::session::{CliContext, Session};
 use crate::cli::{Exit, Failure};
-use pinnace_core::plan::finding::gathered;
-use pinnace_core::plan::{DriftResolution, Goal};
-use pinnace_core::swarm::selector;
-use pinnace_core::swarm::world::World;
 
 /// Prints the plan, and saves it to `out` if given; an error among its findings is exit code 1.
 pub async fn run(

@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
-use pinnace_core::image::short;
-use pinnace_core::plan::finding::{Finding, Severity};
+use pinnace_core::finding::{Finding, Severity};
 use pinnace_core::plan::{ForecastLine, Plan, PlannedPart, Step, StepAction, Values};
+use pinnace_core::reference::short;
 use pinnace_core::text::sanitize::{clean, quoted};
 
 use crate::out::{self, Out, aligned};

@@ -1,20 +1,22 @@
 //! The plan of a verb: created from a goal and options or read from a file, then shown or saved.
 
-use super::plan_text;
 use std::path::Path;
 use std::time::Duration;
 
+use pinnace_core::admission::{Consent, Freshness, Request, plan_needs};
+use pinnace_core::finding::Severity;
+use pinnace_core::plan::{CredentialPolicy, Goal, PlanOptions, SavedPlan, UpdateOrderOption, Via};
+use pinnace_core::planner::{PlanDraft, moved};
+use pinnace_core::swarm::GroupKey;
+use pinnace_core::text::sanitize::quoted_path;
+use pinnace_core::world::{World, selector};
+use pinnace_engine::private_files::replace;
+use pinnace_engine::text_files::{FileKind, is_standard_stream, name_of, read_text};
+
+use super::plan_text;
 use crate::cli::args::{PlanArgs, ViaArg};
 use crate::cli::connect::session::Session;
 use crate::cli::{Exit, Failure, Out, usage};
-use pinnace_core::change::admission::{Consent, Freshness, Request, plan_needs};
-use pinnace_core::plan::finding::Severity;
-use pinnace_core::plan::{CredentialPolicy, Goal, PlanDraft, PlanOptions, SavedPlan, UpdateOrderOption, Via, moved};
-use pinnace_core::swarm::world::World;
-use pinnace_core::swarm::{GroupKey, selector};
-use pinnace_core::text::sanitize::quoted_path;
-use pinnace_engine::private_files::replace;
-use pinnace_engine::text_files::{FileKind, is_standard_stream, name_of, read_text};
 
 /// A plan with the goal and the options that it was made from.
 pub struct PlanWithInput {

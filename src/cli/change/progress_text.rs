@@ -3,10 +3,10 @@
 use std::time::Duration;
 
 use pinnace_core::change::{
-    ChangeAdvance, ChangeEvent, ChangeEventKind, Comparison, OperatorCommand, Progress, Question, StepProgress, WHOLE,
+    ChangeAdvance, ChangeEvent, ChangeEventKind, OperatorCommand, Progress, Question, StepProgress, WHOLE,
 };
-use pinnace_core::journal::StepState;
-use pinnace_core::plan::{Plan, Step};
+use pinnace_core::plan::{Plan, Step, StepState};
+use pinnace_core::swarm::Comparison;
 use pinnace_core::text::sanitize::clean;
 use pinnace_core::time::Time;
 use tokio::sync::mpsc::UnboundedReceiver;

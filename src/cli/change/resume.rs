@@ -1,5 +1,16 @@
 //! `pinnace resume`: resumes, rolls back or closes an unfinished change, from any manager.
 
+use pinnace_core::admission::{Admitted, Need, Request};
+use pinnace_core::change::{ChangeRecord, OperatorCommand, Progress};
+use pinnace_core::image::registry::{FactQuery, Facts};
+use pinnace_core::journal::{ChangeEntry, ChangeSlot, STILL, find_change};
+use pinnace_core::rollout;
+use pinnace_core::rollout::{CommandContext, contradicted, contradiction_note, edited_by_others};
+use pinnace_core::swarm::Service;
+use pinnace_core::text::sanitize::clean;
+use pinnace_core::world::World;
+use pinnace_engine::execute::{StartRefusal, TakeoverRefusal};
+use pinnace_engine::journal::is_given_up;
 use serde_json::json;
 
 use super::apply;
@@ -8,18 +19,6 @@ use crate::cli::connect::cluster_guard::{admit_change, consent};
 use crate::cli::connect::session::{CliContext, Session, offset};
 use crate::cli::{Exit, Failure, usage};
 use crate::out;
-use pinnace_core::change::admission::{Admitted, Need, Request};
-use pinnace_core::change::{
-    self, CommandContext, OperatorCommand, Progress, contradicted, contradiction_note, edited_by_others,
-};
-use pinnace_core::image::registry::{FactQuery, Facts};
-use pinnace_core::journal::{ChangeEntry, ChangeSlot, STILL, find_change};
-use pinnace_core::plan::ChangeRecord;
-use pinnace_core::swarm::Service;
-use pinnace_core::swarm::world::World;
-use pinnace_core::text::sanitize::clean;
-use pinnace_engine::execute::{StartRefusal, TakeoverRefusal};
-use pinnace_engine::journal::is_given_up;
 
 /// The number of earlier changes that are read to describe how the images fared.
 const EARLIER: usize = 20;
@@ -151,7 +150,7 @@ async fn offer(session: &Session, entry: &ChangeEntry, record: &ChangeRecord, wo
         ("--roll-back", OperatorCommand::RollBack),
         ("--keep", OperatorCommand::KeepAsIs),
     ]
-    .map(|(flag, order)| (flag, change::offer(order, offered)));
+    .map(|(flag, order)| (flag, rollout::offer(order, offered)));
     if json {
         let choices = choices.map(|(option, effect)| json!({ "option": option, "effect": effect }));
         return out.json(&json!({ "change": slot.change, "outcome": "not-started", "plan": plan, "choices": choices }));

@@ -2,14 +2,15 @@
 
 use std::collections::BTreeMap;
 
+use pinnace_core::plan::{Goal, ReplicaTarget, Scope};
+use pinnace_core::swarm::{GroupKey, Service, ServiceMode};
+use pinnace_core::world::{World, selector};
+
 use super::apply;
 use super::planning::PlanWithInput;
 use crate::cli::args::{PlanArgs, ScaleArgs};
 use crate::cli::connect::session::{CliContext, Session};
 use crate::cli::{Exit, Failure, usage};
-use pinnace_core::plan::{Goal, ReplicaTarget, Scope};
-use pinnace_core::swarm::world::World;
-use pinnace_core::swarm::{GroupKey, Service, ServiceMode, selector};
 
 /// Plans the numbers of replicas, and applies the plan unless it has only to be shown or saved.
 pub async fn run(cli: &CliContext, args: &ScaleArgs) -> Result<Exit, Failure> {

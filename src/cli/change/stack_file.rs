@@ -3,18 +3,20 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
+use pinnace_core::finding::Code;
 use pinnace_core::history::RolledBack;
-use pinnace_core::image::updates;
+use pinnace_core::pinning::export;
+use pinnace_core::pinning::stack_file::{self, Variables};
 use pinnace_core::pins;
-use pinnace_core::pins::export;
-use pinnace_core::pins::stack_file::{self, Variables};
-use pinnace_core::plan::finding::Code;
 use pinnace_core::plan::{Goal, Scope};
-use pinnace_core::swarm::selector::{self, NameMatchError};
-use pinnace_core::swarm::world::World;
+use pinnace_core::planner::check;
+use pinnace_core::planner::check::similar_stack::similar_stack;
+use pinnace_core::report::updates;
 use pinnace_core::swarm::{GroupKey, GroupKind, member_of};
 use pinnace_core::text::sanitize::clean;
 use pinnace_core::text::saved_text::decode_exactly;
+use pinnace_core::world::World;
+use pinnace_core::world::selector::{self, NameMatchError};
 use pinnace_engine::shared_files::rewrite;
 use pinnace_engine::text_files::{FileKind, is_standard_stream, name_of, read_file, read_text};
 
@@ -129,7 +131,7 @@ pub async fn check(cli: &CliContext, name: &str, file: &Path, allow: &[Code], js
         _ => stack(&world, name)?,
     };
     let text = read_text(file, FileKind::StackFile).map_err(|why| unusable(file, why))?;
-    let mut images = stack_file::images(&group.name, &text, &variables()).map_err(|why| unusable(file, why))?;
+    let mut images = check::stack_file::images(&group.name, &text, &variables()).map_err(|why| unusable(file, why))?;
     images.retain(|one| {
         scope == Scope::Group
             || world.members(&group).any(|service| service.name == one.service && scope.holds(service))
@@ -144,8 +146,8 @@ pub async fn check(cli: &CliContext, name: &str, file: &Path, allow: &[Code], js
     let mut past = RolledBack::queries(&world, &group);
     past.extend(world.members(&group).filter_map(|service| RolledBack::task_query(&world, service)));
     session.cluster.learn(&past, &mut world, &mut facts).await?;
-    session.cluster.learn_all(&mut facts, |facts| stack_file::queries(&images, facts)).await;
-    let mut found = Vec::from_iter(stack_file::similar_stack(&group, &images, &world));
+    session.cluster.learn_all(&mut facts, |facts| check::stack_file::queries(&images, facts)).await;
+    let mut found = Vec::from_iter(similar_stack(&group, &images, &world));
     // Docker takes `latest` for an image without a tag.
     let texts: Vec<String> = images.iter().map(|one| one.image.with_tag()).collect();
     let as_pins = images.iter().zip(&texts).map(|(one, text)| (one.service.as_str(), text.as_str()));
@@ -157,7 +159,7 @@ pub async fn check(cli: &CliContext, name: &str, file: &Path, allow: &[Code], js
         found.extend(all.filter(|one| !one.is(Code::WillBeOverwritten) && is_meant(&one.services)));
     }
     // This comes last, because it uses the build times that the checks of pins have read.
-    found.extend(stack_file::check(&group, &images, &pins::read(&in_force), &world, &facts));
+    found.extend(check::stack_file::check(&group, &images, &pins::read(&in_force), &world, &facts));
     let images: Vec<_> = images.into_iter().map(|one| one.image).collect();
     let trust = session.config.settings.trust.iter().map(|rule| Coverage::of(rule, &images)).collect();
     let checked = Checked { what: counted(images.len(), "image"), trust };

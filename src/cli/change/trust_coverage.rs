@@ -1,8 +1,8 @@
 //! What the rules of trust cover. A rule that misses its images lets them pass unsigned.
 
-use pinnace_core::image::ImageRef;
 use pinnace_core::image::registry::signature::TrustRule;
-use pinnace_core::swarm::world::World;
+use pinnace_core::reference::ImageRef;
+use pinnace_core::world::World;
 
 use crate::cli::connect::session::Session;
 

@@ -1,10 +1,10 @@
 //! `--update`: the plan that takes the newest safe image of each service.
 
-use pinnace_core::image::updates::{self, Level, Outdated};
+use pinnace_core::finding::{Code, Finding, Severity};
 use pinnace_core::plan::Scope;
-use pinnace_core::plan::finding::{Code, Finding, Severity};
+use pinnace_core::report::updates::{self, Level, Outdated};
 use pinnace_core::swarm::GroupKey;
-use pinnace_core::swarm::world::World;
+use pinnace_core::world::World;
 
 use super::planning::PlanWithInput;
 use crate::cli::Failure;

@@ -3,6 +3,15 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use pinnace_core::change::Wait;
+use pinnace_core::image::registry::{FactQuery, Facts};
+use pinnace_core::plan::{Goal, PartChoice, PlanOptions, RollbackOptions, Scope};
+use pinnace_core::rollout::awaited::{AwaitedDeploy, Standing};
+use pinnace_core::swarm::id::ServiceId;
+use pinnace_core::swarm::{GroupKey, Probe, ProbeAnswer, Service};
+use pinnace_core::text::sanitize::clean;
+use pinnace_core::time::{Time, span};
+use pinnace_core::world::{World, selector};
 use serde_json::json;
 
 use super::apply;
@@ -14,15 +23,6 @@ use crate::cli::live::diagnoses;
 use crate::cli::past::record;
 use crate::cli::{Exit, Failure, usage};
 use crate::out::Out;
-use pinnace_core::change::awaited::{AwaitedDeploy, Standing};
-use pinnace_core::change::{Probe, ProbeAnswer, Wait};
-use pinnace_core::image::registry::{FactQuery, Facts};
-use pinnace_core::plan::{Goal, PartChoice, PlanOptions, RollbackOptions, Scope};
-use pinnace_core::swarm::id::ServiceId;
-use pinnace_core::swarm::world::World;
-use pinnace_core::swarm::{GroupKey, Service, selector};
-use pinnace_core::text::sanitize::clean;
-use pinnace_core::time::{Time, span};
 
 const LOOK: Duration = Duration::from_secs(1);
 

@@ -1,4 +1,4 @@
-//! The admission of a verb's writes: finds the guard of the swarm, and turns what [`pinnace_core::change::admission`] asks for into a hint.
+//! The admission of a verb's writes: finds the guard of the swarm, and turns what [`pinnace_core::admission`] asks for into a hint.
 //!
 //! A guard follows the id of its swarm, because a swarm has many addresses, and during an incident the configured one is down. The
 //! configuration names that id: ids that were remembered on disk would not be on the other managers.
@@ -6,17 +6,18 @@
 use std::time::Duration;
 
 use futures_util::stream::{FuturesUnordered, StreamExt as _};
+use pinnace_core::admission::{Admitted, Consent, Guard, Need, Request, admit};
+use pinnace_core::finding::{Code, Severity};
+use pinnace_core::plan::Plan;
+use pinnace_core::planner::PlanDraft;
+use pinnace_core::settings::WriteProtection;
+use pinnace_core::text::sanitize::clean;
+use pinnace_engine::docker::DockerError;
 
 use super::clusters::{ClusterChoice, ClusterReach, contexts, guard_of, tables};
 use super::session::Session;
 use crate::cli::args::SharedApplyArgs;
 use crate::cli::{Exit, Failure};
-use pinnace_core::change::admission::{Admitted, Consent, Guard, Need, Request, admit};
-use pinnace_core::plan::finding::{Code, Severity};
-use pinnace_core::plan::{Plan, PlanDraft};
-use pinnace_core::settings::WriteProtection;
-use pinnace_core::text::sanitize::clean;
-use pinnace_engine::docker::DockerError;
 
 /// The time that a protected cluster has to say whether it is the one to be changed.
 const PATIENCE: Duration = Duration::from_secs(3);

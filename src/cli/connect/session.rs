@@ -4,19 +4,14 @@ use std::io::{self, IsTerminal as _};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use super::clusters::{self, ClusterChoice, ClusterEndpoint, ClusterReach, TestContext, guard_of, tables};
-use super::config_files::{Configuration, config_file, named_settings, settings};
-use crate::cli::args::{CommonArgs, JournalStoreArg};
-use crate::cli::{Failure, usage};
-use crate::out::Out;
-use pinnace_core::change::admission::Guard;
+use pinnace_core::admission::Guard;
 use pinnace_core::image::registry::{FactQuery, Facts};
 use pinnace_core::settings::{
     JournalStore, VersionManifestSettings, VersionManifestSource, WriteProtection, cluster_option,
 };
 use pinnace_core::swarm::GroupKey;
-use pinnace_core::swarm::world::World;
 use pinnace_core::text::sanitize::clean;
+use pinnace_core::world::World;
 use pinnace_engine::cluster::Cluster;
 use pinnace_engine::credentials::CredentialStore;
 use pinnace_engine::docker::{Endpoint, EndpointInputs};
@@ -24,6 +19,12 @@ use pinnace_engine::journal::LOCAL_JOURNAL;
 use pinnace_engine::observe::hint;
 use pinnace_engine::registry::{RegistryTls, RegistryTransport};
 use pinnace_engine::version_manifest::{CacheFolder, VersionManifestLoader};
+
+use super::clusters::{self, ClusterChoice, ClusterEndpoint, ClusterReach, TestContext, guard_of, tables};
+use super::config_files::{Configuration, config_file, named_settings, settings};
+use crate::cli::args::{CommonArgs, JournalStoreArg};
+use crate::cli::{Failure, usage};
+use crate::out::Out;
 
 #[derive(Clone)]
 pub struct CliContext {

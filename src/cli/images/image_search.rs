@@ -3,6 +3,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use futures_util::future::join_all;
+use pinnace_core::reference::RefError;
+use pinnace_core::report::image_search::{ImageUse, ImageUseState, NewerBuild, SearchResult, SearchSubject, search};
+use pinnace_core::text::sanitize::clean;
+use pinnace_core::wire::v1::{SearchedCluster, WhereOutput};
+use pinnace_core::world::Observation;
 
 use crate::cli::args::SearchArgs;
 use crate::cli::connect::clusters::ClusterChoice;
@@ -10,12 +15,6 @@ use crate::cli::connect::session::{CliContext, Session, offset};
 use crate::cli::several_clusters::{choose, exit_of, is_outside_swarms};
 use crate::cli::{Exit, Failure, usage};
 use crate::out::{Out, counted, short};
-use pinnace_core::image::RefError;
-use pinnace_core::image::search::{ImageUse, ImageUseState, NewerBuild, SearchResult, SearchSubject, search};
-
-use pinnace_core::swarm::world::Observation;
-use pinnace_core::text::sanitize::clean;
-use pinnace_core::wire::v1::{SearchedCluster, WhereOutput};
 
 /// The most rounds of queries; each answers all queries of the round before.
 const ROUNDS: usize = 12;

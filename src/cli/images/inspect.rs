@@ -6,18 +6,20 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
+use pinnace_core::image::contract::{Contract, ContractError};
+use pinnace_core::image::registry::{Facts, ImageFilesState};
+use pinnace_core::image::{contract, failure};
+use pinnace_core::reference::{ImageRef, Platform, with_short_digest};
+use pinnace_core::report::inspect;
+use pinnace_core::report::inspect::{ContractVerdict, InspectionInput, MissingInfo};
+use pinnace_core::text::size::size;
+use pinnace_engine::registry::RegistrySettings;
+use pinnace_engine::text_files::{FileKind, read_text};
+
 use super::{short_digests, tag_list};
 use crate::cli::args::InspectArgs;
 use crate::cli::connect::session::{CliContext, Session, offset};
 use crate::cli::{Exit, Failure, trouble, usage};
-use pinnace_core::image::contract::{Contract, ContractError};
-use pinnace_core::image::inspect::{ContractVerdict, InspectionInput, MissingInfo};
-use pinnace_core::image::registry::{Facts, ImageFilesState};
-use pinnace_core::image::{ImageRef, Platform, contract, inspect, with_short_digest};
-use pinnace_core::plan::check::failure;
-use pinnace_core::text::size::size;
-use pinnace_engine::registry::RegistrySettings;
-use pinnace_engine::text_files::{FileKind, read_text};
 
 /// Prints information about an image reference. Exit code 1 if the image cannot be read, or the contract is broken or
 /// could not be checked completely.

@@ -3,10 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use pinnace_core::history::{NeededImage, needed_image_queries, needed_images};
-use pinnace_core::image::ImageRef;
 use pinnace_core::image::registry::{FactQuery, Facts, LookupError};
-use pinnace_core::swarm::selector;
+use pinnace_core::reference::ImageRef;
 use pinnace_core::text::sanitize::clean;
+use pinnace_core::world::selector;
 use serde_json::json;
 
 use super::outdated::services;

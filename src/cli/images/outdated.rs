@@ -4,14 +4,14 @@ use std::collections::BTreeSet;
 use std::sync::{Mutex, PoisonError};
 
 use pinnace_core::history::RolledBack;
-use pinnace_core::image::ImageRef;
 use pinnace_core::image::registry::Facts;
-use pinnace_core::image::updates::{self, Level, Offer, Outdated, Survey};
 use pinnace_core::plan::Scope;
-use pinnace_core::swarm::world::World;
-use pinnace_core::swarm::{GroupKey, Service, selector};
+use pinnace_core::reference::ImageRef;
+use pinnace_core::report::updates::{self, Level, Offer, Outdated, Survey};
+use pinnace_core::swarm::{GroupKey, Service};
 use pinnace_core::text::sanitize::quoted;
 use pinnace_core::time::{Time, age};
+use pinnace_core::world::{World, selector};
 use serde_json::{Value, json};
 
 use crate::cli::args::SurveyArgs;

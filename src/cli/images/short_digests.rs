@@ -4,10 +4,10 @@ use std::collections::BTreeSet;
 
 use pinnace_core::history::{earlier, queries};
 use pinnace_core::image::registry::{FactQuery, Facts};
-use pinnace_core::image::{Digest, ImageRef, digest_of, is_shown_as, with_short_digest};
 use pinnace_core::pins::{PinScope, covers};
-use pinnace_core::swarm::world::World;
+use pinnace_core::reference::{Digest, ImageRef, digest_of, is_shown_as, with_short_digest};
 use pinnace_core::swarm::{GroupKey, Service};
+use pinnace_core::world::World;
 
 use crate::cli::connect::session::Session;
 use crate::cli::{Failure, usage};

@@ -2,9 +2,9 @@
 
 use std::collections::BTreeSet;
 
-use pinnace_core::image::ImageRef;
 use pinnace_core::image::registry::tags::{CandidateInput, TagCandidate, candidates};
 use pinnace_core::image::registry::{FEW_PULLS, Fact, FactQuery, Facts};
+use pinnace_core::reference::ImageRef;
 use pinnace_core::time::age;
 use serde_json::json;
 

@@ -3,10 +3,10 @@
 use pinnace_core::image::registry::FactQuery;
 use pinnace_core::swarm::databases::patroni::Source;
 use pinnace_core::swarm::databases::{DatabaseReport, Effort};
-use pinnace_core::swarm::world::World;
 use pinnace_core::swarm::{GroupKey, Service};
 use pinnace_core::text::sanitize::clean;
 use pinnace_core::wire::v1::{StatusDatabase, StatusMember};
+use pinnace_core::world::World;
 
 use crate::cli::Failure;
 use crate::cli::connect::session::Session;

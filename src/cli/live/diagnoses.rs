@@ -1,11 +1,11 @@
 //! Reads and prints diagnoses, for `why`, `status`, `report` and a failed change.
 
+use pinnace_core::diagnosis::Diagnosis;
 use pinnace_core::diagnosis::cause::diagnose;
 use pinnace_core::image::registry::{FactQuery, Facts};
 use pinnace_core::swarm::Service;
 use pinnace_core::swarm::id::ServiceId;
-use pinnace_core::swarm::world::World;
-use pinnace_core::wire::v1::Diagnosis;
+use pinnace_core::world::World;
 
 use crate::cli::connect::session::Session;
 

@@ -2,13 +2,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::cli::Failure;
-use crate::cli::connect::session::Session;
 use pinnace_core::history::drift;
 use pinnace_core::image::registry::Facts;
 use pinnace_core::swarm::GroupKey;
 use pinnace_core::swarm::id::ServiceId;
-use pinnace_core::swarm::world::World;
+use pinnace_core::world::World;
+
+use crate::cli::Failure;
+use crate::cli::connect::session::Session;
 
 /// Returns the pinned image of each such service, in one group or in all.
 pub async fn read(

@@ -3,23 +3,23 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use pinnace_core::plan::Scope;
+use pinnace_core::swarm::GroupKey;
+use pinnace_core::swarm::logs::{LONGEST_LINE, LogEntry, LogNews, LogOrigin, ReorderBuffer, find, parse_since};
+use pinnace_core::text::name_list::plural;
+use pinnace_core::text::sanitize::clean;
+use pinnace_core::text::size::size;
+use pinnace_core::wire::v1::LogLineOutput;
+use pinnace_core::world::World;
+use pinnace_core::world::selector::{self, NameMatchError};
+use pinnace_engine::clock::Clock;
+use pinnace_engine::logs::{LogRequest, read_logs};
 use tokio::sync::mpsc::{self, UnboundedReceiver};
 
 use crate::cli::args::LogsArgs;
 use crate::cli::connect::session::{CliContext, Session, offset};
 use crate::cli::{Exit, Failure, usage};
 use crate::out::Out;
-use pinnace_core::plan::Scope;
-use pinnace_core::swarm::GroupKey;
-use pinnace_core::swarm::logs::{LONGEST_LINE, LogEntry, LogNews, LogOrigin, ReorderBuffer, find, parse_since};
-use pinnace_core::swarm::selector::{self, NameMatchError};
-use pinnace_core::swarm::world::World;
-use pinnace_core::text::name_list::plural;
-use pinnace_core::text::sanitize::clean;
-use pinnace_core::text::size::size;
-use pinnace_core::wire::v1::LogLineOutput;
-use pinnace_engine::clock::Clock;
-use pinnace_engine::logs::{LogRequest, read_logs};
 
 /// How often lines that waited for earlier ones are printed.
 const TICK: Duration = Duration::from_millis(200);

@@ -2,13 +2,14 @@
 
 use std::collections::BTreeMap;
 
-use crate::cli::connect::session::Session;
-use pinnace_core::diagnosis::node_report::node_report_queries;
 use pinnace_core::history::{NodeCondition, condition_queries, node_conditions};
 use pinnace_core::image::registry::Facts;
+use pinnace_core::report::node_report::node_report_queries;
 use pinnace_core::swarm::id::NodeId;
-use pinnace_core::swarm::world::{Observation, World};
+use pinnace_core::world::{Observation, World};
 use pinnace_engine::docker::TaskFilter;
+
+use crate::cli::connect::session::Session;
 
 /// The most change records that are read to find who drained a node.
 const RECORDS: usize = 20;

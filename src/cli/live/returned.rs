@@ -2,13 +2,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::cli::Failure;
-use crate::cli::connect::session::Session;
 use pinnace_core::history::returned::{self, Returned};
 use pinnace_core::image::registry::Facts;
 use pinnace_core::swarm::GroupKey;
 use pinnace_core::swarm::id::ServiceId;
-use pinnace_core::swarm::world::World;
+use pinnace_core::world::World;
+
+use crate::cli::Failure;
+use crate::cli::connect::session::Session;
 
 /// The records of the rollbacks are read first, then those of the changes that may have accepted what is back.
 const ROUNDS: usize = 2;

@@ -1,17 +1,18 @@
 //! `pinnace pins`: shows the pins in force, and the effective image of each service.
 
 use pinnace_core::history::RolledBack;
+use pinnace_core::pinning::export;
+use pinnace_core::pinning::export::{FixFormat, PermanentFix};
+use pinnace_core::pins;
+use pinnace_core::plan::Scope;
+use pinnace_core::swarm::databases::Effort;
+use pinnace_core::swarm::{GroupKey, GroupKind, Service, member_of};
+use pinnace_core::world::selector;
 use serde::Serialize;
 
 use crate::cli::connect::session::{CliContext, Session};
 use crate::cli::{Exit, Failure};
 use crate::out::Out;
-use pinnace_core::pins;
-use pinnace_core::pins::export;
-use pinnace_core::pins::export::{FixFormat, PermanentFix};
-use pinnace_core::plan::Scope;
-use pinnace_core::swarm::databases::Effort;
-use pinnace_core::swarm::{GroupKey, GroupKind, Service, member_of, selector};
 
 #[derive(Serialize)]
 struct PinsReport {

@@ -2,23 +2,25 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::{databases, diagnoses, drift, node_conditions, returned};
-use crate::cli::connect::session::{CliContext, Session, offset};
-use crate::cli::{Exit, Failure};
-use crate::out::{self, Out};
+use pinnace_core::diagnosis::SuspectKind;
 use pinnace_core::diagnosis::cause::{blame, diagnose_node};
 use pinnace_core::history::returned::Returned;
 use pinnace_core::history::{DockerRollback, changed_since_good};
-use pinnace_core::image::digest_of;
+use pinnace_core::reference::digest_of;
 use pinnace_core::swarm::databases::Effort;
-use pinnace_core::swarm::world::World;
-use pinnace_core::swarm::{GroupKey, Health, HealthState, Node, RollbackOrigin, Service, member_of, selector};
+use pinnace_core::swarm::{GroupKey, Health, HealthState, Node, RollbackOrigin, Service, member_of};
 use pinnace_core::text::sanitize::{clean, quoted};
 use pinnace_core::time::{Time, age};
 use pinnace_core::wire::v1::{
     StatusChanged, StatusCondition, StatusCrashes, StatusDegradation, StatusNode, StatusOutput, StatusReturned,
-    StatusRolledBack, StatusService, SuspectKind,
+    StatusRolledBack, StatusService,
 };
+use pinnace_core::world::{World, selector};
+
+use super::{databases, diagnoses, drift, node_conditions, returned};
+use crate::cli::connect::session::{CliContext, Session, offset};
+use crate::cli::{Exit, Failure};
+use crate::out::{self, Out};
 
 /// Prints the cluster's nodes and services; exit code 1 if a service needs attention, or no change can be made.
 pub async fn run(cli: &CliContext, group: Option<&str>, asks: bool, json: bool) -> Result<Exit, Failure> {

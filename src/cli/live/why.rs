@@ -1,29 +1,29 @@
 //! `pinnace why`: shows what is wrong with a service or a node, why, and what would help.
 
-use super::{databases, diagnoses, node_conditions};
-use crate::cli::connect::session::{CliContext, Session};
-use crate::cli::{Exit, Failure};
-use crate::out::Out;
 use pinnace_core::diagnosis::cause::{causes, diagnose_node};
-use pinnace_core::diagnosis::health_check;
-use pinnace_core::diagnosis::node_report::{describe_moves, node_report};
 use pinnace_core::diagnosis::placement::{
     ConditionState, NodeVerdict, PlacementDiagnosis, RemedyAction, diagnose, waits_for_placement,
 };
+use pinnace_core::diagnosis::{Diagnosis, NextStep, SuspectKind, health_check};
 use pinnace_core::history::{DockerRollback, TargetSearch, way_back};
 use pinnace_core::image::registry::{FactQuery, Facts};
 use pinnace_core::plan::Scope;
+use pinnace_core::report::node_report::{describe_moves, node_report};
 use pinnace_core::swarm::databases::Effort;
 use pinnace_core::swarm::id::NodeId;
-use pinnace_core::swarm::world::World;
-use pinnace_core::swarm::{GroupKey, NodeState, Service, selector};
+use pinnace_core::swarm::{GroupKey, NodeState, Service};
 use pinnace_core::text::name_list::plural;
 use pinnace_core::text::sanitize::clean;
 use pinnace_core::time::Time;
 use pinnace_core::wire::v1::{
-    Diagnosis, NextStep, PendingCondition, PendingNode, PendingRemedy, PendingSentence, PendingService, SuspectKind,
-    WhyNode, WhyOutput,
+    PendingCondition, PendingNode, PendingRemedy, PendingSentence, PendingService, WhyNode, WhyOutput,
 };
+use pinnace_core::world::{World, selector};
+
+use super::{databases, diagnoses, node_conditions};
+use crate::cli::connect::session::{CliContext, Session};
+use crate::cli::{Exit, Failure};
+use crate::out::Out;
 
 /// The most nodes that are printed for people; JSON has all.
 const MOST: usize = 15;

@@ -2,6 +2,16 @@
 
 use std::collections::BTreeSet;
 
+use pinnace_core::history::{TimelineEntry, incident_timeline, since};
+use pinnace_core::plan::Scope;
+use pinnace_core::swarm::GroupKey;
+use pinnace_core::swarm::logs::parse_since;
+use pinnace_core::text::sanitize::clean;
+use pinnace_core::time::Time;
+use pinnace_core::wire::v1::TimelineEvent;
+use pinnace_core::world::{ConnectionState, Observation, World, selector};
+use pinnace_engine::private_files::check_room;
+
 use super::history::read_timeline;
 use crate::cli::args::EventsArgs;
 use crate::cli::connect::cluster_guard::{admit_journal_write, guarded};
@@ -9,15 +19,6 @@ use crate::cli::connect::session::{CliContext, Session, offset};
 use crate::cli::{Exit, Failure, usage};
 use crate::out::Out;
 use crate::recorder::record_while;
-use pinnace_core::history::{TimelineEntry, incident_timeline, since};
-use pinnace_core::plan::Scope;
-use pinnace_core::swarm::logs::parse_since;
-use pinnace_core::swarm::world::{ConnectionState, Observation, World};
-use pinnace_core::swarm::{GroupKey, selector};
-use pinnace_core::text::sanitize::clean;
-use pinnace_core::time::Time;
-use pinnace_core::wire::v1::TimelineEvent;
-use pinnace_engine::private_files::check_room;
 
 /// Prints the events, the newest last; with `--follow` until the process is told to end.
 pub async fn run(cli: &CliContext, args: &EventsArgs) -> Result<Exit, Failure> {

@@ -3,22 +3,23 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Display;
 
+use pinnace_core::history::{TimelineEntry, external_events, timeline};
+use pinnace_core::image::registry::{FactQuery, Facts};
+use pinnace_core::journal::local_log::{LoggedChange, SlotPresence, fold};
+use pinnace_core::journal::{ChangeEntry, GroupHistory};
+use pinnace_core::plan::{ImageStep, Scope, SpecImage, Step, StepState};
+use pinnace_core::swarm::id::ChangeId;
+use pinnace_core::swarm::{GroupKey, GroupKind};
+use pinnace_core::text::sanitize::clean;
+use pinnace_core::time::Time;
+use pinnace_core::wire::v1::{HistoryChange, HistoryCommand, HistoryExternalEvent, HistoryOutput, HistoryUnit};
+use pinnace_core::world::{Observation, World, selector};
+
 use super::record;
 use super::rollback_candidates::Candidates;
 use crate::cli::connect::session::{CliContext, Session, offset};
 use crate::cli::{Exit, Failure};
 use crate::out::{self, Out};
-use pinnace_core::history::{TimelineEntry, external_events, timeline};
-use pinnace_core::image::registry::{FactQuery, Facts};
-use pinnace_core::journal::local_log::{LoggedChange, SlotPresence, fold};
-use pinnace_core::journal::{ChangeEntry, GroupHistory, StepState};
-use pinnace_core::plan::{ImageStep, Scope, SpecImage, Step};
-use pinnace_core::swarm::id::ChangeId;
-use pinnace_core::swarm::world::{Observation, World};
-use pinnace_core::swarm::{GroupKey, GroupKind, selector};
-use pinnace_core::text::sanitize::clean;
-use pinnace_core::time::Time;
-use pinnace_core::wire::v1::{HistoryChange, HistoryCommand, HistoryExternalEvent, HistoryOutput, HistoryUnit};
 
 /// The most warnings about one log: a damaged file can have one for each line.
 const WARNINGS: usize = 5;

@@ -1,14 +1,14 @@
 //! `pinnace journal`: names the entries of the journal that cannot be read or contradict others, and repairs them.
 
+use pinnace_core::journal::{AuditedConfig, FaultyEntry, JournalPlace, JournalRepair, audit};
+use pinnace_core::text::sanitize::clean;
+use pinnace_core::wire::v1::{JournalFaultEntry, JournalFaultReport};
+use pinnace_core::world::{VanishedGroup, vanished_groups};
+
 use super::history::logged_changes;
 use crate::cli::connect::cluster_guard::admit_journal_write;
 use crate::cli::connect::session::{CliContext, Session};
 use crate::cli::{Exit, Failure};
-use pinnace_core::journal::{
-    AuditedConfig, FaultyEntry, JournalPlace, JournalRepair, VanishedGroup, audit, vanished_groups,
-};
-use pinnace_core::text::sanitize::clean;
-use pinnace_core::wire::v1::{JournalFaultEntry, JournalFaultReport};
 
 const LEFT_JOB: &str = "a job of a pinnace that was interrupted";
 

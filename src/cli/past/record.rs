@@ -1,20 +1,21 @@
 //! `pinnace record`: records what other clients deployed, so that the history is not limited to pinnace's own changes.
 
-use crate::cli::connect::cluster_guard::admit_journal_write;
-use crate::cli::connect::session::{CliContext, Session};
-use crate::cli::{Exit, Failure};
-use crate::out;
-use pinnace_core::change::Probe;
+use std::time::Duration;
+
 use pinnace_core::history::external_deploy_detection::{fresh, queries, record};
 use pinnace_core::image::registry::Facts;
 use pinnace_core::journal::ExternalDeploy;
 use pinnace_core::plan::Scope;
-use pinnace_core::swarm::world::World;
-use pinnace_core::swarm::{GroupKey, selector};
+use pinnace_core::swarm::{GroupKey, Probe};
 use pinnace_core::text::sanitize::clean;
 use pinnace_core::wire::v1::{ExternalDeployEntry, ExternalDeployReport};
+use pinnace_core::world::{World, selector};
 use pinnace_engine::execute::StartRefusal;
-use std::time::Duration;
+
+use crate::cli::connect::cluster_guard::admit_journal_write;
+use crate::cli::connect::session::{CliContext, Session};
+use crate::cli::{Exit, Failure};
+use crate::out;
 
 /// The maximum number of query rounds per group; images not found until then count as unrecorded.
 const ROUNDS: usize = 20;

@@ -1,10 +1,10 @@
 //! `pinnace report`: a handover in Markdown.
 
 use pinnace_core::diagnosis::cause::witness;
-use pinnace_core::diagnosis::handover::{Handover, Period, troubled};
+use pinnace_core::report::handover::{Handover, Period, troubled};
 use pinnace_core::swarm::logs::parse_since;
-use pinnace_core::swarm::world::World;
-use pinnace_core::swarm::{GroupKey, Service, selector};
+use pinnace_core::swarm::{GroupKey, Service};
+use pinnace_core::world::{World, selector};
 use pinnace_engine::logs::last_lines;
 
 use super::history::read_timeline;

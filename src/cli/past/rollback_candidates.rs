@@ -1,18 +1,19 @@
 //! The rollback candidates of a service, as `pinnace history SERVICE` lists them.
 
-use crate::cli::Failure;
-use crate::cli::connect::session::Session;
-use crate::out::{self, Out};
 use pinnace_core::history::{
     ImageRunOutcome, ListedRevision, Pullable, RollbackCandidate, earlier, queries, revision_list, wants_of,
 };
 use pinnace_core::image::registry::{FEW_PULLS, Facts};
 use pinnace_core::plan::SpecImage;
 use pinnace_core::swarm::GroupKey;
-use pinnace_core::swarm::world::World;
 use pinnace_core::text::sanitize::clean;
 use pinnace_core::time::{Time, age};
 use pinnace_core::wire::v1::{HistoryCandidate, HistoryRevision};
+use pinnace_core::world::World;
+
+use crate::cli::Failure;
+use crate::cli::connect::session::Session;
+use crate::out::{self, Out};
 
 /// The number of newest candidates that are looked up at their registry.
 const LOOKED_UP: usize = 20;

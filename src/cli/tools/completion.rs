@@ -7,15 +7,15 @@ use std::time::Duration;
 use clap::Command;
 use clap_complete::engine::{ArgValueCandidates, ArgValueCompleter, CompletionCandidate};
 use clap_complete::env::CompleteEnv;
+use pinnace_core::reference::ImageRef;
+use pinnace_core::swarm::{GroupKey, GroupKind};
+use pinnace_engine::cluster::Cluster;
+use pinnace_engine::docker::{Docker, EndpointInputs};
 
 use crate::cli::args::{Args, CompletionShell};
 use crate::cli::connect::clusters::ClusterEndpoint;
 use crate::cli::connect::session::operator_credentials;
 use crate::cli::{Exit, Failure, Out, usage};
-use pinnace_core::image::ImageRef;
-use pinnace_core::swarm::{GroupKey, GroupKind};
-use pinnace_engine::cluster::Cluster;
-use pinnace_engine::docker::{Docker, EndpointInputs};
 
 /// The environment variable by which the shell asks for completions.
 const VARIABLE: &str = "PINNACE_COMPLETE";

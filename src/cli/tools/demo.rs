@@ -4,11 +4,7 @@
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use crate::cli::args::CommonArgs;
-use crate::cli::connect::clusters::guard_of;
-use crate::cli::{Exit, Failure, settings, usage};
-use crate::console::{ConsoleCluster, ConsoleSetup};
-use pinnace_core::settings::ControlPlaneSettings;
+use pinnace_core::swarm::ControlPlaneSettings;
 use pinnace_engine::clock::Clock;
 use pinnace_engine::cluster::Cluster;
 use pinnace_engine::credentials::CredentialStore;
@@ -17,6 +13,11 @@ use pinnace_engine::process::Process;
 use pinnace_engine::registry::{ConnectionPolicy, RegistryClient, RegistryConnectError, RegistryTransport};
 use pinnace_engine::version_manifest::VersionManifestLoader;
 use swarm_sim::{HUB, ServerKind, Sim, connect, demo_world, keep_moving, outside};
+
+use crate::cli::args::CommonArgs;
+use crate::cli::connect::clusters::guard_of;
+use crate::cli::{Exit, Failure, settings, usage};
+use crate::console::{ConsoleCluster, ConsoleSetup};
 
 /// The prefix of the demo's temporary folders; the process id follows it.
 const FOLDER: &str = "pinnace-demo-";

@@ -4,8 +4,7 @@ use std::io;
 use std::sync::Arc;
 use std::time::Duration;
 
-use pinnace_core::journal::Direction;
-use pinnace_core::plan::SpecEdit;
+use pinnace_core::plan::{Direction, SpecEdit};
 use pinnace_core::swarm::UpdateState;
 use pinnace_engine::docker::{Docker, DockerError, EngineAddress, SpecEditState, UpdateCredentials};
 use serde_json::{Value, json};

@@ -5,13 +5,11 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
-use crate::lab::is_seed;
-use pinnace_core::journal::Direction;
-use pinnace_core::plan::SpecEdit;
+use pinnace_core::plan::{Direction, SpecEdit};
 use pinnace_core::swarm::id::ServiceId;
-use pinnace_core::swarm::world::{ConnectionState, Observation, World};
 use pinnace_core::swarm::{EditableFields, Service, TaskState};
 use pinnace_core::time::Time;
+use pinnace_core::world::{ConnectionState, Observation, World};
 use pinnace_engine::cluster::Cluster;
 use pinnace_engine::credentials::{CredentialStore, Redacted, RegistryCredential};
 use pinnace_engine::docker::{
@@ -21,7 +19,7 @@ use pinnace_engine::observe::{OperatorAttention, observe, snapshot};
 use serde_json::json;
 use tokio::sync::watch;
 
-use crate::lab::Lab;
+use crate::lab::{Lab, is_seed};
 use crate::support::pull_errors::in_classic_words;
 
 fn docker(socket: &Path, read_only: bool) -> Docker {

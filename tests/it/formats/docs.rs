@@ -2,8 +2,8 @@
 
 use std::fmt::Write as _;
 
-use pinnace_core::pins::export::{FixFormat, PermanentFix};
-use pinnace_core::plan::finding::{Code, Finding};
+use pinnace_core::finding::{Code, Finding};
+use pinnace_core::pinning::export::{FixFormat, PermanentFix};
 use pinnace_core::wire::v1;
 use pinnace_tui::config::Keymap;
 

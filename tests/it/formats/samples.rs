@@ -2,13 +2,14 @@
 
 use std::collections::BTreeMap;
 
-use pinnace_core::change::{ChangeEvent, Concern, OnFailure, OpenQuestion, PolicyChoice, Progress, Question};
+use pinnace_core::change::{
+    ChangeEvent, ChangeRecord, ChangeState, Concern, OnFailure, OpenQuestion, PolicyChoice, Progress, Question,
+};
 use pinnace_core::journal::local_log::{self, SlotPresence, fold};
 use pinnace_core::journal::{
-    ChangeSlot, ChangeState, Direction, JournalEntryContent, StepState, StoredConfig, UpdateIntent, doomed, sightings,
-    slot_name,
+    ChangeSlot, JournalEntryContent, StoredConfig, UpdateIntent, doomed, sightings, slot_name,
 };
-use pinnace_core::plan::{ChangeRecord, NodeAction, PlanKind, identity};
+use pinnace_core::plan::{Direction, NodeAction, PlanKind, StepState, identity};
 use pinnace_core::swarm::GroupKey;
 use pinnace_engine::journal::LocalLog;
 use serde_json::Value;

@@ -28,7 +28,7 @@ fn each_kind_gives_the_same_result_however_it_was_saved() {
     );
     let meta = format!(
         ".docker/contexts/meta/{}/meta.json",
-        pinnace_core::swarm::hex(&<sha2::Sha256 as sha2::Digest>::digest("near"))
+        pinnace_core::text::hash::hex(&<sha2::Sha256 as sha2::Digest>::digest("near"))
     );
     machine.write("manifest.toml", "[manifest]\nfile = \"versions.json\"\n");
     let cases = [

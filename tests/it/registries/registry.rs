@@ -2,11 +2,12 @@
 
 use std::io::{Read as _, Seek as _, Write as _};
 
-use crate::lab::{Lab, images, images_command, wait_for};
 use pinnace_core::image::registry::LookupError;
-use pinnace_core::image::{ImageRef, Platform};
+use pinnace_core::reference::{ImageRef, Platform};
 use pinnace_engine::credentials::{CredentialStore, Redacted, RegistryCredential};
 use pinnace_engine::registry::{ConnectionPolicy, RegistryClient};
+
+use crate::lab::{Lab, images, images_command, wait_for};
 
 /// Pushes many images, given as one JSON object per line.
 fn batch(lines: &str) {

@@ -1,4 +1,4 @@
-//! No modules use each other in a circle, except parent and child.
+//! No modules use each other in a circle, except parent and child, and the subjects of core stand in one order.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
@@ -71,6 +71,67 @@ fn assert_no_circles(folder: &str, depth: usize) {
 fn core_and_engine_have_no_circles_of_modules() {
     assert_no_circles("crates/core/src", 0);
     assert_no_circles("crates/engine/src", 0);
+}
+
+/// The subjects of core, from the bottom.
+const FLOORS: [&str; 20] = [
+    "text",
+    "time",
+    "finding",
+    "reference",
+    "swarm",
+    "image",
+    "settings",
+    "pins",
+    "plan",
+    "change",
+    "journal",
+    "world",
+    "history",
+    "rollout",
+    "diagnosis",
+    "pinning",
+    "planner",
+    "admission",
+    "report",
+    "wire",
+];
+
+/// The files that still import from above.
+const EXCEPTIONS: [&str; 2] = ["history/evidence/mod.rs", "history/target.rs"];
+
+#[test]
+fn each_subject_of_core_imports_only_from_below() {
+    let modules = Modules::of(&[("crate", "crates/core/src")], read);
+    let subjects: BTreeSet<&str> = modules.0.keys().filter_map(|name| name.get(1)).map(String::as_str).collect();
+    assert_eq!(subjects, BTreeSet::from(FLOORS));
+    let mut found = upward_imports(&modules, &FLOORS);
+    found.retain(|place| !EXCEPTIONS.iter().any(|file| place.contains(file)));
+    assert!(found.is_empty(), "imports from above:\n{}", found.join("\n"));
+}
+
+/// Returns the places where a subject imports or re-exports from a later one.
+fn upward_imports(modules: &Modules, floors: &[&str]) -> Vec<String> {
+    let floor = |name: &[String]| floors.iter().position(|floor| name.get(1).is_some_and(|subject| subject == floor));
+    let mut found = Vec::new();
+    for (name, module) in &modules.0 {
+        for mention in module.paths.mentions.iter().filter(|mention| mention.path.len() > 1) {
+            let path = modules.resolve(name, &mention.path);
+            if path.first() == name.first() && floor(&path) > floor(name) {
+                found.push(format!("{}:{}: {}", module.file, mention.line, path[1..].join("::")));
+            }
+        }
+    }
+    found
+}
+
+#[test]
+fn a_planted_import_from_above_is_found() {
+    for import in ["use crate::b::X;", "pub use super::b::X;"] {
+        let modules = Modules::planted(&[("lib.rs", "mod a; mod b;"), ("a.rs", import), ("b.rs", "")]);
+        assert_eq!(upward_imports(&modules, &["a", "b"]), ["src/a.rs:1: b::X"]);
+        assert!(upward_imports(&modules, &["b", "a"]).is_empty());
+    }
 }
 
 #[test]

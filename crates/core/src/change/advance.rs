@@ -3,8 +3,7 @@
 use std::time::Duration;
 
 use crate::change::{Progress, StepPhase, StepProgress};
-use crate::journal::{Direction, StepState};
-use crate::plan::{Plan, Step};
+use crate::plan::{Direction, Plan, Step, StepState};
 use crate::time::Time;
 
 /// The share of a change that is complete, in thousandths.

@@ -6,8 +6,8 @@ use serde::{Deserialize, Serialize};
 
 use super::question::{OpenQuestion, OperatorCommand, Question};
 use super::wait::Wait;
-use crate::journal::{ChangeState, Direction, StepState};
-use crate::plan::Step;
+use crate::change::state::ChangeState;
+use crate::plan::{Direction, Step, StepState};
 use crate::swarm::postmortem::OutputLine;
 use crate::swarm::{TaskState, has_started};
 use crate::text::hint::Hint;
@@ -190,7 +190,7 @@ pub enum ChangeEventKind {
     /// The new tasks of a held step beside the old ones; it has log lines, and is not kept.
     Compared {
         unit: usize,
-        comparison: super::Comparison,
+        comparison: crate::swarm::Comparison,
     },
     /// What was checked of a step that is about to be done.
     Checked {

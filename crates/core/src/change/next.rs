@@ -3,8 +3,8 @@
 use super::policy::{ExecutionPolicy, OnFailure};
 use super::progress::Progress;
 use super::question::{OperatorCommand, Question};
-use crate::journal::{ChangeState, Direction, StepState};
-use crate::plan::{Inverse, Plan, Stage, Step};
+use crate::change::state::ChangeState;
+use crate::plan::{Direction, Inverse, Plan, Stage, Step, StepState};
 
 /// The next step of a change; steps are given by their index in the plan.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -256,7 +256,11 @@ mod tests {
 
     #[test]
     fn the_next_step() {
-        use {ChangeState as C, Decision as S, OnFailure, OperatorCommand as O, Question as Q};
+        use ChangeState as C;
+        use Decision as S;
+        use OnFailure;
+        use OperatorCommand as O;
+        use Question as Q;
         let none: &[OperatorCommand] = &[];
         for (letters, on_failure, orders, wanted) in [
             ("---", OnFailure::RollBackAll, none, S::Forward(0)),
@@ -295,7 +299,9 @@ mod tests {
 
     #[test]
     fn only_an_order_returns_a_service_to_an_image_that_was_failing() {
-        use {ChangeState as C, Decision as S, OperatorCommand as O};
+        use ChangeState as C;
+        use Decision as S;
+        use OperatorCommand as O;
         let mode = ExecutionPolicy { on_failure: OnFailure::RollBackAll, step: false, asks: true };
         let mut plan = plan("pin");
         plan.steps[0].image_mut().unwrap().fared.failed = true;
@@ -314,7 +320,9 @@ mod tests {
 
     #[test]
     fn services_that_were_only_restarted_are_not_restarted_again() {
-        use {ChangeState as C, Decision as S, OperatorCommand as O};
+        use ChangeState as C;
+        use Decision as S;
+        use OperatorCommand as O;
         let mode = ExecutionPolicy { on_failure: OnFailure::RollBackAll, step: false, asks: true };
         let mut plan = plan("redeploy");
         let image = format!("r/a:1@sha256:{}", "0".repeat(64));

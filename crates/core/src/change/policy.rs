@@ -65,3 +65,9 @@ impl PolicyChoice {
         self.on_failure.is_some_and(|chosen| chosen != OnFailure::of(group))
     }
 }
+
+/// Returns how a change of a group is carried out unless the operator says otherwise; `asks` is set if somebody can answer
+/// questions.
+pub fn default_policy(group: &GroupKey, asks: bool) -> ExecutionPolicy {
+    ExecutionPolicy { on_failure: OnFailure::of(group), step: false, asks }
+}

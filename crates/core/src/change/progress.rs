@@ -1,14 +1,14 @@
 //! The progress of a change: the fold of its events.
 
-use super::HoldState;
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use super::HoldState;
 use super::event::{ChangeEvent, ChangeEventKind, StepPhase, TaskLine};
 use super::question::{Concern, OpenQuestion, OperatorCommand, Question};
 use super::wait::Wait;
-use crate::journal::{ChangeSlot, ChangeState, Direction, StepState};
-use crate::plan::{NoWayBack, Plan, PlannedGate, Step};
+use crate::change::state::ChangeState;
+use crate::plan::{Direction, NoWayBack, Plan, PlannedGate, Step, StepState};
 use crate::swarm::has_started;
 use crate::swarm::postmortem::OutputLine;
 use crate::text::problem::Problem;
@@ -49,7 +49,7 @@ pub struct StepProgress {
     pub log: Vec<String>,
     pub hold: HoldState,
     /// The last comparison in its hold.
-    pub comparison: Option<super::Comparison>,
+    pub comparison: Option<crate::swarm::Comparison>,
     /// What was checked before it was done.
     pub checked: Option<String>,
 }
@@ -121,24 +121,6 @@ impl Progress {
         Self { steps: vec![StepProgress::default(); units], ..Self::default() }
     }
 
-    /// Returns the progress that a slot records, for a plan with this many steps.
-    pub fn of_slot(slot: &ChangeSlot, steps: usize) -> Self {
-        let mut progress = Self::new(steps);
-        progress.seq = slot.seq;
-        progress.by.clone_from(&slot.labels.by);
-        for (at, (step, state)) in progress.steps.iter_mut().zip(&slot.labels.units).enumerate() {
-            (step.state, step.hold) = (*state, slot.labels.hold(at));
-            step.is_refused = *state == StepState::RolledBack && slot.labels.is_refused(at);
-            if matches!(state, StepState::RollingBack | StepState::RolledBack) {
-                step.direction = Direction::Back;
-            }
-        }
-        if slot.labels.state.is_terminal() {
-            progress.ended = Some((slot.labels.state, slot.labels.summary.clone()));
-        }
-        progress
-    }
-
     /// Returns the question that the slot has to show.
     pub fn open_question(&self, plan: &Plan) -> Option<OpenQuestion> {
         match self.asking.as_ref().or(self.left_open.as_ref()) {
@@ -152,7 +134,7 @@ impl Progress {
         self.steps.iter().map(|step| step.state).collect()
     }
 
-    pub(super) fn state(&self, step: usize) -> StepState {
+    pub(crate) fn state(&self, step: usize) -> StepState {
         self.steps.get(step).map_or(StepState::Untouched, |step| step.state)
     }
 

@@ -3,56 +3,9 @@
 //! The swarm has neither the output nor a check that comes from the image. Only the engine that ran the container has both.
 
 use crate::settings::NODE_HOST;
-use crate::swarm::world::World;
-use crate::swarm::{HealthCheck, HealthState, Service, Task, TaskState};
-use crate::text::mask::Mask;
-use crate::text::sanitize::{clean, cut, quoted};
-
-/// The most characters of a command or an output that are kept.
-const LENGTH: usize = 400;
-
-/// What is known of the health check of a task.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Checkup {
-    /// `None` if the task has no health check, or none is known.
-    pub command: Option<String>,
-    /// The result of its last run, or why that is not known.
-    pub last: Result<String, String>,
-}
-
-impl Checkup {
-    /// Makes it from the engine's words, with the name of each of the variables (`NAME=value`) in the place of its value.
-    /// Passwords are hidden too: those of the check, and those in the variables and in the task's own `command`.
-    pub fn new(test: &[String], last: Result<(i64, String), String>, variables: &[String], command: &[String]) -> Self {
-        let mut mask = Mask::new(variables, command);
-        let test = mask.take_passwords(test);
-        let shown = |text: &str| cut(mask.apply(text), LENGTH);
-        let command = test.split_first().filter(|(kind, _)| *kind != "NONE").map(|(_, words)| shown(&words.join(" ")));
-        let result = |(exit, output): (i64, String)| match shown(&output) {
-            output if output.is_empty() => format!("exit {exit}, no output"),
-            output => format!("exit {exit}: {output}"),
-        };
-        Self { command, last: last.map(result).map_err(|why| clean(&why)) }
-    }
-
-    /// Returns it as labelled lines; none for a task without a known health check, unless the engine called it unhealthy.
-    pub fn lines(&self, world: &World, task: &Task) -> Vec<(&'static str, String)> {
-        let command = self.command.clone().or_else(|| task.was_unhealthy().then(|| "that of its image".to_owned()));
-        let Some(command) = command else { return Vec::new() };
-        let last = match (&self.last, &task.container) {
-            (Ok(last), _) => last.clone(),
-            (Err(_), Some(id))
-                if !is_near(world, task)
-                    && let Some(host) = engine_of(world, task, NODE_HOST) =>
-            {
-                let docker = format!("docker -H {}", quoted(&host));
-                format!("only its node has it: {docker} inspect -f '{{{{json .State.Health}}}}' {}", quoted(id))
-            }
-            (Err(why), _) => format!("not known: {why}"),
-        };
-        vec![("check", command), ("output", last)]
-    }
-}
+use crate::swarm::{Checkup, HealthCheck, HealthState, Service, Task, TaskState};
+use crate::text::sanitize::quoted;
+use crate::world::World;
 
 /// Returns whether a task is on the node of the connected engine.
 fn is_near(world: &World, task: &Task) -> bool {
@@ -94,6 +47,25 @@ fn engine_of(world: &World, task: &Task, node_host: &str) -> Option<String> {
     Some(node_host.replace("{address}", &node.address).replace("{hostname}", &node.hostname))
 }
 
+impl Checkup {
+    /// Returns it as labelled lines; none for a task without a known health check, unless the engine called it unhealthy.
+    pub fn lines(&self, world: &World, task: &Task) -> Vec<(&'static str, String)> {
+        let command = self.command.clone().or_else(|| task.was_unhealthy().then(|| "that of its image".to_owned()));
+        let Some(command) = command else { return Vec::new() };
+        let last = match (&self.last, &task.container) {
+            (Ok(last), _) => last.clone(),
+            (Err(_), Some(id))
+                if !is_near(world, task)
+                    && let Some(host) = engine_of(world, task, NODE_HOST) =>
+            {
+                let docker = format!("docker -H {}", quoted(&host));
+                format!("only its node has it: {docker} inspect -f '{{{{json .State.Health}}}}' {}", quoted(id))
+            }
+            (Err(why), _) => format!("not known: {why}"),
+        };
+        vec![("check", command), ("output", last)]
+    }
+}
 #[cfg(test)]
 mod tests {
     use super::*;

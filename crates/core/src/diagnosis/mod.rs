@@ -1,9 +1,10 @@
 //! Reports on what is wrong and why. They plan nothing.
 
 pub mod cause;
-pub mod handover;
 pub mod health_check;
 pub mod last_words;
-pub mod node_report;
+mod model;
 pub mod placement;
 pub mod spread;
+
+pub use model::{Diagnosis, DiagnosisSuspect, NextStep, Remedy, SuspectKind};

@@ -1,14 +1,14 @@
 //! Tasks that are unevenly spread over the nodes. The engine moves no task to a node that came back; a redeploy does.
 
-use super::cause::is_suspect_node;
 use std::collections::{BTreeMap, BTreeSet};
 
+use super::cause::is_suspect_node;
 use crate::plan::{Goal, RedeployImage, Scope};
-use crate::swarm::exposure::Exposure;
-use crate::swarm::world::World;
 use crate::swarm::{GroupKey, HealthState, Node, OwnTasks, Service, ServiceMode};
 use crate::text::name_list::{counted, join_names};
 use crate::text::sanitize::clean;
+use crate::world::World;
+use crate::world::exposure::Exposure;
 
 /// The services that a redeploy would spread better, and the nodes that would get tasks.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]

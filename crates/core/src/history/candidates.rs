@@ -10,12 +10,13 @@ use std::time::Duration;
 use crate::history::service_steps::unread;
 use crate::history::{CandidateSource, RollbackTarget, RunVerdict, evidence, nodes_that_ran, run_time, steps};
 use crate::image::registry::{Fact, FactQuery, Facts, LookupError, tags};
-use crate::image::tag::{constancy, family};
-use crate::image::{Digest, ImageRef, digest_of, same};
-use crate::journal::{ExternalEventKind, StepState};
-use crate::swarm::world::World;
+use crate::journal::ExternalEventKind;
+use crate::plan::StepState;
+use crate::reference::tag::{constancy, family};
+use crate::reference::{Digest, ImageRef, digest_of, same};
 use crate::swarm::{EditableFields, GroupKey, Service, Task, TaskState, with_image};
 use crate::time::{Time, age};
+use crate::world::World;
 
 /// The maximum number of changes that are searched.
 pub const CHANGES: usize = 50;
@@ -363,8 +364,8 @@ impl RollbackCandidate {
     /// first digits of the digest, at least four (`@1f2e3d4c`).
     pub(crate) fn is_meant(&self, text: &str) -> bool {
         let image = &self.places.image;
-        if let Some((name, start)) = crate::image::with_short_digest(text).filter(|(name, _)| !name.contains('@')) {
-            let is_named = name.is_empty() || crate::image::is_shown_as(image, name);
+        if let Some((name, start)) = crate::reference::with_short_digest(text).filter(|(name, _)| !name.contains('@')) {
+            let is_named = name.is_empty() || crate::reference::is_shown_as(image, name);
             return is_named && self.digest.as_ref().is_some_and(|digest| digest.begins_with(start));
         }
         let digest = self.digest.as_ref().map(Digest::as_str);
@@ -485,19 +486,19 @@ impl ImageRunOutcome {
 
 #[cfg(test)]
 pub(super) mod tests {
-    use crate::swarm::id::ChangeId;
     use std::sync::Arc;
 
     use super::*;
+    use crate::change::{ChangeRecord, ChangeState};
     use crate::history::external_deploy_detection::sighting;
     use crate::image::registry::{Fact, FactSource, FactUpdate, ResolvedImage, Tags};
-    use crate::journal::{ChangeSlot, ChangeState, SlotContent};
-    use crate::plan::{
-        ChangeRecord, ImageStep, Plan, PlanKind, SpecEdit, SpecImage, Step, StepAction, StepKind, TaskImpact,
-    };
+    use crate::journal::{ChangeSlot, SlotContent};
+    use crate::plan::{ImageStep, Plan, PlanKind, SpecEdit, SpecImage, Step, StepAction, StepKind, TaskImpact};
     use crate::sample;
-    use crate::swarm::world::Observation;
-    use crate::swarm::{SpecField, hex};
+    use crate::swarm::SpecField;
+    use crate::swarm::id::ChangeId;
+    use crate::text::hash::hex;
+    use crate::world::Observation;
 
     const HOUR: i64 = 3_600_000;
     const PLATFORMS: &str = "/TaskTemplate/Placement/Platforms";

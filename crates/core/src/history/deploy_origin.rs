@@ -2,12 +2,13 @@
 
 use super::service_update::likely_client;
 use super::steps;
-use crate::image::same;
-use crate::journal::{ExternalEventKind, StepState};
+use crate::journal::ExternalEventKind;
+use crate::plan::StepState;
+use crate::reference::same;
 use crate::swarm::id::ChangeId;
-use crate::swarm::world::World;
 use crate::swarm::{GroupKey, Service};
 use crate::time::Time;
+use crate::world::World;
 
 /// The origin of a service's present image.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]

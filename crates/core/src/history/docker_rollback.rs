@@ -4,12 +4,13 @@
 use super::edit_description::describe_edits;
 use super::revision::Revision;
 use super::service_steps::CandidateSource;
-use crate::image::{apart, same};
-use crate::journal::{ChangeEntry, StepState};
-use crate::swarm::world::World;
+use crate::journal::ChangeEntry;
+use crate::plan::StepState;
+use crate::reference::{apart, same};
 use crate::swarm::{GroupKey, RollbackOrigin, Service, SpecDifference, Task};
 use crate::text::sanitize::clean;
 use crate::time::Time;
+use crate::world::World;
 
 /// The engine dates an update shortly before or after it creates the first task.
 const EARLY_MILLIS: i64 = 2000;

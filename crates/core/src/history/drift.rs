@@ -6,14 +6,13 @@ use super::in_force;
 use super::service_steps::unit_of;
 use crate::history::{known, steps};
 use crate::image::registry::FactQuery;
-use crate::image::{ImageRef, digest_of, same};
-use crate::journal::StepState;
 use crate::pins::{MANIFEST, PinDoc, PinScope, means};
+use crate::plan::StepState;
+use crate::reference::{ImageRef, digest_of, same};
 use crate::swarm::id::ServiceId;
-
-use crate::swarm::world::World;
 use crate::swarm::{DATABASE, EditableFields, GroupKey, RollbackOrigin, Service};
 use crate::time::Time;
+use crate::world::World;
 
 /// The drift of one service: the image that its pin demands, and the image that it has.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -168,8 +167,8 @@ mod tests {
     use crate::journal::ChangeSlot;
     use crate::pins::read;
     use crate::sample;
-    use crate::swarm::world::Observation;
     use crate::swarm::{STACK_IMAGE, SpecDifference, TaskState, UpdateState, UpdateStatus};
+    use crate::world::Observation;
 
     /// Returns the drift after a change set the image to `left` and another client set it to `has`.
     fn drift(pin: &str, left: &str, has: &str) -> Option<Drift> {

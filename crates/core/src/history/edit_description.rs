@@ -3,10 +3,9 @@
 use crate::journal::ServiceAction;
 use crate::plan::counted_replicas;
 use crate::swarm::{FORCE, MOUNTS, PartDifference, PartKey, REPLICAS, SpecDifference, SpecPart};
-use crate::text::name_list::join_names;
 use crate::text::sanitize::clean;
 
-/// The most names of variables or labels in a line.
+/// The most names that are listed for one field.
 const MOST_NAMES: usize = 4;
 
 /// The words for the parts of a service's spec.
@@ -80,16 +79,6 @@ fn own_end<'a>(other: &str, name: &'a str) -> &'a str {
     let ends = name.match_indices(['_', '-', '.']).map(|(at, _)| at + 1);
     let shared = ends.take_while(|end| *end < name.len() && other.starts_with(&name[..*end])).last();
     &name[shared.unwrap_or(0)..]
-}
-
-/// Joins the words and names of parts: `environment DB_URL, MODE · secret db_pw_v2 → v3`.
-pub(crate) fn join_parts<'a>(parts: impl IntoIterator<Item = (&'a str, &'a str)>) -> String {
-    let parts: Vec<(&str, &str)> = parts.into_iter().collect();
-    let field = |same: &[(&str, &str)]| {
-        let names: Vec<&str> = same.iter().map(|(_, name)| *name).filter(|name| !name.is_empty()).collect();
-        format!("{} {}", same[0].0, join_names(&names, MOST_NAMES)).trim_end().to_owned()
-    };
-    parts.chunk_by(|one, other| one.0 == other.0).map(field).collect::<Vec<_>>().join(" · ")
 }
 
 /// Describes an edit with so many names at most.

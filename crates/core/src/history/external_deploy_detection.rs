@@ -6,14 +6,15 @@ use std::time::Duration;
 use serde_json::Value;
 
 use super::evidence::failed_here;
-use crate::image::digest_of;
+use crate::change::ChangeRecord;
 use crate::image::registry::FactQuery;
-use crate::journal::{ExternalDeploy, FIRST_VERSION, GroupHistory, StepState};
-use crate::plan::{ChangeRecord, PlacedImageStep, Plan, PlanKind, UnknownKeys};
+use crate::journal::{ExternalDeploy, GroupHistory};
+use crate::plan::{FIRST_VERSION, PlacedImageStep, Plan, PlanKind, StepState, UnknownKeys};
+use crate::reference::digest_of;
 use crate::swarm::id::{ChangeId, ServiceId};
-use crate::swarm::world::World;
 use crate::swarm::{EditableFields, GroupKey, HealthState, Service, member_of};
 use crate::time::Time;
+use crate::world::World;
 
 /// Creates an observation of a service as it runs now.
 pub fn sighting(world: &World, service: &Service, now: Time, by: &str) -> ExternalDeploy {
@@ -144,7 +145,7 @@ mod tests {
     use super::*;
     use crate::journal::sightings;
     use crate::sample::{NOW, node, service};
-    use crate::swarm::world::Observation;
+    use crate::world::Observation;
 
     const SETTLED: Duration = Duration::from_secs(10);
 
@@ -172,7 +173,7 @@ mod tests {
         let read = sightings(&serde_json::from_str(&text).unwrap());
         assert_eq!(read, [ExternalDeploy { record: "id1".into(), ..found[0].clone() }]);
         let mut newer: ChangeRecord = serde_json::from_str(&text).unwrap();
-        newer.v = crate::journal::VERSION + 1;
+        newer.v = crate::plan::VERSION + 1;
         assert!(sightings(&newer).is_empty());
     }
 

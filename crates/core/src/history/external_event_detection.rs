@@ -9,15 +9,16 @@ use serde_json::Value;
 use super::remembered_events;
 use super::rewrites::is_by_deploy;
 use super::service_update::{ServiceUpdate, TOLERANCE};
+use crate::change::ChangeRecord;
 use crate::image::registry::FactQuery;
 use crate::journal::{
-    ChangeEntry, EventAspect, EventTime, ExternalEvent, ExternalEventKind, KnownEvents, ServiceAction, StepState,
+    ChangeEntry, EventAspect, EventTime, ExternalEvent, ExternalEventKind, KnownEvents, ServiceAction,
 };
-use crate::plan::{ChangeRecord, SpecEdit, Target};
+use crate::plan::{SpecEdit, StepState, Target};
 use crate::swarm::id::NodeId;
-use crate::swarm::world::{FormerService, NodeEdit, Removal, World};
 use crate::swarm::{AVAILABILITY, Availability, GroupKey, NODE_ROLE, Node, NodeState, Service, member_of};
 use crate::time::Time;
+use crate::world::{FormerService, NodeEdit, Removal, World};
 
 /// The result of a look at the swarm for what happened without pinnace.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -260,8 +261,8 @@ mod tests {
     use super::*;
     use crate::journal::{ChangeSlot, slot_name};
     use crate::sample;
-    use crate::swarm::world::Observation;
     use crate::swarm::{Role, UpdateState, UpdateStatus};
+    use crate::world::Observation;
 
     pub(super) fn ago(seconds: i64) -> Time {
         Time(sample::NOW.0 - seconds * 1000)
@@ -507,7 +508,7 @@ mod tests {
             world.apply(Observation::Slots(vec![slot]), sample::NOW);
             let plan = serde_json::json!({"v": 2, "id": "", "created": "", "group": "swarm/nodes", "parent": 0, "kind": "node",
             "units": [unit("active", "pause"), unit("pause", "drain")], "findings": []});
-            let record = crate::plan::ChangeRecord {
+            let record = crate::change::ChangeRecord {
                 v: 2,
                 change: "c1".into(),
                 plan: serde_json::from_value(plan).unwrap(),
@@ -555,7 +556,6 @@ mod tests {
 
     use crate::history::{TimelineEntry, timeline};
     use crate::journal::UnwatchedTime;
-
     use crate::swarm::{REPLICAS, ServiceMode, SpecDifference, UntouchedHash};
 
     const ENV: &str = "/TaskTemplate/ContainerSpec/Env";
@@ -694,7 +694,7 @@ mod tests {
     fn a_removal_is_known_if_it_is_proven() {
         let service = || edited(&[], 10, 5000);
         let list = |services: Vec<Service>| Observation::Services(services);
-        let unreadable = Observation::Unreadable(crate::swarm::world::ApiList::Services, 1);
+        let unreadable = Observation::Unreadable(crate::world::ApiList::Services, 1);
         let young = Service { created: Some(ago(101)), ..service() };
         for (first, seen, at, lines) in [
             (

@@ -5,9 +5,9 @@ use std::time::Duration;
 
 use crate::journal::{ExternalEvent, ExternalEventKind, is_well, unknown_events};
 use crate::swarm::id::ServiceId;
-use crate::swarm::world::World;
 use crate::swarm::{GroupKey, Health, HealthState, Service, TroubleStart, member_of, tasks_by_slot, trouble_start};
 use crate::time::Time;
+use crate::world::World;
 
 /// How long trouble, or its absence, must last to count: tasks of a healthy service may restart.
 const LASTING: Duration = Duration::from_secs(10);
@@ -149,8 +149,8 @@ fn event(service: &Service, health: &Health, at: Time) -> ExternalEvent {
 mod tests {
     use super::*;
     use crate::sample;
-    use crate::swarm::world::Observation;
     use crate::swarm::{Task, TaskState};
+    use crate::world::Observation;
 
     /// Returns a swarm with one service, whose task failed 20 s ago and was not replaced, or runs.
     fn world(fails: bool) -> World {

@@ -4,15 +4,14 @@
 use std::collections::BTreeMap;
 
 use crate::history::did_run;
-use crate::image::{Digest, digest_of};
-use crate::journal::StepState;
-use crate::plan::{CandidateNode, PlacedImageStep};
+use crate::plan::{CandidateNode, PlacedImageStep, StepState};
+use crate::reference::{Digest, digest_of};
 use crate::swarm::id::ServiceId;
-use crate::swarm::world::World;
 use crate::swarm::{GroupKey, NodeNames, Service, Task, TaskState};
 use crate::text::name_list::join_names;
 use crate::text::sanitize::clean;
 use crate::time::{Time, age};
+use crate::world::World;
 
 /// The most nodes that a sentence names.
 const NAMED: usize = 4;
@@ -191,7 +190,7 @@ mod tests {
     use super::*;
     use crate::sample;
     use crate::swarm::id::NodeId;
-    use crate::swarm::world::Observation;
+    use crate::world::Observation;
 
     fn image(digit: &str) -> String {
         format!("r/web:1@sha256:{}", digit.repeat(64))

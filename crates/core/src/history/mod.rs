@@ -35,8 +35,8 @@ pub use candidates::{
 };
 pub(crate) use deploy_origin::deploy_origin;
 pub use docker_rollback::DockerRollback;
+pub(crate) use edit_description::part_words;
 pub use edit_description::{describe_edits, field_word};
-pub(crate) use edit_description::{join_parts, part_words};
 pub use episodes::{Episode, episodes};
 pub use evidence::{Evidence, Reversal, RolledBack, evidence, failed_here};
 pub(crate) use evidence::{claimed_by, did_run, is_known_beside_journal, last_healthy, ran_here, run_time};

@@ -6,10 +6,10 @@ use serde::Serialize;
 
 use super::candidates::{ImageRunOutcome, earlier, queries};
 use super::service_steps::CandidateSource;
-use crate::image::ImageRef;
 use crate::image::registry::{FactQuery, Facts};
-use crate::swarm::world::World;
+use crate::reference::ImageRef;
 use crate::swarm::{GroupKey, Service, TaskState};
+use crate::world::World;
 
 /// An image, and who needs it.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]

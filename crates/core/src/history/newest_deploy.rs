@@ -8,12 +8,14 @@ use std::time::Duration;
 
 use super::candidates::replaced_targets;
 use super::docker_rollback::DockerRollback;
+use crate::change::ChangeState;
 use crate::image::registry::FactQuery;
-use crate::journal::{ChangeEntry, ChangeState, StepState};
+use crate::journal::ChangeEntry;
+use crate::plan::StepState;
 use crate::swarm::id::ChangeId;
-use crate::swarm::world::World;
 use crate::swarm::{GroupKey, STACK_IMAGE, Service};
 use crate::time::Time;
+use crate::world::World;
 
 /// The time within which updates are one deploy.
 const TOGETHER: Duration = Duration::from_secs(10);

@@ -8,10 +8,10 @@ use super::service_update::TOLERANCE;
 use crate::image::registry::FactQuery;
 use crate::journal::{ChangeEntry, ExternalEvent, ExternalEventKind, operator_name};
 use crate::swarm::id::NodeId;
-use crate::swarm::world::World;
 use crate::swarm::{AVAILABILITY, Availability, GroupKey, Node, NodeState};
 use crate::text::sanitize::clean;
 use crate::time::{Time, age};
+use crate::world::World;
 
 /// A condition in which a node takes no new tasks.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -182,7 +182,7 @@ mod tests {
     use crate::journal::{ChangeSlot, slot_name};
     use crate::sample;
     use crate::swarm::Task;
-    use crate::swarm::world::Observation;
+    use crate::world::Observation;
 
     fn ago(minutes: i64) -> Time {
         Time(sample::NOW.0 - minutes * 60_000)
@@ -224,7 +224,8 @@ mod tests {
         let plan = serde_json::json!({"v": 2, "id": "", "created": "", "group": "swarm/nodes", "parent": seq - 1,
         "kind": "node", "units": [unit], "findings": []});
         let plan = serde_json::from_value(plan).unwrap();
-        let record = crate::plan::ChangeRecord { v: 2, change: id.clone().into(), plan, extra: serde_json::Map::new() };
+        let record =
+            crate::change::ChangeRecord { v: 2, change: id.clone().into(), plan, extra: serde_json::Map::new() };
         let slot = ChangeSlot { written: Some(ago(minutes)), ..slot };
         [
             Observation::ChangeSlot(Box::new(slot)),

@@ -2,7 +2,7 @@
 
 use crate::pins::{self, PinDoc};
 use crate::swarm::GroupKey;
-use crate::swarm::world::World;
+use crate::world::World;
 
 /// Returns the pin document in force; empty if there is none, or its record was not read yet.
 pub fn in_force(group: &GroupKey, world: &World) -> PinDoc {

@@ -6,8 +6,8 @@ use super::rewrites::is_by_deploy;
 use super::service_update::{ServiceUpdate, TOLERANCE};
 use crate::journal::{ExternalEvent, ExternalEventKind, KnownEvents, ServiceAction};
 use crate::swarm::id::ServiceId;
-use crate::swarm::world::{ServiceEvent, ServiceEventKind, World};
 use crate::swarm::{GroupKey, GroupKind, REPLICAS, SpecDifference, member_of};
+use crate::world::{ServiceEvent, ServiceEventKind, World};
 
 /// Returns those that no change explains, and that are neither `known` nor were `found` in the state of the swarm.
 pub(super) fn untold(world: &World, known: &KnownEvents<'_>, found: &[ExternalEvent]) -> Vec<ExternalEvent> {

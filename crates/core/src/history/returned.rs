@@ -8,19 +8,19 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::revisions::revisions;
 use super::service_steps::unread;
-use crate::change::OperatorCommand;
+use crate::change::{ChangeState, OperatorCommand};
 use crate::image::registry::FactQuery;
-use crate::image::tag::constancy;
-use crate::image::{ImageRef, apart, same};
-use crate::journal::{ChangeEntry, ChangeState, GroupHistory, StepState, operator_name};
+use crate::journal::{ChangeEntry, GroupHistory, operator_name};
 use crate::pins::{self, means};
-use crate::plan::{Acceptance, ImageStep, PlacedImageStep, Plan, PlanKind, Restore, StepAction};
+use crate::plan::{Acceptance, ImageStep, PlacedImageStep, Plan, PlanKind, Restore, StepAction, StepState};
+use crate::reference::tag::constancy;
+use crate::reference::{ImageRef, apart, same};
 use crate::swarm::id::{ChangeId, ServiceId};
-use crate::swarm::world::World;
 use crate::swarm::{GroupKey, PartsHash, Service, SpecContent, SpecCopy};
 use crate::text::name_list::join_names;
 use crate::text::sanitize::clean;
 use crate::time::Time;
+use crate::world::World;
 
 /// The most parts that a sentence names.
 const NAMED: usize = 3;
@@ -340,7 +340,7 @@ pub(crate) fn brought_back(world: &World, group: &GroupKey, service: &Service, s
                 [&copy.template, &spec.template].map(|template| template.parts.iter().find(|own| own.key == part.key));
             had == gets
         });
-        let words = super::join_parts(parts.map(|part| (part.word.as_str(), part.key.name.as_str())));
+        let words = crate::text::name_list::join_parts(parts.map(|part| (part.word.as_str(), part.key.name.as_str())));
         (!words.is_empty()).then(|| clean(&words))
     })
 }

@@ -3,14 +3,16 @@
 
 use std::sync::Arc;
 
-use super::edit_description::{join_parts, part_words};
+use super::edit_description::part_words;
 use super::service_steps::CandidateSource;
-use crate::image::{apart, same};
-use crate::journal::{ExternalDeploy, sorted_hash};
+use crate::journal::ExternalDeploy;
+use crate::reference::{apart, same};
 use crate::swarm::{
     EditableFields, OuterParts, PORTS, PartDifference, PartsHash, SpecCopy, Task, TemplateParts, UntouchedHash,
     part_differences,
 };
+use crate::text::hash::sorted_hash;
+use crate::text::name_list::join_parts;
 use crate::time::Time;
 
 /// What is known about the runs of an image or a revision in a service.

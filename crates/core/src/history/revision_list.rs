@@ -7,12 +7,13 @@ use super::revision::{ID_DIGITS, ID_PREFIX, Revision, RunVerdict};
 use super::revisions::{offered, revisions};
 use super::service_steps::CandidateSource;
 use crate::image::registry::Facts;
-use crate::image::same;
-use crate::journal::{ExternalDeploy, sorted_hash};
-use crate::swarm::world::World;
+use crate::journal::ExternalDeploy;
+use crate::reference::same;
 use crate::swarm::{GroupKey, Service, Task};
+use crate::text::hash::sorted_hash;
 use crate::text::sanitize::clean;
 use crate::time::Time;
+use crate::world::World;
 
 /// Lists the candidates of [`earlier`] in its order, with a row for each revision of an image.
 pub fn revision_list(

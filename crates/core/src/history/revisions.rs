@@ -8,10 +8,10 @@ use super::docker_rollback::DockerRollback;
 use super::evidence::of_revision;
 use super::revision::{Revision, RunVerdict};
 use super::service_steps::CandidateSource;
-use crate::image::same;
-use crate::swarm::world::World;
+use crate::reference::same;
 use crate::swarm::{GroupKey, HealthState, PORTS, PartDifference, Service, Task, TaskState, TemplateParts, share_slot};
 use crate::time::Time;
+use crate::world::World;
 
 /// What changed in a failing service since the last revision that worked.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -1,15 +1,16 @@
 //! What the deploys and hotfixes in the journal have left in a service, and what it had before them.
 
+use std::time::Duration;
+
 use super::revision::Revision;
 use super::revisions::revisions;
 use super::rollback_target::RollbackTarget;
 use super::service_steps::{CandidateSource, undone, unit_of};
-use crate::journal::{ChangeEntry, DEPLOY_VERSION, GroupHistory, StepState};
-use crate::plan::{ImageStep, PartChange, Plan, Step};
-use crate::swarm::world::World;
+use crate::journal::{ChangeEntry, GroupHistory};
+use crate::plan::{DEPLOY_VERSION, ImageStep, PartChange, Plan, Step, StepState};
 use crate::swarm::{GroupKey, Service, SpecCopy};
 use crate::time::Time;
-use std::time::Duration;
+use crate::world::World;
 
 /// How long after its change a removal may be noticed.
 const NOTICED: Duration = Duration::from_secs(10);

@@ -2,6 +2,9 @@
 
 use super::revision::Revision;
 use super::service_steps::CandidateSource;
+use crate::history::is_revision_id;
+use crate::journal::GroupHistory;
+use crate::plan::RollbackChoice;
 use crate::swarm::EditableFields;
 use crate::swarm::id::ChangeId;
 use crate::time::Time;
@@ -23,5 +26,16 @@ impl From<&Revision> for RollbackTarget {
     fn from(revision: &Revision) -> Self {
         let Revision { places, source, last, .. } = revision.clone();
         Self { places, source, undoes: None, at: last, revision: Some(Box::new(revision.clone())) }
+    }
+}
+
+impl RollbackChoice {
+    /// Parses an operator's input: the id of a change in this history or of a revision, otherwise an image.
+    pub fn read(text: &str, history: &GroupHistory) -> Self {
+        match history.find(text) {
+            Some(entry) => Self::Change(entry.slot.change.clone()),
+            None if is_revision_id(text) => Self::Revision(text.to_owned()),
+            None => Self::Image(text.to_owned()),
+        }
     }
 }

@@ -4,14 +4,15 @@ use std::collections::BTreeSet;
 
 use serde_json::Value;
 
+use crate::change::ChangeState;
 use crate::image::registry::FactQuery;
-use crate::journal::{ChangeEntry, ChangeState, GroupHistory, StepState};
+use crate::journal::{ChangeEntry, GroupHistory};
 use crate::pins::PinScope;
-use crate::plan::{ImageStep, SpecEdit};
+use crate::plan::{ImageStep, SpecEdit, StepState};
 use crate::swarm::id::ChangeId;
-use crate::swarm::world::World;
 use crate::swarm::{EditableFields, GroupKey, PLACEMENT, PLATFORMS, Service, SpecField};
 use crate::time::Time;
+use crate::world::World;
 
 /// The source from which an image of a service is known.
 #[derive(Clone, Debug, PartialEq, Eq)]

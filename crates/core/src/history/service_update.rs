@@ -4,18 +4,18 @@ use std::time::Duration;
 
 use super::drift::{DriftAuthor, likely_author};
 use crate::image::registry::FactQuery;
-use crate::image::same;
 use crate::journal::{
     ChangeEntry, EventAspect, EventTime, ExternalEvent, ExternalEventKind, GroupHistory, KnownEvents, ServiceAction,
-    StepState, may_be_same_revision,
+    may_be_same_revision,
 };
-use crate::plan::{ImageStep, PlacedImageStep, Replicas, Step};
+use crate::plan::{ImageStep, PlacedImageStep, Replicas, Step, StepState};
+use crate::reference::same;
 use crate::swarm::id::{ChangeId, ServiceId};
-use crate::swarm::world::World;
 use crate::swarm::{
     DATABASE, FORCE, GroupKey, REPLICAS, RollbackOrigin, STACK_IMAGE, Service, SpecDifference, member_of,
 };
 use crate::time::Time;
+use crate::world::World;
 
 /// The tolerance for the times of one leader's clock.
 pub(super) const TOLERANCE: Duration = Duration::from_secs(5);

@@ -20,13 +20,13 @@ use crate::history::external_event_detection::external_deploy;
 use crate::history::service_steps::{CandidateSource, undone, unit_of};
 use crate::history::{Evidence, RolledBack, evidence};
 use crate::image::registry::{FactQuery, Facts};
-use crate::image::{ImageRef, digest_of, is_named, same};
-use crate::journal::{ChangeEntry, GroupHistory, StepState};
-use crate::plan::{PlanKind, Restore, Step};
+use crate::journal::{ChangeEntry, GroupHistory};
+use crate::plan::{PlanKind, Restore, Step, StepState};
+use crate::reference::{ImageRef, digest_of, is_named, same};
 use crate::swarm::id::ChangeId;
-use crate::swarm::world::World;
 use crate::swarm::{EditableFields, GroupKey, Service, has_crashed};
 use crate::time::Time;
+use crate::world::World;
 
 impl RollbackTarget {
     /// Describes in a clause why a service can go back to a target.
@@ -369,8 +369,8 @@ mod tests {
     use crate::history::{external_events, known};
     use crate::image::registry::{Fact, FactSource, ResolvedImage};
     use crate::sample;
-    use crate::swarm::world::Observation;
     use crate::swarm::{TaskState, UpdateState, UpdateStatus};
+    use crate::world::Observation;
 
     /// Returns a service that has had an image for long.
     fn service(image: &str) -> HistorySample {

@@ -6,17 +6,17 @@ use std::time::Duration;
 
 use super::edit_description::{action_word, describe_edit, describe_edits};
 use super::external_event_detection::is_explained;
-use crate::image::{apart, short, without_digest};
 use crate::journal::{
     ChangeEntry, EventService, ExternalEvent, ExternalEventKind, GroupHistory, ServiceAction, TAKEOVER, UnwatchedTime,
     is_well, operator_name,
 };
 use crate::plan::{PlanKind, Scope, Step, StepAction, Values};
-use crate::swarm::world::World;
+use crate::reference::{apart, short, without_digest};
 use crate::swarm::{GroupKey, GroupKind};
 use crate::text::name_list::counted;
 use crate::text::sanitize::clean;
 use crate::time::Time;
+use crate::world::World;
 
 /// A change or an event, in the order of time.
 #[derive(Clone, Copy, Debug)]

@@ -1,9 +1,9 @@
 //! The versions that a moving tag such as `latest` stands for: the tags with a version that name the same digests.
 
 use crate::image::registry::{FactQuery, Facts};
-use crate::image::release::Release;
-use crate::image::tag::TagScheme;
-use crate::image::{Digest, ImageRef};
+use crate::reference::release::Release;
+use crate::reference::tag::TagScheme;
+use crate::reference::{Digest, ImageRef};
 
 /// The most tags that are asked for, and how many at a time. Each costs a HEAD, which is not counted as a pull.
 const MOST: usize = 24;

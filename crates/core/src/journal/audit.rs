@@ -6,8 +6,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::slot::number_mistake;
-use super::{ChangeSlot, LABEL_GROUP, LABEL_V, LOG, RECORD, SLOT, VERSION};
-use crate::plan::{ChangeRecord, PlanKind};
+use super::{ChangeSlot, LABEL_GROUP, LABEL_V, LOG, RECORD, SLOT};
+use crate::change::ChangeRecord;
+use crate::plan::{PlanKind, VERSION};
 use crate::swarm::GroupKey;
 use crate::swarm::id::ChangeId;
 use crate::time::Time;
@@ -24,11 +25,11 @@ pub struct AuditedConfig {
     pub index: u64,
     /// The size of its data, in bytes.
     bytes: usize,
-    pub(super) content: AuditedContent,
+    pub(crate) content: AuditedContent,
 }
 
 #[derive(Clone, Debug, PartialEq)]
-pub(super) enum AuditedContent {
+pub(crate) enum AuditedContent {
     Slot(Box<ChangeSlot>),
     /// A slot that this version leaves out, with the reason, and the group and number of its name.
     BadSlot {
@@ -221,7 +222,7 @@ impl<'a, F: Fn(&str) -> Option<ChangeRecord>> Audit<'a, F> {
 
     /// Returns whether a change's pins are in force: it is the newest of its group that is done.
     fn is_in_force(&self, slot: &ChangeSlot) -> bool {
-        use super::ChangeState::Done;
+        use crate::change::ChangeState::Done;
         let slots = self.slots.get(slot.group_hash.as_str()).into_iter().flat_map(|slots| slots.values().rev());
         slots.map(|(_, slot)| *slot).find(|slot| slot.labels.state == Done).is_some_and(|newest| newest.seq == slot.seq)
     }
@@ -348,8 +349,9 @@ mod tests {
     use std::collections::BTreeMap;
 
     use super::*;
-    use crate::journal::{ChangeState, SlotContent, StepState, slot_name};
-    use crate::plan::Plan;
+    use crate::change::ChangeState;
+    use crate::journal::{SlotContent, slot_name};
+    use crate::plan::{Plan, StepState};
 
     fn group() -> GroupKey {
         GroupKey::parse("stack/shop").unwrap()

@@ -7,9 +7,9 @@
 
 use serde_json::Value;
 
-use super::VERSION;
-use crate::image::Digest;
-use crate::plan::{ChangeRecord, ImageStep, PlanKind, SpecImage, Step, StepAction, StepKind, UnknownKeys};
+use crate::change::ChangeRecord;
+use crate::plan::{ImageStep, PlanKind, SpecImage, Step, StepAction, StepKind, UnknownKeys, VERSION};
+use crate::reference::Digest;
 use crate::swarm::id::{ChangeId, ServiceId};
 use crate::swarm::{EditableFields, SpecField, UntouchedHash};
 use crate::time::Time;

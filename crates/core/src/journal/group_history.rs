@@ -2,8 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::journal::{ChangeSlot, ChangeState, ExternalDeploy, RECORD, STILL, StepState};
-use crate::plan::ChangeRecord;
+use crate::change::{ChangeRecord, ChangeState};
+use crate::journal::{ChangeSlot, ExternalDeploy, RECORD, STILL};
+use crate::plan::StepState;
 use crate::swarm::id::{ChangeId, ServiceId};
 use crate::text::name_list::join_names;
 use crate::text::sanitize::clean;

@@ -9,8 +9,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 
-use crate::journal::{ChangeSlot, ChangeState, ExternalDeploy, ExternalEvent, StepState};
-use crate::plan::{ChangeRecord, Step};
+use crate::change::{ChangeRecord, ChangeState};
+use crate::journal::{ChangeSlot, ExternalDeploy, ExternalEvent};
+use crate::plan::{Step, StepState};
 use crate::swarm::GroupKey;
 use crate::swarm::id::{ChangeId, ServiceId};
 use crate::time::Time;

@@ -5,8 +5,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::{ChangeSlot, ChangeState, LOG, RECORD, SLOT, StepState};
-use crate::plan::{ChangeRecord, PlanKind, Step, Target};
+use super::{ChangeSlot, LOG, RECORD, SLOT};
+use crate::change::{ChangeRecord, ChangeState};
+use crate::plan::{PlanKind, Step, StepState, Target};
 use crate::swarm::id::ChangeId;
 use crate::time::Time;
 
@@ -180,7 +181,8 @@ impl<'a> StoreIndex<'a> {
         let mut good: BTreeSet<Target<'_>> = BTreeSet::new();
         for (seq, (_, slot)) in slots.iter().rev() {
             let record = self.records.get(&slot.change);
-            let unread = matches!(record, Some((_, record)) if record.is_none_or(|record| record.v > super::VERSION));
+            let unread =
+                matches!(record, Some((_, record)) if record.is_none_or(|record| record.v > crate::plan::VERSION));
             if unread || slot.is_foreign() || !slot.labels.state.is_terminal() {
                 stays.insert(*seq);
             }
@@ -202,7 +204,7 @@ impl<'a> StoreIndex<'a> {
         let newest = |hash: &str| self.slots.get(hash).and_then(|slots| slots.keys().next_back()).copied();
         let dead = |record: &ChangeRecord| {
             let is_over = newest(&record.plan.group.hash()).is_some_and(|newest| newest > record.plan.parent);
-            record.v <= super::VERSION && record.plan.kind != PlanKind::ExternalDeploy && is_over
+            record.v <= crate::plan::VERSION && record.plan.kind != PlanKind::ExternalDeploy && is_over
         };
         let records = self.records.iter().filter(|(change, _)| !claimed.contains(*change));
         let records = records.filter(|(_, (_, record))| record.is_some_and(dead)).map(|(change, _)| *change);
@@ -216,7 +218,7 @@ impl<'a> StoreIndex<'a> {
         let mut groups: BTreeMap<String, Vec<(&ChangeId, &ChangeRecord)>> = BTreeMap::new();
         for (change, (_, record)) in &self.records {
             let Some(record) = *record else { continue };
-            if record.plan.kind == PlanKind::ExternalDeploy && record.v <= super::VERSION {
+            if record.plan.kind == PlanKind::ExternalDeploy && record.v <= crate::plan::VERSION {
                 groups.entry(record.plan.group.hash()).or_default().push((change, record));
             }
         }
@@ -246,7 +248,7 @@ mod tests {
     use serde_json::json;
 
     use super::*;
-    use crate::journal::VERSION;
+    use crate::plan::VERSION;
     use crate::swarm::GroupKey;
 
     /// The objects of one group: each change has a slot, a record of a given size and a log of 100 bytes.

@@ -4,9 +4,10 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
-use super::{ChangeSlot, SlotContent, StepState, sentences, sorted_hash};
+use super::{ChangeSlot, SlotContent, sentences};
 use crate::change::{Concern, OpenQuestion, Question};
-use crate::plan::Plan;
+use crate::plan::{Plan, StepState};
+use crate::text::hash::sorted_hash;
 use crate::text::sanitize::clean;
 
 const QUESTION: &str = "pinnace.question";

@@ -1,9 +1,9 @@
 //! What earlier releases stored only as sentences. These texts are theirs: they stay, however the product words things now.
 
-use super::{ChangeSlot, SlotContent, StepState};
+use super::{ChangeSlot, SlotContent};
 use crate::change::{Concern, OpenQuestion, Question};
-use crate::plan::Plan;
-use crate::plan::finding::Code;
+use crate::finding::Code;
+use crate::plan::{Plan, StepState};
 use crate::swarm::GroupKey;
 use crate::swarm::id::ChangeId;
 

@@ -7,12 +7,9 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 use super::temporary_policy::TemporaryPolicy;
-use super::{
-    ChangeState, FIRST_VERSION, GATED_VERSION, LABEL_GROUP, LABEL_V, SLOT, StepState, TAGGED_VERSION, UpdateIntent,
-    VERSION,
-};
-use crate::change::PolicyChoice;
-use crate::plan::{ChangeRecord, NodeAction, Plan};
+use super::{LABEL_GROUP, LABEL_V, SLOT, UpdateIntent};
+use crate::change::{ChangeRecord, ChangeState, PolicyChoice, Progress};
+use crate::plan::{Direction, FIRST_VERSION, GATED_VERSION, NodeAction, Plan, StepState, TAGGED_VERSION, VERSION};
 use crate::swarm::GroupKey;
 use crate::swarm::id::ChangeId;
 use crate::text::sanitize::{clean, without_middle};
@@ -223,7 +220,7 @@ pub(super) fn number_mistake(number: &str) -> Option<&'static str> {
 
 impl ChangeSlot {
     pub fn name(&self) -> String {
-        self.group().map_or_else(|| clean(&self.change), |group| super::change_name(&group.name, self.seq))
+        self.group().map_or_else(|| clean(&self.change), |group| crate::swarm::id::change_name(&group.name, self.seq))
     }
 
     /// Returns whether a text is its name, `shop#3` or `stack/shop#3`.
@@ -417,10 +414,28 @@ impl SlotIdleTimer {
     }
 }
 
+impl Progress {
+    /// Returns the progress that a slot records, for a plan with this many steps.
+    pub fn of_slot(slot: &ChangeSlot, steps: usize) -> Self {
+        let mut progress = Self::new(steps);
+        progress.seq = slot.seq;
+        progress.by.clone_from(&slot.labels.by);
+        for (at, (step, state)) in progress.steps.iter_mut().zip(&slot.labels.units).enumerate() {
+            (step.state, step.hold) = (*state, slot.labels.hold(at));
+            step.is_refused = *state == StepState::RolledBack && slot.labels.is_refused(at);
+            if matches!(state, StepState::RollingBack | StepState::RolledBack) {
+                step.direction = Direction::Back;
+            }
+        }
+        if slot.labels.state.is_terminal() {
+            progress.ended = Some((slot.labels.state, slot.labels.summary.clone()));
+        }
+        progress
+    }
+}
 #[cfg(test)]
 mod tests {
     use super::*;
-
     use crate::journal::ChangeSlot;
 
     #[test]

@@ -3,32 +3,21 @@
 //! Reading never fails: what cannot be read becomes a [`PinError`] with its position, and everything else still
 //! applies.
 
-mod database_spec_import;
 mod draft;
-mod edit_findings;
-mod effective;
-pub mod export;
 mod read;
-pub mod stack_file;
 mod text_edits;
-
-pub use database_spec_import::{ImportError, PinImport, import, is_json};
-pub use draft::{rebase_draft, restore_draft, store_draft};
-pub(crate) use edit_findings::edit_findings;
-pub(crate) use effective::image_of_manifest;
-pub use effective::{EffectiveImage, ImageOrigin, RequestedVersions, asked, effective};
-pub use read::read;
-pub(crate) use text_edits::edit_as_read;
-pub use text_edits::{clear, edit, set, template, with_place_for};
 
 use std::collections::BTreeMap;
 use std::ops::Range;
 
-use crate::plan::finding::{Code, Severity};
+pub use draft::{rebase_draft, restore_draft, store_draft};
+pub use read::read;
 use serde::{Deserialize, Serialize};
+pub use text_edits::{clear, set, with_place_for};
+pub(crate) use text_edits::{edit_as_read, with_images_as_comments};
 
 use super::swarm::Service;
-use crate::swarm::world::World;
+use crate::finding::{Code, Severity};
 use crate::swarm::{GroupKey, GroupKind, is_postgres, member_of};
 
 /// The scope of a pin, ordered by precedence, weakest first.
@@ -179,31 +168,10 @@ pub(crate) fn names_of(group: &GroupKey, service: &Service) -> Vec<PinScope> {
     keys
 }
 
-/// Returns all keys that are the same pin as this one, strongest first.
-pub fn synonyms(world: &World, group: &GroupKey, key: &PinScope) -> Vec<PinScope> {
-    let covered = |key: &PinScope| covered_by(key, group, world);
-    let mut names = match covered(key).as_slice() {
-        [service] => names_of(group, service),
-        _ => Vec::new(),
-    };
-    // In the stack `shop`, `shop_api` is also the short name of `shop_shop_api`.
-    names.retain(|name| name == key || covered(name).len() == 1);
-    if names.contains(key) { names } else { vec![key.clone()] }
-}
-
 /// Returns whether a pin gives a service this image: the texts are equal, or differ only by a digest that
 /// was added.
 pub(crate) fn means(pin: &str, image: &str) -> bool {
     pin == image || image.split('@').next() == Some(pin)
-}
-
-pub(crate) fn covered_by<'a>(key: &PinScope, group: &GroupKey, world: &'a World) -> Vec<&'a Service> {
-    let mut services: Vec<&Service> = match key {
-        PinScope::Group => world.members(group).collect(),
-        PinScope::Member(name) | PinScope::Service(name) => world.members_named(group, name).collect(),
-    };
-    services.retain(|service| covers(key, group, service));
-    services
 }
 
 /// Returns whether a pin with this key applies to a service.
@@ -223,15 +191,8 @@ pub fn covers(key: &PinScope, group: &GroupKey, service: &Service) -> bool {
     }
 }
 
-/// Returns the key under which `--pin MEMBER=REF` and the console pin a member: a db node, or else the
-/// service. `None` if the group has no such member.
-pub fn key_for(world: &World, group: &GroupKey, member: &str) -> Option<PinScope> {
-    let found = world.members_named(group, member).next()?;
-    Some(key_by(group, found, member))
-}
-
 /// Returns the key that pins a service by this one of its names.
-fn key_by(group: &GroupKey, service: &Service, name: &str) -> PinScope {
+pub(crate) fn key_by(group: &GroupKey, service: &Service, name: &str) -> PinScope {
     match group.kind {
         GroupKind::Database if is_postgres(service) && service.name != name => PinScope::Member(name.to_owned()),
         GroupKind::Service | GroupKind::Nodes => PinScope::Group,
@@ -242,10 +203,11 @@ fn key_by(group: &GroupKey, service: &Service, name: &str) -> PinScope {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::plan::finding::Code;
+    use crate::finding::Code;
+    use crate::pinning::template;
     use crate::sample;
     use crate::swarm::STACK;
-    use crate::swarm::world::Observation;
+    use crate::world::{Observation, World};
 
     const DOC: &str = "# pins\npostgres_version = \"17.9\"\nimage = \"r/pg:1\"\n\n[node.n1]\nimage = \"r/pg:2\" # why\n\n[service.\"postgres-s-n1-a\"]\nimage = \"  \"\n";
 

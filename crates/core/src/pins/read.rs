@@ -5,7 +5,7 @@ use std::ops::Range;
 use toml::de::DeTable;
 
 use super::{PinDoc, PinError, PinScope};
-use crate::plan::finding::{Code, Severity};
+use crate::finding::{Code, Severity};
 use crate::text::fuzzy::did_you_mean;
 use crate::text::source_text::SourceText;
 use crate::text::toml_entry::TomlEntry;

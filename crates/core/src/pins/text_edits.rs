@@ -1,44 +1,10 @@
 //! Edits of pin documents as text: setting and clearing pins, and the initial document of a group.
 
 use std::cmp::Reverse;
-use std::collections::BTreeSet;
 use std::ops::Range;
 
-use super::{PinDoc, PinScope, key_by, keys_of, read, synonyms};
-use crate::swarm::world::World;
+use super::{PinDoc, PinScope, key_by, keys_of, read};
 use crate::swarm::{GroupKey, GroupKind, Service, member_of};
-
-/// Sets pins in a document, each under the name that it has there, and clears them under their other names. A pin without an image
-/// is cleared under all. Returns the names that were set, and all names of the cleared pins.
-pub fn edit(
-    text: &mut String,
-    world: &World,
-    group: &GroupKey,
-    pins: &[(PinScope, Option<String>)],
-) -> BTreeSet<PinScope> {
-    let doc = read(text);
-    let (mut edits, mut named) = (Vec::new(), BTreeSet::new());
-    for (key, image) in pins {
-        let names = synonyms(world, group, key);
-        if names.iter().any(|name| named.contains(name)) {
-            continue;
-        }
-        if image.is_none() {
-            edits.extend(names.iter().map(|name| (name.clone(), None)));
-            named.extend(names);
-            continue;
-        }
-        let pinned = names.iter().find(|name| doc.pins.contains_key(name));
-        let key = pinned.or_else(|| names.iter().find(|name| doc.headers.contains_key(name))).unwrap_or(key);
-        for other in names.iter().filter(|name| *name != key && doc.pins.contains_key(name)) {
-            edits.push((other.clone(), None));
-        }
-        edits.push((key.clone(), image.as_deref()));
-        named.insert(key.clone());
-    }
-    edit_as_read(text, &doc, edits);
-    named
-}
 
 /// Sets or clears exactly these keys, which differ from each other, in the text from which `doc` was read.
 pub(crate) fn edit_as_read(text: &mut String, doc: &PinDoc, mut edits: Vec<(PinScope, Option<&str>)>) {
@@ -134,45 +100,7 @@ pub fn with_place_for(text: &str, group: &GroupKey, service: &Service) -> String
 }
 
 /// Returns a text that shows the same images and pins none.
-fn with_images_as_comments(text: &str) -> String {
+pub(crate) fn with_images_as_comments(text: &str) -> String {
     let comment = |line: &str| if line.starts_with("image = ") { format!("# {line}\n") } else { format!("{line}\n") };
     text.lines().map(comment).collect()
-}
-
-/// Returns the initial document of a group without pins in force: comments that show what runs, and no pin.
-pub fn template(world: &World, group: &GroupKey) -> String {
-    use std::fmt::Write as _;
-    let mut text = String::new();
-    let what = match group.kind {
-        GroupKind::Database => "database",
-        GroupKind::Stack => "stack",
-        GroupKind::Service => "service",
-        GroupKind::Nodes => "swarm",
-    };
-    let meaning = if group.kind == GroupKind::Service { "the image" } else { "the images" };
-    let _ = writeln!(text, "# Image pins of {what} \"{}\": {meaning} it should run.", group.name);
-    match group.kind {
-        GroupKind::Database => text.push_str("# A service's pin overrides its db node's, which overrides the database's.\n# image = \"…\"   # pins every db node\n"),
-        GroupKind::Stack => text.push_str("# Pin a stack's services by name.\n"),
-        GroupKind::Service | GroupKind::Nodes => {}
-    }
-    let mut seen: Vec<(PinScope, Vec<String>)> = Vec::new();
-    for service in world.members(group) {
-        let key = key_by(group, service, &member_of(service));
-        // Members are adjacent, so an equal key can only be the last one.
-        match seen.last_mut().filter(|(known, _)| *known == key) {
-            Some((_, images)) if images.iter().any(|image| image == service.image()) => {}
-            Some((_, images)) => images.push(service.image().to_owned()),
-            None => seen.push((key, vec![service.image().to_owned()])),
-        }
-    }
-    for (key, images) in seen {
-        let pinned = set("", &key, images.first().map_or("", String::as_str));
-        let _ = writeln!(text);
-        text.push_str(&with_images_as_comments(&pinned));
-        for image in images.iter().skip(1) {
-            let _ = writeln!(text, "# another service has: {image}");
-        }
-    }
-    text
 }

@@ -1,8 +1,8 @@
 //! A plan as it is read first: a title with the difference, and what holds for this plan and not for every other.
 
 use super::{ImageStep, Plan, PlanKind, Remark, Step, StepAction, Values};
-use crate::image::{ImageRef, image_at, short, without_digest};
-use crate::plan::finding::{Code, Finding, Severity};
+use crate::finding::{Code, Finding, Severity};
+use crate::reference::{ImageRef, image_at, short, without_digest};
 use crate::swarm::GroupKind;
 use crate::text::name_list::{join_names, plural};
 use crate::text::sanitize::clean;
@@ -34,7 +34,7 @@ const BACKGROUND: [Code; 14] = [
 impl Plan {
     /// Returns the name that its change has, or will have.
     pub fn change_name(&self) -> String {
-        crate::journal::change_name(&self.group.name, self.parent.saturating_add(1))
+        crate::swarm::id::change_name(&self.group.name, self.parent.saturating_add(1))
     }
 
     /// Returns the findings that bear on the decision, with at most one on how to make it last. If nothing would be done, all may

@@ -32,7 +32,7 @@ fn present<'de, D: serde::Deserializer<'de>>(deserializer: D) -> Result<Option<V
 }
 
 impl SpecEdit {
-    pub(super) fn new(path: &str, before: Option<Value>, after: Option<Value>) -> Self {
+    pub(crate) fn new(path: &str, before: Option<Value>, after: Option<Value>) -> Self {
         Self { path: path.to_owned(), before, after, kept: false }
     }
 
@@ -90,7 +90,7 @@ fn platforms(now: &SpecField, target: &SpecField) -> Option<SpecEdit> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::image::Platform;
+    use crate::reference::Platform;
     use crate::sample;
     use crate::swarm::with_image;
 

@@ -7,8 +7,6 @@ use serde::{Deserialize, Serialize};
 
 use super::proposal::Proposal;
 use super::{NodeAction, NodeLabels};
-use crate::history::is_revision_id;
-use crate::journal::GroupHistory;
 use crate::pins::PinScope;
 use crate::swarm::id::{ChangeId, NodeId};
 use crate::swarm::{GroupKey, Service, member_of};
@@ -140,17 +138,6 @@ pub enum RollbackChoice {
     Image(String),
     /// A revision of which the engine has a copy, by its id.
     Revision(String),
-}
-
-impl RollbackChoice {
-    /// Parses an operator's input: the id of a change in this history or of a revision, otherwise an image.
-    pub fn read(text: &str, history: &GroupHistory) -> Self {
-        match history.find(text) {
-            Some(entry) => Self::Change(entry.slot.change.clone()),
-            None if is_revision_id(text) => Self::Revision(text.to_owned()),
-            None => Self::Image(text.to_owned()),
-        }
-    }
 }
 
 /// The image that a redeploy starts the tasks with.

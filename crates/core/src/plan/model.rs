@@ -9,10 +9,12 @@ use sha2::{Digest as _, Sha256};
 use super::steps::image::ImageStep;
 use super::steps::{Inverse, Step, StepAction, StepForm, StepKind, Target, UnknownKeys};
 use super::stored;
-use crate::journal::{DEPLOY_VERSION, FIRST_VERSION, sorted_hash};
-use crate::plan::finding::{Code, Finding, Guess, Severity};
+use crate::finding::{Code, Finding, Guess, Severity};
+use crate::pins;
+use crate::plan::format::{DEPLOY_VERSION, FIRST_VERSION};
 use crate::swarm::id::{ChangeId, ServiceId};
-use crate::swarm::{GroupKey, Service, SpecCopy, hex};
+use crate::swarm::{GroupKey, Service, SpecCopy};
+use crate::text::hash::{hex, sorted_hash};
 use crate::time::Time;
 
 /// The purpose of a plan.
@@ -134,6 +136,20 @@ pub struct PlacedImageStep<'a> {
 }
 
 impl Plan {
+    /// Returns whether the plan changes neither a service nor the pins, and accepts nothing.
+    pub fn has_nothing_to_do(&self) -> bool {
+        self.steps.iter().all(|step| step.action == StepAction::None)
+            && !self.changes_pins()
+            && self.accepts.is_empty()
+            && self.ends_hold.is_none()
+    }
+
+    /// Returns whether the plan changes the pins in force.
+    pub fn changes_pins(&self) -> bool {
+        let read = |text: &Option<String>| text.as_deref().map(pins::read).unwrap_or_default();
+        !read(&self.pins_before).means_as(&read(&self.pins_after))
+    }
+
     /// Gives the plan the oldest format that can hold it, so that an older program can finish it.
     pub fn use_oldest_format(&mut self) {
         let least = if self.deploy.is_some() { DEPLOY_VERSION } else { self.kind.format() };
@@ -149,7 +165,7 @@ impl Plan {
         self.active().any(|(_, step)| matches!(step.stage(), super::Stage::Services | super::Stage::Removals))
     }
 
-    pub(super) fn use_format(&mut self, format: u32) {
+    pub(crate) fn use_format(&mut self, format: u32) {
         self.v = format;
         for step in &mut self.steps {
             step.form = StepForm::of(format);

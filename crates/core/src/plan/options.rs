@@ -145,12 +145,12 @@ pub fn needs_stop_first(service: &Service) -> bool {
 }
 
 /// Returns whether the update policy in these fields has the order start-first; `None` if they have no policy.
-pub(super) fn has_start_first(places: &EditableFields) -> Option<bool> {
+pub(crate) fn has_start_first(places: &EditableFields) -> Option<bool> {
     Some(places.update.as_ref()?.value.as_ref()?.get("Order").is_some_and(|order| order == "start-first"))
 }
 
 /// Returns what `GET /services/{id}?insertDefaults=true` shows for a service without an update policy.
-pub(super) fn default_policy(order: &str) -> serde_json::Value {
+pub(crate) fn default_policy(order: &str) -> serde_json::Value {
     serde_json::json!({
         "Parallelism": 1, "FailureAction": "pause", "Monitor": 5_000_000_000_u64, "MaxFailureRatio": 0, "Order": order
     })
@@ -159,7 +159,7 @@ pub(super) fn default_policy(order: &str) -> serde_json::Value {
 /// Returns the fields with the order of the update policy set. If there is no policy, the
 /// engine's defaults are written out in full: with the order alone, the engine would replace all tasks at
 /// once (Docker Engine 20.10).
-pub(super) fn with_order(places: &EditableFields, order: &str) -> EditableFields {
+pub(crate) fn with_order(places: &EditableFields, order: &str) -> EditableFields {
     let Some(now) = &places.update else { return places.clone() };
     let mut value = match &now.value {
         Some(value) if value.is_object() => value.clone(),

@@ -5,7 +5,8 @@ use serde::{Deserialize, Serialize};
 
 use super::stored::Unit;
 use super::{Goal, Plan, PlanOptions, RollbackChoice, identity};
-use crate::journal::{DEPLOY_VERSION, FIRST_VERSION, TAGGED_VERSION, VERSION, sorted_hash};
+use crate::plan::format::{DEPLOY_VERSION, FIRST_VERSION, TAGGED_VERSION, VERSION};
+use crate::text::hash::sorted_hash;
 
 /// A saved plan, with the input that it was made from.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -2,7 +2,7 @@
 
 use super::steps::node::task_forecast::at_most;
 use super::{Plan, PlanKind, Step, StepAction, Values};
-use crate::image::{ImageRef, image_at};
+use crate::reference::{ImageRef, image_at};
 use crate::text::name_list::{join_names, plural};
 use crate::text::sanitize::clean;
 

@@ -1,33 +1,11 @@
 //! `[[control_plane]]`: how pgEdge's control plane of a cluster is reached.
 
 use super::Settings;
+use crate::swarm::ControlPlaneSettings;
 use crate::text::source_text::ConfigWarning;
 use crate::text::toml_entry::TomlEntry;
 
 const KEYS: [&str; 7] = ["cluster", "url", "ca", "cert", "key", "via", "specs"];
-
-/// The control plane of one cluster, or of all.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct ControlPlaneSettings {
-    /// The name of the cluster; `None` for each that has no table of its own.
-    pub cluster: Option<String>,
-    /// Its address; `None` to find it from its service in the swarm.
-    pub url: Option<String>,
-    /// The files of its certificate authority, and of the client's certificate and key.
-    pub ca: Option<String>,
-    pub cert: Option<String>,
-    pub key: Option<String>,
-    /// Set if edits of pins go through it unless the operator says otherwise.
-    pub is_default: bool,
-    /// The folder with the complete specs, each named after its database.
-    pub specs: Option<String>,
-}
-
-impl ControlPlaneSettings {
-    pub(crate) fn spec_file(&self, database: &str) -> Option<String> {
-        Some(format!("{}/{database}.json", self.specs.as_ref()?.trim_end_matches('/')))
-    }
-}
 
 impl Settings {
     /// Returns the control plane of a cluster, by the cluster's name.

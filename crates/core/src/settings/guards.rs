@@ -5,8 +5,8 @@ use toml::de::DeValue;
 
 use super::{ClusterSettings, Settings};
 use crate::image::contract::Glob;
-use crate::plan::check::first_names;
 use crate::text::fuzzy::nearest;
+use crate::text::name_list::first_names;
 use crate::text::source_text::{ConfigPosition, ConfigWarning};
 use crate::text::toml_entry::TomlEntry;
 

@@ -1,7 +1,7 @@
 //! The `[manifest]` table: the source of the version manifest.
 
-use crate::image::ImageRef;
 use crate::image::registry::REPOSITORY_HOST;
+use crate::reference::ImageRef;
 use crate::text::source_text::ConfigWarning;
 use crate::text::toml_entry::TomlEntry;
 

@@ -16,12 +16,10 @@ use std::time::Duration;
 use toml::de::DeValue;
 
 pub use self::accents::{AccentColor, ClusterAccent};
-pub use self::control_plane::ControlPlaneSettings;
 pub use self::guards::{ClusterGuard, WriteProtection};
 pub use self::manifest::{VersionManifestSettings, VersionManifestSource};
-use crate::change::{ExecutionPolicy, OnFailure};
-use crate::image::ImageRef;
-use crate::swarm::GroupKey;
+use crate::reference::ImageRef;
+use crate::swarm::ControlPlaneSettings;
 use crate::text::sanitize::quoted;
 use crate::text::source_text::WARNINGS;
 pub use crate::text::source_text::{ConfigWarning, SourceText};
@@ -307,12 +305,6 @@ impl Settings {
     }
 }
 
-/// Returns how a change of a group is carried out unless the operator says otherwise; `asks` is set if somebody can answer
-/// questions.
-pub fn default_policy(group: &GroupKey, asks: bool) -> ExecutionPolicy {
-    ExecutionPolicy { on_failure: OnFailure::of(group), step: false, asks }
-}
-
 /// Returns the options by which a command line selects a cluster, by its name, and its journal; empty for Docker's default
 /// context and a journal in the swarm.
 pub fn cluster_option(name: &str, has_local_journal: bool) -> String {
@@ -378,7 +370,7 @@ fn tag_pattern(entry: &TomlEntry<'_>) -> Result<(String, String), ConfigWarning>
         repository(entry.key).ok_or_else(|| entry.key_warning(format!("`{}` is no repository", entry.key)))?;
     let pattern = entry.string()?;
     let hint = r"write it as 'v(\d+)\.(\d+)\.(\d+)-prod'";
-    crate::image::release::whole_tag(&pattern)
+    crate::reference::release::whole_tag(&pattern)
         .map_err(|why| entry.warning(format!("the pattern cannot be used: {why}")).with_hint(hint))?;
     Ok((repository, pattern))
 }

@@ -3,8 +3,8 @@
 
 use super::members::may_connect;
 use super::{Clustering, GroupKey, ROLE, Service, is_postgres, member_of};
-use crate::image::ImageRef;
-use crate::image::product::Product;
+use crate::reference::ImageRef;
+use crate::reference::product::Product;
 use crate::text::problem::Problem;
 use crate::text::sanitize::clean;
 
@@ -120,7 +120,7 @@ impl<'a> Database<'a> {
     }
 
     /// Returns the mounts that may hold its data.
-    pub(super) fn data_mounts(self) -> impl Iterator<Item = &'a WritableMount> {
+    pub(crate) fn data_mounts(self) -> impl Iterator<Item = &'a WritableMount> {
         let mounts = &self.service.storage;
         // Beside a known data directory, other mounts hold backups, archives or certificates.
         let has_known = mounts.iter().any(|mount| product_in(mount).is_some());
@@ -137,12 +137,12 @@ impl<'a> Database<'a> {
     }
 
     /// Returns whether its tasks run a server with data. With a command of its own, the image of one may run a client.
-    pub(super) fn serves_data(&self) -> bool {
+    pub(crate) fn serves_data(&self) -> bool {
         let is_client = self.service.names.command.starts_other_program && !self.is_labelled();
         self.is_server && !is_client && !self.is_sentinel()
     }
 
-    pub(super) fn may_be_cache(&self) -> bool {
+    pub(crate) fn may_be_cache(&self) -> bool {
         CACHES.iter().any(|name| self.is(name))
     }
 

@@ -3,7 +3,7 @@
 use serde_json::Value;
 
 use super::{EditableFields, SpecField};
-use crate::image::Platform;
+use crate::reference::Platform;
 
 /// The JSON pointer of the image reference in a service spec.
 pub const IMAGE: &str = "/TaskTemplate/ContainerSpec/Image";

@@ -26,7 +26,7 @@ pub fn endangered_task<'t>(tasks: impl Iterator<Item = &'t Task> + Clone) -> Opt
 }
 
 /// Returns whether a later task with the same image and template has ended on its own.
-pub(super) fn has_failed_since(kept: &Task, tasks: &[Task]) -> bool {
+pub(crate) fn has_failed_since(kept: &Task, tasks: &[Task]) -> bool {
     let is_alike = |task: &&Task| (&task.image, &task.rest) == (&kept.image, &kept.rest);
     tasks.iter().filter(is_alike).any(|task| has_ended_alone(task) && task.created >= kept.created)
 }

@@ -6,6 +6,7 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use sha2::{Digest as _, Sha256};
 
 use crate::swarm::Service;
+use crate::text::hash::hex;
 
 /// The label on each service of a pgEdge database; its value is the database's id.
 pub const DATABASE: &str = "pgedge.database.id";
@@ -131,15 +132,4 @@ pub fn member_of(service: &Service) -> String {
 /// Returns whether a service is a PostgreSQL instance of a pgEdge database, which the database's pin covers.
 pub fn is_postgres(service: &Service) -> bool {
     service.label(DATABASE).is_some() && service.label(COMPONENT) == Some("postgres")
-}
-
-/// Formats bytes as lower-case hexadecimal digits.
-pub fn hex(bytes: &[u8]) -> String {
-    const DIGITS: &[u8; 16] = b"0123456789abcdef";
-    let mut digits = vec![0; bytes.len() * 2];
-    for at in 0..bytes.len() {
-        digits[2 * at] = DIGITS[usize::from(bytes[at] >> 4)];
-        digits[2 * at + 1] = DIGITS[usize::from(bytes[at] & 0xf)];
-    }
-    String::from_utf8(digits).unwrap_or_default()
 }

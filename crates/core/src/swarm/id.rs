@@ -90,3 +90,8 @@ id_type! {
     /// The id of a change in the journal, a `UUIDv7`.
     ChangeId
 }
+
+/// Returns the name by which people know a change, `shop#3`, as one word for a shell.
+pub fn change_name(group: &str, number: u64) -> String {
+    format!("{}#{number}", crate::text::sanitize::quoted(group))
+}

@@ -3,60 +3,63 @@
 //! All words are Docker's. An enum value that the engine adds later is kept as `Other`, never refused.
 
 mod api_enums;
+mod checkup;
+mod comparison;
 mod database;
 pub mod databases;
 mod editable_fields;
 mod endangered;
-pub(crate) mod exposure;
 mod group;
 mod health;
 pub mod host_names;
 pub mod id;
 pub mod logs;
+pub(crate) mod manager_votes;
 pub(crate) mod members;
 mod placement;
 mod ports;
 pub mod postmortem;
+mod probe;
 pub mod reason;
+pub(crate) mod rollout_end;
 pub mod safety_labels;
 pub mod secret_reference;
-pub mod selector;
 mod servers;
 mod spec_difference;
 mod spec_names;
 mod spec_parts;
 mod task;
 mod tasks_ended_by_scaling;
-pub mod world;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use serde::{Deserialize, Serialize};
-
-use super::image::Platform;
-use super::time::{ClockOffset, Time};
-use crate::swarm::id::{NodeId, ServiceId};
-
 pub use api_enums::{Availability, FailureAction, NodeState, RestartCondition, Role, TaskState, UpdateState};
+pub use checkup::Checkup;
+pub use comparison::{Comparison, ComparisonQuery, LogCount, Side, describe_spread};
 pub(crate) use database::{Database, MemberRole};
 pub use database::{TaskPair, WritableMount, shared_database};
+pub use databases::control_plane::settings::ControlPlaneSettings;
 pub use editable_fields::{
     AVAILABILITY, CPU_LIMIT, FORCE, IMAGE, MEMORY_LIMIT, MODE, PLACEMENT, PLATFORMS, REPLICAS, ROLLBACK_POLICY,
     STACK_IMAGE_LABEL, UPDATE_POLICY, WHOLE_NODE,
 };
 pub(crate) use editable_fields::{NODE_ROLE, with_image};
+pub(crate) use endangered::has_failed_since;
 pub use endangered::{ENDANGERED_KEPT, endangered_task};
-pub use group::{COMPONENT, DATABASE, DB_NODE, GroupKey, GroupKind, HOST, ROLE, STACK, hex, is_postgres, member_of};
+pub use group::{COMPONENT, DATABASE, DB_NODE, GroupKey, GroupKind, HOST, ROLE, STACK, is_postgres, member_of};
 pub(crate) use group::{SERVICE_ID, STACK_IMAGE};
 pub use health::{CrashCount, CrashSeries, Health, HealthState, ReplacedImage, TaskError};
 pub(crate) use health::{STUCK, TroubleStart, assess, has_crashed, trouble_start};
+pub(crate) use manager_votes::ManagerVotes;
 pub use placement::{
     EnginePlugin, NodeDescription, NodeLoads, OwnTasks, Refusal, ResourceKind, Resources, Shortage, TaskNeeds,
     candidates,
 };
-pub(crate) use placement::{admits, admitted_platforms, compared_value, impossible, satisfies};
+pub(crate) use placement::{admits, admitted_platforms, compared_value, impossible, listed, satisfies};
 pub use ports::{Port, PublishMode, PublishedPort};
+pub use probe::{Probe, ProbeAnswer};
+use serde::{Deserialize, Serialize};
 pub use servers::HealthCheck;
 pub use spec_difference::SpecDifference;
 pub use spec_names::{Clustering, CommandSigns, NameList, SpecNames};
@@ -65,10 +68,13 @@ pub use spec_parts::{
     SpecPart, TEMPLATE, TemplateParts, is_bookkeeping,
 };
 pub(crate) use spec_parts::{PartDifference, part_differences};
-pub(crate) use task::has_started;
-pub(crate) use task::tasks_by_slot;
 pub use task::{RestartLimit, Task, share_slot};
+pub(crate) use task::{has_started, tasks_by_slot};
 pub(crate) use tasks_ended_by_scaling::scale_down;
+
+use super::time::{ClockOffset, Time};
+use crate::reference::Platform;
+use crate::swarm::id::{NodeId, ServiceId};
 
 /// One node of the swarm, from `/nodes`.
 #[derive(Clone, Debug, PartialEq, Eq)]

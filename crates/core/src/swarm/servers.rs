@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use super::task::share_slot;
 use super::{Service, Task, TaskState};
-use crate::image::ImageRef;
-use crate::image::product::Product;
+use crate::reference::ImageRef;
+use crate::reference::product::Product;
 use crate::time::span;
 
 /// The run time from which a task is not taken for a one-shot's.

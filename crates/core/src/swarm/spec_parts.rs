@@ -9,8 +9,9 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 use sha2::{Digest as _, Sha256};
 
-use super::{PlacementRules, Port, SpecDifference, UntouchedHash, WritableMount, hex};
+use super::{PlacementRules, Port, SpecDifference, UntouchedHash, WritableMount};
 use crate::swarm::secret_reference::SecretKind;
+use crate::text::hash::hex;
 
 /// The JSON pointer of the task template in a service spec.
 pub const TEMPLATE: &str = "/TaskTemplate";

@@ -1,6 +1,7 @@
 //! Text that comes from outside, and text that is written for people.
 
 pub mod fuzzy;
+pub mod hash;
 pub mod hint;
 pub(crate) mod mask;
 pub mod name_list;

@@ -19,6 +19,24 @@ pub fn plural(count: usize, noun: &str) -> String {
     if count == 1 { noun.to_owned() } else { format!("{noun}s") }
 }
 
+/// Lists names, or the first of very many.
+pub fn first_names(names: &[String]) -> String {
+    join_names(names, NAMES)
+}
+
+/// The most names in a hint.
+const NAMES: usize = 20;
+
+/// Joins the words and names of parts: `environment DB_URL, MODE · secret db_pw_v2 → v3`.
+pub(crate) fn join_parts<'a>(parts: impl IntoIterator<Item = (&'a str, &'a str)>) -> String {
+    let parts: Vec<(&str, &str)> = parts.into_iter().collect();
+    let field = |same: &[(&str, &str)]| {
+        let names: Vec<&str> = same.iter().map(|(_, name)| *name).filter(|name| !name.is_empty()).collect();
+        format!("{} {}", same[0].0, join_names(&names, 4)).trim_end().to_owned()
+    };
+    parts.chunk_by(|one, other| one.0 == other.0).map(field).collect::<Vec<_>>().join(" · ")
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

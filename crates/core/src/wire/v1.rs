@@ -1,28 +1,30 @@
 //! Version 1 of the JSON formats: plan, record, status, history and image information.
 
-mod diagnosis;
 mod image_search;
 mod inspect;
+mod inspection;
 mod pending;
 
+pub use image_search::{FoundImage, SearchedCluster, UndecidedServiceImage, WhereOutput};
+pub use inspect::{ImageInspectOutput, InspectBase, InspectContractResult, InspectPlatformImage, InspectSignature};
+pub use pending::{
+    PendingCondition, PendingNode, PendingRemedy, PendingSentence, PendingService, StatusCondition, WhyMissingTasks,
+    WhyMovedTask, WhyNode, WhyOutput,
+};
 use serde::{Deserialize, Serialize};
 
+pub use crate::change::ChangeRecord;
+use crate::diagnosis::Diagnosis;
 use crate::history::TimelineEntry;
-use crate::image::Digest;
 use crate::journal::{ChangeEntry, ExternalEvent, ExternalEventKind, OperatorCommandEntry};
+pub use crate::plan::{
+    Acceptance, CandidateNode, CredentialOrigin, Plan, PlanKind, SpecEdit, SpecImage, Step, StepAction, TaskImpact,
+    UnknownKeys,
+};
+use crate::reference::Digest;
 use crate::swarm::SpecDifference;
 use crate::swarm::id::ChangeId;
 use crate::time::Time;
-
-pub use crate::plan::{
-    Acceptance, CandidateNode, ChangeRecord, CredentialOrigin, Plan, PlanKind, SpecEdit, SpecImage, Step, StepAction,
-    TaskImpact, UnknownKeys,
-};
-pub use diagnosis::{Diagnosis, DiagnosisSuspect, NextStep, Remedy, SuspectKind};
-pub use image_search::{FoundImage, SearchedCluster, UndecidedServiceImage, WhereOutput};
-pub use inspect::{ImageInspectOutput, InspectBase, InspectContractResult, InspectPlatformImage, InspectSignature};
-pub use pending::{PendingCondition, PendingNode, PendingRemedy, PendingSentence, PendingService, WhyOutput};
-pub use pending::{StatusCondition, WhyMissingTasks, WhyMovedTask, WhyNode};
 
 /// The output of `pinnace status --json`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

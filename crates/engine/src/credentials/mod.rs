@@ -16,17 +16,15 @@ use std::time::Duration;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE;
+use docker_config::{CredentialLocation, DockerCredentialConfig, host_of, key_of};
+use pinnace_core::image::registry::LookupError;
+use pinnace_core::reference::ImageRef;
+pub use pinnace_core::text::redacted::Redacted;
 use tokio::sync::OnceCell;
 use tokio::time::Instant;
 
-use pinnace_core::image::ImageRef;
-use pinnace_core::image::registry::LookupError;
-
-use docker_config::{CredentialLocation, DockerCredentialConfig, host_of, key_of};
-
 use crate::lock;
 use crate::text_files::{FileKind, read_text};
-pub use pinnace_core::text::redacted::Redacted;
 
 /// The age from which a helper's answer is not relied on once a registry has refused it: many lookups fail together.
 const FRESH: Duration = Duration::from_secs(2);

@@ -10,14 +10,14 @@ use bollard::BollardRequest;
 use http::header::HeaderValue;
 use http::{Request, Uri};
 use http_body_util::{BodyExt as _, Full};
+use pinnace_core::reference::{Digest, ImageRef, Platform};
+use pinnace_core::text::sanitize::clean;
 use tokio::time::timeout;
 
 use super::client::{Docker, LOOKUP, READ};
 use super::error::DockerError;
 use super::http_client::{EngineCallLimits, LongRequest, failed};
 use crate::credentials::Redacted;
-use pinnace_core::image::{Digest, ImageRef, Platform};
-use pinnace_core::text::sanitize::clean;
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct EngineVersion {

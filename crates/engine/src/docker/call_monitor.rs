@@ -2,11 +2,11 @@
 
 use std::sync::Mutex;
 
+use pinnace_core::time::Time;
+use pinnace_core::world::{AnswerTimes, CallHealth, FailedWrite};
 use tokio::sync::watch;
 
 use super::error::DockerError;
-use pinnace_core::swarm::world::{AnswerTimes, CallHealth, FailedWrite};
-use pinnace_core::time::Time;
 
 /// What the calls of all clones of a client showed.
 #[derive(Default)]

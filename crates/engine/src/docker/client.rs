@@ -9,6 +9,10 @@ use http::{Method, Request};
 use http_body_util::Full;
 use jiff::fmt::rfc2822::DateTimeParser;
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
+use pinnace_core::swarm::id::ServiceId;
+use pinnace_core::text::sanitize::clean;
+use pinnace_core::time::{ClockOffset, SwarmTime};
+use pinnace_core::world::CallHealth;
 use serde::de::DeserializeOwned;
 use tokio::sync::watch;
 
@@ -23,10 +27,6 @@ use crate::clock::Clock;
 use crate::http::HttpResponse;
 use crate::lock;
 use crate::process::Process;
-use pinnace_core::swarm::id::ServiceId;
-use pinnace_core::swarm::world::CallHealth;
-use pinnace_core::text::sanitize::clean;
-use pinnace_core::time::{ClockOffset, SwarmTime};
 
 /// The limits of a read. The engine itself gives up after 20 s when the managers do not agree.
 pub(crate) const READ: EngineCallLimits = EngineCallLimits::seconds(10);

@@ -3,6 +3,8 @@
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use pinnace_core::text::hash::hex;
+use pinnace_core::text::sanitize::clean;
 use sha2::{Digest as _, Sha256};
 
 use super::client_file::ClientFile;
@@ -10,8 +12,6 @@ use super::error::DockerError;
 use super::tls::CertificatePaths;
 use crate::http::{Connector, MemoryOpener, SshHost, SshTarget};
 use crate::text_files::{FileKind, read_text};
-use pinnace_core::swarm::hex;
-use pinnace_core::text::sanitize::clean;
 
 /// The address used when neither flags, environment nor context name one.
 const DEFAULT: &str = "unix:///var/run/docker.sock";

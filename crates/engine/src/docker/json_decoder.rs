@@ -15,12 +15,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use serde::Deserialize;
-use serde_json::Value;
-use serde_json::value::RawValue;
-
-use super::{spec_fields, spec_parts};
-use pinnace_core::image::Platform;
+use pinnace_core::reference::Platform;
 use pinnace_core::swarm::host_names::HostNames;
 use pinnace_core::swarm::safety_labels::resembled;
 use pinnace_core::swarm::secret_reference::{SecretKind, SecretReference};
@@ -31,8 +26,12 @@ use pinnace_core::swarm::{
 };
 use pinnace_core::text::sanitize::clean;
 use pinnace_core::time::{ClockOffset, Time};
-
+use serde::Deserialize;
+use serde_json::Value;
+use serde_json::value::RawValue;
 pub(super) use task_decoder::TaskDecoder;
+
+use super::{spec_fields, spec_parts};
 
 /// Returns the value at a path of members, such as `/Spec/Name`; `None` if a member is absent. Unlike a JSON pointer it knows no
 /// indexes and no escapes, which takes a tenth of the time.

@@ -45,6 +45,8 @@ mod task_postmortem;
 mod tls;
 mod variables;
 
+use std::hash::{BuildHasher as _, BuildHasherDefault, DefaultHasher, Hash};
+
 pub use client::Docker;
 pub(crate) use configs::ConfigObject;
 pub(crate) use containers::{Container, Job};
@@ -65,8 +67,6 @@ pub use service_update::{ServiceRevision, SpecEditState, UpdateCredentials};
 pub(crate) use tls::CertificatePaths;
 pub use variables::ServiceVariables;
 
-use std::hash::{BuildHasher as _, BuildHasherDefault, DefaultHasher, Hash};
-
 pub(crate) fn hash_of(value: impl Hash) -> u64 {
     BuildHasherDefault::<DefaultHasher>::new().hash_one(value)
 }
@@ -77,6 +77,8 @@ mod tests {
     use std::io;
     use std::time::Duration;
 
+    use pinnace_core::plan::{Direction, SpecEdit};
+    use pinnace_core::swarm::logs::LogOrigin;
     use serde_json::{Value, json};
 
     use crate::credentials::{Redacted, RegistryCredential};
@@ -85,9 +87,6 @@ mod tests {
     use crate::docker::read::TaskFilter;
     use crate::docker::service_update::{SpecEditState, UpdateCredentials};
     use crate::docker::{Docker, DockerError};
-    use pinnace_core::journal::Direction;
-    use pinnace_core::plan::SpecEdit;
-    use pinnace_core::swarm::logs::LogOrigin;
 
     const SINK: &str = "kitchen-sink-service.json";
 

@@ -7,6 +7,11 @@ use std::fmt;
 
 use bytes::Bytes;
 use http::Method;
+use pinnace_core::plan::{Direction, SpecEdit, Target};
+use pinnace_core::swarm::id::NodeId;
+use pinnace_core::swarm::{Node, WHOLE_NODE};
+use pinnace_core::text::sanitize::clean;
+use pinnace_core::time::ClockOffset;
 use serde::Deserialize;
 use serde_json::Value;
 use serde_json::value::RawValue;
@@ -15,12 +20,6 @@ use super::client::{Docker, encoded};
 use super::error::DockerError;
 use super::service_update::SpecEditState;
 use super::{json_decoder, splice};
-use pinnace_core::journal::Direction;
-use pinnace_core::plan::{SpecEdit, Target};
-use pinnace_core::swarm::id::NodeId;
-use pinnace_core::swarm::{Node, WHOLE_NODE};
-use pinnace_core::text::sanitize::clean;
-use pinnace_core::time::ClockOffset;
 
 /// A node at one version, read for an update, with its raw spec. The raw spec does not leave this module.
 #[derive(Clone)]

@@ -2,6 +2,10 @@
 
 use std::cmp::Reverse;
 
+use pinnace_core::swarm::id::{NodeId, ServiceId};
+use pinnace_core::swarm::{Node, Service, Task, TaskState, endangered_task};
+use pinnace_core::text::sanitize::clean;
+use pinnace_core::world::{EngineInfo, Observation};
 use serde_json::value::RawValue;
 use serde_json::{Value, from_slice};
 
@@ -9,10 +13,6 @@ use super::client::{Docker, encoded, filters, strs};
 use super::error::DockerError;
 use super::json_decoder;
 use super::json_decoder::TaskDecoder;
-use pinnace_core::swarm::id::{NodeId, ServiceId};
-use pinnace_core::swarm::world::{EngineInfo, Observation};
-use pinnace_core::swarm::{Node, Service, Task, TaskState, endangered_task};
-use pinnace_core::text::sanitize::clean;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum TaskFilter<'a> {
@@ -232,9 +232,9 @@ const KEPT: usize = 50;
 
 #[cfg(test)]
 mod tests {
-    use pinnace_core::time::ClockOffset;
-
     use std::time::Duration;
+
+    use pinnace_core::time::ClockOffset;
 
     use super::*;
     use crate::docker::fake_engine::capture;

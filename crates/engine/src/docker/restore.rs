@@ -6,7 +6,10 @@ use std::collections::BTreeSet;
 use std::fmt;
 use std::sync::Arc;
 
+use pinnace_core::plan::{Direction, ImageStep, PlannedPart, RestoreEnd, SpecEdit, StepParts};
 use pinnace_core::swarm::id::ServiceId;
+use pinnace_core::swarm::{FORCE, IMAGE, PLACEMENT, PartsHash, SpecContent, SpecCopy, TEMPLATE, TemplateParts};
+use pinnace_core::text::sanitize::clean;
 use serde::Deserialize;
 use serde_json::Value;
 
@@ -15,10 +18,6 @@ use super::error::DockerError;
 use super::service_update::{ServiceRevision, SpecEditState};
 use super::{json_decoder, spec_fields, spec_parts, splice};
 use crate::credentials::Redacted;
-use pinnace_core::journal::Direction;
-use pinnace_core::plan::{ImageStep, PlannedPart, RestoreEnd, SpecEdit, StepParts};
-use pinnace_core::swarm::{FORCE, IMAGE, PLACEMENT, PartsHash, SpecContent, SpecCopy, TEMPLATE, TemplateParts};
-use pinnace_core::text::sanitize::clean;
 
 /// The spec from which a step takes its values.
 #[derive(Clone)]

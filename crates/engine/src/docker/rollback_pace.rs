@@ -1,5 +1,8 @@
 //! The posts that go at another pace than the service's own: a rollback, and a canary with its release.
 
+use pinnace_core::journal::TemporaryPolicy;
+use pinnace_core::plan::{Direction, ImageStep, Pace, PaceMeans, SpecEdit};
+use pinnace_core::swarm::{FailureAction, HOLD_DELAY, Service, UPDATE_POLICY};
 use serde_json::{Value, json};
 
 use super::client::Docker;
@@ -8,9 +11,6 @@ use super::restore::SourceSpec;
 use super::service_update::{ServiceRevision, UpdateCredentials, UpdateReply};
 use super::spec_parts::meaning;
 use super::{json_decoder, spec_fields, splice};
-use pinnace_core::journal::{Direction, TemporaryPolicy};
-use pinnace_core::plan::{ImageStep, Pace, PaceMeans, SpecEdit};
-use pinnace_core::swarm::{FailureAction, HOLD_DELAY, Service, UPDATE_POLICY};
 
 /// The update that a step posts to one version of a service.
 pub struct PacedUpdate {

@@ -2,11 +2,12 @@
 
 use std::time::Duration;
 
+use pinnace_core::time::SwarmTime;
+use pinnace_core::world::{ServiceEvent, ServiceEventKind};
+
 use super::client::{Docker, filters};
 use super::events::Event;
 use super::http_client::LongRequest;
-use pinnace_core::swarm::world::{ServiceEvent, ServiceEventKind};
-use pinnace_core::time::SwarmTime;
 
 /// An engine whose clock is behind sends what it has at once, and then keeps the stream open.
 const PATIENCE: Duration = Duration::from_secs(2);

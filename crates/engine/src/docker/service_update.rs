@@ -12,6 +12,11 @@ use std::fmt;
 
 use bytes::Bytes;
 use http::Method;
+use pinnace_core::plan::{Direction, SpecEdit};
+use pinnace_core::swarm::id::ServiceId;
+use pinnace_core::swarm::{Service, UntouchedHash};
+use pinnace_core::text::sanitize::clean;
+use pinnace_core::time::ClockOffset;
 use serde::Deserialize;
 use serde_json::Value;
 
@@ -20,12 +25,6 @@ use super::error::DockerError;
 use super::json_decoder::ServiceJson;
 use super::{spec_fields, splice};
 use crate::credentials::Redacted;
-use pinnace_core::journal::Direction;
-use pinnace_core::plan::SpecEdit;
-use pinnace_core::swarm::id::ServiceId;
-use pinnace_core::swarm::{Service, UntouchedHash};
-use pinnace_core::text::sanitize::clean;
-use pinnace_core::time::ClockOffset;
 
 /// The state of a service with regard to a step's edits.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

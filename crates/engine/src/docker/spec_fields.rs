@@ -4,15 +4,14 @@
 
 use std::collections::BTreeMap;
 
-use serde_json::{Map, Value};
-
-use pinnace_core::journal::sorted_hash;
 use pinnace_core::plan::SpecEdit;
 use pinnace_core::swarm::{
     EditableFields, FORCE, IMAGE, PLACEMENT, REPLICAS, SpecDifference, SpecField, TEMPLATE, UPDATE_POLICY,
     UntouchedHash,
 };
+use pinnace_core::text::hash::sorted_hash;
 use pinnace_core::text::sanitize::clean;
+use serde_json::{Map, Value};
 
 /// Returns the places of a service's spec that an image update edits.
 ///
@@ -253,12 +252,12 @@ pub(super) fn rest_before(spec: &Value, edits: &[SpecEdit]) -> UntouchedHash {
 
 #[cfg(test)]
 mod tests {
+    use pinnace_core::plan::Direction;
     use serde_json::json;
 
     use super::*;
     use crate::docker::fake_engine::specs;
     use crate::docker::splice::splice;
-    use pinnace_core::journal::Direction;
 
     fn join_paths(differences: &[SpecDifference]) -> String {
         differences.iter().map(|one| one.path.as_str()).collect::<Vec<_>>().join(", ")

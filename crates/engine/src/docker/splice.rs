@@ -1,12 +1,10 @@
 //! Edits in a spec's own text: all other bytes stay exactly as the engine wrote them.
 
+use pinnace_core::plan::{Direction, SpecEdit};
 use serde::Deserialize;
 use serde::de::{Deserializer, MapAccess, Visitor};
 use serde_json::Value;
 use serde_json::value::RawValue;
-
-use pinnace_core::journal::Direction;
-use pinnace_core::plan::SpecEdit;
 
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub(super) enum SpliceError {

@@ -1,11 +1,11 @@
 //! The build that a task runs. The swarm has only the text of its spec; the engine of its node knows the image.
 
+use pinnace_core::reference::Digest;
 use serde::Deserialize as _;
 use serde_json::Value;
 
 use super::DockerError;
 use super::client::{Docker, filters};
-use pinnace_core::image::Digest;
 
 const TASK: &str = "com.docker.swarm.task.id";
 

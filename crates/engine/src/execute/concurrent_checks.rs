@@ -1,13 +1,15 @@
 //! The checks for what other operators do at the same time: changes that touch the same tasks, and nodes that left. They are
 //! made before a change is claimed, and again before each update.
 
+use pinnace_core::change::Concern;
+use pinnace_core::journal::{Interference, may_touch};
+use pinnace_core::plan::{Plan, Step};
+use pinnace_core::swarm::Node;
+
 use super::lease::LeaseLost;
 use super::run::ChangeRun;
 use crate::cluster::Cluster;
 use crate::docker::DockerError;
-use pinnace_core::change::Concern;
-use pinnace_core::plan::{Interference, Plan, Step, may_touch};
-use pinnace_core::swarm::Node;
 
 /// Returns the changes of other operators that touch tasks of a plan now, without those that the plan names: the operator
 /// has acknowledged them.

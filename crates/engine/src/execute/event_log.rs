@@ -1,7 +1,6 @@
 //! The events of a change in the program's log: its id, the step, the phase and the result.
 
-use pinnace_core::change::ChangeEventKind;
-use pinnace_core::plan::ChangeRecord;
+use pinnace_core::change::{ChangeEventKind, ChangeRecord};
 
 pub(super) fn log_event(record: &ChangeRecord, event: &ChangeEventKind) {
     let (change, plan) = (&record.change, &record.plan);

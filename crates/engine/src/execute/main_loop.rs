@@ -3,13 +3,13 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use pinnace_core::change::{ChangeEventKind, ChangeState, Decision, OperatorCommand, Question, next};
+use pinnace_core::journal::local_log::LoggedEventKind;
+use pinnace_core::plan::{Direction, Inverse, StepState};
+
 use super::gates::Gates;
 use super::lease::LeaseLost;
 use super::run::ChangeRun;
-use pinnace_core::change::{ChangeEventKind, Decision, OperatorCommand, Question, next};
-use pinnace_core::journal::local_log::LoggedEventKind;
-use pinnace_core::journal::{ChangeState, Direction, StepState};
-use pinnace_core::plan::Inverse;
 
 /// The time limit for pruning the journal after a change; the next change prunes the rest.
 const PRUNING: Duration = Duration::from_secs(10);

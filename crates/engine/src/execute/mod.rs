@@ -13,22 +13,21 @@ mod resume;
 mod run;
 mod start;
 
-pub use main_loop::RunOutcome;
-pub use resume::TakeoverRefusal;
-
 use std::time::Duration;
 
+pub use main_loop::RunOutcome;
+use pinnace_core::admission::Admitted;
+use pinnace_core::change::{ChangeEvent, ExecutionPolicy, PolicyChoice, SentCommand};
+use pinnace_core::journal::ChangeSlot;
+use pinnace_core::settings::Settings;
+use pinnace_core::swarm::id::ChangeId;
+use pinnace_core::world::CutOff;
+pub use resume::TakeoverRefusal;
 use tokio::sync::mpsc;
 
 use crate::cluster::Cluster;
 use crate::docker::DockerError;
 use crate::process::Process;
-use pinnace_core::change::admission::Admitted;
-use pinnace_core::change::{ChangeEvent, ExecutionPolicy, PolicyChoice, SentCommand};
-use pinnace_core::journal::ChangeSlot;
-use pinnace_core::settings::Settings;
-use pinnace_core::swarm::id::ChangeId;
-use pinnace_core::swarm::world::CutOff;
 
 #[derive(Clone, Debug)]
 pub struct ExecuteOptions {

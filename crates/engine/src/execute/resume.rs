@@ -1,23 +1,26 @@
 //! The takeover of an unfinished change.
 
-use super::RunOutcome;
+use std::time::Duration;
+
+use pinnace_core::admission::Takeover;
+use pinnace_core::change::{
+    ChangeEventKind, ChangeRecord, ChangeState, ExecutionPolicy, OnFailure, OperatorCommand, PolicyChoice, Progress,
+};
+use pinnace_core::journal::{ChangeSlot, OperatorCommandEntry, TAKEOVER};
+use pinnace_core::plan::{Direction, EndedHold, Plan, StepState};
+use pinnace_core::text::problem::Problem;
+use pinnace_core::text::sanitize::clean;
+use tokio::sync::mpsc;
+
 use super::concurrent_checks::absent_nodes;
 use super::gates::Gates;
 use super::lease::{LeaseLost, SlotWriter};
 use super::run::ChangeRun;
 use super::start::{may_update, reached_nodes, still_holds};
-use super::{ChangeChannels, ExecuteOptions, StartRefusal};
+use super::{ChangeChannels, ExecuteOptions, RunOutcome, StartRefusal};
 use crate::cluster::Cluster;
 use crate::docker::DockerError;
 use crate::journal::Liveness;
-use pinnace_core::change::admission::Takeover;
-use pinnace_core::change::{ChangeEventKind, ExecutionPolicy, OnFailure, OperatorCommand, PolicyChoice, Progress};
-use pinnace_core::journal::{ChangeSlot, ChangeState, Direction, OperatorCommandEntry, StepState, TAKEOVER};
-use pinnace_core::plan::{ChangeRecord, EndedHold, Plan};
-use pinnace_core::text::problem::Problem;
-use pinnace_core::text::sanitize::clean;
-use std::time::Duration;
-use tokio::sync::mpsc;
 
 /// The time after which the way back of a canary is stuck, while another change waits for it.
 const HOLD_PATIENCE: Duration = Duration::from_secs(10);

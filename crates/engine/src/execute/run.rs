@@ -4,6 +4,15 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
+use pinnace_core::change::{
+    ChangeEvent, ChangeEventKind, ChangeRecord, Concern, OpenQuestion, OperatorCommand, Progress, Question,
+    SentCommand, TaskLine, Wait,
+};
+use pinnace_core::journal::local_log::{LocalEvent, LoggedEventKind};
+use pinnace_core::journal::{OperatorCommandEntry, TemporaryPolicy, UpdateIntent};
+use pinnace_core::plan::{Direction, GateWait, Step, StepState};
+use pinnace_core::text::problem::Problem;
+use pinnace_core::text::sanitize::clean;
 use tokio::sync::mpsc;
 
 use super::event_log::log_event;
@@ -12,15 +21,6 @@ use super::{ChangeChannels, ExecuteOptions};
 use crate::cluster::Cluster;
 use crate::docker::DockerError;
 use crate::journal::LocalLogError;
-use pinnace_core::change::{
-    ChangeEvent, ChangeEventKind, Concern, OpenQuestion, OperatorCommand, Progress, Question, SentCommand, TaskLine,
-    Wait,
-};
-use pinnace_core::journal::local_log::{LocalEvent, LoggedEventKind};
-use pinnace_core::journal::{Direction, OperatorCommandEntry, StepState, TemporaryPolicy, UpdateIntent};
-use pinnace_core::plan::{ChangeRecord, GateWait, Step};
-use pinnace_core::text::problem::Problem;
-use pinnace_core::text::sanitize::clean;
 
 /// The interval between two attempts of a read, and the most that may fail.
 const RETRY: Duration = Duration::from_millis(500);

@@ -3,6 +3,16 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use pinnace_core::admission::Admitted;
+use pinnace_core::change::{ChangeEventKind, ChangeRecord, ChangeState, Progress};
+use pinnace_core::journal::local_log::LoggedEventKind;
+use pinnace_core::journal::{ChangeSlot, RECORD_LIMIT, SlotContent};
+use pinnace_core::plan::{Plan, StepState, Target};
+use pinnace_core::swarm::Node;
+use pinnace_core::swarm::id::ChangeId;
+use pinnace_core::text::sanitize::clean;
+use pinnace_core::world::{CutOff, Observation, World};
+
 use super::concurrent_checks::{absent_nodes, concurrent_changes};
 use super::drivers::driver;
 use super::lease::{LeaseLost, SlotWriter};
@@ -12,15 +22,6 @@ use crate::cluster::Cluster;
 use crate::docker::DockerError;
 use crate::journal::{ClaimResult, Liveness};
 use crate::observe::confirmed_nodes;
-use pinnace_core::change::admission::Admitted;
-use pinnace_core::change::{ChangeEventKind, Progress};
-use pinnace_core::journal::local_log::LoggedEventKind;
-use pinnace_core::journal::{ChangeSlot, ChangeState, RECORD_LIMIT, SlotContent, StepState};
-use pinnace_core::plan::{ChangeRecord, Plan, Target};
-use pinnace_core::swarm::Node;
-use pinnace_core::swarm::id::ChangeId;
-use pinnace_core::swarm::world::{CutOff, Observation, World};
-use pinnace_core::text::sanitize::clean;
 
 /// The interval between two attempts of a claim whose result is unknown.
 const RETRY: Duration = Duration::from_millis(500);

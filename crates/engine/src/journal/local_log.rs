@@ -9,6 +9,9 @@ use std::io;
 use std::io::{Read as _, Seek as _, SeekFrom, Write as _};
 use std::path::{Path, PathBuf};
 
+use pinnace_core::journal::local_log::LocalEvent;
+use pinnace_core::text::hash::hex;
+use pinnace_core::text::size::size;
 use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
 use sha2::{Digest as _, Sha256};
@@ -16,9 +19,6 @@ use tokio::task::spawn_blocking;
 
 use crate::private_files::{LOCK, lock, plain, private_file, private_folder, safe_name};
 use crate::process::Process;
-use pinnace_core::journal::local_log::LocalEvent;
-use pinnace_core::swarm::hex;
-use pinnace_core::text::size::size;
 
 /// The most bytes of the log that are read.
 const MOST: u64 = 64_000_000;
@@ -307,10 +307,11 @@ fn read_line(line: &[u8]) -> Result<LocalEvent, String> {
 mod tests {
     use std::os::unix::fs::PermissionsExt as _;
 
-    use super::*;
     use pinnace_core::journal::local_log::LoggedEventKind;
     use pinnace_core::swarm::{GroupKey, GroupKind};
     use pinnace_core::time::Time;
+
+    use super::*;
 
     fn note(text: &str) -> LocalEvent {
         let group = GroupKey { kind: GroupKind::Stack, name: "shop".into() };

@@ -10,22 +10,23 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::time::Duration;
 
+use pinnace_core::change::{ChangeEvent, ChangeRecord};
+use pinnace_core::journal::{
+    AuditedConfig, ChangeSlot, ExternalDeploy, FaultyEntry, JournalPlace, JournalRepair, LABEL_GROUP, LABEL_SEEN,
+    LABEL_V, LOG, PREFIX, RECORD, SLOT, SlotContent, SlotIdleTimer, StoredConfig, UnreadableRecord, doomed, sightings,
+    slot_name,
+};
+use pinnace_core::plan::{PlanKind, VERSION};
+use pinnace_core::swarm::GroupKey;
+use pinnace_core::swarm::id::ChangeId;
+use pinnace_core::text::sanitize::clean;
+use pinnace_core::world::Observation;
+
 use super::file_store::FileStore;
 use super::object_store::JournalObjectStore;
 use crate::clock::Clock;
 use crate::docker::{ConfigObject, Docker, DockerError};
 use crate::process::Process;
-use pinnace_core::change::ChangeEvent;
-use pinnace_core::journal::{
-    AuditedConfig, ChangeSlot, ExternalDeploy, FaultyEntry, JournalPlace, JournalRepair, LABEL_GROUP, LABEL_SEEN,
-    LABEL_V, LOG, PREFIX, RECORD, SLOT, SlotContent, SlotIdleTimer, StoredConfig, UnreadableRecord, VERSION, doomed,
-    sightings, slot_name,
-};
-use pinnace_core::plan::{ChangeRecord, PlanKind};
-use pinnace_core::swarm::GroupKey;
-use pinnace_core::swarm::id::ChangeId;
-use pinnace_core::swarm::world::Observation;
-use pinnace_core::text::sanitize::clean;
 
 /// The largest size of a change's log, in bytes.
 const LOG_LIMIT: usize = 64 * 1024;

@@ -3,14 +3,14 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use pinnace_core::journal::{ChangeSlot, SlotIdleTimer};
+use pinnace_core::time::Time;
+use pinnace_core::world::{Observation, World};
 use tokio::time::Instant;
 
 use crate::cluster::Cluster;
 use crate::journal::{Journal, is_given_up};
 use crate::process::Process;
-use pinnace_core::journal::{ChangeSlot, SlotIdleTimer};
-use pinnace_core::swarm::world::{Observation, World};
-use pinnace_core::time::Time;
 
 /// The interval between two reads of the open slots.
 const LOOK: Duration = Duration::from_secs(3);

@@ -2,13 +2,13 @@
 
 use std::time::Duration;
 
+use pinnace_core::swarm::Node;
+use pinnace_core::swarm::id::NodeId;
+use pinnace_core::world::{CallHealth, CutOff};
 use tokio::sync::watch;
 use tokio::time::sleep;
 
 use crate::docker::{ApiListing, Docker, DockerError};
-use pinnace_core::swarm::Node;
-use pinnace_core::swarm::id::NodeId;
-use pinnace_core::swarm::world::{CallHealth, CutOff};
 
 /// The time between two lists that both have to say that the leader is cut off.
 const CONFIRM: Duration = Duration::from_secs(2);

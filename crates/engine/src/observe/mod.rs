@@ -8,6 +8,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use pinnace_core::journal::{ChangeSlot, SlotContent, local_log};
+use pinnace_core::swarm::id::{NodeId, ServiceId};
+use pinnace_core::swarm::{GroupKey, Service, Task, TaskState};
+use pinnace_core::text::problem::Problem;
+use pinnace_core::text::sanitize::clean;
+use pinnace_core::world::{ApiList, ConnectionState, Observation, World};
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep};
 
@@ -18,12 +24,6 @@ use self::task_poll_selector::TaskPollSelector;
 use crate::cluster::Cluster;
 use crate::docker::{ApiListing, Docker, DockerError, TaskFilter};
 use crate::journal::{Journal, is_given_up};
-use pinnace_core::journal::{ChangeSlot, SlotContent, local_log};
-use pinnace_core::swarm::id::{NodeId, ServiceId};
-use pinnace_core::swarm::world::{ApiList, ConnectionState, Observation, World};
-use pinnace_core::swarm::{GroupKey, Service, Task, TaskState};
-use pinnace_core::text::problem::Problem;
-use pinnace_core::text::sanitize::clean;
 
 mod heartbeat_monitor;
 mod manager_contact;
@@ -287,17 +287,18 @@ mod tests {
     use std::io;
     use std::sync::{Arc, Mutex};
 
+    use pinnace_core::change::ChangeState;
+    use pinnace_core::journal::{SlotContent, slot_name};
+    use pinnace_core::sample;
+    use pinnace_core::swarm::GroupKey;
+    use pinnace_core::time::Time;
+    use pinnace_core::world::World;
     use serde_json::{Value, json};
     use tokio::task::JoinHandle;
 
     use super::*;
     use crate::credentials::CredentialStore;
     use crate::docker::fake_engine::{Call, FakeEngine, Reply, capture};
-    use pinnace_core::journal::{ChangeState, SlotContent, slot_name};
-    use pinnace_core::sample;
-    use pinnace_core::swarm::GroupKey;
-    use pinnace_core::swarm::world::World;
-    use pinnace_core::time::Time;
 
     /// Answers like an engine whose third node is down.
     fn answer(call: &Call) -> Reply {

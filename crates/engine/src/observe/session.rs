@@ -5,6 +5,10 @@ use std::time::Duration;
 
 use futures_util::future::{BoxFuture, TryFutureExt as _};
 use futures_util::stream::{FuturesUnordered, StreamExt as _};
+use pinnace_core::journal::{ChangeSlot, SLOT};
+use pinnace_core::swarm::id::{NodeId, ServiceId};
+use pinnace_core::swarm::{Node, Task};
+use pinnace_core::world::{ApiList, ConnectionState, EngineInfo, Observation};
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep_until};
 
@@ -18,10 +22,6 @@ use super::{
 use crate::cluster::Cluster;
 use crate::docker::{ApiListing, Docker, DockerError, Event, EventStream, ServiceList, TaskFilter};
 use crate::journal::Journal;
-use pinnace_core::journal::{ChangeSlot, SLOT};
-use pinnace_core::swarm::id::{NodeId, ServiceId};
-use pinnace_core::swarm::world::{ApiList, ConnectionState, EngineInfo, Observation};
-use pinnace_core::swarm::{Node, Task};
 
 /// The time for which events are gathered before one call reads all their objects.
 const GATHER: Duration = Duration::from_millis(50);

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use bytes::Bytes;
 use futures_util::future::join_all;
 use pinnace_core::image::registry::LookupError;
-use pinnace_core::image::{Digest, ImageRef};
+use pinnace_core::reference::{Digest, ImageRef};
 use serde::Deserialize;
 
 use super::image_requests::MOST;

@@ -6,16 +6,16 @@ use std::io::{self, BufRead, BufReader, Read};
 
 use bytes::Bytes;
 use flate2::bufread::MultiGzDecoder;
+use pinnace_core::image::registry::FileKind;
+use pinnace_core::reference::Digest;
+use pinnace_core::text::hash::hex;
+use pinnace_core::text::sanitize::clean;
 use ruzstd::decoding::errors::{FrameDecoderError, ReadFrameHeaderError};
 use ruzstd::decoding::{BlockDecodingStrategy, FrameDecoder};
 use sha2::{Digest as _, Sha256};
 use tokio::sync::mpsc::Receiver;
 
 use super::rootfs::FileTree;
-use pinnace_core::image::Digest;
-use pinnace_core::image::registry::FileKind;
-use pinnace_core::swarm::hex;
-use pinnace_core::text::sanitize::clean;
 
 /// The size limit of a tar's extra headers for one file (long names, PAX records), in bytes.
 const HEADER: u64 = 1 << 20;

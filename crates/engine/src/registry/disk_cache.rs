@@ -11,12 +11,12 @@ use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 
+use pinnace_core::reference::{Digest, ImageRef};
+use pinnace_core::text::hash::hex;
 use sha2::{Digest as _, Sha256};
+use tokio::task::spawn_blocking;
 
 use crate::private_files::{new_private_file, private_folder, read_own_text};
-use pinnace_core::image::{Digest, ImageRef};
-use pinnace_core::swarm::hex;
-use tokio::task::spawn_blocking;
 
 /// The size of all files above which the oldest are removed, in bytes.
 const MOST: u64 = 32 << 20;

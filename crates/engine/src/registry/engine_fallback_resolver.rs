@@ -8,13 +8,13 @@ use std::collections::HashMap;
 use std::sync::Mutex;
 use std::time::Duration;
 
+use pinnace_core::image::registry::{Fact, FactSource, LookupError, ResolvedImage};
+use pinnace_core::reference::ImageRef;
+use pinnace_core::time::Time;
 use tokio::time::Instant;
 
 use super::RegistryClient;
 use crate::lock;
-use pinnace_core::image::ImageRef;
-use pinnace_core::image::registry::{Fact, FactSource, LookupError, ResolvedImage};
-use pinnace_core::time::Time;
 
 /// The minimum time between two requests to the engine for a name that does not resolve here.
 const AGAIN: Duration = Duration::from_secs(60);
@@ -126,10 +126,11 @@ mod tests {
     use std::sync::Arc;
     use std::sync::atomic::{AtomicUsize, Ordering};
 
+    use pinnace_core::reference::Digest;
+
     use super::*;
     use crate::credentials::CredentialStore;
     use crate::registry::{ConnectionPolicy, RegistryConnectError, RegistryTransport};
-    use pinnace_core::image::Digest;
 
     /// A registry that cannot be reached from here; hosts that begin with `name` do not resolve either.
     fn unreachable() -> RegistryClient {

@@ -2,15 +2,14 @@
 //!
 //! Each value is read separately: a value of an unexpected form is left out and does not affect the others.
 
-use serde::{Deserialize, Serialize};
-use serde_json::Value;
-
-use pinnace_core::image::product::{is_version_variable, version_numbers};
 use pinnace_core::image::registry::{BuildStep, ImageConfig};
-use pinnace_core::image::{Digest, Platform};
+use pinnace_core::reference::product::{is_version_variable, version_numbers};
+use pinnace_core::reference::{Digest, Platform};
 use pinnace_core::text::passwords::without_passwords;
 use pinnace_core::text::sanitize::clean;
 use pinnace_core::time::Time;
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
 
 /// The maximum length of a stored text, in characters: a build step may hold a whole script.
 const LONGEST: usize = 4096;

@@ -3,12 +3,12 @@
 use std::sync::Arc;
 
 use oci_distribution::manifest::OciImageManifest;
+use pinnace_core::image::registry::{ImageInfo, IndexEntry, LookupError, Package, PackageList, PlatformPackages};
+use pinnace_core::reference::{Digest, ImageRef};
 
 use super::RegistryClientInner;
 use super::image_requests::ManifestAnswer;
 use super::manifest_parser::Manifest;
-use pinnace_core::image::registry::{ImageInfo, IndexEntry, LookupError, Package, PackageList, PlatformPackages};
-use pinnace_core::image::{Digest, ImageRef};
 
 /// The maximum depth of nested indexes.
 const DEEP: usize = 3;
@@ -127,10 +127,11 @@ const LARGEST: usize = 128 << 20;
 
 #[cfg(test)]
 mod tests {
-    use crate::registry::test_server::*;
-    use crate::registry::*;
     use pinnace_core::image::registry::RateLimit;
     use pinnace_core::time::Time;
+
+    use crate::registry::test_server::*;
+    use crate::registry::*;
 
     /// A registry that stores blobs and manifests by digest, and one tag.
     #[derive(Clone, Default)]

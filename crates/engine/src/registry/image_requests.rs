@@ -6,6 +6,9 @@ use std::time::Duration;
 
 use ::http::{HeaderValue, Method, Request, StatusCode, Uri, header};
 use bytes::Bytes;
+use pinnace_core::image::registry::{LookupError, ResolvedImage};
+use pinnace_core::reference::{Digest, ImageRef};
+use pinnace_core::text::hash::hex;
 use sha2::{Digest as _, Sha256};
 use tokio::time::{Instant, timeout};
 
@@ -20,9 +23,6 @@ use super::redirects::join;
 use super::{RegistryClientInner, auth, image_config, manifest_parser};
 use crate::credentials::RegistryCredential;
 use crate::lock;
-use pinnace_core::image::registry::{LookupError, ResolvedImage};
-use pinnace_core::image::{Digest, ImageRef};
-use pinnace_core::swarm::hex;
 
 /// The size limit of a manifest or a config, in bytes: the minimum that the distribution-spec asks registries to
 /// accept.

@@ -3,17 +3,17 @@
 use std::time::Duration;
 
 use ::http::{Method, StatusCode};
+use pinnace_core::image::registry::{FileEntry, ImageInfo, ImageLayer, LayerReadProgress, LookupError};
+use pinnace_core::reference::ImageRef;
+use pinnace_core::text::sanitize::clean;
 use tokio::sync::mpsc;
+use tokio::task::spawn_blocking;
 use tokio::time::timeout;
 
 use super::RegistryClientInner;
 use super::decompress::unpack;
 use super::error::{refusal, web_page};
 use super::rootfs::FileTree;
-use pinnace_core::image::ImageRef;
-use pinnace_core::image::registry::{FileEntry, ImageInfo, ImageLayer, LayerReadProgress, LookupError};
-use pinnace_core::text::sanitize::clean;
-use tokio::task::spawn_blocking;
 
 /// The size limit of an error answer, in bytes.
 const REFUSAL: usize = 64 * 1024;
@@ -181,9 +181,10 @@ mod tests {
 
     use std::io::Write as _;
 
+    use pinnace_core::image::registry::{FileKind, ImageInfo, ImageLayer, LayerReadProgress};
+
     use crate::registry::test_server::*;
     use crate::registry::*;
-    use pinnace_core::image::registry::{FileKind, ImageInfo, ImageLayer, LayerReadProgress};
 
     /// Builds a tar of these paths: a path that ends in `/` is a folder, `a -> b` a symbolic link, `a = b` a hard link.
     fn tarred(paths: &[&str]) -> Vec<u8> {

@@ -6,11 +6,11 @@ use oci_distribution::manifest::{
     IMAGE_MANIFEST_LIST_MEDIA_TYPE, IMAGE_MANIFEST_MEDIA_TYPE, ImageIndexEntry, OCI_IMAGE_INDEX_MEDIA_TYPE,
     OCI_IMAGE_MEDIA_TYPE, OciDescriptor, OciManifest,
 };
+use pinnace_core::image::registry::{ImageLayer, IndexEntry, LookupError};
+use pinnace_core::reference::{Digest, Platform};
+use pinnace_core::text::sanitize::clean;
 
 use super::image_config::short;
-use pinnace_core::image::registry::{ImageLayer, IndexEntry, LookupError};
-use pinnace_core::image::{Digest, Platform};
-use pinnace_core::text::sanitize::clean;
 
 /// The annotation that marks an attestation's manifest in an index (docs.docker.com, "Image attestation storage").
 const REFERENCE: &str = "vnd.docker.reference.type";
@@ -253,7 +253,7 @@ mod tests {
             &format!("r:1/a@{HEX}"),
         ] {
             let (ours, theirs) = (
-                pinnace_core::image::ImageRef::parse(text).unwrap(),
+                pinnace_core::reference::ImageRef::parse(text).unwrap(),
                 oci_distribution::Reference::try_from(text).unwrap(),
             );
             assert_eq!((ours.host.as_str(), ours.path.as_str()), (theirs.registry(), theirs.repository()), "{text}");

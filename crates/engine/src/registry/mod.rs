@@ -34,6 +34,10 @@ use std::collections::HashMap;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
+use pinnace_core::image::registry::{
+    FileEntry, ImageInfo, LayerReadProgress, LookupError, PackageList, RateLimit, ResolvedImage, Tags,
+};
+use pinnace_core::reference::{Digest, ImageRef};
 use tokio::sync::{OnceCell, OwnedSemaphorePermit, Semaphore};
 use tokio::time::{Instant, timeout};
 
@@ -51,10 +55,6 @@ pub use self::url_downloader::UrlDownloader;
 use crate::credentials::{CredentialStore, RegistryCredential};
 pub use crate::http::Proxies;
 use crate::lock;
-use pinnace_core::image::registry::{
-    FileEntry, ImageInfo, LayerReadProgress, LookupError, PackageList, RateLimit, ResolvedImage, Tags,
-};
-use pinnace_core::image::{Digest, ImageRef};
 
 /// The longest wait for a list of packages, which can be large.
 const PACKAGES: Duration = Duration::from_secs(60);

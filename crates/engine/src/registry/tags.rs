@@ -4,14 +4,14 @@ use std::collections::HashSet;
 use std::time::Duration;
 
 use ::http::{HeaderMap, Method, StatusCode, Uri, header};
+use pinnace_core::image::registry::{LookupError, Tags};
+use pinnace_core::reference::ImageRef;
 use serde::Deserialize;
 use tokio::time::Instant;
 
 use super::RegistryClientInner;
 use super::error::web_page;
 use super::redirects::join;
-use pinnace_core::image::ImageRef;
-use pinnace_core::image::registry::{LookupError, Tags};
 
 /// The requested page size. Registries may return fewer names.
 const PAGE: usize = 1000;

@@ -12,13 +12,13 @@ pub(super) use futures_util::{StreamExt as _, stream};
 pub(super) use http_body_util::{BodyExt as _, StreamBody};
 pub(super) use hyper::body::{Frame, Incoming};
 pub(super) use hyper_util::rt::TokioIo;
+pub(super) use pinnace_core::reference::Platform;
+pub(super) use pinnace_core::text::hash::hex;
 pub(super) use sha2::{Digest as _, Sha256};
 pub(super) use tokio::io::{AsyncRead, AsyncWrite};
 
 use super::*;
 pub(super) use crate::credentials::Redacted;
-pub(super) use pinnace_core::image::Platform;
-pub(super) use pinnace_core::swarm::hex;
 
 /// A request that the test registry received.
 #[derive(Clone, Debug, PartialEq, Eq)]

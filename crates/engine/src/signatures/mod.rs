@@ -12,7 +12,7 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use pinnace_core::image::registry::LookupError;
 use pinnace_core::image::registry::signature::{SignatureQuery, Signed, Signer, TrustRule, fits};
-use pinnace_core::image::{Digest, ImageRef};
+use pinnace_core::reference::{Digest, ImageRef};
 use pinnace_core::text::sanitize::{clean, cut};
 use serde_json::{Value, json};
 use sha2::{Digest as _, Sha256};

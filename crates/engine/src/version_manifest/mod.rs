@@ -7,26 +7,25 @@
 
 mod built_in;
 
-use std::fs;
-use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
+use std::{fs, io};
 
+use pinnace_core::image::registry::{REPOSITORY_HOST, VersionManifest, VersionManifestOrigin};
+use pinnace_core::text::hash::hex;
+use pinnace_core::text::sanitize::clean;
+use pinnace_core::time::Time;
 use sha2::{Digest as _, Sha256};
 use tokio::sync::Mutex;
+use tokio::task::spawn_blocking;
 use tokio::time::Instant;
 
 use crate::clock;
 use crate::private_files::{private_folder, replace};
 use crate::registry::{RegistryTransport, UrlDownloader};
 use crate::text_files::{FileKind, read_text};
-use pinnace_core::image::registry::{REPOSITORY_HOST, VersionManifest, VersionManifestOrigin};
-use pinnace_core::swarm::hex;
-use pinnace_core::text::sanitize::clean;
-use pinnace_core::time::Time;
-use tokio::task::spawn_blocking;
 
 /// The time limit of a request, including redirects.
 const LIMIT: Duration = Duration::from_secs(10);
@@ -235,10 +234,10 @@ mod tests {
     use http_body_util::Full;
     use hyper::body::Incoming;
     use hyper_util::rt::TokioIo;
+    use pinnace_core::image::registry::POSTGRES;
 
     use super::*;
     use crate::registry::RegistryConnectError;
-    use pinnace_core::image::registry::POSTGRES;
 
     const URL: &str = "https://downloads.example/manifest.json";
 
@@ -341,7 +340,7 @@ mod tests {
         assert_eq!(image(&manifest), "ghcr.io/pgedge/pgedge-postgres:17.9-spock5.0.6-standard-2");
         assert_eq!(manifest.component("mcp", "latest").unwrap().image, "ghcr.io/pgedge/postgres-mcp:1.0.0");
         for entry in manifest.components.values().flatten() {
-            let image = pinnace_core::image::ImageRef::parse(&entry.image).unwrap();
+            let image = pinnace_core::reference::ImageRef::parse(&entry.image).unwrap();
             assert_eq!(manifest.of_image(&image).unwrap().1, entry);
         }
         let elsewhere = VersionManifestLoader::built_in("reg.example:5000/pg/").get().await.unwrap();

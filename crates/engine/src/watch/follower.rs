@@ -3,17 +3,17 @@
 
 use std::collections::BTreeSet;
 
+use pinnace_core::history::recording::{Recorder, Recording, failed_image_queries, reads_closely};
+use pinnace_core::history::{TimelineEntry, incident_timeline};
+use pinnace_core::image::registry::{FactQuery, Facts, LookupError};
+use pinnace_core::settings::{Settings, WriteProtection};
+use pinnace_core::time::Time;
+use pinnace_core::world::{ConnectionState, World};
 use tokio::runtime::Handle;
 use tokio::sync::mpsc;
 
 use super::{ClusterWatch, News};
 use crate::cluster::Cluster;
-use pinnace_core::history::recording::{Recorder, Recording, failed_image_queries, reads_closely};
-use pinnace_core::history::{TimelineEntry, incident_timeline};
-use pinnace_core::image::registry::{FactQuery, Facts, LookupError};
-use pinnace_core::settings::{Settings, WriteProtection};
-use pinnace_core::swarm::world::{ConnectionState, World};
-use pinnace_core::time::Time;
 
 /// The number of the timeline's newest entries whose records are read.
 const NEWEST: usize = 60;

@@ -3,12 +3,19 @@
 
 mod follower;
 
-pub use follower::Follower;
-
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
+pub use follower::Follower;
+use pinnace_core::change::ChangeRecord;
+use pinnace_core::history::recording::Recording;
+use pinnace_core::image::registry::{FactQuery, FactUpdate};
+use pinnace_core::journal::local_log::{LocalEvent, LoggedEventKind, sightings};
+use pinnace_core::journal::{ChangeSlot, ExternalDeploy};
+use pinnace_core::swarm::id::ServiceId;
+use pinnace_core::time::Time;
+use pinnace_core::world::Observation;
 use tokio::runtime::Handle;
 use tokio::sync::watch;
 use tokio::task::JoinHandle;
@@ -20,14 +27,6 @@ use crate::journal::LocalLogError;
 use crate::lock;
 use crate::observe::{OperatorAttention, observe};
 use crate::process::Process;
-use pinnace_core::history::recording::Recording;
-use pinnace_core::image::registry::{FactQuery, FactUpdate};
-use pinnace_core::journal::local_log::{LocalEvent, LoggedEventKind, sightings};
-use pinnace_core::journal::{ChangeSlot, ExternalDeploy};
-use pinnace_core::plan::ChangeRecord;
-use pinnace_core::swarm::id::ServiceId;
-use pinnace_core::swarm::world::Observation;
-use pinnace_core::time::Time;
 
 /// How often a registry is asked whether it answers.
 const PING: Duration = Duration::from_secs(60);

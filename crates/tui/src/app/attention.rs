@@ -1,11 +1,10 @@
 //! What the console says outside of its screen: the terminal's title, and the notifications that call the operator.
 
-use pinnace_core::journal::StepState;
+use pinnace_core::plan::StepState;
 use pinnace_core::settings::NotificationKind;
 use pinnace_core::text::sanitize::clean;
 
 use crate::app::State;
-
 use crate::model::Model;
 use crate::model::clusters::at_work;
 use crate::msg::Effect;

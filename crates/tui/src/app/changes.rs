@@ -1,9 +1,8 @@
 //! The news of the changes that this console carries out.
 
-use pinnace_core::change::{ChangeEvent, ChangeEventKind, OperatorCommand};
-use pinnace_core::journal::ChangeState;
+use pinnace_core::change::{ChangeEvent, ChangeEventKind, ChangeState, OperatorCommand};
+use pinnace_core::finding::Severity;
 use pinnace_core::plan::PlanKind;
-use pinnace_core::plan::finding::Severity;
 use pinnace_core::swarm::GroupKey;
 use pinnace_core::swarm::id::ChangeId;
 use pinnace_core::text::sanitize::clean;

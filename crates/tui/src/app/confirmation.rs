@@ -5,8 +5,8 @@
 
 use std::collections::BTreeSet;
 
-use pinnace_core::change::admission::{Need, Request};
-use pinnace_core::plan::finding::Severity;
+use pinnace_core::admission::{Need, Request};
+use pinnace_core::finding::Severity;
 use pinnace_core::text::sanitize::clean;
 
 use crate::app::stack::OpenScreen;

@@ -6,22 +6,22 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use crate::screens::commands;
-use crate::screens::fleet::rows::FleetRow;
 use pinnace_core::diagnosis::cause::watch_queries;
+use pinnace_core::finding::Severity;
 use pinnace_core::history::recording::{ASK_AGAIN, failed_image_queries};
 use pinnace_core::image::registry::{Fact, FactQuery};
-use pinnace_core::plan::check;
-use pinnace_core::plan::finding::Severity;
+use pinnace_core::planner::check;
 use pinnace_core::swarm::Service;
 use pinnace_core::swarm::id::NodeId;
-use pinnace_core::swarm::world::{ConnectionState, Observation};
+use pinnace_core::world::{ConnectionState, Observation};
 
 use crate::app::stack::OpenScreen;
 use crate::app::{Dialog, State, group_queue};
 use crate::model::clusters::ClusterId;
 use crate::model::{Model, rollback};
 use crate::msg::Effect;
+use crate::screens::commands;
+use crate::screens::fleet::rows::FleetRow;
 use crate::screens::fleet::{cluster_lists, marked_actions, visible};
 
 /// The interval at which the version manifest is read again, while a screen depends on it.

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use pinnace_core::plan::finding::Severity;
+use pinnace_core::finding::Severity;
 use pinnace_core::plan::{Goal, NodeLabels, Proposal, ReplicaTarget};
 use pinnace_core::swarm::id::ServiceId;
 use ratatui::Frame;

@@ -1,6 +1,6 @@
 //! The actions of the palette: moving in its list, and going to the chosen entry.
 
-use pinnace_core::plan::finding::Severity;
+use pinnace_core::finding::Severity;
 use pinnace_core::swarm::GroupKey;
 use pinnace_core::swarm::id::ServiceId;
 use pinnace_core::text::sanitize::clean;

@@ -6,15 +6,13 @@
 
 use std::collections::{BTreeSet, VecDeque};
 
-use pinnace_core::change::admission::{Admitted, Freshness};
-use pinnace_core::change::{ExecutionPolicy, Progress, Question};
+use pinnace_core::admission::{Admitted, Freshness};
+use pinnace_core::change::{ChangeState, ExecutionPolicy, Progress, Question, default_policy};
+use pinnace_core::finding::Severity;
 use pinnace_core::image::registry::FactQuery;
-use pinnace_core::journal::ChangeState;
 use pinnace_core::plan::Target;
-use pinnace_core::plan::finding::Severity;
-use pinnace_core::settings::default_policy;
 use pinnace_core::swarm::GroupKey;
-use pinnace_core::swarm::world::ConnectionState;
+use pinnace_core::world::ConnectionState;
 
 use crate::app::State;
 use crate::app::stack::OpenScreen;

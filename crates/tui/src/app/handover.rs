@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use pinnace_core::diagnosis::handover::{self, Handover, Period};
 use pinnace_core::image::registry::FactQuery;
+use pinnace_core::report::handover::{self, Handover, Period};
 use pinnace_core::time::Time;
 
 use super::{Dialog, State};

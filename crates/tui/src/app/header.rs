@@ -6,10 +6,10 @@
 //! ```
 
 use pinnace_core::settings::WriteProtection;
-use pinnace_core::swarm::world::{ConnectionState, Degradation};
 use pinnace_core::swarm::{GroupKey, HealthState};
 use pinnace_core::text::sanitize::clean;
 use pinnace_core::time::age;
+use pinnace_core::world::{ConnectionState, Degradation};
 use ratatui::Frame;
 use ratatui::layout::Rect;
 use ratatui::style::Modifier;

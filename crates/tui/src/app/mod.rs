@@ -27,8 +27,8 @@ pub mod view;
 
 use std::collections::BTreeMap;
 
-use pinnace_core::pins::export::FixFormat;
-use pinnace_core::plan::finding::Severity;
+use pinnace_core::finding::Severity;
+use pinnace_core::pinning::export::FixFormat;
 use pinnace_core::plan::{Goal, ReplicaTarget};
 use pinnace_core::time::Time;
 

@@ -4,12 +4,12 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use pinnace_core::diagnosis::cause::causes;
+use pinnace_core::finding::Severity;
 use pinnace_core::image::registry::{FactQuery, FactUpdate, LookupError};
-use pinnace_core::plan::finding::Severity;
 use pinnace_core::swarm::GroupKey;
 use pinnace_core::swarm::databases::patroni::Source;
 use pinnace_core::swarm::databases::{DatabaseQuery, Effort};
-use pinnace_core::swarm::world::Observation;
+use pinnace_core::world::Observation;
 
 use crate::app::State;
 use crate::model::Model;
@@ -57,7 +57,7 @@ pub(super) fn follow_causes(state: &mut State) {
 
 /// Returns whether an observation changes no rows but those of the groups that [`World::apply`] names.
 ///
-/// [`World::apply`]: pinnace_core::swarm::world::World::apply
+/// [`World::apply`]: pinnace_core::world::World::apply
 fn is_about_services(seen: &Observation) -> bool {
     matches!(
         seen,

@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use pinnace_core::change::admission::Freshness;
+use pinnace_core::admission::Freshness;
 use pinnace_core::time::Time;
 
 use crate::app::stack::OpenScreen;

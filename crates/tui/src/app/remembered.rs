@@ -1,6 +1,6 @@
 //! The choices about the screen that the next console begins with. They are no settings: pinnace writes them itself.
 
-use pinnace_core::plan::finding::Severity;
+use pinnace_core::finding::Severity;
 use serde::{Deserialize, Serialize};
 
 use crate::app::State;

@@ -1,7 +1,7 @@
 //! The stack of screens: which there are, and how they are opened and closed.
 
+use pinnace_core::finding::Severity;
 use pinnace_core::plan::Goal;
-use pinnace_core::plan::finding::Severity;
 use pinnace_core::swarm::GroupKey;
 
 use crate::action::{Action, KeyContext, is_motion, is_typing};

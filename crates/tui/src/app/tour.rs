@@ -2,8 +2,7 @@
 //!
 //! A step is done when the operator performed it, in whatever way; no step is done by reading.
 
-use pinnace_core::change::admission::Freshness;
-
+use pinnace_core::admission::Freshness;
 use ratatui::Frame;
 use ratatui::layout::Rect;
 
@@ -12,7 +11,6 @@ use crate::app::stack::{OpenScreen, is_narrowed, way_out};
 use crate::app::{State, resolve};
 use crate::config::{StyleRole, Theme};
 use crate::model::Model;
-
 use crate::model::tour::TourStep;
 use crate::model::unavailable::Unavailable;
 use crate::screens::fleet::FocusedPane;
@@ -20,7 +18,6 @@ use crate::screens::fleet::rows::FleetRow;
 use crate::screens::pins::PinsState;
 use crate::screens::pins::text::EditedPins;
 use crate::screens::plan::PlanState;
-
 use crate::widgets::line_builder::{LineBuilder, ascii, draw};
 use crate::wrap::width;
 

@@ -3,8 +3,8 @@
 use std::borrow::Cow;
 use std::time::Duration;
 
-use pinnace_core::plan::finding::Severity;
-use pinnace_core::swarm::world::ConnectionState;
+use pinnace_core::finding::Severity;
+use pinnace_core::world::ConnectionState;
 
 use crate::action::{Action, KeyContext, is_typing};
 use crate::app::changes::{self, follow_details};

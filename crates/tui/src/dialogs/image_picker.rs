@@ -2,14 +2,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use pinnace_core::image::ImageRef;
+use pinnace_core::finding::Severity;
 use pinnace_core::image::registry::tags::TagCandidate;
 use pinnace_core::image::registry::{Fact, FactQuery};
-use pinnace_core::pins;
 use pinnace_core::plan::Goal;
-use pinnace_core::plan::finding::Severity;
+use pinnace_core::reference::ImageRef;
 use pinnace_core::swarm::GroupKey;
 use pinnace_core::text::sanitize::clean;
+use pinnace_core::{pinning, pins};
 use ratatui::Frame;
 use ratatui::layout::Rect;
 use ratatui::text::Line;
@@ -21,8 +21,7 @@ use crate::model::clusters::{ClusterId, ClusterState, Clusters};
 use crate::prompts::PinTarget;
 use crate::widgets::line_builder::{draw, draw_lines, select};
 use crate::widgets::line_input::{LineInput, typed};
-use crate::widgets::popup::window;
-use crate::widgets::popup::with_margins;
+use crate::widgets::popup::{window, with_margins};
 use crate::widgets::tag_list::CompletionState;
 use crate::widgets::tag_list::covered_services::CoveredServices;
 use crate::widgets::tag_list::view::CompletionLines;
@@ -181,7 +180,7 @@ impl ImagePicker {
 
         let goals = edits.into_iter().map(|((cluster, group), edits)| {
             let mut text = in_force(&model.clusters[cluster], &group).to_owned();
-            let set = pins::edit(&mut text, &model.clusters[cluster].world, &group, &edits);
+            let set = pinning::edit(&mut text, &model.clusters[cluster].world, &group, &edits);
             (cluster, Goal::Pins { group, text, set })
         });
         Some(goals.collect())

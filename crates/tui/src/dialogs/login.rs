@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use pinnace_core::image::ImageRef;
+use pinnace_core::reference::ImageRef;
 use pinnace_core::text::redacted::Redacted;
 use ratatui::Frame;
 use ratatui::layout::Rect;

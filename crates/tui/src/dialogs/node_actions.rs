@@ -1,10 +1,11 @@
 //! The list of what can be done with nodes; the picked action opens its plan.
 
 use pinnace_core::diagnosis::cause::is_suspect_node;
-use pinnace_core::plan::{NodeAction, NodeLabels, removal_obstacle};
-use pinnace_core::swarm::world::World;
+use pinnace_core::plan::{NodeAction, NodeLabels};
+use pinnace_core::planner::removal_obstacle;
 use pinnace_core::swarm::{Availability, Node};
 use pinnace_core::text::sanitize::clean;
+use pinnace_core::world::World;
 
 use crate::dialogs::picker::{PickerChoice, PickerItem, PickerState};
 use crate::widgets::line_input::LineInput;

@@ -1,6 +1,6 @@
 //! The windows that only show text: messages, a text in full, a question.
 
-use pinnace_core::plan::finding::Severity;
+use pinnace_core::finding::Severity;
 use ratatui::Frame;
 use ratatui::layout::Rect;
 use ratatui::text::Line;
@@ -10,8 +10,7 @@ use crate::model::Model;
 use crate::motion::ListState;
 use crate::prompts::{Confirmation, TextDialog};
 use crate::widgets::line_builder::{LineBuilder, draw, plain_line, select};
-use crate::widgets::popup::with_margins;
-use crate::widgets::popup::{note_hidden, popup_page, window};
+use crate::widgets::popup::{note_hidden, popup_page, window, with_margins};
 use crate::wrap::{end, width, wrapped};
 
 pub(crate) fn messages(frame: &mut Frame<'_>, area: Rect, model: &Model, theme: &Theme, scroll: ListState) {

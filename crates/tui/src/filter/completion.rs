@@ -3,10 +3,10 @@
 use std::collections::BTreeSet;
 use std::ops::Range;
 
-use pinnace_core::swarm::world::World;
 use pinnace_core::swarm::{HealthState, Node, member_of};
 use pinnace_core::text::fuzzy::nearest;
 use pinnace_core::text::sanitize::clean;
+use pinnace_core::world::World;
 
 use crate::filter::{FIELDS, FilterQualifier, badge_is, has, label_is, state_is};
 use crate::model::badges::Badge;
@@ -245,7 +245,7 @@ fn mistake((worlds, clusters): (&[&World], &[String]), word: &str) -> Option<Str
 #[cfg(test)]
 mod tests {
     use pinnace_core::sample;
-    use pinnace_core::swarm::world::Observation;
+    use pinnace_core::world::Observation;
 
     use super::*;
 

@@ -1,11 +1,11 @@
 //! The badges beside the images of services, and what they mean.
 
 use pinnace_core::history::returned;
-use pinnace_core::image::digest_of;
 use pinnace_core::image::registry::{Fact, Facts, LookupError, ResolvedImage};
-use pinnace_core::plan::check::running_image_checks;
-use pinnace_core::swarm::world::World;
+use pinnace_core::planner::check::running_image_checks;
+use pinnace_core::reference::digest_of;
 use pinnace_core::swarm::{GroupKey, Health, HealthState, Service};
+use pinnace_core::world::World;
 
 /// A badge beside a service's image.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]

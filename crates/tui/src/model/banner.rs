@@ -1,9 +1,9 @@
 //! The banner: one line under the header for a problem that concerns everything on the screen.
 
 use pinnace_core::swarm::NodeState;
-use pinnace_core::swarm::world::{ConnectionState, World};
 use pinnace_core::text::sanitize::clean;
 use pinnace_core::time::age;
+use pinnace_core::world::{ConnectionState, World};
 
 use crate::model::Model;
 use crate::model::clusters::ClusterId;

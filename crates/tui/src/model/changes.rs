@@ -1,18 +1,19 @@
 //! The changes that this console carries out or carried out, and the words for what a change does.
 
-use crate::wrap::width;
-use pinnace_core::image::short;
-use pinnace_core::plan::{Plan, Step, Values};
 use std::collections::{BTreeSet, VecDeque};
 use std::time::Duration;
 
-use pinnace_core::change::{ChangeAdvance, ChangeEvent, Progress};
-use pinnace_core::journal::{ChangeEntry, ChangeState, OwnerState, STILL, StepState, operator_name};
+use pinnace_core::change::{ChangeAdvance, ChangeEvent, ChangeState, Progress};
+use pinnace_core::journal::{ChangeEntry, OwnerState, STILL, operator_name};
+use pinnace_core::plan::{Plan, Step, StepState, Values};
+use pinnace_core::reference::short;
 use pinnace_core::swarm::id::{ChangeId, ServiceId};
 use pinnace_core::swarm::logs::LogEntry;
 use pinnace_core::text::name_list::plural;
 use pinnace_core::text::sanitize::clean;
 use pinnace_core::time::Time;
+
+use crate::wrap::width;
 
 /// A change that this console carries out or carried out.
 #[derive(Clone, Debug)]

@@ -5,15 +5,15 @@ use std::ops::{Index, IndexMut};
 use std::time::Duration;
 
 use pinnace_core::history::recording::Recorder;
-use pinnace_core::image::digest_of;
 use pinnace_core::image::registry::{Fact, FactQuery, Facts};
 use pinnace_core::plan::Plan;
+use pinnace_core::reference::digest_of;
 use pinnace_core::settings::{Settings, WriteProtection};
 use pinnace_core::swarm::id::ServiceId;
-use pinnace_core::swarm::world::{ConnectionState, World};
 use pinnace_core::swarm::{GroupKey, HealthState, Service};
 use pinnace_core::text::name_list::plural;
 use pinnace_core::time::Time;
+use pinnace_core::world::{ConnectionState, World};
 
 use crate::model::Model;
 use crate::model::badges::Badge;
@@ -141,7 +141,7 @@ pub struct ClusterState {
     /// The logs that were read of tasks that failed in changes.
     pub failed_logs: FailedTaskLogs,
     /// The causes that the rows show.
-    pub causes: std::sync::Arc<pinnace_core::swarm::world::Causes>,
+    pub causes: std::sync::Arc<pinnace_core::world::Causes>,
     /// What is recorded of the cluster, and whether its registries answer.
     pub recorder: Recorder,
     /// True once the operator opened the cluster from the list of all clusters.
@@ -302,8 +302,8 @@ pub(crate) fn unchecked(model: &Model) -> usize {
 #[cfg(test)]
 mod tests {
     use pinnace_core::settings::{ClusterSettings, EndpointSetting, WriteProtection};
-    use pinnace_core::swarm::world::Observation;
     use pinnace_core::time::Time;
+    use pinnace_core::world::Observation;
 
     use super::*;
 

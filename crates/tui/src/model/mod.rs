@@ -20,13 +20,13 @@ pub mod unavailable;
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
-use pinnace_core::change::admission::Guard;
+use pinnace_core::admission::Guard;
+use pinnace_core::finding::Severity;
 use pinnace_core::history::recording::{IN_USE, reads_closely};
-use pinnace_core::plan::finding::Severity;
 use pinnace_core::swarm::GroupKey;
-use pinnace_core::swarm::world::World;
 use pinnace_core::text::sanitize::{clean, cut};
 use pinnace_core::time::{Time, age};
+use pinnace_core::world::World;
 use ratatui::layout::Rect;
 
 use self::clusters::{ClusterId, ClusterState, Clusters};

@@ -3,11 +3,11 @@
 use std::cmp::Reverse;
 use std::sync::Arc;
 
-use pinnace_core::diagnosis::node_report::{NodeReport, node_report};
+use pinnace_core::report::node_report::{NodeReport, node_report};
 use pinnace_core::swarm::id::NodeId;
-use pinnace_core::swarm::world::World;
 use pinnace_core::swarm::{Availability, Node, NodeState, Task, TaskState};
 use pinnace_core::time::Time;
+use pinnace_core::world::World;
 
 use crate::model::Model;
 use crate::model::clusters::ClusterId;

@@ -1,9 +1,9 @@
 //! The permanent fix for the selection: what to put into a stack file or a database's spec.
 
 use pinnace_core::history::returned;
+use pinnace_core::pinning::export;
+use pinnace_core::pinning::export::PermanentFix;
 use pinnace_core::pins;
-use pinnace_core::pins::export;
-use pinnace_core::pins::export::PermanentFix;
 use pinnace_core::plan::{Plan, PlanKind};
 use pinnace_core::swarm::GroupKind;
 

@@ -8,7 +8,7 @@ use pinnace_core::image::registry::FactQuery;
 use pinnace_core::plan::Scope;
 use pinnace_core::swarm::GroupKey;
 use pinnace_core::swarm::id::ServiceId;
-use pinnace_core::swarm::world::World;
+use pinnace_core::world::World;
 
 /// The groups in which something has returned, or whose records are still needed to tell.
 #[derive(Clone, Debug, Default)]

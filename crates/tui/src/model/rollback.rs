@@ -8,7 +8,7 @@ use pinnace_core::history::{
     undoes_rollback, way_back,
 };
 use pinnace_core::image::registry::FactQuery;
-use pinnace_core::image::{digest_of, same, short};
+use pinnace_core::reference::{digest_of, same, short};
 use pinnace_core::swarm::id::ServiceId;
 use pinnace_core::swarm::{GroupKey, HealthState, Service};
 use pinnace_core::text::sanitize::clean;

@@ -3,9 +3,9 @@
 use pinnace_core::diagnosis::cause::{causes, root_to_mend};
 use pinnace_core::history::{TargetSearch, way_back};
 use pinnace_core::plan::{Goal, ReplicaTarget, Scope};
-use pinnace_core::swarm::world::RootRemedy;
 use pinnace_core::swarm::{GroupKey, member_of};
 use pinnace_core::text::sanitize::clean;
+use pinnace_core::world::RootRemedy;
 
 use crate::model::Model;
 use crate::model::selection::Selection;

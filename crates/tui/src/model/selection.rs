@@ -2,13 +2,13 @@
 //!
 //! Code that acts on "this service" or "this image" reads it, and so works the same on every screen.
 
-use pinnace_core::image::ImageRef;
 use pinnace_core::pins;
 use pinnace_core::pins::{PinDoc, PinOptions};
 use pinnace_core::plan::{Plan, Scope, Step, StepService};
+use pinnace_core::reference::ImageRef;
 use pinnace_core::swarm::id::{ChangeId, NodeId, ServiceId};
-use pinnace_core::swarm::world::World;
 use pinnace_core::swarm::{GroupKey, Service, member_of};
+use pinnace_core::world::World;
 
 use crate::model::clusters::{ClusterId, ClusterState};
 use crate::model::unavailable::Unavailable;

@@ -4,10 +4,10 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use pinnace_core::image::registry::FactQuery;
-use pinnace_core::swarm::world::World;
 use pinnace_core::swarm::{Availability, DATABASE, FailureAction, HOLD_DELAY, Node, STACK, Service, ServiceMode};
 use pinnace_core::text::sanitize::clean;
 use pinnace_core::time::age;
+use pinnace_core::world::World;
 
 /// A line of the settings tab.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -3,9 +3,9 @@
 use std::sync::Arc;
 
 use pinnace_core::swarm::id::ServiceId;
-use pinnace_core::swarm::world::World;
 use pinnace_core::swarm::{Task, TaskState};
 use pinnace_core::text::sanitize::clean;
+use pinnace_core::world::World;
 
 /// Sorts a service's tasks by slot (for a global service by node), the newest task of each slot first.
 pub(crate) fn by_slot<'a>(world: &'a World, service: &ServiceId) -> Vec<&'a Task> {

@@ -3,7 +3,7 @@
 use pinnace_core::history::{TimelineEntry, incident_timeline, timeline};
 use pinnace_core::plan::Scope;
 use pinnace_core::swarm::GroupKey;
-use pinnace_core::swarm::world::World;
+use pinnace_core::world::World;
 
 /// The range of changes to list.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -1,22 +1,24 @@
 //! What the actions on the selection mean, on whichever screen it was made.
 
-use pinnace_core::diagnosis::cause::{causes, outgrows_memory_limit};
-use pinnace_core::diagnosis::spread::UnevenSpread;
 use std::collections::BTreeSet;
 
+use pinnace_core::diagnosis::cause::{causes, outgrows_memory_limit};
 use pinnace_core::diagnosis::placement::waits_for_placement;
+use pinnace_core::diagnosis::spread::UnevenSpread;
 use pinnace_core::history::{TargetSearch, TimelineEntry};
 use pinnace_core::journal::ChangeEntry;
+use pinnace_core::pinning::key_for;
 use pinnace_core::pins;
-use pinnace_core::pins::{PinScope, key_for};
+use pinnace_core::pins::PinScope;
 use pinnace_core::plan::{
-    DriftResolution, EndedHold, Goal, RedeployImage, ReplicaTarget, RollbackChoice, Scope, Target, forbids_scaling,
+    DriftResolution, EndedHold, Goal, RedeployImage, ReplicaTarget, RollbackChoice, Scope, Target,
 };
+use pinnace_core::planner::forbids_scaling;
 use pinnace_core::swarm::databases::{DatabaseQuery, DatabaseReport, Effort};
 use pinnace_core::swarm::id::{NodeId, ServiceId};
-use pinnace_core::swarm::world::World;
 use pinnace_core::swarm::{Availability, GroupKey, GroupKind, Node, NodeState, Service, ServiceMode, member_of};
 use pinnace_core::text::sanitize::clean;
+use pinnace_core::world::World;
 
 use crate::action::Action;
 use crate::model::clusters::{ClusterId, open_in};

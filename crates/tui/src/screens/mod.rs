@@ -20,9 +20,9 @@ pub mod service;
 use std::collections::BTreeSet;
 
 use pinnace_core::change::OperatorCommand;
-use pinnace_core::image::ImageRef;
 use pinnace_core::image::registry::FactQuery;
 use pinnace_core::plan::{DriftResolution, Goal, ReplicaTarget, Step};
+use pinnace_core::reference::ImageRef;
 use pinnace_core::swarm::GroupKey;
 use pinnace_core::swarm::id::{NodeId, ServiceId};
 use ratatui::Frame;

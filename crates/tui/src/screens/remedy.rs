@@ -1,8 +1,8 @@
 //! The key that takes the next step of a diagnosis.
 
 use pinnace_core::diagnosis::cause::diagnose;
+use pinnace_core::diagnosis::{NextStep, Remedy};
 use pinnace_core::text::sentence::instruction;
-use pinnace_core::wire::v1::{NextStep, Remedy};
 
 use crate::action::Action;
 use crate::config::StyleRole;

@@ -2,9 +2,9 @@
 
 use pinnace_core::diagnosis::cause::causes;
 use pinnace_core::journal::ChangeEntry;
-use pinnace_core::swarm::world::ConnectionState;
 use pinnace_core::swarm::{GroupKey, HealthState, Node, NodeState};
 use pinnace_core::text::name_list::plural;
+use pinnace_core::world::ConnectionState;
 
 use crate::config::StyleRole;
 use crate::model::Model;

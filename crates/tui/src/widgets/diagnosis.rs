@@ -1,8 +1,8 @@
 //! A diagnosis as labelled lines.
 
 use pinnace_core::diagnosis::cause::diagnose;
+use pinnace_core::diagnosis::{NextStep, SuspectKind};
 use pinnace_core::swarm::Service;
-use pinnace_core::wire::v1::{NextStep, SuspectKind};
 
 use crate::config::StyleRole;
 use crate::model::clusters::ClusterState;

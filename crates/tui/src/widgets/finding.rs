@@ -1,6 +1,6 @@
 //! A finding as lines: its sign, then its message and its hint as sentences. Its code is in the details.
 
-use pinnace_core::plan::finding::{Finding, Severity};
+use pinnace_core::finding::{Finding, Severity};
 use pinnace_core::text::sanitize::clean;
 use pinnace_core::text::sentence;
 use ratatui::text::Line;

@@ -1,11 +1,11 @@
 //! The summary of a node: its state, whether its machine can be stopped, and what depends on it, the most important first.
 
 use pinnace_core::diagnosis::cause::{diagnose_node, is_suspect_node};
-use pinnace_core::diagnosis::node_report::{NodeDependent, NodeReport, RemainingTasks, describe_moves};
-use pinnace_core::swarm::world::World;
+use pinnace_core::report::node_report::{NodeDependent, NodeReport, RemainingTasks, describe_moves};
 use pinnace_core::swarm::{Availability, GroupKey, Node, NodeState, Role};
 use pinnace_core::text::name_list::{join_names, plural};
 use pinnace_core::text::sanitize::clean;
+use pinnace_core::world::World;
 
 use crate::action::{Action, KeyContext};
 use crate::config::StyleRole;

@@ -2,10 +2,10 @@
 
 use pinnace_core::diagnosis::health_check;
 use pinnace_core::history::{describe_edits, drift, returned};
-use pinnace_core::image::{apart, short};
-use pinnace_core::swarm::world::Membership;
+use pinnace_core::reference::{apart, short};
 use pinnace_core::swarm::{GroupKey, HealthState, Service};
 use pinnace_core::text::sanitize::clean;
+use pinnace_core::world::Membership;
 
 use crate::config::StyleRole;
 use crate::model::badges::{Badge, image_badges};

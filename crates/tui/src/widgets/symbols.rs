@@ -1,11 +1,13 @@
 //! The symbol, word and role of every status.
 
+use pinnace_core::change::ChangeState;
 use pinnace_core::diagnosis::cause::is_suspect_node;
+use pinnace_core::finding::Severity;
 use pinnace_core::history::TimelineEntry;
-use pinnace_core::journal::{ChangeState, ExternalEvent, ExternalEventKind, ServiceAction, StepState};
-use pinnace_core::plan::finding::Severity;
-use pinnace_core::swarm::world::World;
+use pinnace_core::journal::{ExternalEvent, ExternalEventKind, ServiceAction};
+use pinnace_core::plan::StepState;
 use pinnace_core::swarm::{Availability, HealthState, Node, NodeState, Task, TaskState};
+use pinnace_core::world::World;
 
 use crate::config::StyleRole;
 

@@ -1,19 +1,16 @@
 //! Tasks in tables, in panes of details, and in full.
 
-use crate::model::clusters::ClusterId;
-use crate::model::shell;
-use crate::prompts::{Copyable, TextDialog};
 use pinnace_core::diagnosis::cause::short_error;
-
-use pinnace_core::image::{ImageRef, digest_of, same, short};
-use pinnace_core::swarm::world::World;
+use pinnace_core::reference::{ImageRef, digest_of, same, short};
 use pinnace_core::swarm::{Service, Task, TaskState};
 use pinnace_core::text::name_list::plural;
 use pinnace_core::text::sanitize::{clean, command_line};
+use pinnace_core::world::World;
 
 use crate::config::StyleRole;
-use crate::model::tasks;
-use crate::model::{Model, ago};
+use crate::model::clusters::ClusterId;
+use crate::model::{Model, ago, shell, tasks};
+use crate::prompts::{Copyable, TextDialog};
 use crate::widgets::detail_lines::DetailLines;
 use crate::widgets::line_builder::{LineBuilder, ascii};
 use crate::widgets::symbols;

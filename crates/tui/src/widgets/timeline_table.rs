@@ -1,14 +1,14 @@
 //! The table of changes and events.
 
-use crate::widgets::detail_lines::DetailLines;
 use pinnace_core::history::TimelineEntry;
 use pinnace_core::journal::operator_name;
-use pinnace_core::swarm::world::World;
 use pinnace_core::text::sanitize::clean;
+use pinnace_core::world::World;
 
 use crate::config::StyleRole;
 use crate::model::timeline::HistoryScope;
 use crate::model::{Model, ago};
+use crate::widgets::detail_lines::DetailLines;
 use crate::widgets::line_builder::ascii;
 use crate::widgets::symbols;
 use crate::widgets::table::{Column, TableColumns};

@@ -1,25 +1,25 @@
 //! The details of a step, beside the steps of a plan or of a change: what it changes, why, and what runs now.
 
-use crate::action::KeyContext;
-use crate::widgets::line_builder::{ascii, draw_lines};
-use crate::widgets::timeline_table::add_entries;
+use pinnace_core::finding::Finding;
 use pinnace_core::history::{describe, timeline};
-use pinnace_core::image::{ImageRef, digest_of};
-use pinnace_core::plan::finding::Finding;
 use pinnace_core::plan::{ImageStep, Plan, Remark, Scope, SpecEdit, Step, StepAction, Values};
+use pinnace_core::reference::{ImageRef, digest_of};
 use pinnace_core::swarm::{GroupKey, GroupKind, PLACEMENT};
 use pinnace_core::text::sanitize::clean;
 use pinnace_core::time::Time;
 use ratatui::Frame;
 use ratatui::layout::Rect;
 
+use crate::action::KeyContext;
 use crate::config::{StyleRole, Theme};
 use crate::layout::{DetailsPlace, take_details};
 use crate::model::Model;
 use crate::model::clusters::ClusterId;
 use crate::widgets::detail_lines::DetailLines;
+use crate::widgets::line_builder::{ascii, draw_lines};
 use crate::widgets::pane::{padded, surround};
 use crate::widgets::tasks::add_tasks;
+use crate::widgets::timeline_table::add_entries;
 use crate::widgets::{finding, symbols};
 
 /// The most steps of a plan whose findings are surely on the screen already.

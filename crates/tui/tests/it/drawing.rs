@@ -1,7 +1,7 @@
 //! Drawing of a state into a test terminal.
 
-use pinnace_core::swarm::world::Observation;
 use pinnace_core::time::Time;
+use pinnace_core::world::Observation;
 use pinnace_tui::app::{State, reading_time};
 use pinnace_tui::config::Theme;
 use pinnace_tui::model::clusters::ClusterId;

@@ -1,26 +1,27 @@
 //! Test swarms: one with several failing services, and any number of healthy ones.
 
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::time::Duration;
+
+use pinnace_core::change::{ChangeRecord, ChangeState};
+use pinnace_core::journal::{ChangeSlot, SlotContent};
+use pinnace_core::plan::{ImageStep, Plan, PlanKind, SpecImage, Step, StepAction, StepKind, StepState};
+use pinnace_core::reference::{ImageRef, Platform};
+use pinnace_core::swarm::logs::{LogEntry, LogNews, LogOrigin, LoggedTask, StyledText};
+use pinnace_core::swarm::{
+    Availability, COMPONENT, DATABASE, DB_NODE, EditableFields, Node, NodeDescription, NodeState, Resources,
+    RestartCondition, Role, STACK, Service, ServiceMode, SpecField, Task, TaskNeeds, TaskState, UntouchedHash,
+    UpdatePolicy, UpdateState, UpdateStatus,
+};
+use pinnace_core::time::{ClockOffset, Time};
+use pinnace_core::world::{ConnectionState, EngineInfo, Observation};
 use pinnace_tui::app::update::update;
 use pinnace_tui::app::{State, reading_time};
 use pinnace_tui::config::Config;
 use pinnace_tui::layout::TerminalSize;
 use pinnace_tui::model::clusters::{ClusterId, ClusterState};
 use pinnace_tui::msg::{ArrivedMsg, Msg};
-use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Arc;
-use std::time::Duration;
-
-use pinnace_core::image::{ImageRef, Platform};
-use pinnace_core::journal::{ChangeSlot, ChangeState, SlotContent, StepState};
-use pinnace_core::plan::{ChangeRecord, ImageStep, Plan, PlanKind, SpecImage, Step, StepAction, StepKind};
-use pinnace_core::swarm::logs::{LogEntry, LogNews, LogOrigin, LoggedTask, StyledText};
-use pinnace_core::swarm::world::{ConnectionState, EngineInfo, Observation};
-use pinnace_core::swarm::{
-    Availability, EditableFields, Node, NodeDescription, NodeState, Resources, RestartCondition, Role, Service,
-    ServiceMode, SpecField, Task, TaskNeeds, TaskState, UntouchedHash, UpdatePolicy, UpdateState, UpdateStatus,
-};
-use pinnace_core::swarm::{COMPONENT, DATABASE, DB_NODE, STACK};
-use pinnace_core::time::{ClockOffset, Time};
 
 /// The time of all tests: 2026-11-20T02:14:07Z.
 pub const NOW: Time = Time(1_795_140_847_000);

@@ -1,24 +1,23 @@
 //! A scenario in steps, from a failing service to a completed change; each function stops at one step.
 
+use std::sync::Arc;
+
+use pinnace_core::change::{ChangeEvent, ChangeEventKind, ChangeState, NextTask, Question, StepPhase, TaskLine, Wait};
+use pinnace_core::image::registry::{
+    Fact, FactQuery, FactSource, FactUpdate, ImageConfig, ImageInfo, LookupError, REPOSITORY_HOST, ResolvedImage,
+    VersionManifest, VersionManifestOrigin,
+};
+use pinnace_core::plan::{Direction, NodeStep, PlanKind, SpecEdit, StepKind, StepState};
+use pinnace_core::reference::{Digest, ImageRef, Platform};
+use pinnace_core::swarm::{GroupKey, Task, TaskState};
+use pinnace_core::time::Time;
+use pinnace_core::world::Observation;
 use pinnace_tui::app::State;
 use pinnace_tui::app::stack::OpenScreen;
 use pinnace_tui::app::update::update;
 use pinnace_tui::model::clusters::ClusterId;
 use pinnace_tui::msg::{ArrivedMsg, Effect, Msg};
 use pinnace_tui::screens::fleet::rows::FleetRowId;
-use std::sync::Arc;
-
-use pinnace_core::change::{ChangeEvent, ChangeEventKind, NextTask, Question, StepPhase, TaskLine, Wait};
-use pinnace_core::image::registry::{
-    Fact, FactQuery, FactSource, FactUpdate, ImageConfig, ImageInfo, LookupError, ResolvedImage,
-};
-use pinnace_core::image::registry::{REPOSITORY_HOST, VersionManifest, VersionManifestOrigin};
-use pinnace_core::image::{Digest, ImageRef, Platform};
-use pinnace_core::journal::{ChangeState, Direction, StepState};
-use pinnace_core::plan::{NodeStep, PlanKind, SpecEdit, StepKind};
-use pinnace_core::swarm::world::Observation;
-use pinnace_core::swarm::{GroupKey, Task, TaskState};
-use pinnace_core::time::Time;
 
 use crate::fixture::{NOW, One, PG, bad_night, change, console, pinned, press, seen, six_nodes};
 
@@ -464,7 +463,7 @@ pub fn left(width: u16, height: u16) -> State {
         [unit("storefront-n1-host-1", "n1"), unit("storefront-n1-host-2", "n1"), unit("storefront-n2-host-3", "n2")];
     let units: Vec<_> = units.iter().map(|(service, member)| (*service, *member, old.as_str(), new.as_str())).collect();
     let mut seen = change("database/storefront", 1, ChangeState::Detached, 1, &units);
-    if let Some(pinnace_core::swarm::world::Observation::ChangeSlot(slot)) = seen.first_mut() {
+    if let Some(pinnace_core::world::Observation::ChangeSlot(slot)) = seen.first_mut() {
         slot.labels.units = vec![StepState::Done, StepState::Updating, StepState::Untouched];
     }
     send(&mut state, Msg::Observed { cluster: ClusterId::FIRST, seen });

@@ -1,17 +1,18 @@
 //! Every screen in five conditions of the cluster, for snapshots and pictures.
 
+use std::sync::Arc;
+
 use pinnace_core::image::registry::{Fact, FactQuery, FactSource, FactUpdate, LookupError, Tags};
 use pinnace_core::journal::{ExternalEvent, ExternalEventKind, ServiceAction, UnwatchedTime};
-use pinnace_core::swarm::world::{ConnectionState, Observation};
 use pinnace_core::swarm::{GroupKey, REPLICAS, Role, SpecDifference};
 use pinnace_core::time::Time;
+use pinnace_core::world::{ConnectionState, Observation};
 use pinnace_tui::app::State;
 use pinnace_tui::app::stack::OpenScreen;
 use pinnace_tui::app::update::update;
 use pinnace_tui::model::clusters::ClusterId;
 use pinnace_tui::msg::{ArrivedMsg, Effect, Msg};
 use pinnace_tui::screens::fleet::rows::FleetRowId;
-use std::sync::Arc;
 
 use crate::fixture::{self, NOW, One, bad_night, console, node, press, six_nodes};
 use crate::scenario;

@@ -1,7 +1,7 @@
 //! Operators whose clocks differ from that of the managers. All other scripts have one clock.
 
-use pinnace_core::swarm::world::Observation;
 use pinnace_core::time::Time;
+use pinnace_core::world::Observation;
 
 use crate::scripts::rollouts::meddle;
 use crate::scripts::*;

@@ -3,7 +3,7 @@
 
 use std::fmt::Write as _;
 
-use pinnace_core::swarm::world::Degradation;
+use pinnace_core::world::Degradation;
 use pinnace_tui::model::clusters::ClusterId;
 use swarm_sim::Engine;
 

@@ -5,7 +5,7 @@ mod cases;
 
 use std::path::PathBuf;
 
-use pinnace_core::plan::finding::Code;
+use pinnace_core::finding::Code;
 use pinnace_engine::version_manifest::{CacheFolder, VersionManifestLoader};
 use swarm_sim::plan_fault;
 

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
+use pinnace_core::change::ChangeRecord;
 use pinnace_core::journal::RECORD_LIMIT;
-use pinnace_core::plan::ChangeRecord;
 use pinnace_core::swarm::GroupKey;
 use serde_json::json;
 use swarm_sim::{Fault, PlannedFault};

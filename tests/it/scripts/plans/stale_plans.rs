@@ -3,7 +3,7 @@
 use pinnace_core::image::registry::Facts;
 use pinnace_core::pins::{PinScope, set};
 use pinnace_core::plan::{Goal, Plan, PlanOptions};
-use pinnace_core::swarm::selector;
+use pinnace_core::world::selector;
 use pinnace_engine::execute::StartRefusal;
 
 use crate::scripts::safety::admission::carried_out;

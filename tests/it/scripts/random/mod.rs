@@ -20,17 +20,17 @@ mod swarm_checks;
 use std::collections::BTreeMap;
 use std::sync::atomic::AtomicU64;
 
-use pinnace_core::change::admission::Request;
+use context::Stage;
+use faulty_connection::{Fault, Line};
+use pinnace_core::admission::Request;
 use pinnace_core::change::{ExecutionPolicy, OnFailure, OperatorCommand as Ordered, PolicyChoice, Progress};
 use pinnace_engine::execute::{ChangeChannels, ExecuteOptions, ExecutionStart, execute};
+use sequence::{Op, OperatorCommand, Sequence, What, cells};
+use step::Step;
 use tokio::sync::mpsc;
 
 use super::safety::admission::admitted;
 use super::*;
-use context::Stage;
-use faulty_connection::{Fault, Line};
-use sequence::{Op, OperatorCommand, Sequence, What, cells};
-use step::Step;
 
 const SHOP: &str = include_str!("world.toml");
 

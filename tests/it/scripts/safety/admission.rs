@@ -1,8 +1,9 @@
 //! One table of what is admitted and what is refused. Each row runs through a verb and through the keys of a console.
 
-use pinnace_core::change::admission::{Admitted, Consent, Freshness, Guard, Request, admit};
+use pinnace_core::admission::{Admitted, Consent, Freshness, Guard, Request, admit};
 use pinnace_core::change::{ExecutionPolicy, OnFailure, PolicyChoice};
-use pinnace_core::plan::{Plan, PlanDraft};
+use pinnace_core::plan::Plan;
+use pinnace_core::planner::PlanDraft;
 use pinnace_core::settings::{Settings, WriteProtection};
 use pinnace_engine::execute::{ChangeChannels, ExecuteOptions, ExecutionStart, RunOutcome, StartRefusal, execute};
 use pinnace_tui::action::Action;

@@ -9,11 +9,11 @@ use super::suspect::{Cause, Event, Link, Suspect, UsedService, Weight};
 use super::trouble::{AT_ONCE, Deploy, RECENT, SLACK, Trouble, VERY_RECENT};
 use crate::swarm::host_names::HostName;
 use crate::swarm::postmortem::Topic;
-use crate::swarm::world::{RootRemedy, ServiceEventKind, World};
 use crate::swarm::{
     GroupKey, HealthState, REPLICAS, STACK, Service, ServiceMode, SpecDifference, Task, TaskState, has_started,
 };
 use crate::time::Time;
+use crate::world::{RootRemedy, ServiceEventKind, World};
 
 /// The most services that are looked at for one diagnosis.
 const VISITS: usize = 32;

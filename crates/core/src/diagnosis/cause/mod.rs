@@ -18,13 +18,13 @@ pub use symptom::{Symptom, short_error};
 
 use self::suspect::{Cause, Weight};
 use self::trouble::Trouble;
+use crate::diagnosis::{Diagnosis, SuspectKind};
 use crate::image::registry::Facts;
 use crate::swarm::id::ServiceId;
 use crate::swarm::postmortem::Postmortem;
-use crate::swarm::world::World;
 use crate::swarm::{HealthState, Node, Service, Task};
 use crate::text::name_list::{counted, join_names};
-use crate::wire::v1::{Diagnosis, SuspectKind};
+use crate::world::World;
 
 /// The most suspects that are named.
 const SUSPECTS: usize = 4;

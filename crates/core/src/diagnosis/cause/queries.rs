@@ -7,8 +7,8 @@ use super::chain::Chain;
 use super::trouble::Trouble;
 use crate::image::registry::{FactQuery, Facts};
 use crate::swarm::Service;
-use crate::swarm::world::World;
 use crate::time::Time;
+use crate::world::World;
 
 /// The most services whose logs are read at a time.
 const BUDGET: usize = 12;

@@ -11,7 +11,7 @@ use super::trouble::Trouble;
 use crate::swarm::Service;
 use crate::swarm::id::{NodeId, ServiceId};
 use crate::swarm::postmortem::Topic;
-use crate::swarm::world::{Causes, Root, RootRemedy, World};
+use crate::world::{Causes, Root, RootRemedy, World};
 
 /// The most services that are compared.
 const COMPARED: usize = 100;

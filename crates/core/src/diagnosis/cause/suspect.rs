@@ -4,9 +4,9 @@ use std::time::Duration;
 
 use super::trouble::Deploy;
 use crate::swarm::postmortem::StaleVolume;
-use crate::swarm::world::RootRemedy;
 use crate::swarm::{Node, Service};
 use crate::time::Time;
+use crate::world::RootRemedy;
 
 /// What speaks for a suspect, the least first. This order is the whole ranking.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]

@@ -3,14 +3,14 @@
 use std::cmp::Reverse;
 use std::time::Duration;
 
-use crate::image::same;
+use crate::reference::same;
 use crate::swarm::postmortem::{LastWords, Postmortem, Topic};
-use crate::swarm::world::{ServiceEventKind, World};
 use crate::swarm::{
     FailureAction, Health, HealthState, NodeState, SETTLED, Service, SpecDifference, Task, TaskState, UpdateState,
     has_crashed,
 };
 use crate::time::Time;
+use crate::world::{ServiceEventKind, World};
 
 /// By how much the times of one event differ between a service, its tasks and their nodes.
 pub(super) const SLACK: Duration = Duration::from_secs(3);

@@ -6,16 +6,16 @@ use super::chain::scaled_neighbour;
 use super::ranking::causes;
 use super::suspect::{Cause, DeployRecord, Event, Link, UsedService};
 use super::trouble::{Deploy, Trouble};
+use crate::diagnosis::{DiagnosisSuspect, NextStep, Remedy, SuspectKind};
 use crate::history::{RunVerdict, describe_edits, last_good, revisions};
 use crate::image::registry::{Fact, FactQuery, Facts, LookupError};
-use crate::image::{ImageRef, apart};
-use crate::swarm::world::{RootRemedy, World};
+use crate::reference::{ImageRef, apart};
 use crate::swarm::{Availability, GroupKey, Node, NodeState, Task};
 use crate::text::name_list::join_names;
 use crate::text::sanitize::{clean, quoted};
 use crate::text::size::memory;
 use crate::time::{Time, span};
-use crate::wire::v1::{DiagnosisSuspect, NextStep, Remedy, SuspectKind};
+use crate::world::{RootRemedy, World};
 
 pub(super) struct Worded {
     pub suspect: DiagnosisSuspect,

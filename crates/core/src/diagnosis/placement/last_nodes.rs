@@ -5,13 +5,13 @@ use std::time::Duration;
 
 use super::{JudgedNode, PlacementInput};
 use crate::journal::ExternalEventKind;
-use crate::swarm::exposure::Exposure;
 use crate::swarm::id::NodeId;
 use crate::swarm::reason::reports_failed_start;
-use crate::swarm::world::World;
 use crate::swarm::{Node, NodeState, Task, TaskState, share_slot, tasks_by_slot};
 use crate::text::name_list::join_names;
 use crate::text::sanitize::clean;
+use crate::world::World;
+use crate::world::exposure::Exposure;
 
 /// The time after the creation of a service within which its first tasks are made.
 const FIRST: Duration = Duration::from_secs(1);
@@ -149,7 +149,7 @@ mod tests {
     use crate::journal::ExternalEvent;
     use crate::sample;
     use crate::swarm::Availability;
-    use crate::swarm::world::Observation;
+    use crate::world::Observation;
 
     const LABEL: &str = "node.labels.db==yes";
     const WITHOUT: &str = "on any other node it would start without the data";

@@ -12,17 +12,17 @@ use std::cmp::Reverse;
 use std::collections::BTreeSet;
 use std::mem::discriminant;
 
+pub use conditions::{ConditionState, NodeConditionCheck, PlacementCondition};
+pub use remedies::{PlacementRemedy, RemedyAction};
+
 use crate::swarm::id::{NodeId, ServiceId};
-use crate::swarm::world::World;
 use crate::swarm::{
     HealthState, Node, NodeLoads, NodeNames, NodeState, OwnTasks, Refusal, Service, ServiceMode, Shortage, Task,
     TaskState,
 };
 use crate::text::name_list::{counted, plural};
 use crate::text::sanitize::quoted;
-
-pub use conditions::{ConditionState, NodeConditionCheck, PlacementCondition};
-pub use remedies::{PlacementRemedy, RemedyAction};
+use crate::world::World;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct PlacementDiagnosis {
@@ -356,8 +356,8 @@ mod tests {
 
     use super::*;
     use crate::sample;
-    use crate::swarm::world::Observation;
     use crate::swarm::{Availability, NodeState, PlacementRules, Port, Resources, Role, SpecField, UpdateStatus};
+    use crate::world::Observation;
 
     const GIB: u64 = 1 << 30;
 

@@ -7,8 +7,8 @@ use super::{JudgedNode, NodeVerdict, PlacementInput, is_global};
 use crate::diagnosis::cause::is_suspect_node;
 use crate::history::{TargetSearch, node_conditions, way_back};
 use crate::image::registry::Facts;
-use crate::image::short;
 use crate::plan::NodeLabels;
+use crate::reference::short;
 use crate::swarm::id::{NodeId, ServiceId};
 use crate::swarm::{
     GroupKey, GroupKind, Node, NodeState, OwnTasks, Refusal, ResourceKind, Service, Shortage, TaskState, impossible,

@@ -1,16 +1,16 @@
 //! What changes and recorded deploys show.
 
 use super::{Clues, ProvenRun};
-use crate::change::OperatorCommand;
+use crate::change::{ChangeState, OperatorCommand};
+use crate::finding::Code;
 use crate::history::revision::Revision;
 use crate::history::service_steps::{CandidateSource, unit_of};
-use crate::image::same;
-use crate::journal::{ChangeEntry, ChangeState, StepState};
-use crate::plan::finding::Code;
-use crate::plan::{ImageRecord, PlacedImageStep, Replaced, RewriteEnd, Step};
-use crate::swarm::world::World;
+use crate::journal::ChangeEntry;
+use crate::plan::{ImageRecord, PlacedImageStep, Replaced, RewriteEnd, Step, StepState};
+use crate::reference::same;
 use crate::swarm::{GroupKey, Service, SpecCopy, Task, has_crashed};
 use crate::time::Time;
+use crate::world::World;
 
 impl Clues<'_> {
     pub(super) fn add_journal_of_image(&mut self) {

@@ -15,12 +15,11 @@ pub(crate) use tasks::{did_run, run_time};
 use super::revision::{Revision, RunVerdict};
 use super::service_steps::CandidateSource;
 use crate::diagnosis::cause::is_innocent;
-use crate::image::same;
-use crate::journal::StepState;
-use crate::plan::PlacedImageStep;
-use crate::swarm::world::World;
+use crate::plan::{PlacedImageStep, StepState};
+use crate::reference::same;
 use crate::swarm::{GroupKey, GroupKind, HealthState, SETTLED, Service, Task, TaskState};
 use crate::time::{Time, age};
+use crate::world::World;
 
 /// The evidence about an image or a revision in a service.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -268,10 +267,10 @@ pub(crate) fn last_healthy(world: &World, group: &GroupKey, service: &Service) -
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::journal::ChangeState;
+    use crate::change::ChangeState;
     use crate::sample;
     use crate::swarm::ServiceMode;
-    use crate::swarm::world::Observation;
+    use crate::world::Observation;
 
     fn world(service: &Service, tasks: Vec<Task>) -> World {
         let mut world = World::default();
@@ -397,8 +396,9 @@ mod tests {
     }
 
     fn changed(world: &mut World, service: &Service, seq: u64, to: &str, state: StepState) {
+        use crate::change::ChangeRecord;
         use crate::journal::ChangeSlot;
-        use crate::plan::{ChangeRecord, ImageStep, Plan, PlanKind, SpecImage, Step, StepAction, StepKind, TaskImpact};
+        use crate::plan::{ImageStep, Plan, PlanKind, SpecImage, Step, StepAction, StepKind, TaskImpact};
         let group = GroupKey::of(service);
         let over = if state == StepState::Done { ChangeState::Done } else { ChangeState::Failed };
         let image =

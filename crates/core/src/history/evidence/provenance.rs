@@ -3,12 +3,12 @@
 
 use std::collections::BTreeSet;
 
-use crate::image::is_named;
 use crate::image::registry::FactQuery;
 use crate::plan::Step;
-use crate::swarm::world::World;
+use crate::reference::is_named;
 use crate::swarm::{GroupKey, GroupKind, Service};
 use crate::text::sanitize::clean;
+use crate::world::World;
 
 /// Returns whether anything else than the journal knows that a service had an image: its spec, its previous spec, a task,
 /// another instance of the same database, this console, or the local log of this machine.

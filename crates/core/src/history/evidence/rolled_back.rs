@@ -3,16 +3,16 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::evidence;
+use crate::change::ChangeState;
 use crate::history::docker_rollback::DockerRollback;
 use crate::history::revision::RunVerdict;
 use crate::history::service_steps::unread;
 use crate::image::registry::FactQuery;
-use crate::image::{Digest, ImageRef};
-use crate::journal::{ChangeState, StepState};
-use crate::plan::Rewrite;
+use crate::plan::{Rewrite, StepState};
+use crate::reference::{Digest, ImageRef};
 use crate::swarm::reason::Fault;
-use crate::swarm::world::World;
 use crate::swarm::{GroupKey, RollbackOrigin, Service, has_crashed};
+use crate::world::World;
 
 /// Why a service no longer has an image.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -6,12 +6,13 @@
 use std::time::Duration;
 
 use super::{Clues, ProvenRun, has_tasks, is_well};
-use crate::image::same;
-use crate::journal::{ChangeEntry, StepState};
-use crate::plan::finding::Code;
-use crate::swarm::world::World;
+use crate::finding::Code;
+use crate::journal::ChangeEntry;
+use crate::plan::StepState;
+use crate::reference::same;
 use crate::swarm::{GroupKey, LONG_RUN, NodeState, RestartCondition, SETTLED, Service, Task, TaskState, has_crashed};
 use crate::time::Time;
+use crate::world::World;
 
 /// The lifetime from which a task that failed counts as one that ran.
 const HOUR: Duration = Duration::from_secs(3600);

@@ -3,22 +3,21 @@
 
 mod registries;
 
-pub use registries::{RegistryOutage, RegistryWatch};
-
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use crate::change::Probe;
+pub use registries::{RegistryOutage, RegistryWatch};
+
+use crate::change::ChangeRecord;
 use crate::history::external_deploy_detection::{fresh, record};
 use crate::history::{EventSearch, HealthWatch, search_events};
 use crate::image::registry::{Fact, FactQuery, Facts};
 use crate::journal::{ExternalEvent, unknown_events};
-use crate::plan::ChangeRecord;
 use crate::settings::WriteProtection;
-use crate::swarm::HealthState;
 use crate::swarm::id::{ChangeId, ServiceId};
-use crate::swarm::world::{ConnectionState, Observation, World};
+use crate::swarm::{HealthState, Probe};
 use crate::time::Time;
+use crate::world::{ConnectionState, Observation, World};
 
 /// The interval between two checks for deploys, and how long a service must run well before its image is recorded: a task
 /// that has just started may still fail.

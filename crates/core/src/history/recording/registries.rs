@@ -3,12 +3,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use crate::image::ImageRef;
 use crate::image::registry::{Fact, FactSource, FactUpdate, Facts, LookupError};
 use crate::journal::{ExternalEvent, ExternalEventKind};
+use crate::reference::ImageRef;
 use crate::swarm::Service;
-use crate::swarm::world::{Observation, World};
 use crate::time::Time;
+use crate::world::{Observation, World};
 
 /// The time after which another failure of a registry counts.
 const APART: Duration = Duration::from_secs(10);

@@ -6,8 +6,8 @@ use serde::{Deserialize, Serialize};
 
 use super::{CommandRule, Contract, FileRules, Glob, MetadataRule, UserRule};
 use crate::image::registry::{BASE_NAME, FileEntry, FileKind, ImageInfo, named_base};
-use crate::image::tag::constancy;
-use crate::image::{ImageRef, Platform};
+use crate::reference::tag::constancy;
+use crate::reference::{ImageRef, Platform};
 use crate::text::name_list::join_names;
 use crate::text::size::size;
 

@@ -29,14 +29,14 @@ mod glob;
 mod judge;
 mod read;
 
+use std::collections::BTreeMap;
+
 pub use glob::Glob;
 pub(crate) use judge::violations;
 pub use judge::{ContractViolation, PlatformImage};
 pub use read::{ContractError, read};
 
-use std::collections::BTreeMap;
-
-use crate::image::Platform;
+use crate::reference::Platform;
 use crate::text::problem::Problem;
 
 /// The built-in contracts, as name and TOML text.
@@ -161,7 +161,7 @@ impl Contracts {
 mod tests {
     use super::*;
     use crate::image::registry::{FileEntry, FileKind, ImageConfig, ImageInfo, ImageLayer, IndexEntry};
-    use crate::image::{Digest, ImageRef};
+    use crate::reference::{Digest, ImageRef};
 
     fn digest(nth: u8) -> Digest {
         Digest::parse(&format!("sha256:{}", format!("{nth:02x}").repeat(32))).unwrap()

@@ -5,7 +5,7 @@ use std::fmt;
 use toml::de::{DeTable, DeValue};
 
 use super::{CommandRule, Contract, Glob, MetadataRule, UserRule};
-use crate::image::Platform;
+use crate::reference::Platform;
 use crate::text::sanitize::clean;
 use crate::text::size;
 use crate::text::source_text::SourceText;

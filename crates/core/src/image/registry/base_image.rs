@@ -6,7 +6,7 @@
 use std::collections::BTreeSet;
 
 use crate::image::registry::{Fact, FactQuery, Facts, ImageInfo, ImageLayer, ResolvedImage};
-use crate::image::{Digest, ImageRef};
+use crate::reference::{Digest, ImageRef};
 use crate::time::Time;
 
 /// The annotation that holds the reference of the base image.
@@ -171,8 +171,8 @@ mod tests {
     use std::sync::Arc;
 
     use super::*;
-    use crate::image::Platform;
     use crate::image::registry::{FactSource, FactUpdate, IndexEntry, LookupError};
+    use crate::reference::Platform;
     use crate::sample::NOW;
 
     fn digest(nth: u8) -> Digest {

@@ -40,7 +40,7 @@ pub enum FactQuery {
     /// The operator's credentials for a registry, by its host.
     Login(String),
     /// The new tasks of a held service beside its old ones.
-    Comparison(crate::change::ComparisonQuery),
+    Comparison(crate::swarm::ComparisonQuery),
     /// The health check of a task, by the task's id.
     Checkup(String),
     /// What a task of a service left behind.

@@ -1,20 +1,17 @@
 //! Cached answers to queries, and the queries in progress.
 
-use crate::diagnosis::health_check::Checkup;
-use crate::swarm::id::ServiceId;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
 use super::signature::{SignatureQuery, Signed, TrustRule};
 use super::{Fact, FactQuery, FactSource, ImageInfo, LookupError, PackageList, RateLimit, ResolvedImage, Tags};
-use crate::change::{Comparison, ComparisonQuery};
 use crate::image::contract::{Contract, Contracts};
 use crate::image::registry::VersionManifest;
-use crate::image::{Digest, ImageRef, digest_of};
-use crate::settings::ControlPlaneSettings;
-use crate::swarm::GroupKey;
+use crate::reference::{Digest, ImageRef, digest_of};
 use crate::swarm::databases::{DatabaseQuery, DatabaseReport, Effort};
+use crate::swarm::id::ServiceId;
+use crate::swarm::{Checkup, Comparison, ComparisonQuery, ControlPlaneSettings, GroupKey};
 use crate::text::problem::Problem;
 use crate::time::Time;
 
@@ -532,11 +529,43 @@ impl Facts {
     }
 }
 
+/// Returns whether a query about images has succeeded or failed. Always `false` for a query about the
+/// swarm: the world holds those answers.
+pub(crate) fn is_answered(want: &FactQuery, facts: &Facts) -> bool {
+    match want {
+        FactQuery::Image(text) => facts.image(text).answered(),
+        FactQuery::Digest(text) => facts.head(text).answered(),
+        FactQuery::Signature(query) => facts.signature(query).answered(),
+        FactQuery::ImageInfo(text) => facts.image_info(text).answered(),
+        FactQuery::Packages(text) => facts.packages(text).answered(),
+        FactQuery::Tags(text) => facts.tags(text).answered(),
+        FactQuery::Engine(text) => facts.engine(text).answered(),
+        FactQuery::Versions => facts.versions().answered(),
+        FactQuery::Build(task) => facts.build(task).answered(),
+        FactQuery::Login(host) => facts.login(host).answered(),
+        FactQuery::Secret { .. } | FactQuery::Local(_) | FactQuery::Public(_) => facts.exists(want).answered(),
+        FactQuery::Comparison(query) => facts.comparison(query).is_some(),
+        FactQuery::Checkup(task) => facts.checkup(task).is_some(),
+        FactQuery::Database(query) => facts.database(query).is_some(),
+        FactQuery::Postmortem { .. }
+        | FactQuery::Tasks(_)
+        | FactQuery::Record(_)
+        | FactQuery::Journal
+        | FactQuery::ExternalDeploys(_)
+        | FactQuery::Network(_)
+        | FactQuery::EngineEvents => false,
+    }
+}
+
+pub(crate) fn built(text: &str, facts: &Facts) -> Option<Time> {
+    facts.image_info(&ImageRef::parse(text).ok()?.by_digest(&facts.digest(text)?)).known()?.created()
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::image::Digest;
     use crate::image::registry::FactSource;
+    use crate::reference::Digest;
     use crate::sample::NOW;
 
     fn later(seconds: i64) -> Time {

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 
 use super::LookupError;
-use crate::image::{Digest, Platform};
+use crate::reference::{Digest, Platform};
 use crate::text::sanitize::clean;
 use crate::time::Time;
 

@@ -4,6 +4,7 @@ mod base_image;
 mod fact_query;
 mod facts;
 mod image_info;
+pub(crate) mod lookup_diagnosis;
 mod lookup_error;
 pub mod signature;
 pub mod tags;
@@ -13,17 +14,18 @@ pub(crate) use base_image::{BASE_DIGEST, BASE_NAME, Undecided, is_layered_on, na
 pub use base_image::{BaseStatus, base_verdict};
 pub use fact_query::FactQuery;
 pub use facts::{FactUpdate, Facts};
-pub use image_info::{BuildStep, ImageConfig, ImageInfo, ImageLayer, IndexEntry};
-pub use image_info::{FileEntry, FileKind, ImageFilesState, LayerReadProgress};
-pub use image_info::{Package, PackageList, PlatformPackages};
+pub(crate) use facts::{built, is_answered};
+pub use image_info::{
+    BuildStep, FileEntry, FileKind, ImageConfig, ImageFilesState, ImageInfo, ImageLayer, IndexEntry, LayerReadProgress,
+    Package, PackageList, PlatformPackages,
+};
 pub use lookup_error::LookupError;
+use serde::{Deserialize, Serialize};
 pub use version_manifest::{
     POSTGRES, REPOSITORY_HOST, Stability, VersionEntry, VersionManifest, VersionManifestError, VersionManifestOrigin,
 };
 
-use serde::{Deserialize, Serialize};
-
-use crate::image::{Digest, Platform};
+use crate::reference::{Digest, Platform};
 use crate::time::Time;
 
 /// The number of images that a list looks up unasked at a registry that counts pulls: Docker Hub allows 100 in six hours.

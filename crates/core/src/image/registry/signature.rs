@@ -1,6 +1,6 @@
 //! Who must have signed an image, and who did.
 
-use crate::image::ImageRef;
+use crate::reference::ImageRef;
 
 /// Who signs the images of some repositories.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]

@@ -8,8 +8,8 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-use crate::image::tag::Version;
-use crate::image::{ImageRef, split_host};
+use crate::reference::tag::Version;
+use crate::reference::{ImageRef, split_host};
 use crate::time::Time;
 
 /// Where pgEdge publishes its current manifest.

@@ -6,10 +6,10 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use super::{Step, StepAction};
-use crate::change::{Probe, ProbeAnswer};
 use crate::swarm::databases::labelled::LabelledMember;
 use crate::swarm::databases::patroni::{MemberRule, MemberService, NEW_PRIMARY};
 use crate::swarm::id::{NodeId, ServiceId};
+use crate::swarm::{Probe, ProbeAnswer};
 use crate::text::name_list::join_names;
 use crate::text::sanitize::clean;
 use crate::time::span;

@@ -9,6 +9,7 @@ pub mod remark;
 pub mod revision;
 pub mod rewrite;
 pub mod scale;
+pub(super) mod state;
 pub mod unknown;
 
 use serde::{Deserialize, Serialize};
@@ -19,8 +20,9 @@ use self::node::NodeStep;
 use self::scale::ScaleStep;
 use self::unknown::UnknownStep;
 use super::edits::SpecEdit;
-use crate::image::Digest;
-use crate::journal::{Direction, GATED_VERSION, TAGGED_VERSION};
+use crate::plan::Direction;
+use crate::plan::format::{GATED_VERSION, TAGGED_VERSION};
+use crate::reference::Digest;
 use crate::swarm::databases::control_plane::Delegation;
 use crate::swarm::databases::patroni::{MemberRule, PlannedRole};
 use crate::swarm::id::{NodeId, ServiceId};
@@ -342,7 +344,7 @@ impl Step {
     }
 
     /// Returns the word for what the step does, or for why it does nothing.
-    pub(super) fn label(&self) -> &'static str {
+    pub(crate) fn label(&self) -> &'static str {
         if self.action.is_active() { self.described().label(self.action) } else { self.action.label() }
     }
 
@@ -443,7 +445,7 @@ impl Step {
     }
 
     /// Returns the services whose tasks the step replaces, stops or starts.
-    pub(super) fn touched(&self) -> Vec<&ServiceId> {
+    pub(crate) fn touched(&self) -> Vec<&ServiceId> {
         self.described().touched()
     }
 
@@ -519,7 +521,7 @@ pub struct SpecImage {
 impl SpecImage {
     /// Creates the pair from a reference, with the digest that the reference contains, if any.
     pub fn new(image: &str) -> Self {
-        Self { image: image.to_owned(), digest: crate::image::digest_of(image) }
+        Self { image: image.to_owned(), digest: crate::reference::digest_of(image) }
     }
 }
 

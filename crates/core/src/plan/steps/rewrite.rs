@@ -6,10 +6,9 @@ use serde::{Deserialize, Serialize};
 
 use super::scale::Replicas;
 use super::{Step, StepKind};
-use crate::history::join_parts;
-use crate::journal::Direction;
-use crate::plan::SpecEdit;
+use crate::plan::{Direction, SpecEdit};
 use crate::swarm::{IMAGE, MODE, PLATFORMS, PORTS, PartKey, SpecCopy};
+use crate::text::name_list::join_parts;
 use crate::text::sanitize::clean;
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

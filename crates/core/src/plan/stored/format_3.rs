@@ -4,8 +4,8 @@
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
-use crate::change::Probe;
 use crate::plan::{Canary, PlannedGate, Pull, Step};
+use crate::swarm::Probe;
 
 pub(super) const PREFIXED_KINDS: [&str; 7] = [
     "patroni-image",

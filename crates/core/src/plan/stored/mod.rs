@@ -22,7 +22,7 @@ use super::steps::unknown::UnknownStep;
 use super::steps::{
     CandidateNode, DelegatedStep, ImageRecord, SpecImage, Step, StepAction, StepForm, StepKind, TaskImpact, UnknownKeys,
 };
-use crate::journal::{DEPLOY_VERSION, FIRST_VERSION, GATED_VERSION, TAGGED_VERSION};
+use crate::plan::format::{DEPLOY_VERSION, FIRST_VERSION, GATED_VERSION, TAGGED_VERSION};
 use crate::swarm::databases::control_plane::Delegation;
 use crate::swarm::databases::patroni::MemberRule;
 use crate::swarm::{REPLICAS, UntouchedHash};

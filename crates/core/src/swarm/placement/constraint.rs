@@ -6,7 +6,7 @@
 use core::net::IpAddr;
 use std::collections::BTreeMap;
 
-use crate::image::Platform;
+use crate::reference::Platform;
 use crate::swarm::Node;
 
 const ARCHITECTURE: &str = "node.platform.arch";

@@ -9,14 +9,14 @@ mod resources;
 use std::collections::BTreeMap;
 use std::fmt;
 
+pub(crate) use constraint::compared_value;
+pub use resources::{EnginePlugin, NodeDescription, ResourceKind, Resources, Shortage, TaskNeeds};
 use serde_json::Value;
 
 use super::{EditableFields, Node, PLATFORMS, Service, Task, TaskState};
 use crate::swarm::Port;
 use crate::swarm::id::{NodeId, ServiceId};
-
-pub(crate) use constraint::compared_value;
-pub use resources::{EnginePlugin, NodeDescription, ResourceKind, Resources, Shortage, TaskNeeds};
+use crate::text::name_list::join_names;
 
 /// Returns the nodes that satisfy a service's constraints, ready or not.
 pub fn candidates<'a>(service: &Service, nodes: impl Iterator<Item = &'a Node>) -> Vec<&'a Node> {
@@ -352,6 +352,20 @@ impl NodeLoads<'_> {
         scarce.retain(|one| one.demand > 0);
         scarce
     }
+}
+
+/// Lists refusals with the nodes that they concern: `node-1, node-2 (port 80/tcp in use)`.
+pub(crate) fn listed(refusals: &[(&Node, Refusal)]) -> String {
+    const MOST: usize = 3;
+    let mut by_reason: BTreeMap<String, Vec<&str>> = BTreeMap::new();
+    for (node, refusal) in refusals {
+        by_reason.entry(refusal.to_string()).or_default().push(&node.hostname);
+    }
+    let part = |(reason, mut names): (String, Vec<&str>)| {
+        names.sort_unstable();
+        format!("{} ({reason})", join_names(&names, MOST))
+    };
+    by_reason.into_iter().map(part).collect::<Vec<_>>().join(", ")
 }
 
 #[cfg(test)]

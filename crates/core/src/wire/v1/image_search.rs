@@ -2,8 +2,8 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::image::search::{ImageUse, NewerBuild, UndecidedImage};
-use crate::image::{Digest, digest_of};
+use crate::reference::{Digest, digest_of};
+use crate::report::image_search::{ImageUse, NewerBuild, UndecidedImage};
 use crate::swarm::id::ChangeId;
 use crate::time::Time;
 

@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::image::contract::ContractViolation;
 use crate::image::registry::{FileEntry, ImageConfig, ImageLayer};
-use crate::image::{Digest, Platform};
+use crate::reference::{Digest, Platform};
 use crate::time::Time;
 
 /// Information about an image reference.

@@ -1,10 +1,10 @@
 //! The output of `pinnace why --json`.
 
-use super::diagnosis::Diagnosis;
 use serde::{Deserialize, Serialize};
 
-use crate::diagnosis::node_report::NodeReport;
+use crate::diagnosis::Diagnosis;
 use crate::history::NodeCondition;
+use crate::report::node_report::NodeReport;
 use crate::time::Time;
 
 /// What is wrong with services or a node, and why.

@@ -3,12 +3,12 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use serde_json::Value;
-
-use super::{flag, list, member, nanos, number, text};
 use pinnace_core::swarm::{
     EnginePlugin, NodeDescription, PublishMode, PublishedPort, Resources, RestartLimit, TaskNeeds,
 };
+use serde_json::Value;
+
+use super::{flag, list, member, nanos, number, text};
 
 /// Reads what a node offers to tasks.
 pub(super) fn offer(node: &Value) -> NodeDescription {
@@ -111,9 +111,10 @@ fn resources(value: &Value) -> Resources {
 
 #[cfg(test)]
 mod tests {
+    use serde_json::json;
+
     use super::*;
     use crate::docker::fake_engine::capture;
-    use serde_json::json;
 
     #[test]
     fn what_a_captured_node_offers() {
@@ -167,15 +168,15 @@ mod tests {
 
     use std::collections::BTreeMap;
 
+    use pinnace_core::diagnosis::placement::{NodeVerdict, diagnose};
+    use pinnace_core::sample;
+    use pinnace_core::swarm::{Availability, Node, Service, ServiceMode, Task, TaskState};
+    use pinnace_core::world::{Observation, World};
     use serde::Deserialize;
     use serde_json::value::RawValue;
     use serde_json::{Value, from_str};
 
     use crate::docker::json_decoder;
-    use pinnace_core::diagnosis::placement::{NodeVerdict, diagnose};
-    use pinnace_core::sample;
-    use pinnace_core::swarm::world::{Observation, World};
-    use pinnace_core::swarm::{Availability, Node, Service, ServiceMode, Task, TaskState};
 
     /// A service whose tasks Docker Engine 28.5.2 could not place on three nodes of 2 CPUs.
     #[derive(Deserialize)]

@@ -2,18 +2,18 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use serde_json::Value;
-
-use crate::docker::spec_fields::{DEEP, entries};
-use crate::docker::spec_parts::{CONTAINER_LABELS, LABELS, named_entries};
 use pinnace_core::history::field_word;
-use pinnace_core::image::{ImageRef, apart};
 use pinnace_core::plan::{PartChange, PartEdit};
+use pinnace_core::reference::{ImageRef, apart};
 use pinnace_core::swarm::{
     CPU_LIMIT, IMAGE, MEMORY_LIMIT, MODE, PLATFORMS, PORTS, PartKey, PublishedPort, REPLICAS, STACK_IMAGE_LABEL,
 };
 use pinnace_core::text::sanitize::clean;
 use pinnace_core::text::size;
+use serde_json::Value;
+
+use crate::docker::spec_fields::{DEEP, entries};
+use crate::docker::spec_parts::{CONTAINER_LABELS, LABELS, named_entries};
 
 /// The objects that a revision takes as one part, and whose members are worth a line each.
 const OPENED: [&str; 3] =

@@ -10,7 +10,14 @@ mod stored_form;
 use std::collections::BTreeMap;
 
 use base64::Engine as _;
+use pinnace_core::plan::{Hotfix, ObjectStep, Proposal, ProposedService, Resource, ServiceFate, Step};
+use pinnace_core::swarm::id::ServiceId;
+use pinnace_core::swarm::{CPU_LIMIT, FORCE, MEMORY_LIMIT, PLATFORMS, REPLICAS, STACK, Service};
+use pinnace_core::text::hash::sorted_hash;
+use pinnace_core::text::sanitize::clean;
 use serde_json::{Value, json};
+pub use stack_client::{StackCommand, StackError, StackWrites};
+use stored_form::{as_stored, canonical, without_new_ids};
 
 use super::client::Docker;
 use super::error::DockerError;
@@ -19,13 +26,6 @@ use super::restore::content;
 use super::service_update::ServiceRevision;
 use super::spec_parts::{ENVIRONMENT, set};
 use crate::credentials::Redacted;
-use pinnace_core::journal::sorted_hash;
-use pinnace_core::plan::{Hotfix, ObjectStep, Proposal, ProposedService, Resource, ServiceFate, Step};
-use pinnace_core::swarm::id::ServiceId;
-use pinnace_core::swarm::{CPU_LIMIT, FORCE, MEMORY_LIMIT, PLATFORMS, REPLICAS, STACK, Service};
-use pinnace_core::text::sanitize::clean;
-pub use stack_client::{StackCommand, StackError, StackWrites};
-use stored_form::{as_stored, canonical, without_new_ids};
 
 impl Docker {
     /// Compares the writes of a deploy with the swarm as it is now.

@@ -2,6 +2,11 @@
 //!
 //! It writes the whole template, and of the rest only what differs. What another client edits there is kept.
 
+use pinnace_core::plan::{Direction, PartChange, Replaced, Rewrite, RewriteEnd, SpecEdit};
+use pinnace_core::swarm::{
+    MODE, PLACEMENT, PORTS, PartsHash, ROLLBACK_POLICY, STACK_IMAGE_LABEL, SpecCopy, TEMPLATE, UPDATE_POLICY,
+};
+use pinnace_core::text::hash::sorted_hash;
 use serde_json::{Value, json};
 
 use super::difference;
@@ -12,11 +17,6 @@ use crate::docker::restore::{SourceSpec, content};
 use crate::docker::service_update::{ServiceRevision, SpecEditState};
 use crate::docker::spec_parts::{LABELS, copy_part, set};
 use crate::docker::splice;
-use pinnace_core::journal::{Direction, sorted_hash};
-use pinnace_core::plan::{PartChange, Replaced, Rewrite, RewriteEnd, SpecEdit};
-use pinnace_core::swarm::{
-    MODE, PLACEMENT, PORTS, PartsHash, ROLLBACK_POLICY, STACK_IMAGE_LABEL, SpecCopy, TEMPLATE, UPDATE_POLICY,
-};
 
 /// All fields of a spec beside its name, its labels and its template; and one label.
 const SETTINGS: [&str; 6] = [MODE, UPDATE_POLICY, ROLLBACK_POLICY, PORTS, "/Networks", STACK_IMAGE_LABEL];

@@ -6,12 +6,10 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use crate::execute::gates::Gates;
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
 use pinnace_core::change::{ChangeEventKind, StepPhase};
-use pinnace_core::journal::{Direction, StepState};
-use pinnace_core::plan::{DelegatedStep, SpecImage, Step};
+use pinnace_core::plan::{DelegatedStep, Direction, SpecImage, Step, StepState};
 use pinnace_core::swarm::databases::control_plane::{Delegation, is_open};
 use pinnace_core::text::hint::{Control, Hint};
 use pinnace_core::text::problem::Problem;
@@ -21,6 +19,7 @@ use super::spec_edit::watch::{Posted, converge};
 use super::{Begun, Driver, service, spec_edit};
 use crate::databases::{ControlPlane, NotAccepted};
 use crate::docker::{Docker, DockerError};
+use crate::execute::gates::Gates;
 use crate::execute::lease::LeaseLost;
 use crate::execute::run::{ChangeRun, Turn};
 

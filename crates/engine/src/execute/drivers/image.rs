@@ -2,6 +2,22 @@
 
 use std::collections::BTreeSet;
 
+use pinnace_core::change::{ChangeEventKind, StepPhase};
+use pinnace_core::finding::Severity;
+use pinnace_core::image::refusal;
+use pinnace_core::image::registry::LookupError;
+use pinnace_core::plan::{CredentialOrigin, Direction, ImageStep, Pace, PaceChoice, PaceMeans, StepAction, StepState};
+use pinnace_core::planner::check::planned_update;
+use pinnace_core::reference::ImageRef;
+use pinnace_core::rollout::{EditedFieldsState, OTHER_REVISION, assess_canary, assess_image, overtaken};
+use pinnace_core::swarm::id::ServiceId;
+use pinnace_core::swarm::safety_labels::READY_LABEL;
+use pinnace_core::swarm::{PLACEMENT, Service, ServiceMode, SpecCopy, TaskState, candidates, nodes_by_id};
+use pinnace_core::text::hint::Hint;
+use pinnace_core::text::name_list::plural;
+use pinnace_core::text::problem::Problem;
+use pinnace_core::time::span;
+
 use super::service::{self, Aim, Reading, ServiceMemory};
 use super::spec_edit::watch::{Watch, WatchEnd};
 use super::spec_edit::{self, Preparation, Revision as _, SpecEditor};
@@ -10,22 +26,6 @@ use crate::docker::{Docker, PacedUpdate, ServiceRevision, SourceSpec, UpdateCred
 use crate::execute::gates::{Gates, Proof, Sight};
 use crate::execute::lease::LeaseLost;
 use crate::execute::run::{ChangeRun, Turn};
-use pinnace_core::change::{ChangeEventKind, EditedFieldsState, OTHER_REVISION, StepPhase, overtaken};
-use pinnace_core::image::ImageRef;
-use pinnace_core::image::registry::LookupError;
-use pinnace_core::journal::{Direction, StepState};
-use pinnace_core::plan::check::{planned_update, refusal};
-use pinnace_core::plan::finding::Severity;
-use pinnace_core::plan::{
-    CredentialOrigin, ImageStep, Pace, PaceChoice, PaceMeans, StepAction, assess_canary, assess_image,
-};
-use pinnace_core::swarm::id::ServiceId;
-use pinnace_core::swarm::safety_labels::READY_LABEL;
-use pinnace_core::swarm::{PLACEMENT, Service, ServiceMode, SpecCopy, TaskState, candidates, nodes_by_id};
-use pinnace_core::text::hint::Hint;
-use pinnace_core::text::name_list::plural;
-use pinnace_core::text::problem::Problem;
-use pinnace_core::time::span;
 
 pub(crate) struct ImageMemory {
     service: ServiceMemory,

@@ -11,13 +11,13 @@ pub(super) mod spec_edit;
 
 use futures_util::future::{BoxFuture, FutureExt as _, err, ok};
 use pinnace_core::change::{Decision, OnFailure, OpenQuestion, OperatorCommand, Question, next, taken_with};
+use pinnace_core::journal::UpdateIntent;
+use pinnace_core::plan::{Direction, Step, StepKind, StepState, UnknownStep};
 use spec_edit::watch::{Posted, converge};
 
 use super::lease::LeaseLost;
 use super::run::{ChangeRun, Turn};
 use crate::docker::{Docker, DockerError};
-use pinnace_core::journal::{Direction, StepState, UpdateIntent};
-use pinnace_core::plan::{Step, StepKind, UnknownStep};
 
 type Begun<'a, 'r> = BoxFuture<'r, Result<Option<Posted<'a>>, LeaseLost>>;
 

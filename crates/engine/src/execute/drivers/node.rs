@@ -2,19 +2,18 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use pinnace_core::plan::{Direction, EditedObject, NodeStep, SpecEdit, Step};
+use pinnace_core::planner::{REJOIN, removal_obstacle};
+use pinnace_core::rollout::{NodeObservation, Verdict, assess_node, node_overtaken};
+use pinnace_core::swarm::id::{NodeId, ServiceId};
+use pinnace_core::swarm::{Node, Service, Task, UntouchedHash, nodes_by_id};
+use pinnace_core::text::problem::Problem;
+
 use super::spec_edit::watch::{Watch, WatchEnd};
 use super::spec_edit::{Preparation, Revision, SpecEditor};
 use crate::docker::{Docker, DockerError, NodeRevision, SpecEditState, TaskFilter};
 use crate::execute::lease::LeaseLost;
 use crate::execute::run::{ChangeRun, Turn};
-use pinnace_core::change::{Verdict, node_overtaken};
-use pinnace_core::journal::Direction;
-use pinnace_core::plan::{
-    EditedObject, NodeObservation, NodeStep, REJOIN, SpecEdit, Step, assess_node, removal_obstacle,
-};
-use pinnace_core::swarm::id::{NodeId, ServiceId};
-use pinnace_core::swarm::{Node, Service, Task, UntouchedHash, nodes_by_id};
-use pinnace_core::text::problem::Problem;
 
 /// The most services without a running successor whose stored tasks are read at once.
 const EXPLAINED: usize = 8;

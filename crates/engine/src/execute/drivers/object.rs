@@ -4,6 +4,11 @@
 use std::collections::BTreeSet;
 
 use futures_util::future::{BoxFuture, FutureExt as _};
+use pinnace_core::change::{ChangeEventKind, StepPhase};
+use pinnace_core::plan::{ObjectStep, StepState};
+use pinnace_core::rollout::assess_start;
+use pinnace_core::swarm::{HealthCheck, Service};
+use pinnace_core::text::problem::Problem;
 
 use super::service::{self, Aim, Reading, ServiceMemory};
 use super::spec_edit::watch::{Observer, Posted, Watch, WatchEnd};
@@ -13,11 +18,6 @@ use crate::docker::ServiceRevision;
 use crate::execute::gates::{Gates, Proof, Sight};
 use crate::execute::lease::LeaseLost;
 use crate::execute::run::{ChangeRun, Turn};
-use pinnace_core::change::{ChangeEventKind, StepPhase};
-use pinnace_core::journal::StepState;
-use pinnace_core::plan::{ObjectStep, assess_start};
-use pinnace_core::swarm::{HealthCheck, Service};
-use pinnace_core::text::problem::Problem;
 
 impl Driver for ObjectStep {
     fn begin<'a: 'r, 'r>(&'a self, run: &'r mut ChangeRun, turn: Turn<'a>) -> Begun<'a, 'r> {

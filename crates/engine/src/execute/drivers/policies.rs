@@ -3,14 +3,14 @@
 //! The slot names a policy from before it is posted until it is restored, and a change does not end before that. Restoring needs no
 //! announcement of its own: it is made at the version that was read, and a second one finds nothing to do.
 
+use pinnace_core::change::{OpenQuestion, OperatorCommand, Question};
+use pinnace_core::plan::{ImageStep, StepState};
+use pinnace_core::swarm::{Service, TaskState, UpdateState};
+
 use super::spec_edit::{self, RETRY, TRIES};
 use crate::docker::{PacedUpdate, ServiceRevision};
 use crate::execute::lease::LeaseLost;
 use crate::execute::run::ChangeRun;
-use pinnace_core::change::{OpenQuestion, OperatorCommand, Question};
-use pinnace_core::journal::StepState;
-use pinnace_core::plan::ImageStep;
-use pinnace_core::swarm::{Service, TaskState, UpdateState};
 
 impl ChangeRun {
     /// Adds the policy of an update for the next write of the slot; returns whether it is new.

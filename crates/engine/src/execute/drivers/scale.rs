@@ -3,6 +3,15 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use pinnace_core::finding::Code;
+use pinnace_core::plan::{Direction, Replicas, ScaleStep, counted_replicas};
+use pinnace_core::planner::check::replicas;
+use pinnace_core::rollout::{ReplicaChange, assess_scale, replicas_set};
+use pinnace_core::swarm::id::ServiceId;
+use pinnace_core::swarm::{Task, TaskState};
+use pinnace_core::text::problem::Problem;
+use pinnace_core::time::Time;
+
 use super::service::{self, Aim, Reading, ServiceMemory};
 use super::spec_edit::watch::{Watch, WatchEnd};
 use super::spec_edit::{Preparation, SpecEditor};
@@ -10,15 +19,6 @@ use crate::docker::{ServiceRevision, UpdateCredentials};
 use crate::execute::gates::{Gates, Proof, Sight};
 use crate::execute::lease::LeaseLost;
 use crate::execute::run::{ChangeRun, Turn};
-use pinnace_core::change::{ReplicaChange, replicas_set};
-use pinnace_core::journal::Direction;
-use pinnace_core::plan::check::replicas;
-use pinnace_core::plan::finding::Code;
-use pinnace_core::plan::{Replicas, ScaleStep, assess_scale, counted_replicas};
-use pinnace_core::swarm::id::ServiceId;
-use pinnace_core::swarm::{Task, TaskState};
-use pinnace_core::text::problem::Problem;
-use pinnace_core::time::Time;
 
 /// What the watch over a change of replicas remembers.
 pub(crate) struct ScaleMemory {

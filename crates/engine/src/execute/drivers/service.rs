@@ -5,24 +5,25 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::spec_edit::watch::{Watch, WatchEnd};
-use super::spec_edit::{Preparation, RETRY, Revision, TRIES};
-use crate::cluster::Cluster;
-use crate::docker::{Docker, DockerError, ServiceRevision, SpecEditState, UpdateCredentials};
-use crate::execute::run::{ChangeRun, Told, Turn};
-use pinnace_core::change::{
-    AssignedNode, EditedFieldsState, ImageLookups, OperatorCommand, ReplicaChange, ServiceObservation, TaskLine,
-    Verdict, Wait, cause, meddled,
-};
-use pinnace_core::image::ImageRef;
+use pinnace_core::change::{OperatorCommand, TaskLine, Wait};
 use pinnace_core::image::registry::{Fact, LookupError, ResolvedImage};
-use pinnace_core::journal::{Direction, TemporaryPolicy};
-use pinnace_core::plan::{EditedObject, ImageStep, Replaced, SpecEdit, Step};
+use pinnace_core::journal::TemporaryPolicy;
+use pinnace_core::plan::{Direction, EditedObject, ImageStep, Replaced, SpecEdit, Step};
+use pinnace_core::reference::ImageRef;
+use pinnace_core::rollout::{
+    AssignedNode, EditedFieldsState, ImageLookups, ReplicaChange, ServiceObservation, Verdict, cause, meddled,
+};
 use pinnace_core::swarm::id::{NodeId, ServiceId};
 use pinnace_core::swarm::reason::Reason;
 use pinnace_core::swarm::{FailureAction, Node, Task, TaskState, TemplateParts, UntouchedHash, nodes_by_id};
 use pinnace_core::text::problem::Problem;
 use pinnace_core::time::Time;
+
+use super::spec_edit::watch::{Watch, WatchEnd};
+use super::spec_edit::{Preparation, RETRY, Revision, TRIES};
+use crate::cluster::Cluster;
+use crate::docker::{Docker, DockerError, ServiceRevision, SpecEditState, UpdateCredentials};
+use crate::execute::run::{ChangeRun, Told, Turn};
 
 /// The maximum delay of a change by one registry lookup.
 const PATIENCE: Duration = Duration::from_secs(3);

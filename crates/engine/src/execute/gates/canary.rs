@@ -6,17 +6,17 @@
 use std::time::Duration;
 
 use futures_util::future::BoxFuture;
-use pinnace_core::change::{
-    ChangeEventKind, EditedFieldsState, HoldState, OperatorCommand, Question, Verdict, describe_spread,
-};
-use pinnace_core::journal::{ChangeSlot, Direction, StepState};
-use pinnace_core::plan::Canary;
-use pinnace_core::swarm::{Service, TaskState};
+use pinnace_core::change::{ChangeEventKind, HoldState, OperatorCommand, Question};
+use pinnace_core::journal::ChangeSlot;
+use pinnace_core::plan::{Canary, Direction, StepState};
+use pinnace_core::rollout::{EditedFieldsState, Verdict};
+use pinnace_core::swarm::{Service, TaskState, describe_spread};
 use pinnace_core::text::problem::Problem;
 
 use super::{AGAIN, Gate, Ruled, Ruling, Sight};
 use crate::docker::{ServiceRevision, UpdateCredentials};
-use crate::execute::drivers::spec_edit::{self, Revision as _, watch::Watch};
+use crate::execute::drivers::spec_edit::watch::Watch;
+use crate::execute::drivers::spec_edit::{self, Revision as _};
 use crate::execute::lease::LeaseLost;
 use crate::execute::run::{ChangeRun, Turn};
 

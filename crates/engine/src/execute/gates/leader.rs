@@ -3,8 +3,7 @@
 use std::time::Duration;
 
 use pinnace_core::change::Concern;
-use pinnace_core::journal::Direction;
-use pinnace_core::plan::GateWait;
+use pinnace_core::plan::{Direction, GateWait};
 use pinnace_core::swarm::databases::Effort;
 use pinnace_core::swarm::databases::patroni::{Member, MemberService};
 use pinnace_core::text::sanitize::clean;

@@ -15,9 +15,11 @@ mod two_servers;
 use std::time::Duration;
 
 use futures_util::future::{BoxFuture, FutureExt as _, ok};
-use pinnace_core::change::{Concern, ProbeAnswer, ServiceObservation, Verdict, Wait};
-use pinnace_core::journal::{ChangeSlot, Direction, StepState};
-use pinnace_core::plan::{GateWait, PlannedGate, Step};
+use pinnace_core::change::{Concern, Wait};
+use pinnace_core::journal::ChangeSlot;
+use pinnace_core::plan::{Direction, GateWait, PlannedGate, Step, StepState};
+use pinnace_core::rollout::{ServiceObservation, Verdict};
+use pinnace_core::swarm::ProbeAnswer;
 use pinnace_core::text::problem::Problem;
 
 use super::drivers::spec_edit::watch::{Watch, WatchEnd};

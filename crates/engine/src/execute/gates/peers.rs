@@ -3,8 +3,7 @@
 use std::time::Duration;
 
 use pinnace_core::change::OnFailure;
-use pinnace_core::journal::{Direction, StepState};
-use pinnace_core::plan::{Step, StepAction};
+use pinnace_core::plan::{Direction, Step, StepAction, StepState};
 use pinnace_core::swarm::databases::Situation;
 use pinnace_core::swarm::id::ServiceId;
 use pinnace_core::text::problem::Problem;

@@ -2,10 +2,10 @@
 
 use std::time::Duration;
 
-use pinnace_core::change::{HoldState, Probe, ProbeAnswer, ServiceObservation, Verdict, Wait};
-use pinnace_core::journal::Direction;
-use pinnace_core::plan::GateWait;
-use pinnace_core::swarm::TaskState;
+use pinnace_core::change::{HoldState, Wait};
+use pinnace_core::plan::{Direction, GateWait};
+use pinnace_core::rollout::{ServiceObservation, Verdict};
+use pinnace_core::swarm::{Probe, ProbeAnswer, TaskState};
 use pinnace_core::text::hint::Hint;
 use pinnace_core::text::problem::Problem;
 

@@ -4,10 +4,10 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use futures_util::future::BoxFuture;
-use pinnace_core::change::{AssignedNode, ChangeEventKind, OperatorCommand, StepPhase, TaskLine, for_failure};
-use pinnace_core::image::ImageRef;
-use pinnace_core::journal::{Direction, StepState};
-use pinnace_core::plan::{GateWait, Step};
+use pinnace_core::change::{ChangeEventKind, OperatorCommand, StepPhase, TaskLine, for_failure};
+use pinnace_core::plan::{Direction, GateWait, Step, StepState};
+use pinnace_core::reference::ImageRef;
+use pinnace_core::rollout::AssignedNode;
 use pinnace_core::swarm::id::ServiceId;
 use pinnace_core::swarm::reason::Reason;
 use pinnace_core::swarm::{Node, Task, TaskState};

@@ -2,10 +2,10 @@
 
 use std::time::Duration;
 
-use pinnace_core::change::{ChangeEventKind, Concern, Verdict};
-use pinnace_core::journal::{Direction, StepState};
-use pinnace_core::plan::finding::Code;
-use pinnace_core::plan::{GateWait, Step};
+use pinnace_core::change::{ChangeEventKind, Concern};
+use pinnace_core::finding::Code;
+use pinnace_core::plan::{Direction, GateWait, Step, StepState};
+use pinnace_core::rollout::Verdict;
 use pinnace_core::swarm::databases::labelled::{Clearance, CommandAnswer, LabelledMember};
 use pinnace_core::swarm::id::ServiceId;
 use pinnace_core::swarm::safety_labels::READY_LABEL;

@@ -3,9 +3,8 @@
 use std::time::Duration;
 
 use pinnace_core::change::Concern;
-use pinnace_core::journal::Direction;
-use pinnace_core::plan::GateWait;
-use pinnace_core::plan::finding::Code;
+use pinnace_core::finding::Code;
+use pinnace_core::plan::{Direction, GateWait};
 use pinnace_core::swarm::databases::labelled::{CommandAnswer, LabelledMember};
 use pinnace_core::swarm::safety_labels::{READY_LABEL, STEP_DOWN_LABEL};
 use pinnace_core::text::problem::Problem;

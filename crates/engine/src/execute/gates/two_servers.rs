@@ -2,13 +2,15 @@
 
 use std::time::Duration;
 
-use pinnace_core::change::{Verdict, Wait};
+use pinnace_core::change::Wait;
 use pinnace_core::plan::{GateWait, Replicas, StepKind};
+use pinnace_core::rollout::Verdict;
 use pinnace_core::swarm::{TaskPair, shared_database};
 use pinnace_core::text::problem::Problem;
 
 use super::{Gate, Ruled, Ruling, Sight};
-use crate::execute::drivers::spec_edit::{self, watch::Watch};
+use crate::execute::drivers::spec_edit::watch::Watch;
+use crate::execute::drivers::spec_edit::{self};
 use crate::execute::run::{ChangeRun, Turn};
 
 #[derive(Default)]

@@ -3,10 +3,9 @@
 mod in_trouble;
 mod places;
 
-use crate::prompts::{ActionToConfirm, TextDialog};
 use pinnace_core::change::OperatorCommand;
-use pinnace_core::image::short;
-use pinnace_core::plan::finding::Severity;
+use pinnace_core::finding::Severity;
+use pinnace_core::reference::short;
 use ratatui::Frame;
 use ratatui::layout::Rect;
 
@@ -19,6 +18,7 @@ use crate::model::rollback::{RollbackTargetSummary, UndoneParts, selected_rollba
 use crate::model::selection::Selection;
 use crate::model::unavailable::Unavailable;
 use crate::model::{Model, Notice};
+use crate::prompts::{ActionToConfirm, TextDialog};
 use crate::screens::change::shown;
 use crate::screens::commands::{self, due_images};
 use crate::screens::{Destination, FooterPlace, Intent, remedy};

@@ -2,14 +2,14 @@
 
 use std::collections::BTreeSet;
 
+use pinnace_core::finding::{Finding, gathered};
 use pinnace_core::history::{TimelineEntry, in_force};
 use pinnace_core::journal::GroupHistory;
-use pinnace_core::plan::check::running_image_checks;
-use pinnace_core::plan::finding::{Finding, gathered};
+use pinnace_core::planner::check::running_image_checks;
 use pinnace_core::swarm::id::ServiceId;
-use pinnace_core::swarm::world::World;
 use pinnace_core::swarm::{GroupKey, GroupKind, Node, Service, member_of};
 use pinnace_core::text::sanitize::clean;
+use pinnace_core::world::World;
 
 use crate::action::{Action, is_command};
 use crate::dialogs::palette::{Palette, PaletteEntry, PaletteTarget};

@@ -82,7 +82,7 @@ pub enum PaletteTarget {
     /// Opens a change of a group, by id.
     Change(GroupKey, ChangeId),
     /// Shows a finding in full, and names what it concerns.
-    Finding(Box<pinnace_core::plan::finding::Finding>),
+    Finding(Box<pinnace_core::finding::Finding>),
     /// Shows another cluster, and opens something there.
     Elsewhere(ClusterId, Box<PaletteTarget>),
 }

@@ -1,9 +1,9 @@
 //! The view of the palette: for each entry its name with the matched letters, its kind, and what is known of it now.
 
-use pinnace_core::image::short;
-use pinnace_core::swarm::world::{ConnectionState, World};
+use pinnace_core::reference::short;
 use pinnace_core::text::name_list::plural;
 use pinnace_core::text::sanitize::clean;
+use pinnace_core::world::{ConnectionState, World};
 use ratatui::Frame;
 use ratatui::layout::Rect;
 
@@ -15,8 +15,7 @@ use crate::model::unavailable::Unavailable;
 use crate::model::{Model, ago_in_words};
 use crate::widgets::line_builder::{LineBuilder, ascii, draw, select};
 use crate::widgets::line_input::typed;
-use crate::widgets::popup::with_margins;
-use crate::widgets::popup::{PICKS, window};
+use crate::widgets::popup::{PICKS, window, with_margins};
 use crate::widgets::symbols;
 use crate::wrap::width;
 

@@ -8,7 +8,7 @@
 //! ```
 
 use pinnace_core::history::{CandidateSource, ImageRunOutcome, Pullable, RollbackCandidate};
-use pinnace_core::image::ImageRef;
+use pinnace_core::reference::ImageRef;
 use pinnace_core::text::name_list::plural;
 use pinnace_core::text::sanitize::clean;
 use pinnace_core::time::age;

@@ -2,23 +2,20 @@
 
 mod view;
 
-use pinnace_core::diagnosis::cause;
-use pinnace_core::diagnosis::spread::UnevenSpread;
-use pinnace_core::plan::{NodeAction, Plan, Scope, Step, StepAction, Values};
 use std::borrow::Cow;
 use std::collections::BTreeSet;
 
-use pinnace_core::change::admission::{Consent, Request, admit};
-use pinnace_core::change::{
-    CommandContext, ExecutionPolicy, OperatorCommand, Progress, Question, contradicted, edited_by_others, has_effect,
-    offer,
-};
+use pinnace_core::admission::{Consent, Request, admit};
+use pinnace_core::change::{ChangeState, ExecutionPolicy, OperatorCommand, Progress, Question, default_policy};
+use pinnace_core::diagnosis::cause;
+use pinnace_core::diagnosis::spread::UnevenSpread;
+use pinnace_core::finding::{Code, Severity};
 use pinnace_core::history::failed_here;
-use pinnace_core::image::image_at;
 use pinnace_core::image::registry::FactQuery;
-use pinnace_core::journal::{ChangeEntry, ChangeState, GroupHistory, StepState};
-use pinnace_core::plan::finding::{Code, Severity};
-use pinnace_core::settings::default_policy;
+use pinnace_core::journal::{ChangeEntry, GroupHistory};
+use pinnace_core::plan::{NodeAction, Plan, Scope, Step, StepAction, StepState, Values};
+use pinnace_core::reference::image_at;
+use pinnace_core::rollout::{CommandContext, contradicted, edited_by_others, has_effect, offer};
 use pinnace_core::swarm::id::ServiceId;
 use pinnace_core::swarm::{GroupKey, GroupKind, Task};
 use pinnace_core::text::problem::Problem;

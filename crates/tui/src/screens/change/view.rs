@@ -10,23 +10,17 @@
 mod outcome;
 mod unit;
 
-use crate::layout::Area as _;
-use crate::model::changes::{ChangeStage, StopRequest, find, name_cells};
-use crate::widgets::hint;
-use crate::widgets::symbols;
-use crate::wrap::{end, width, wrapped};
-use pinnace_core::plan::{NodeAction, Plan, Step, StepAction};
-use pinnace_core::text::sentence::instruction;
 use std::ops::Range;
 use std::time::Duration;
 
 use pinnace_core::change::{ChangeAdvance, OperatorCommand, Question, WHOLE};
-use pinnace_core::image::image_at;
-use pinnace_core::journal::StepState;
+use pinnace_core::plan::{NodeAction, Plan, Step, StepAction, StepState};
+use pinnace_core::reference::image_at;
 use pinnace_core::swarm::GroupKind;
 use pinnace_core::text::name_list::plural;
 use pinnace_core::text::problem::Problem;
 use pinnace_core::text::sanitize::clean;
+use pinnace_core::text::sentence::instruction;
 use pinnace_core::time::age;
 use ratatui::Frame;
 use ratatui::layout::Rect;
@@ -34,10 +28,14 @@ use ratatui::text::Line;
 
 use crate::action::{Action, KeyContext};
 use crate::config::{StyleRole, Theme};
+use crate::layout::Area as _;
+use crate::model::changes::{ChangeStage, StopRequest, find, name_cells};
 use crate::model::{Model, changes};
 use crate::screens::change::{ChangeScreenState, ShownChange, describe, is_offered, shown};
 use crate::widgets::line_builder::{LineBuilder, ascii, draw, draw_lines, plain_line, select, window, wrapped_lines};
 use crate::widgets::unit_details::{self, parts};
+use crate::widgets::{hint, symbols};
+use crate::wrap::{end, width, wrapped};
 
 /// Draws the change screen.
 pub fn view(frame: &mut Frame<'_>, area: Rect, model: &Model, theme: &Theme, screen: &ChangeScreenState) {

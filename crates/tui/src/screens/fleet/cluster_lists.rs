@@ -7,11 +7,12 @@ use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet, HashSet};
 use std::ops::Range;
 
-use pinnace_core::image::ImageRef;
-use pinnace_core::plan::check::running_image_checks::is_concerned;
+use pinnace_core::planner::check::running_image_checks::is_concerned;
+use pinnace_core::reference::ImageRef;
 use pinnace_core::swarm::id::{NodeId, ServiceId};
-use pinnace_core::swarm::world::ConnectionState;
 use pinnace_core::swarm::{GroupKey, HealthState, Node, NodeState, Service};
+use pinnace_core::time::Time;
+use pinnace_core::world::ConnectionState;
 
 use crate::model::Model;
 use crate::model::banner::problem;
@@ -20,7 +21,6 @@ use crate::screens::fleet::rows::group::RowCache;
 use crate::screens::fleet::rows::list_rows::{ListRows, RowTotals};
 use crate::screens::fleet::rows::{self, ClusterRow, FleetRow, FleetRowId, FleetRowsInput, Fold, Folds};
 use crate::screens::fleet::{FleetState, FocusedPane, first_choice, hold_node, page};
-use pinnace_core::time::Time;
 
 /// The marked services and nodes, by their ids: the marks stay while rows are folded, filtered or sorted. They also stay when their
 /// service or node is deleted: without them, the next key would act on the row under the cursor, which nobody meant.

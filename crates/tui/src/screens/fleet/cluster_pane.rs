@@ -1,9 +1,9 @@
 //! The pane of the clusters, and jumps from elsewhere: to a group, and to another cluster.
 
-use pinnace_core::plan::finding::Severity;
+use pinnace_core::finding::Severity;
 use pinnace_core::swarm::id::ServiceId;
-use pinnace_core::swarm::world::ConnectionState;
 use pinnace_core::swarm::{GroupKey, NodeState};
+use pinnace_core::world::ConnectionState;
 
 use crate::action::Action;
 use crate::filter::FleetFilter;

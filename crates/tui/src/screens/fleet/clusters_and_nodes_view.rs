@@ -1,16 +1,14 @@
 //! The view of clusters and nodes: a left pane if the width allows it, else
 //! one line, or the whole body while focused.
 
-use super::node_pane::spread_note;
-use crate::widgets::line_builder::{LineBuilder, ascii, draw, draw_lines, plain_line, select, wrapped_lines};
-use crate::wrap::{middle, width};
 use pinnace_core::history::{ConditionOrigin, node_conditions};
-use pinnace_core::swarm::world::{ConnectionState, Degradation};
 use pinnace_core::swarm::{Node, NodeState};
 use pinnace_core::text::sanitize::clean;
+use pinnace_core::world::{ConnectionState, Degradation};
 use ratatui::Frame;
 use ratatui::layout::Rect;
 
+use super::node_pane::spread_note;
 use crate::action::{Action, KeyContext};
 use crate::config::{StyleRole, Theme};
 use crate::model::clusters::ClusterState;
@@ -18,8 +16,10 @@ use crate::model::nodes::tasks_on;
 use crate::model::{Model, ago};
 use crate::screens::fleet::order::NodeOrder;
 use crate::screens::fleet::{FleetState, FocusedPane, marks, marks_view, nodes};
+use crate::widgets::line_builder::{LineBuilder, ascii, draw, draw_lines, plain_line, select, wrapped_lines};
 use crate::widgets::symbols;
 use crate::widgets::table::{Column, TableColumns};
+use crate::wrap::{middle, width};
 
 /// The least width of the column with the names of nodes, in cells.
 const NAME: usize = 23;

@@ -2,10 +2,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use pinnace_core::finding::Severity;
 use pinnace_core::history::{TargetSearch, way_back};
 use pinnace_core::image::registry::FactQuery;
-use pinnace_core::plan::finding::Severity;
-use pinnace_core::plan::{DriftResolution, Goal, RedeployImage, ReplicaTarget, Scope, forbids_scaling};
+use pinnace_core::plan::{DriftResolution, Goal, RedeployImage, ReplicaTarget, Scope};
+use pinnace_core::planner::forbids_scaling;
 use pinnace_core::swarm::{GroupKey, Service, ServiceMode};
 use pinnace_core::text::name_list::join_names;
 use pinnace_core::text::sanitize::clean;

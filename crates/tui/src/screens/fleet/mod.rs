@@ -16,20 +16,20 @@ pub(crate) mod row_view;
 pub mod rows;
 mod view;
 
-use pinnace_core::diagnosis::cause::diagnose;
-use pinnace_core::diagnosis::spread::UnevenSpread;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use pinnace_core::diagnosis::cause::diagnose;
+use pinnace_core::diagnosis::spread::UnevenSpread;
+use pinnace_core::finding::Severity;
 use pinnace_core::history::{changed_since_good, condition_queries, drift, returned};
 use pinnace_core::image::registry::FactQuery;
 use pinnace_core::plan::Scope;
-use pinnace_core::plan::finding::Severity;
 use pinnace_core::swarm::id::{NodeId, ServiceId};
-use pinnace_core::swarm::world::ConnectionState;
 use pinnace_core::swarm::{Availability, GroupKey, Node};
 use pinnace_core::text::sanitize::clean;
 use pinnace_core::time::Time;
+use pinnace_core::world::ConnectionState;
 use ratatui::Frame;
 use ratatui::layout::Rect;
 

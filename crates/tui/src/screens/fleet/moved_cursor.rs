@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use pinnace_core::plan::finding::Severity;
+use pinnace_core::finding::Severity;
 
 use crate::action::Action;
 use crate::model::Model;

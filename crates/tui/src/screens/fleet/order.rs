@@ -3,11 +3,11 @@
 use std::collections::BTreeMap;
 
 use pinnace_core::diagnosis::cause::{causes, is_suspect_node};
-use pinnace_core::image::ImageRef;
+use pinnace_core::reference::ImageRef;
 use pinnace_core::swarm::id::ServiceId;
-use pinnace_core::swarm::world::World;
 use pinnace_core::swarm::{HealthState, Node, NodeState, Role, TaskState};
 use pinnace_core::time::Time;
+use pinnace_core::world::World;
 
 use crate::named_enum::named;
 

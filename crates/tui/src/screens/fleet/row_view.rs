@@ -1,12 +1,12 @@
 //! The view of one fleet row, and the columns of the fleet's table.
 
 use pinnace_core::diagnosis::cause::Symptom;
-use pinnace_core::image::{ImageRef, digest_of, short};
-use pinnace_core::swarm::world::{ConnectionState, World};
+use pinnace_core::reference::{ImageRef, digest_of, short};
 use pinnace_core::swarm::{GroupKind, HealthState, NodeState};
 use pinnace_core::text::name_list::plural;
 use pinnace_core::text::sanitize::clean;
 use pinnace_core::time::{Time, age};
+use pinnace_core::world::{ConnectionState, World};
 use ratatui::text::Line;
 
 use crate::action::{Action, KeyContext};

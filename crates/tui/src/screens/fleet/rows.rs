@@ -15,9 +15,9 @@ use pinnace_core::diagnosis::cause::Symptom;
 use pinnace_core::history::returned::Returned;
 use pinnace_core::image::registry::Facts;
 use pinnace_core::swarm::id::ServiceId;
-use pinnace_core::swarm::world::{Membership, World};
 use pinnace_core::swarm::{GroupKey, GroupKind, HealthState};
 use pinnace_core::time::Time;
+use pinnace_core::world::{Membership, World};
 
 use self::group::{Density, GroupMember, ListedGroup, RowCache, Urgency, gather};
 use crate::filter::FleetFilter;
@@ -505,15 +505,15 @@ impl FleetOrder {
 
 #[cfg(test)]
 mod tests {
+    use pinnace_core::diagnosis::cause::short_error;
     use pinnace_core::image::registry::{Fact, LookupError};
     use pinnace_core::sample;
     use pinnace_core::sample::NOW;
-    use pinnace_core::swarm::world::Observation;
     use pinnace_core::swarm::{DATABASE, STACK, Service, ServiceMode, Task, TaskState, UpdateState, UpdateStatus};
+    use pinnace_core::world::Observation;
 
     use super::*;
     use crate::screens::fleet::rows::list_rows::ListRows;
-    use pinnace_core::diagnosis::cause::short_error;
 
     /// Builds a world of services, each with `up` or an error; the name before the underscore is the stack.
     fn world(services: &[(&str, &str)]) -> World {

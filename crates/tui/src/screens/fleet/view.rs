@@ -8,9 +8,9 @@
 //! │           │╭ LAST OUTPUT ────────────────────────────────────────────────╮
 //! ```
 
-use pinnace_core::swarm::world::ConnectionState;
 use pinnace_core::text::sanitize::clean;
 use pinnace_core::text::sentence::instruction;
+use pinnace_core::world::ConnectionState;
 use ratatui::Frame;
 use ratatui::layout::Rect;
 

@@ -2,16 +2,16 @@
 
 mod view;
 
-use pinnace_core::history::{Episode, TimelineEntry, episodes};
 use std::collections::{BTreeMap, BTreeSet};
 
+use pinnace_core::history::{Episode, TimelineEntry, episodes};
 use pinnace_core::image::registry::FactQuery;
-use pinnace_core::journal::{ChangeEntry, EventService, ExternalEvent, ExternalEventKind, StepState, UnwatchedTime};
-use pinnace_core::plan::{Plan, Scope, Step, Values};
+use pinnace_core::journal::{ChangeEntry, EventService, ExternalEvent, ExternalEventKind, UnwatchedTime};
+use pinnace_core::plan::{Plan, Scope, Step, StepState, Values};
 use pinnace_core::swarm::GroupKey;
 use pinnace_core::swarm::id::ChangeId;
-use pinnace_core::swarm::world::World;
 use pinnace_core::text::sanitize::clean;
+use pinnace_core::world::World;
 use ratatui::Frame;
 use ratatui::layout::Rect;
 

@@ -1,10 +1,9 @@
 //! The view of the history: time, outcome, group, effect, operator and reason of each change.
 
-use crate::widgets::timeline_table::{TimelineRow, table, why_empty};
 use pinnace_core::history::TimelineEntry;
-use pinnace_core::image::{apart, short};
 use pinnace_core::journal::ChangeEntry;
 use pinnace_core::plan::{Step, Values};
+use pinnace_core::reference::{apart, short};
 use pinnace_core::swarm::GroupKind;
 use pinnace_core::text::name_list::plural;
 use pinnace_core::text::sanitize::clean;
@@ -20,6 +19,7 @@ use crate::model::timeline::HistoryScope;
 use crate::screens::history::{HISTORY_SUMMARY, HistoryRow, HistoryState, items};
 use crate::widgets::line_builder::{LineBuilder, ascii, draw, draw_lines, plain_line, select};
 use crate::widgets::symbols;
+use crate::widgets::timeline_table::{TimelineRow, table, why_empty};
 use crate::wrap::{middle, width};
 
 /// Counts the changes and the events of a list, in words.

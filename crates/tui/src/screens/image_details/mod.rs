@@ -5,12 +5,12 @@ mod view;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use pinnace_core::finding::Severity;
 use pinnace_core::image::contract::Contract;
-use pinnace_core::image::inspect::{InspectionInput, LabelledLine, LineTone, Section};
 use pinnace_core::image::registry::{FactQuery, FileEntry, FileKind, ImageFilesState, ImageInfo, LayerReadProgress};
-use pinnace_core::image::{Digest, ImageRef};
 use pinnace_core::pins::PinOptions;
-use pinnace_core::plan::finding::Severity;
+use pinnace_core::reference::{Digest, ImageRef};
+use pinnace_core::report::inspect::{InspectionInput, LabelledLine, LineTone, Section};
 use pinnace_core::text::problem::Problem;
 use pinnace_core::text::sanitize::clean;
 use pinnace_core::time::Time;

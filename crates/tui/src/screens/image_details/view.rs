@@ -1,6 +1,6 @@
 //! The view of an image: its sections, with its files below.
 
-use pinnace_core::image::inspect::{LineTone, file};
+use pinnace_core::report::inspect::{LineTone, file};
 use ratatui::Frame;
 use ratatui::layout::Rect;
 

@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
-use pinnace_core::swarm::world::World;
 use pinnace_core::swarm::{Task, TaskState, share_slot};
 use pinnace_core::time::Time;
+use pinnace_core::world::World;
 
 use crate::screens::logs::LogsState;
 

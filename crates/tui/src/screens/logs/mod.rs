@@ -8,15 +8,15 @@ mod view;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use pinnace_core::finding::Severity;
 use pinnace_core::plan::Scope;
-use pinnace_core::plan::finding::Severity;
 use pinnace_core::swarm::Service;
 use pinnace_core::swarm::id::ServiceId;
 use pinnace_core::swarm::logs::{LogGap, LogNews, LoggedTask, parse_since};
-use pinnace_core::swarm::world::World;
 use pinnace_core::text::name_list::plural;
 use pinnace_core::text::sanitize::clean;
 use pinnace_core::time::Time;
+use pinnace_core::world::World;
 use ratatui::Frame;
 use ratatui::layout::Rect;
 

@@ -4,10 +4,10 @@ use std::ops::Range;
 
 use pinnace_core::diagnosis::last_words::is_error;
 use pinnace_core::swarm::logs::{LogOrigin, StyledText, TextStyle, Tint, find};
-use pinnace_core::swarm::world::ConnectionState;
 use pinnace_core::text::name_list::plural;
 use pinnace_core::text::sanitize::clean;
 use pinnace_core::time::Time;
+use pinnace_core::world::ConnectionState;
 use ratatui::Frame;
 use ratatui::layout::Rect;
 use ratatui::style::{Modifier, Style};

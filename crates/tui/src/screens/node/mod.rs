@@ -4,9 +4,9 @@ mod view;
 
 use std::collections::BTreeSet;
 
-use pinnace_core::diagnosis::node_report::node_report_queries;
 use pinnace_core::image::registry::FactQuery;
 use pinnace_core::plan::Scope;
+use pinnace_core::report::node_report::node_report_queries;
 use pinnace_core::swarm::GroupKey;
 use pinnace_core::text::sanitize::clean;
 use ratatui::Frame;

@@ -8,9 +8,9 @@
 //!  TASKS                     STATE        IMAGE                 SINCE  ERROR
 //! ```
 
-use pinnace_core::swarm::world::World;
 use pinnace_core::swarm::{GroupKey, GroupKind, NodeState, Task, member_of};
 use pinnace_core::text::sanitize::clean;
+use pinnace_core::world::World;
 use ratatui::Frame;
 use ratatui::layout::Rect;
 

@@ -6,8 +6,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use pinnace_core::history::RolledBack;
 use pinnace_core::image::registry::FactQuery;
-use pinnace_core::image::updates::{self, Level, Offer, Outdated, Survey};
 use pinnace_core::plan::Scope;
+use pinnace_core::report::updates::{self, Level, Offer, Outdated, Survey};
 use pinnace_core::swarm::GroupKey;
 use pinnace_core::swarm::id::ServiceId;
 use pinnace_core::text::sanitize::clean;

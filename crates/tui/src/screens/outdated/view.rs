@@ -6,11 +6,11 @@
 //!   + shop_api   1.6.0       moved  [1.6.2]    1.7.0    2.0.0
 //! ```
 
-use pinnace_core::image::ImageRef;
-use pinnace_core::image::updates::{Level, Outdated};
-use pinnace_core::swarm::world::World;
+use pinnace_core::reference::ImageRef;
+use pinnace_core::report::updates::{Level, Outdated};
 use pinnace_core::swarm::{GroupKey, is_postgres, member_of};
 use pinnace_core::text::sanitize::clean;
+use pinnace_core::world::World;
 use ratatui::Frame;
 use ratatui::layout::Rect;
 

@@ -4,10 +4,10 @@ mod token;
 
 use std::collections::BTreeSet;
 
-use pinnace_core::image::ImageRef;
 use pinnace_core::image::registry::FactQuery;
 use pinnace_core::image::registry::tags::TagCandidate;
 use pinnace_core::pins::PinScope;
+use pinnace_core::reference::ImageRef;
 
 use self::token::PinImageValue;
 use crate::action::Action;

@@ -7,7 +7,7 @@
 //!       │ hint: …
 //! ```
 
-use pinnace_core::plan::finding::Finding;
+use pinnace_core::finding::Finding;
 use pinnace_core::text::sanitize::clean;
 use ratatui::Frame;
 use ratatui::layout::Rect;
@@ -20,10 +20,9 @@ use crate::model::Model;
 use crate::model::clusters::ClusterState;
 use crate::screens::pins::text::EditedPins;
 use crate::screens::pins::{PinsMode, PinsState, completion};
-use crate::widgets::hint;
 use crate::widgets::line_builder::{LineBuilder, ascii, draw_lines, window};
-use crate::widgets::symbols;
 use crate::widgets::tag_list::view::CompletionLines;
+use crate::widgets::{hint, symbols};
 use crate::wrap::{width, wrapped};
 
 /// The width in cells of the part before the text: sign, line number, blanks.

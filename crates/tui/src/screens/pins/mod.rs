@@ -10,10 +10,9 @@ mod view;
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use pinnace_core::finding::Severity;
 use pinnace_core::image::registry::FactQuery;
-use pinnace_core::pins;
 use pinnace_core::pins::MANIFEST;
-use pinnace_core::plan::finding::Severity;
 use pinnace_core::plan::{Goal, Scope};
 use pinnace_core::swarm::id::ServiceId;
 use pinnace_core::swarm::{GroupKey, Service};
@@ -21,6 +20,7 @@ use pinnace_core::text::name_list::plural;
 use pinnace_core::text::sanitize::clean;
 use pinnace_core::text::size::size;
 use pinnace_core::time::Time;
+use pinnace_core::{pinning, pins};
 use ratatui::Frame;
 use ratatui::layout::Rect;
 
@@ -204,7 +204,7 @@ impl Screen for PinsState {
         let pinned = key.and_then(|key| text.doc.pins.get(key)).filter(|image| *image != MANIFEST).cloned();
         let wished = || {
             let service = service?;
-            let wished = pins::effective(&self.group, &text.doc, &text.in_force, service, &one.world, &one.facts);
+            let wished = pinning::effective(&self.group, &text.doc, &text.in_force, service, &one.world, &one.facts);
             Some(wished.image.unwrap_or_else(|| service.image().to_owned()))
         };
         let image = pinned.or_else(wished).map(|image| SelectedImage {
@@ -371,7 +371,7 @@ fn follow(screen: &mut PinsState, cluster: &ClusterState) {
     };
     let service = screen.service.as_ref().and_then(|name| world.service_named(name));
     let unedited = || match (in_force, service) {
-        (None, _) => pins::template(world, &screen.group),
+        (None, _) => pinning::template(world, &screen.group),
         (Some(text), Some(service)) => pins::with_place_for(text, &screen.group, service),
         (Some(text), None) => text.to_owned(),
     };
@@ -449,7 +449,7 @@ pub(crate) fn paste(model: &mut Model, screen: &mut PinsState, pasted: &str) {
     if screen.typed_text().is_none() {
         return;
     }
-    if !pins::is_json(pasted) {
+    if !pinning::is_json(pasted) {
         // Half of a document would be another one: all of it is inserted, or nothing.
         if has_room(model, screen, pasted.len()) {
             edit(model, screen, |editor| editor.paste(pasted));
@@ -457,7 +457,7 @@ pub(crate) fn paste(model: &mut Model, screen: &mut PinsState, pasted: &str) {
         return;
     }
     let cluster = &model.clusters[screen.cluster];
-    match pins::import(pasted, &screen.group, &cluster.world) {
+    match pinning::import(pasted, &screen.group, &cluster.world) {
         Err(error) => model.say(Severity::Warning, format!("not pasted: {error}"), error.hint()),
         Ok(taken) if taken.text.len() > LARGEST => {
             model.say(Severity::Warning, format!("not pasted: pins can have at most {}", size(LARGEST as u64)), "");

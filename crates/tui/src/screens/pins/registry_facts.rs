@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 
 use pinnace_core::image::registry::{BaseStatus, Fact, FactSource, ResolvedImage, base_verdict};
-use pinnace_core::image::{ImageRef, Platform, digest_of};
-use pinnace_core::plan::check;
+use pinnace_core::planner::check;
+use pinnace_core::reference::{ImageRef, Platform, digest_of};
 use pinnace_core::swarm::Service;
 use pinnace_core::text::sanitize::clean;
 use pinnace_core::text::size::size;

@@ -6,17 +6,18 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
-use pinnace_core::image::ImageRef;
+use pinnace_core::finding::{Finding, Severity, gathered};
 use pinnace_core::image::registry::{Fact, FactQuery, ResolvedImage};
-use pinnace_core::pins;
-use pinnace_core::pins::{ImageOrigin, PinDoc, PinScope};
-use pinnace_core::plan::check;
-use pinnace_core::plan::check::SpannedFinding;
-use pinnace_core::plan::finding::{Finding, Severity, gathered};
+use pinnace_core::pinning::ImageOrigin;
+use pinnace_core::pins::{PinDoc, PinScope};
+use pinnace_core::planner::check;
+use pinnace_core::planner::check::SpannedFinding;
+use pinnace_core::reference::ImageRef;
 use pinnace_core::swarm::id::ServiceId;
 use pinnace_core::swarm::{GroupKey, GroupKind, member_of};
 use pinnace_core::text::sanitize::clean;
 use pinnace_core::time::Time;
+use pinnace_core::{pinning, pins};
 
 use crate::model::clusters::ClusterState;
 use crate::screens::pins::SavedDraft;
@@ -311,7 +312,7 @@ fn effective(cluster: &ClusterState, group: &GroupKey, text: &EditedPins) -> Vec
     let failed: BTreeSet<&str> = errors.flat_map(|placed| &placed.finding.services).map(String::as_str).collect();
     let one = |service: &pinnace_core::swarm::Service| {
         let covering = text.doc.covering(group, service);
-        let wished = pins::effective(group, &text.doc, &text.in_force, service, world, &cluster.facts);
+        let wished = pinning::effective(group, &text.doc, &text.in_force, service, world, &cluster.facts);
         let before = text.in_force.effective(group, service).map(|(_, image)| image);
         let told = |key: &PinScope| origin(key, group);
         let bad = failed.contains(service.name.as_str());
@@ -347,7 +348,7 @@ fn effective(cluster: &ClusterState, group: &GroupKey, text: &EditedPins) -> Vec
 }
 
 /// Returns the version of a manifest's image for the column; else the problem, or that it is being asked for.
-fn version(wished: &pinnace_core::pins::EffectiveImage) -> String {
+fn version(wished: &pinnace_core::pinning::EffectiveImage) -> String {
     let version = wished.version.as_deref().or(wished.problem.as_deref()).unwrap_or("not known yet");
     clean(version)
 }

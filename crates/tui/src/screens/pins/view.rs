@@ -1,7 +1,7 @@
 //! The view of the pins: the text with its findings, and beside it the effective image of each service.
 
-use pinnace_core::image::image_at;
-use pinnace_core::plan::finding::Severity;
+use pinnace_core::finding::Severity;
+use pinnace_core::reference::image_at;
 use pinnace_core::text::name_list::plural;
 use pinnace_core::text::sanitize::clean;
 use ratatui::Frame;

@@ -3,7 +3,7 @@
 
 use std::collections::{BTreeSet, VecDeque};
 
-use pinnace_core::change::admission::Freshness;
+use pinnace_core::admission::Freshness;
 use pinnace_core::plan::Plan;
 
 use crate::action::Action;

@@ -7,19 +7,17 @@ pub(crate) mod readiness;
 mod view;
 mod waiting;
 
-use crate::widgets::hint;
-use crate::widgets::unit_details::effects;
-use crate::wrap::middle;
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use pinnace_core::change::admission::{Consent, Freshness, Request};
+use pinnace_core::admission::{Consent, Freshness, Request};
+use pinnace_core::finding::{Code, Finding, Guess, Severity};
 use pinnace_core::image::registry::{Fact, FactQuery};
-use pinnace_core::plan::finding::{Code, Finding, Guess, Severity};
 use pinnace_core::plan::{
-    CredentialOrigin, CredentialPolicy, Goal, PlanDraft, PlanOptions, RedeployImage, ReplicaTarget, RollbackOptions,
-    SavedPlan, Scope, Step, StepAction, StepKind, UpdateOrderOption, Values, Via, check, identity, plan,
+    CredentialOrigin, CredentialPolicy, Goal, PlanOptions, RedeployImage, ReplicaTarget, RollbackOptions, SavedPlan,
+    Scope, Step, StepAction, StepKind, UpdateOrderOption, Values, Via, identity,
 };
+use pinnace_core::planner::{PlanDraft, check, plan};
 use pinnace_core::settings::WriteProtection;
 use pinnace_core::swarm::GroupKind;
 use pinnace_core::swarm::id::ServiceId;
@@ -43,6 +41,9 @@ use crate::model::unavailable::Unavailable;
 use crate::msg::Effect;
 use crate::prompts::{ActionToConfirm, Confirmation, FooterInputPurpose, TextDialog};
 use crate::screens::{ActionOutcome, Click, FooterPlace, Intent, News, Resolution, Screen, commands, resolve_common};
+use crate::widgets::hint;
+use crate::widgets::unit_details::effects;
+use crate::wrap::middle;
 
 /// A plan under review, with the operator's choices.
 #[derive(Clone, Debug)]

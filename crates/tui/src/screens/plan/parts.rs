@@ -1,7 +1,8 @@
 //! The parts of a rollback on the plan screen: their rows below the steps, and the operator's choices about them.
 
-use pinnace_core::plan::finding::Code;
-use pinnace_core::plan::{Pace, PaceChoice, PartChoice, PlanDraft, PlannedPart, Step, plan};
+use pinnace_core::finding::Code;
+use pinnace_core::plan::{Pace, PaceChoice, PartChoice, PlannedPart, Step};
+use pinnace_core::planner::{PlanDraft, plan};
 use pinnace_core::time::Time;
 
 use crate::action::Action;

@@ -1,13 +1,12 @@
 //! Whether the plan on the screen can be applied now, and which of its other actions are possible.
 
-use pinnace_core::change::admission::{Admitted, Freshness, Need, admit};
-use pinnace_core::image::ImageRef;
-use pinnace_core::plan::{
-    Goal, Plan, PlanKind, StepAction, UpdateOrderOption, forbids_canary, forbids_start_first, needs_stop_first,
-};
+use pinnace_core::admission::{Admitted, Freshness, Need, admit};
+use pinnace_core::plan::{Goal, Plan, PlanKind, StepAction, UpdateOrderOption, forbids_start_first, needs_stop_first};
+use pinnace_core::planner::forbids_canary;
+use pinnace_core::reference::ImageRef;
 use pinnace_core::swarm::GroupKind;
-use pinnace_core::swarm::world::ConnectionState;
 use pinnace_core::text::sanitize::clean;
+use pinnace_core::world::ConnectionState;
 
 use crate::action::Action;
 use crate::model::Model;

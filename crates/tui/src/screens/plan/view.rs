@@ -9,33 +9,33 @@
 
 mod headline;
 
-use crate::action::KeyContext;
-use crate::model::changes::name_cells;
-use crate::widgets::unit_details::{self, StepView, add_present_tasks, add_unit, remark_role};
-use pinnace_core::plan::{ImageStep, Plan, PlannedPart, Step, StepAction, Values};
-use pinnace_core::text::sentence::statement;
 use std::collections::BTreeSet;
 use std::ops::Range;
 
+use pinnace_core::finding::{Code, Finding, Severity};
 use pinnace_core::history::describe;
-use pinnace_core::image::image_at;
 use pinnace_core::pins;
 use pinnace_core::pins::PinScope;
-use pinnace_core::plan::finding::{Code, Finding, Severity};
+use pinnace_core::plan::{ImageStep, Plan, PlannedPart, Step, StepAction, Values};
+use pinnace_core::reference::image_at;
 use pinnace_core::settings::WriteProtection;
 use pinnace_core::text::sanitize::clean;
+use pinnace_core::text::sentence::statement;
 use ratatui::Frame;
 use ratatui::layout::Rect;
 use ratatui::text::Line;
 
+use crate::action::KeyContext;
 use crate::config::{StyleRole, Theme};
 use crate::model::Model;
+use crate::model::changes::name_cells;
 use crate::screens::plan::readiness::is_blocked;
 use crate::screens::plan::{AcknowledgementState, PlanState};
 use crate::widgets::detail_lines::DetailLines;
 use crate::widgets::line_builder::{
     LineBuilder, ascii, draw, draw_lines, out_of_sight, plain_line, select, window, wrapped_lines,
 };
+use crate::widgets::unit_details::{self, StepView, add_present_tasks, add_unit, remark_role};
 use crate::widgets::{finding, symbols};
 use crate::wrap::{middle, width, wrapped};
 

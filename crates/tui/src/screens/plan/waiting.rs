@@ -2,10 +2,9 @@
 
 use std::borrow::Cow;
 
-use pinnace_core::change::OperatorCommand;
-use pinnace_core::change::admission::Freshness;
-use pinnace_core::journal::ChangeState;
-use pinnace_core::plan::finding::{Code, Severity};
+use pinnace_core::admission::Freshness;
+use pinnace_core::change::{ChangeState, OperatorCommand};
+use pinnace_core::finding::{Code, Severity};
 use pinnace_core::plan::{Plan, Step, StepAction};
 use pinnace_core::swarm::id::ChangeId;
 

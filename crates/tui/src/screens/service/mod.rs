@@ -12,9 +12,9 @@ use pinnace_core::diagnosis::placement::{PlacementDiagnosis, RemedyAction, diagn
 use pinnace_core::image::registry::FactQuery;
 use pinnace_core::plan::Scope;
 use pinnace_core::swarm::id::ServiceId;
-use pinnace_core::swarm::world::World;
 use pinnace_core::swarm::{GroupKey, Service, Task};
 use pinnace_core::text::sanitize::{clean, command_line};
+use pinnace_core::world::World;
 use ratatui::Frame;
 use ratatui::layout::Rect;
 

@@ -1,8 +1,8 @@
 //! The texts of the completion list.
 
-use pinnace_core::image::ImageRef;
 use pinnace_core::image::registry::tags::{ImageRunState, TagCandidate};
 use pinnace_core::image::registry::{Fact, LookupError, Stability, VersionManifestOrigin};
+use pinnace_core::reference::ImageRef;
 use pinnace_core::text::problem::Problem;
 use pinnace_core::text::sanitize::clean;
 use pinnace_core::time::age;

@@ -10,9 +10,9 @@ pub(crate) mod view;
 use std::collections::{BTreeMap, BTreeSet};
 
 use pinnace_core::history::returned::RollbackDecision;
-use pinnace_core::image::ImageRef;
 use pinnace_core::image::registry::tags::{self, ProposedImage, TagCandidate};
 use pinnace_core::image::registry::{Fact, FactQuery};
+use pinnace_core::reference::ImageRef;
 
 use crate::model::clusters::ClusterState;
 

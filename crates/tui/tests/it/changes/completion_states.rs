@@ -1,16 +1,16 @@
 //! States with completions under a line of the pins, and the answers for them.
 
+use std::sync::Arc;
+
+use pinnace_core::image::registry::{
+    Fact, FactSource, FactUpdate, ImageConfig, ImageInfo, LookupError, ResolvedImage, Tags, VersionManifest,
+    VersionManifestOrigin,
+};
+use pinnace_core::reference::Digest;
+use pinnace_core::time::Time;
 use pinnace_tui::app::State;
 use pinnace_tui::model::clusters::ClusterId;
 use pinnace_tui::msg::{Effect, Msg};
-use std::sync::Arc;
-
-use pinnace_core::image::Digest;
-use pinnace_core::image::registry::{
-    Fact, FactSource, FactUpdate, ImageConfig, ImageInfo, LookupError, ResolvedImage, Tags,
-};
-use pinnace_core::image::registry::{VersionManifest, VersionManifestOrigin};
-use pinnace_core::time::Time;
 
 use crate::fixture::press;
 use crate::scenario::{self, pass, send, type_text};

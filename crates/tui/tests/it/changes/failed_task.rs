@@ -1,7 +1,7 @@
 //! Tests of the log of the task that failed in a change: the engine deletes the task, and the console keeps what it read.
 
-use pinnace_core::swarm::world::Observation;
 use pinnace_core::swarm::{Task, TaskState};
+use pinnace_core::world::Observation;
 use pinnace_tui::app::State;
 use pinnace_tui::model::clusters::ClusterId;
 use pinnace_tui::msg::{Effect, Msg};

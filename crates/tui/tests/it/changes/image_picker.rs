@@ -1,8 +1,7 @@
 //! Tests of the list of images to pin without the editor: keys, effects, and the plan.
 
-use pinnace_core::change::ChangeEventKind;
+use pinnace_core::change::{ChangeEventKind, ChangeState};
 use pinnace_core::image::registry::{Fact, FactQuery, FactUpdate, LookupError};
-use pinnace_core::journal::ChangeState;
 use pinnace_core::plan::Goal;
 use pinnace_tui::app::State;
 use pinnace_tui::app::stack::OpenScreen;

@@ -1,7 +1,6 @@
 //! Tests of the lines that the console prints after it has closed its screen.
 
-use pinnace_core::change::ChangeEventKind;
-use pinnace_core::journal::ChangeState;
+use pinnace_core::change::{ChangeEventKind, ChangeState};
 use pinnace_tui::app::last_lines::LeftChanges;
 use pinnace_tui::model::clusters::ClusterId;
 use pinnace_tui::model::tour::Tour;

@@ -1,11 +1,11 @@
 //! Tests of a plan's options by keys: credentials, start-first, the reason, saving to a file; and of redeploys.
 
-use pinnace_core::change::admission::Freshness;
+use pinnace_core::admission::Freshness;
+use pinnace_core::finding::{Code, Finding, Severity};
 use pinnace_core::image::registry::{Fact, FactSource, FactUpdate};
-use pinnace_core::plan::CredentialOrigin;
-use pinnace_core::plan::finding::{Code, Finding, Severity};
-use pinnace_core::plan::{CredentialPolicy, UpdateOrderOption};
-use pinnace_core::plan::{Goal, RedeployImage, SavedPlan, Scope};
+use pinnace_core::plan::{
+    CredentialOrigin, CredentialPolicy, Goal, RedeployImage, SavedPlan, Scope, UpdateOrderOption,
+};
 use pinnace_core::swarm::GroupKey;
 use pinnace_tui::app::State;
 use pinnace_tui::app::stack::OpenScreen;
@@ -100,7 +100,7 @@ fn a_plan_is_saved_with_all_that_it_was_made_from() {
         &mut state,
         Msg::Observed {
             cluster: ClusterId::FIRST,
-            seen: vec![pinnace_core::swarm::world::Observation::SomeServices(vec![service])],
+            seen: vec![pinnace_core::world::Observation::SomeServices(vec![service])],
         },
     );
     assert!(press(&mut state, "W").is_empty());

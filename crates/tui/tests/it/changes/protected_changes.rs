@@ -4,7 +4,7 @@ use pinnace_core::change::OperatorCommand;
 use pinnace_core::plan::PlanKind;
 use pinnace_core::settings::WriteProtection;
 use pinnace_core::swarm::GroupKey;
-use pinnace_core::swarm::world::Observation;
+use pinnace_core::world::Observation;
 use pinnace_tui::app::{Dialog, State};
 use pinnace_tui::model::clusters::ClusterId;
 use pinnace_tui::msg::{Effect, Msg};

@@ -1,7 +1,16 @@
 //! Tests of keys and effects, from pins to a plan and a change, with the answers to its questions.
 
-use pinnace_core::change::admission::Freshness;
+use std::collections::BTreeSet;
+
+use pinnace_core::admission::Freshness;
+use pinnace_core::change::{ChangeEventKind, ChangeState, OnFailure, OperatorCommand, Question, TaskLine};
+use pinnace_core::finding::Code;
+use pinnace_core::image::registry::FactQuery;
+use pinnace_core::plan::{Goal, RollbackChoice, Scope, StepState};
 use pinnace_core::settings::WriteProtection;
+use pinnace_core::swarm::{GroupKey, Service, ServiceMode, TaskState, UntouchedHash};
+use pinnace_core::time::Time;
+use pinnace_core::world::Observation;
 use pinnace_tui::action::KeyContext;
 use pinnace_tui::app::State;
 use pinnace_tui::app::stack::OpenScreen;
@@ -10,16 +19,6 @@ use pinnace_tui::model::changes::{ChangeStage, StopRequest};
 use pinnace_tui::model::clusters::ClusterId;
 use pinnace_tui::msg::{Effect, Msg};
 use pinnace_tui::screens::fleet::rows::FleetRowId;
-use std::collections::BTreeSet;
-
-use pinnace_core::change::{ChangeEventKind, OnFailure, OperatorCommand, Question, TaskLine};
-use pinnace_core::image::registry::FactQuery;
-use pinnace_core::journal::{ChangeState, StepState};
-use pinnace_core::plan::finding::Code;
-use pinnace_core::plan::{Goal, RollbackChoice, Scope};
-use pinnace_core::swarm::world::Observation;
-use pinnace_core::swarm::{GroupKey, Service, ServiceMode, TaskState, UntouchedHash};
-use pinnace_core::time::Time;
 
 use crate::fixture::{One, PG, bad_night, change, pinned, press};
 use crate::pictures::screens::lines_of;

@@ -1,9 +1,9 @@
 //! Tests of the keys that plan another number of replicas: the goals that they set, their refusals, and the screens.
 
-use pinnace_core::journal::ChangeState;
+use pinnace_core::change::ChangeState;
 use pinnace_core::plan::{Goal, ReplicaTarget, Replicas};
-use pinnace_core::swarm::world::Observation;
 use pinnace_core::swarm::{ServiceMode, Task, TaskState};
+use pinnace_core::world::Observation;
 use pinnace_tui::app::State;
 use pinnace_tui::app::stack::OpenScreen;
 use pinnace_tui::model::clusters::ClusterId;

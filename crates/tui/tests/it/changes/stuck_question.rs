@@ -1,10 +1,9 @@
 //! Tests of questions: about a stuck unit, with an answer that is not needed any more, before a rollback is undone, and before
 //! a change is taken over.
 
-use pinnace_core::change::{ChangeEventKind, OperatorCommand};
-use pinnace_core::journal::ChangeState;
+use pinnace_core::change::{ChangeEventKind, ChangeState, OperatorCommand};
 use pinnace_core::swarm::GroupKey;
-use pinnace_core::swarm::world::Observation;
+use pinnace_core::world::Observation;
 use pinnace_tui::action::KeyContext;
 use pinnace_tui::model::clusters::ClusterId;
 use pinnace_tui::msg::{Effect, Msg};

@@ -2,8 +2,8 @@
 
 use pinnace_core::image::registry::FactQuery;
 use pinnace_core::journal::{ExternalEvent, ExternalEventKind};
-use pinnace_core::swarm::world::{ConnectionState, Observation};
 use pinnace_core::time::Time;
+use pinnace_core::world::{ConnectionState, Observation};
 use pinnace_tui::action::{Action, KeyContext};
 use pinnace_tui::app::stack::OpenScreen;
 use pinnace_tui::app::update::update;

@@ -3,19 +3,18 @@
 use std::cell::RefCell;
 use std::sync::Arc;
 
-use pinnace_core::image::ImageRef;
 use pinnace_core::image::registry::{Fact, FactSource, FactUpdate, ImageInfo};
-use pinnace_core::swarm::world::{ApiList, ConnectionState, Observation};
+use pinnace_core::reference::ImageRef;
 use pinnace_core::swarm::{NodeState, TaskState};
 use pinnace_core::time::Time;
+use pinnace_core::world::{ApiList, ConnectionState, Observation};
 use pinnace_tui::app::State;
 use pinnace_tui::app::stack::OpenScreen;
 use pinnace_tui::app::update::{follow_up, is_behind, take_in, update};
 use pinnace_tui::model::badges::Badge;
 use pinnace_tui::model::clusters::ClusterId;
 use pinnace_tui::msg::{ArrivedMsg, Msg};
-use pinnace_tui::screens::fleet::rows::build;
-use pinnace_tui::screens::fleet::rows::{FleetRow, FleetRowsInput, ServiceRow};
+use pinnace_tui::screens::fleet::rows::{FleetRow, FleetRowsInput, ServiceRow, build};
 
 use crate::fixture::{self, One, bad_night, console, not_found, press, six_nodes};
 use crate::pictures::screens::lines_of;

@@ -1,9 +1,9 @@
 //! Tests of what stays in view: the cursor while the swarm changes, its row below a notice, the end of a list.
 
-use pinnace_core::plan::finding::Severity;
+use pinnace_core::finding::Severity;
 use pinnace_core::swarm::TaskState;
-use pinnace_core::swarm::world::Observation;
 use pinnace_core::time::Time;
+use pinnace_core::world::Observation;
 use pinnace_tui::app::State;
 use pinnace_tui::app::stack::OpenScreen;
 use pinnace_tui::app::update::update;

@@ -1,6 +1,6 @@
 //! Tests of what is typed, pasted, received and copied beyond any reasonable size or form.
 
-use pinnace_core::swarm::world::{ConnectionState, Observation};
+use pinnace_core::world::{ConnectionState, Observation};
 use pinnace_tui::app::State;
 use pinnace_tui::app::stack::OpenScreen;
 use pinnace_tui::app::update::{follow_up, take_in};

@@ -1,20 +1,19 @@
 //! Tests of the image screen: the selected image, its queries, its contract, its files, and snapshots.
 
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use pinnace_core::image::registry::{
+    BuildStep, Fact, FactQuery, FactSource, FactUpdate, FileEntry, FileKind, ImageConfig, ImageFilesState, ImageInfo,
+    ImageLayer, IndexEntry, LayerReadProgress, LookupError, ResolvedImage,
+};
+use pinnace_core::reference::{Digest, ImageRef, Platform};
+use pinnace_core::time::Time;
 use pinnace_tui::action::KeyContext;
 use pinnace_tui::app::State;
 use pinnace_tui::app::stack::OpenScreen;
 use pinnace_tui::model::clusters::ClusterId;
 use pinnace_tui::msg::{Effect, Msg};
-use std::collections::BTreeSet;
-use std::sync::Arc;
-
-use pinnace_core::image::registry::FactQuery;
-use pinnace_core::image::registry::{
-    BuildStep, Fact, FactSource, FactUpdate, FileEntry, FileKind, ImageConfig, ImageFilesState, ImageInfo, ImageLayer,
-    IndexEntry, LayerReadProgress, LookupError, ResolvedImage,
-};
-use pinnace_core::image::{Digest, ImageRef, Platform};
-use pinnace_core::time::Time;
 
 use crate::fixture::{NOW, PG, console, history, pinned, press};
 use crate::pictures::screens::{lines_of, picture};
@@ -194,9 +193,9 @@ fn what_failed_is_asked_for_again_when_it_is_opened_again() {
 /// Makes a console in which a completed change has set pins with a contract for the queue.
 fn with_contract(width: u16, height: u16, contract: &str) -> State {
     let units = [("queue", "queue", "rabbitmq:4.0-management", QUEUE)];
-    let mut change = crate::fixture::change("service/queue", 1, pinnace_core::journal::ChangeState::Done, 3, &units);
+    let mut change = crate::fixture::change("service/queue", 1, pinnace_core::change::ChangeState::Done, 3, &units);
     for seen in &mut change {
-        if let pinnace_core::swarm::world::Observation::Record { record: Some(record), .. } = seen {
+        if let pinnace_core::world::Observation::Record { record: Some(record), .. } = seen {
             record.plan.pins_after = Some(format!("contract = \"{contract}\"\nimage = \"{QUEUE}\"\n"));
         }
     }

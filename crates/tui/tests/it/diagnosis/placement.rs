@@ -18,7 +18,7 @@ fn nodes() -> Vec<Node> {
         node.labels.insert("zone".into(), if at.is_multiple_of(2) { "eu-1" } else { "eu-2" }.into());
         if at.is_multiple_of(12) {
             node.offer.architecture = "aarch64".into();
-            node.platform = pinnace_core::image::Platform::new("linux", "aarch64");
+            node.platform = pinnace_core::reference::Platform::new("linux", "aarch64");
         }
         if at == 14 {
             node.availability = Availability::Drain;

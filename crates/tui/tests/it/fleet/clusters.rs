@@ -2,9 +2,9 @@
 
 use pinnace_core::sample::{NOW, service};
 use pinnace_core::settings::WriteProtection;
-use pinnace_core::swarm::world::{ConnectionState, EngineInfo, Observation};
 use pinnace_core::swarm::{Role, ServiceMode};
 use pinnace_core::time::Time;
+use pinnace_core::world::{ConnectionState, EngineInfo, Observation};
 use pinnace_tui::app::State;
 use pinnace_tui::app::remembered::RememberedLayout;
 use pinnace_tui::app::stack::OpenScreen;

@@ -1,12 +1,12 @@
 //! Tests of the details of the selected row: what they say, where they stand, and what is asked for them.
 
-use pinnace_core::change::{ChangeEventKind, StepPhase};
+use pinnace_core::change::{ChangeEventKind, ChangeState, StepPhase};
 use pinnace_core::image::registry::FactQuery;
-use pinnace_core::journal::{ChangeState, Direction, StepState};
+use pinnace_core::plan::{Direction, StepState};
 use pinnace_core::swarm::host_names::HostNames;
-use pinnace_core::swarm::world::Observation;
 use pinnace_core::swarm::{PublishMode, PublishedPort, SpecNames, TaskState, UpdateState};
 use pinnace_core::time::Time;
+use pinnace_core::world::Observation;
 use pinnace_tui::app::State;
 use pinnace_tui::model::clusters::ClusterId;
 use pinnace_tui::msg::{Effect, Msg};

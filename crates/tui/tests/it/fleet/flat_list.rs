@@ -1,10 +1,10 @@
 //! Tests of the flat list: what is wrong in any cluster, the worst first.
 
-use pinnace_core::journal::ChangeState;
+use pinnace_core::change::ChangeState;
 use pinnace_core::sample;
-use pinnace_core::swarm::world::{ConnectionState, Observation};
 use pinnace_core::swarm::{Role, TaskState, UpdateState, UpdateStatus};
 use pinnace_core::time::Time;
+use pinnace_core::world::{ConnectionState, Observation};
 use pinnace_tui::app::State;
 use pinnace_tui::app::remembered::RememberedLayout;
 use pinnace_tui::app::stack::OpenScreen;

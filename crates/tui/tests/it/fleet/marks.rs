@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use pinnace_core::image::registry::FactQuery;
 use pinnace_core::plan::{Goal, NodeAction, ReplicaTarget, Scope};
 use pinnace_core::swarm::GroupKey;
-use pinnace_core::swarm::world::Observation;
+use pinnace_core::world::Observation;
 use pinnace_tui::app::State;
 use pinnace_tui::app::stack::OpenScreen;
 use pinnace_tui::model::clusters::ClusterId;

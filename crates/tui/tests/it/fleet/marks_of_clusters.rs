@@ -1,13 +1,12 @@
 //! Tests of one action on marked services of several clusters: a plan for each group, applied one after another.
 
-use pinnace_core::change::{ChangeEvent, ChangeEventKind};
-use pinnace_core::image::Digest;
+use pinnace_core::change::{ChangeEvent, ChangeEventKind, ChangeState};
 use pinnace_core::image::registry::{Fact, FactQuery, FactSource, FactUpdate, ResolvedImage};
-use pinnace_core::journal::ChangeState;
 use pinnace_core::plan::Goal;
+use pinnace_core::reference::Digest;
 use pinnace_core::settings::WriteProtection;
 use pinnace_core::swarm::Role;
-use pinnace_core::swarm::world::{ConnectionState, EngineInfo, Observation};
+use pinnace_core::world::{ConnectionState, EngineInfo, Observation};
 use pinnace_tui::app::State;
 use pinnace_tui::app::stack::OpenScreen;
 use pinnace_tui::config::Config;

@@ -1,8 +1,7 @@
 //! Tests of one action on marked services of several groups: a plan for each, applied one after another.
 
-use pinnace_core::change::{ChangeEvent, ChangeEventKind};
-use pinnace_core::journal::ChangeState;
-use pinnace_core::swarm::world::Observation;
+use pinnace_core::change::{ChangeEvent, ChangeEventKind, ChangeState};
+use pinnace_core::world::Observation;
 use pinnace_tui::app::stack::OpenScreen;
 use pinnace_tui::app::{Dialog, State};
 use pinnace_tui::model::clusters::ClusterId;

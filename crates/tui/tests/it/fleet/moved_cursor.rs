@@ -1,7 +1,7 @@
 //! Keys that come just after their row has gone, and rows that must not go.
 
 use pinnace_core::swarm::TaskState;
-use pinnace_core::swarm::world::Observation;
+use pinnace_core::world::Observation;
 use pinnace_tui::app::State;
 use pinnace_tui::model::clusters::ClusterId;
 use pinnace_tui::msg::Msg;

@@ -1,10 +1,9 @@
 //! Tests of the keys that change a node: the list of actions, the plan that each opens, and the screens.
 
-use pinnace_core::change::ChangeEventKind;
-use pinnace_core::journal::{ChangeState, StepState};
-use pinnace_core::plan::{Goal, NodeAction, NodeStep, SpecEdit, StepKind};
-use pinnace_core::swarm::world::Observation;
+use pinnace_core::change::{ChangeEventKind, ChangeState};
+use pinnace_core::plan::{Goal, NodeAction, NodeStep, SpecEdit, StepKind, StepState};
 use pinnace_core::swarm::{Availability, NodeState, Task, TaskState};
+use pinnace_core::world::Observation;
 use pinnace_tui::action::KeyContext;
 use pinnace_tui::app::stack::OpenScreen;
 use pinnace_tui::app::{Dialog, State};

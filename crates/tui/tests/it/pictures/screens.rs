@@ -1,16 +1,16 @@
 //! Snapshots of the screens: text and styles, in a theme with a different colour for each role.
 
+use std::fmt::Write as _;
+use std::sync::OnceLock;
+
+use pinnace_core::image::registry::{Fact, FactSource, FactUpdate, LookupError};
+use pinnace_core::world::{ConnectionState, Observation};
 use pinnace_tui::app::State;
 use pinnace_tui::app::update::update;
 use pinnace_tui::config::{ConfigTexts, SourceText, StyleRole, Theme};
 use pinnace_tui::model::clusters::ClusterId;
 use pinnace_tui::msg::{ArrivedMsg, Msg};
 use pinnace_tui::screens::fleet::rows::{FleetRow, total_lines};
-use std::fmt::Write as _;
-use std::sync::OnceLock;
-
-use pinnace_core::image::registry::{Fact, FactSource, FactUpdate, LookupError};
-use pinnace_core::swarm::world::{ConnectionState, Observation};
 use ratatui::buffer::Buffer;
 use ratatui::style::Color;
 

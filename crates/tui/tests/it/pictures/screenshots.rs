@@ -5,7 +5,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
-use pinnace_core::journal::ChangeState;
+use pinnace_core::change::ChangeState;
 use pinnace_tui::app::State;
 use pinnace_tui::config::{StyleRole, Theme};
 use pinnace_tui::model::clusters::ClusterId;

@@ -9,9 +9,9 @@ use std::cmp::{Ordering, Reverse};
 use std::collections::BTreeMap;
 
 use crate::image::registry::{Facts, POSTGRES, Stability, VersionEntry, VersionManifest};
-use crate::image::release::{Place, Release, Shape, numbers_by, whole_tag};
-use crate::image::tag::{PgEdgeTag, TagMutability, TagScheme, Version, constancy, family, leading};
-use crate::image::{Digest, ImageRef};
+use crate::reference::release::{Place, Release, Shape, numbers_by, whole_tag};
+use crate::reference::tag::{PgEdgeTag, TagMutability, TagScheme, Version, constancy, family, leading};
+use crate::reference::{Digest, ImageRef};
 use crate::text::fuzzy::Fuzzy;
 use crate::time::Time;
 

@@ -1,19 +1,6 @@
 //! The step that gives a service an image: an update, a rollback or a redeploy.
 
-mod builds;
-mod dead_ends;
-pub mod judge;
-mod leftover_hold;
-mod named_targets;
-mod no_way_back;
-pub(crate) mod notes;
-pub(crate) mod other_causes;
 pub mod pace;
-pub(in crate::plan) mod planning;
-mod rollback;
-mod rollback_targets;
-mod root_causes;
-mod stored_login;
 
 use serde::{Deserialize, Serialize};
 
@@ -24,12 +11,13 @@ use super::{
     CandidateNode, DelegatedStep, Describe, EditedObject, HeldValues, ImageRecord, Inverse, SpecChange, SpecImage,
     Step, StepAction, StepKind, StepService, Target, Values,
 };
-use crate::change::ComparisonQuery;
-use crate::image::digest_of;
-use crate::journal::Direction;
+use crate::plan::Direction;
 use crate::plan::edits::SpecEdit;
+use crate::reference::digest_of;
 use crate::swarm::id::ServiceId;
-use crate::swarm::{HOLD_DELAY, MODE, ROLLBACK_POLICY, STACK_IMAGE_LABEL, TEMPLATE, UPDATE_POLICY, UntouchedHash};
+use crate::swarm::{
+    ComparisonQuery, HOLD_DELAY, MODE, ROLLBACK_POLICY, STACK_IMAGE_LABEL, TEMPLATE, UPDATE_POLICY, UntouchedHash,
+};
 use crate::text::sanitize::{clean, quoted};
 
 /// The data of a step about an image. A service that stays as it is has such a step without edits.

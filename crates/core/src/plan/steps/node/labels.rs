@@ -5,8 +5,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use crate::journal::Direction;
-use crate::plan::SpecEdit;
+use crate::plan::{Direction, SpecEdit};
 use crate::swarm::Node;
 use crate::text::sanitize::{clean, quoted};
 
@@ -82,7 +81,7 @@ impl NodeLabels {
     }
 
     /// Returns an edit for each label, also if the node has it already.
-    pub(super) fn edits(&self, node: &Node) -> Vec<SpecEdit> {
+    pub(crate) fn edits(&self, node: &Node) -> Vec<SpecEdit> {
         let edit = |(key, value): (&String, &Option<String>)| {
             let path = format!("{LABEL}{}", key.replace('~', "~0").replace('/', "~1"));
             SpecEdit::new(&path, node.labels.get(key).cloned().map(Value::from), value.clone().map(Value::from))
@@ -90,12 +89,12 @@ impl NodeLabels {
         self.0.iter().map(edit).collect()
     }
 
-    pub(super) fn are_on(&self, node: &Node) -> bool {
+    pub(crate) fn are_on(&self, node: &Node) -> bool {
         self.0.iter().all(|(key, value)| node.labels.get(key) == value.as_ref())
     }
 
     /// Returns a node as it is with these labels.
-    pub(super) fn put_on(&self, node: &Node) -> Node {
+    pub(crate) fn put_on(&self, node: &Node) -> Node {
         let mut node = node.clone();
         node.labels.retain(|key, _| !self.0.contains_key(key));
         node.labels.extend(self.0.iter().filter_map(|(key, value)| Some((key.clone(), value.clone()?))));

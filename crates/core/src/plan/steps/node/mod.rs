@@ -1,11 +1,6 @@
 //! The step that sets the availability, the role or labels of a node, or removes it.
 
-pub(crate) mod drain_forecast;
-pub mod judge;
-mod label_planning;
 pub(crate) mod labels;
-pub(crate) mod manager_votes;
-pub(crate) mod planning;
 pub(crate) mod task_forecast;
 
 use serde::{Deserialize, Serialize};
@@ -17,7 +12,7 @@ use super::{
     Describe, EditedObject, HeldValues, Inverse, SpecChange, Step, StepAction, StepKind, Target, TaskImpact, TaskWords,
     Values,
 };
-use crate::journal::Direction;
+use crate::plan::Direction;
 use crate::plan::edits::SpecEdit;
 use crate::swarm::id::{NodeId, ServiceId};
 use crate::swarm::{AVAILABILITY, NODE_ROLE, Node, UntouchedHash, WHOLE_NODE};
@@ -57,7 +52,7 @@ impl NodeStep {
     }
 
     /// Returns what the step sets in a direction; `None` for a removal.
-    fn sets(&self, direction: Direction) -> Option<NodeAction> {
+    pub(crate) fn sets(&self, direction: Direction) -> Option<NodeAction> {
         let edit = self.edits.first()?;
         let value = if direction == Direction::Forward { &edit.after } else { &edit.before };
         NodeAction::of_edit(&edit.path, value.as_ref()?.as_str()?).filter(|action| *action != NodeAction::Remove)
@@ -210,7 +205,7 @@ impl NodeAction {
 
     /// Returns the edited field of a node's spec, and its value afterwards. A removal edits the whole node, of which nothing
     /// remains.
-    fn edit(self) -> (&'static str, &'static str) {
+    pub(crate) fn edit(self) -> (&'static str, &'static str) {
         match self {
             Self::Drain => (AVAILABILITY, "drain"),
             Self::Pause => (AVAILABILITY, "pause"),
@@ -222,12 +217,12 @@ impl NodeAction {
     }
 
     /// Returns the action that sets a field of a node's spec to this value.
-    fn of_edit(path: &str, value: &str) -> Option<Self> {
+    pub(crate) fn of_edit(path: &str, value: &str) -> Option<Self> {
         Self::ALL.into_iter().find(|action| action.edit() == (path, value))
     }
 
     /// Returns the edit of a node's spec, with the value before it.
-    fn spec_edit(self, before: &str) -> SpecEdit {
+    pub(crate) fn spec_edit(self, before: &str) -> SpecEdit {
         let (path, after) = self.edit();
         let after = (self != Self::Remove).then(|| after.into());
         SpecEdit::new(path, Some(before.into()), after)

@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
-use crate::image::{digest_of, short};
 use crate::plan::Step;
+use crate::reference::{digest_of, short};
 use crate::swarm::GroupKey;
 use crate::swarm::id::ServiceId;
 use crate::text::name_list::join_names;

@@ -3,15 +3,14 @@
 //! A step names the parts and the copy that has them, and holds no value. The engine's copy is read when the step is taken, so
 //! the step cannot be taken, or taken back, once that copy is gone.
 
-pub(super) mod planning;
 mod words;
 
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use crate::history::join_parts;
-use crate::journal::Direction;
+use crate::plan::Direction;
 use crate::swarm::{IMAGE, PartKey, SpecCopy};
+use crate::text::name_list::join_parts;
 
 /// The parts in which a service differs from an earlier revision.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

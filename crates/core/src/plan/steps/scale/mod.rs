@@ -1,15 +1,12 @@
 //! The step that sets the number of replicas of a service.
 
-pub mod judge;
-pub(crate) mod planning;
-
 use serde_json::Value;
 
 use super::{
     CandidateNode, Describe, EditedObject, HeldValues, ImageRecord, Inverse, SpecChange, SpecImage, Step, StepAction,
     StepKind, StepService, Target, TaskWords, Values,
 };
-use crate::journal::Direction;
+use crate::plan::Direction;
 use crate::plan::edits::SpecEdit;
 use crate::swarm::id::ServiceId;
 use crate::swarm::{ServiceMode, UntouchedHash};

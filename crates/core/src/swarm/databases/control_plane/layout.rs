@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use crate::image::image_at;
+use crate::reference::image_at;
 use crate::swarm::{SERVICE_ID, Service, is_postgres, member_of};
 use crate::text::sanitize::clean;
 

@@ -4,6 +4,7 @@
 //! are kept; the rest is a hash.
 
 mod layout;
+pub(crate) mod settings;
 mod spec;
 
 use std::collections::BTreeSet;
@@ -14,7 +15,7 @@ use serde_json::Value;
 pub use spec::DatabaseSpec;
 
 use super::entries;
-use crate::image::tag::Version;
+use crate::reference::tag::Version;
 use crate::swarm::Service;
 use crate::swarm::id::ServiceId;
 use crate::text::sanitize::clean;

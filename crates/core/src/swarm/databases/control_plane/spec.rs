@@ -5,9 +5,9 @@
 use serde_json::{Value, json};
 
 use super::{ImageLayout, NodeLayout, entries, text};
-use crate::image::ImageRef;
-use crate::image::tag::PgEdgeTag;
-use crate::journal::sorted_hash;
+use crate::reference::ImageRef;
+use crate::reference::tag::PgEdgeTag;
+use crate::text::hash::sorted_hash;
 
 const OPTIONS: &str = "orchestrator_opts";
 const VERSION: &str = "postgres_version";

@@ -6,7 +6,7 @@ use std::cmp::Reverse;
 use serde::{Deserialize, Serialize};
 
 use super::{Member, MemberService, MemberState, PatroniCluster};
-use crate::plan::finding::Code;
+use crate::finding::Code;
 use crate::swarm::databases::Situation;
 use crate::swarm::id::ServiceId;
 use crate::text::hint::Hint;

@@ -7,15 +7,15 @@
 
 use std::time::Duration;
 
+use pinnace_core::plan::{Direction, EditedObject, StepState};
+use pinnace_core::planner::check::planned_update::one_shot;
+use pinnace_core::rollout::EditedFieldsState;
+use pinnace_core::swarm::{PartsHash, Task, TaskState, UpdateState};
+
 use super::{RETRY, Revision, SpecEditor, read};
 use crate::docker::Docker;
 use crate::execute::lease::LeaseLost;
 use crate::execute::run::{ChangeRun, Turn};
-use pinnace_core::change::EditedFieldsState;
-use pinnace_core::journal::{Direction, StepState};
-use pinnace_core::plan::EditedObject;
-use pinnace_core::plan::check::planned_update::one_shot;
-use pinnace_core::swarm::{PartsHash, Task, TaskState, UpdateState};
 
 /// The maximum number of fencing writes.
 const TRIES: u32 = 100;

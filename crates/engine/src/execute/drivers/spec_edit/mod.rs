@@ -9,6 +9,12 @@ use std::future::ready;
 use std::time::Duration;
 
 use futures_util::future::{BoxFuture, FutureExt as _};
+use pinnace_core::change::{ChangeEventKind, StepPhase};
+use pinnace_core::journal::{TemporaryPolicy, UpdateIntent};
+use pinnace_core::plan::{Direction, EditedObject, SpecEdit, Step, StepState};
+use pinnace_core::rollout::{EditedFieldsState, has_target};
+use pinnace_core::swarm::UntouchedHash;
+use pinnace_core::text::problem::Problem;
 
 use self::watch::{Observer, Posted, Watch, WatchEnd};
 use super::{Begun, Driver};
@@ -16,11 +22,6 @@ use crate::docker::{Docker, DockerError, PacedUpdate, SourceSpec, SpecEditState,
 use crate::execute::gates::Gates;
 use crate::execute::lease::LeaseLost;
 use crate::execute::run::{ChangeRun, Turn};
-use pinnace_core::change::{ChangeEventKind, EditedFieldsState, StepPhase, has_target};
-use pinnace_core::journal::{Direction, StepState, TemporaryPolicy, UpdateIntent};
-use pinnace_core::plan::{EditedObject, SpecEdit, Step};
-use pinnace_core::swarm::UntouchedHash;
-use pinnace_core::text::problem::Problem;
 
 /// The interval between two reads of an object whose update has an unknown result.
 pub(crate) const RETRY: Duration = Duration::from_millis(300);

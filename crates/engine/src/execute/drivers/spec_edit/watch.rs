@@ -4,15 +4,14 @@
 use std::time::Duration;
 
 use futures_util::future::BoxFuture;
+use pinnace_core::change::{ChangeEventKind, OperatorCommand, Question, StepPhase, TaskLine, Wait};
+use pinnace_core::plan::{Direction, StepState};
+use pinnace_core::rollout::{EditedFieldsState, Verdict};
+use pinnace_core::text::problem::Problem;
 
 use super::Revision;
 use crate::execute::lease::LeaseLost;
 use crate::execute::run::{ChangeRun, Turn};
-use pinnace_core::change::{
-    ChangeEventKind, EditedFieldsState, OperatorCommand, Question, StepPhase, TaskLine, Verdict, Wait,
-};
-use pinnace_core::journal::{Direction, StepState};
-use pinnace_core::text::problem::Problem;
 
 /// The interval between two readings.
 const LOOK: Duration = Duration::from_millis(250);

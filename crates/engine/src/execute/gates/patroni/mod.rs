@@ -8,9 +8,9 @@ use std::time::Duration;
 
 use futures_util::future::BoxFuture;
 use pinnace_core::change::{ChangeEventKind, Concern};
-use pinnace_core::journal::{ChangeSlot, Direction, StepState};
-use pinnace_core::plan::finding::Code;
-use pinnace_core::plan::{GateWait, Step};
+use pinnace_core::finding::Code;
+use pinnace_core::journal::ChangeSlot;
+use pinnace_core::plan::{Direction, GateWait, Step, StepState};
 use pinnace_core::swarm::ServiceMode;
 use pinnace_core::swarm::databases::patroni::{MemberCheck, MemberRule, MemberService, PatroniCluster, Source, Way};
 use pinnace_core::swarm::databases::{Effort, Situation};

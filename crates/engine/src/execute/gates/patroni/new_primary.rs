@@ -4,8 +4,7 @@
 use std::time::Duration;
 
 use pinnace_core::change::{ChangeEventKind, Concern};
-use pinnace_core::journal::StepState;
-use pinnace_core::plan::GateWait;
+use pinnace_core::plan::{GateWait, StepState};
 use pinnace_core::swarm::databases::Situation;
 use pinnace_core::swarm::databases::patroni::{Member, NEW_PRIMARY, PatroniCluster, Promotion, PromotionCheck};
 use pinnace_core::swarm::id::ServiceId;

@@ -2,8 +2,9 @@
 
 use std::time::Duration;
 
-use pinnace_core::change::{Concern, Verdict};
+use pinnace_core::change::Concern;
 use pinnace_core::plan::GateWait;
+use pinnace_core::rollout::Verdict;
 use pinnace_core::swarm::TaskState;
 use pinnace_core::swarm::databases::patroni::{MemberCheck, PatroniCluster};
 use pinnace_core::text::hint::Hint;

@@ -3,11 +3,11 @@
 
 use std::collections::BTreeSet;
 
-use pinnace_core::change::{Question, contradiction_note};
-use pinnace_core::image::image_at;
-use pinnace_core::journal::{ChangeState, StepState};
-use pinnace_core::plan::finding::{Code, Finding, Severity};
-use pinnace_core::plan::{NodeAction, PlacedImageStep, Plan, PlanKind, Step, StepService};
+use pinnace_core::change::{ChangeState, Question};
+use pinnace_core::finding::{Code, Finding, Severity};
+use pinnace_core::plan::{NodeAction, PlacedImageStep, Plan, PlanKind, Step, StepService, StepState};
+use pinnace_core::reference::image_at;
+use pinnace_core::rollout::contradiction_note;
 use pinnace_core::swarm::id::{NodeId, ServiceId};
 use pinnace_core::swarm::{HealthState, Service, ServiceMode, Task, TaskState};
 use pinnace_core::text::name_list::join_names;

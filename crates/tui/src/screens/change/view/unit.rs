@@ -4,9 +4,8 @@ use std::time::Duration;
 
 use pinnace_core::change::{Question, StepPhase, StepProgress, TaskLine};
 use pinnace_core::diagnosis::cause::diagnose;
-use pinnace_core::image::image_at;
-use pinnace_core::journal::{Direction, StepState};
-use pinnace_core::plan::{Plan, Step, StepAction, TaskWords, Values};
+use pinnace_core::plan::{Direction, Plan, Step, StepAction, StepState, TaskWords, Values};
+use pinnace_core::reference::image_at;
 use pinnace_core::swarm::NodeState;
 use pinnace_core::swarm::logs::LogOrigin;
 use pinnace_core::text::problem::Problem;
@@ -19,10 +18,9 @@ use crate::config::StyleRole;
 use crate::model::changes::FailedTaskLog;
 use crate::screens::change::view::{ChangeView, span};
 use crate::widgets::detail_lines::DetailLines;
-use crate::widgets::hint;
 use crate::widgets::line_builder::{ascii, plain_line, wrapped_lines};
-use crate::widgets::symbols;
 use crate::widgets::unit_details::{self, StepView};
+use crate::widgets::{hint, symbols};
 use crate::wrap::{end, middle, right, width};
 
 /// The height from which the details have room for the last changes of a service.

@@ -1,11 +1,11 @@
 //! The diagnosis at the top of a service's details: what happens, why, and what to press.
 
+use pinnace_core::diagnosis::SuspectKind;
 use pinnace_core::diagnosis::cause::diagnose;
 use pinnace_core::swarm::{HealthState, Service};
 use pinnace_core::text::name_list::join_names;
 use pinnace_core::text::sanitize::clean;
 use pinnace_core::text::sentence::statement;
-use pinnace_core::wire::v1::SuspectKind;
 
 use crate::config::StyleRole;
 use crate::model::Model;

@@ -2,17 +2,17 @@
 
 use std::time::Duration;
 
+use pinnace_core::diagnosis::SuspectKind;
 use pinnace_core::diagnosis::cause::{Symptom, blame, causes, diagnose};
 use pinnace_core::history::{changed_since_good, returned};
 use pinnace_core::image::registry::Fact;
-use pinnace_core::journal::{ChangeEntry, StepState};
+use pinnace_core::journal::ChangeEntry;
 use pinnace_core::pins::{PinDoc, PinScope};
-use pinnace_core::plan::{Step, StepAction, Values};
-use pinnace_core::swarm::world::{ConnectionState, World};
+use pinnace_core::plan::{Step, StepAction, StepState, Values};
 use pinnace_core::swarm::{GroupKey, GroupKind, Health, HealthState, Service, member_of};
 use pinnace_core::text::sanitize::clean;
 use pinnace_core::time::Time;
-use pinnace_core::wire::v1::SuspectKind;
+use pinnace_core::world::{ConnectionState, World};
 
 use crate::model::badges::{Badge, badges};
 use crate::model::changes;

@@ -2,7 +2,7 @@
 
 use std::ops::Range;
 
-use pinnace_core::image::ImageRef;
+use pinnace_core::reference::ImageRef;
 
 use crate::widgets::tag_list::PartialRef;
 

@@ -1,16 +1,14 @@
 //! The lines above a plan, and above each group of several: effect, options and staleness.
 
-use crate::widgets::line_builder::{LineBuilder, ascii};
-use crate::widgets::symbols;
-use pinnace_core::change::admission::Freshness;
-use pinnace_core::image::image_at;
+use pinnace_core::admission::Freshness;
+use pinnace_core::finding::Guess;
 use pinnace_core::image::registry::FactQuery;
-use pinnace_core::plan::finding::Guess;
 use pinnace_core::plan::{CredentialOrigin, ImageStep, Plan};
-use pinnace_core::swarm::world::ConnectionState;
+use pinnace_core::reference::image_at;
 use pinnace_core::text::name_list::plural;
 use pinnace_core::text::sanitize::clean;
 use pinnace_core::time::age;
+use pinnace_core::world::ConnectionState;
 use ratatui::text::Line;
 
 use crate::action::{Action, KeyContext};
@@ -18,6 +16,8 @@ use crate::config::StyleRole;
 use crate::model::changes::PauseMode;
 use crate::screens::plan::view::PlanView;
 use crate::screens::plan::{AcknowledgementState, PlanState};
+use crate::widgets::line_builder::{LineBuilder, ascii};
+use crate::widgets::symbols;
 use crate::wrap::{end, width};
 
 impl PlanView<'_> {

@@ -1,0 +1,47 @@
+//! Messages and hints for failed look-ups.
+
+use crate::finding::{Code, FindingWithoutSubject, Severity};
+use crate::image::registry::LookupError;
+use crate::reference::ImageRef;
+use crate::text::hint::Hint;
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct LookupDiagnosis {
+    pub code: Code,
+    /// The cause in one sentence, such as `ghcr.io refuses the credentials used here`.
+    pub cause: String,
+    pub hint: Hint,
+}
+
+pub fn refusal(image: &ImageRef, why: &LookupError) -> LookupDiagnosis {
+    let host = &image.host;
+    let cause = why.sentence(host, &format!("`{}` of `{}`", image.wanted(), image.path));
+    let code = match why {
+        LookupError::NotFound | LookupError::ImageId => Code::NotFound,
+        LookupError::NoCredentials | LookupError::Credentials { .. } => Code::NoCredentials,
+        _ if why.concerns_login() || why.is_blocked() => Code::Denied,
+        LookupError::Unreachable(_) => Code::Unreachable,
+        LookupError::RateLimited => Code::RateLimited,
+        _ => Code::RegistryFailed,
+    };
+    let hint = match why {
+        LookupError::NotFound => format!("a node that lacks it cannot start it; {}", why.hint(host)).into(),
+        LookupError::Denied | LookupError::NoCredentials | LookupError::Credentials { .. } => {
+            Hint::from(why.hint(host)).or_log_in()
+        }
+        _ => why.hint(host).into(),
+    };
+    LookupDiagnosis { code, cause, hint }
+}
+
+/// Builds the finding for a failed look-up: an error, which blocks the step. It is only a warning if the
+/// image `ran` here and pinnace has no credentials or is rate limited, because the service pulls with its
+/// own credentials.
+pub fn failure(image: &ImageRef, why: &LookupError, ran: bool) -> FindingWithoutSubject {
+    let LookupDiagnosis { code, cause, hint } = refusal(image, why);
+    let message = format!("image \"{}\" could not be verified: {cause}", image.text);
+    let ours_only =
+        matches!(why, LookupError::NoCredentials | LookupError::Credentials { .. } | LookupError::RateLimited);
+    let severity = if ran && ours_only { Severity::Warning } else { Severity::Error };
+    FindingWithoutSubject::new(severity, code, message, hint)
+}

@@ -1,0 +1,222 @@
+//! Two operators at once: unfinished changes that touch the same tasks, and nodes that left.
+//!
+//! A change of services and one of nodes have different claims. So each reads the changes of the other kind after its own
+//! claim, before each update: of two that begin at the same time, at least one finds the other.
+
+use std::collections::BTreeSet;
+
+use crate::change::{ChangeRecord, Concern};
+use crate::finding::Code;
+use crate::journal::{ChangeSlot, SlotContent};
+use crate::plan::{Plan, Step};
+use crate::swarm::id::ServiceId;
+use crate::swarm::{Availability, GroupKey, GroupKind, Node, NodeState};
+use crate::text::sanitize::clean;
+
+/// A reason to ask before the next update: something that began since the plan was made.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Interference {
+    pub concern: Concern,
+    pub text: String,
+}
+
+impl Interference {
+    /// Returns the interference of another group's change with the steps of a plan; `None` if it has ended, or touches none
+    /// of their tasks. Without its record, it may touch them all.
+    pub fn of_change(
+        group: &GroupKey,
+        steps: &[Step],
+        slot: &ChangeSlot,
+        record: Option<&ChangeRecord>,
+    ) -> Option<Self> {
+        let is_shared = match record {
+            Some(record) => !touched_services(steps).is_disjoint(&touched_services(&record.plan.steps)),
+            None if group.kind == GroupKind::Nodes => {
+                steps.iter().flat_map(Step::forecast).any(|task| task.group.hash() == slot.group_hash)
+            }
+            None => !steps.is_empty(),
+        };
+        if !may_touch(group, slot) || !is_shared {
+            return None;
+        }
+        let SlotContent { by, state, .. } = &slot.labels;
+        let text =
+            format!("change {} by {by} is not finished ({}), and touches the same tasks", slot.name(), state.label());
+        Some(Self { concern: Concern::OtherChange(slot.change.clone()), text: clean(&text) })
+    }
+
+    /// Returns an interference for each host of a step's tasks that runs none now: it was drained, is down or left the swarm.
+    pub fn of_nodes(step: &Step, nodes: &[Node]) -> Vec<Self> {
+        let mut found = Vec::new();
+        for host in step.hosts.split(',').filter(|host| !host.is_empty()) {
+            let why = match nodes.iter().find(|node| node.hostname == host) {
+                None => "it left the swarm".to_owned(),
+                Some(node) if node.state != NodeState::Ready => format!("it is {}", node.state),
+                Some(node) if node.availability == Availability::Drain => "it was drained".to_owned(),
+                Some(_) => continue,
+            };
+            let text = clean(&format!("{host} no longer runs tasks of {}: {why}", step.name));
+            found.push(Self { concern: Concern::AbsentHost(host.to_owned()), text });
+        }
+        found
+    }
+}
+
+impl Plan {
+    /// Returns whether an unfinished change blocks the plan, or touches the same tasks.
+    pub fn waits_for_change(&self) -> bool {
+        self.findings.iter().any(|one| one.is(Code::ChangeUnfinished) || one.is(Code::ConcurrentChange))
+    }
+}
+
+/// Returns whether an unfinished change can touch tasks of a group's plan: one of the two changes nodes, the other does
+/// not. A change that was released before its first update does nothing.
+pub fn may_touch(group: &GroupKey, slot: &ChangeSlot) -> bool {
+    let is_released = slot.labels.owner.is_empty() && slot.is_unbegun();
+    let is_of_nodes = slot.group_hash == GroupKey::nodes().hash();
+    !slot.labels.state.is_terminal() && !is_released && is_of_nodes != (group.kind == GroupKind::Nodes)
+}
+
+/// Returns the ids of the services whose tasks some steps replace, stop or start.
+pub(crate) fn touched_services(steps: &[Step]) -> BTreeSet<&ServiceId> {
+    steps.iter().filter(|step| step.action.is_active()).flat_map(Step::touched).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::change::ChangeState;
+    use crate::finding::Code;
+    use crate::journal::{SlotContent, slot_name};
+    use crate::plan::{Goal, NodeAction, Plan, PlanOptions, ReplicaTarget, StepState};
+    use crate::planner::PlanDraft;
+    use crate::sample;
+    use crate::swarm::{Availability, ServiceMode, TaskState};
+    use crate::world::{Observation, World};
+
+    /// Returns a world in which `web` runs on node `a`, and `api` on node `b`.
+    fn world() -> World {
+        let mut world = World::default();
+        world.apply(Observation::Nodes(["a", "b", "c"].map(sample::node).to_vec()), sample::NOW);
+        let [web, api] = ["web", "api"].map(|name| sample::service(name, "r/a:1"));
+        world.apply(Observation::Services(vec![web.clone(), api.clone()]), sample::NOW);
+        world.apply(Observation::Slots(Vec::new()), sample::NOW);
+        for (service, node) in [(web, "a"), (api, "b")] {
+            assert_eq!(service.mode, ServiceMode::Replicated(1));
+            let task = sample::task(&service.name, &service, node, TaskState::Running, 60);
+            world.apply(Observation::Tasks { service: service.id, tasks: vec![task] }, sample::NOW);
+        }
+        world
+    }
+
+    fn planned(world: &World, goal: &Goal) -> PlanDraft {
+        crate::planner::plan(goal, &PlanOptions::default(), world, &sample::unanswered(&["r/a:1"]), sample::NOW)
+    }
+
+    fn node(name: &str, action: NodeAction) -> Goal {
+        Goal::nodes(vec![format!("{name}-id").into()], action)
+    }
+
+    fn scale(service: &str, to: u64) -> Goal {
+        let group = GroupKey { kind: GroupKind::Service, name: service.to_owned() };
+        Goal::Scale { group, replicas: [(service.to_owned(), ReplicaTarget::Count(to))].into() }
+    }
+
+    fn slot(plan: &Plan, state: ChangeState, owner: &str) -> ChangeSlot {
+        let labels = SlotContent {
+            group: plan.group.to_string(),
+            owner: owner.to_owned(),
+            beat: 0,
+            state,
+            units: vec![StepState::Untouched; plan.steps.len()],
+            post: None,
+            by: "ann".into(),
+            why: String::new(),
+            at: None,
+            summary: String::new(),
+            home: String::new(),
+            extra: [].into(),
+        };
+        let written = labels.write(plan.v, &plan.group.hash(), "0199");
+        ChangeSlot::read("config", 1, None, &slot_name(&plan.group, 1), &written).unwrap()
+    }
+
+    #[test]
+    fn changes_of_the_same_tasks_are_found_both_ways() {
+        use ChangeState::{Detached, Done, Running};
+        let drain = node("a", NodeAction::Drain);
+        for (open, state, owner, goal, is_shared) in [
+            (scale("web", 2), Running, "x", drain.clone(), true),
+            (drain.clone(), Running, "x", scale("web", 2), true),
+            (scale("api", 2), Running, "x", drain.clone(), false),
+            (drain.clone(), Running, "x", scale("api", 2), false),
+            (drain.clone(), Done, "x", scale("web", 2), false),
+            // It was released before its first update.
+            (drain.clone(), Detached, "", scale("web", 2), false),
+            (node("a", NodeAction::Demote), Running, "x", scale("web", 2), false),
+            (scale("web", 2), Running, "x", node("a", NodeAction::Pause), false),
+        ] {
+            let (mut world, context) = (world(), format!("{open:?} {state:?}, then {goal:?}"));
+            let plan = planned(&world, &open).plan;
+            assert!(plan.active().next().is_some(), "{context}");
+            let slot = slot(&plan, state, owner);
+            world.apply(Observation::Slots(vec![slot.clone()]), sample::NOW);
+            let record = ChangeRecord { v: plan.v, change: "0199".into(), plan, extra: serde_json::Map::new() };
+            let wants = planned(&world, &goal).wants;
+            assert!(!wants.is_empty() || !is_shared, "its record is read first: {context}");
+            let seen = Observation::Record { change: "0199".into(), record: Some(Box::new(record.clone())) };
+            world.apply(seen, sample::NOW);
+            let draft = planned(&world, &goal);
+            assert_eq!(draft.wants, [].into(), "{context}");
+            let finding = draft.plan.findings.iter().find(|finding| finding.is(Code::ConcurrentChange));
+            let found = Interference::of_change(goal.group(), &draft.plan.steps, &slot, Some(&record));
+            assert_eq!((finding.is_some(), found.is_some()), (is_shared, is_shared), "{context}");
+            if let (Some(finding), Some(found)) = (finding, found) {
+                assert_eq!(found.text, finding.message);
+                assert_eq!(draft.plan.concurrent, std::slice::from_ref(&slot.change));
+            }
+        }
+    }
+
+    #[test]
+    fn a_change_is_found_while_it_replaces_the_only_task_on_a_node() {
+        let mut world = world();
+        let plan = planned(&world, &scale("web", 2)).plan;
+        let record = ChangeRecord { v: plan.v, change: "0199".into(), plan, extra: serde_json::Map::new() };
+        let slot = slot(&record.plan, ChangeState::Running, "x");
+        world.apply(Observation::Slots(vec![slot]), sample::NOW);
+        world.apply(Observation::Record { change: "0199".into(), record: Some(Box::new(record)) }, sample::NOW);
+        let web = world.services["web-id"].clone();
+        let mut old = world.tasks(&"web-id".into())[0].clone();
+        old.desired = TaskState::Shutdown;
+        let mut next = sample::task("next", &web, "a", TaskState::Preparing, 1);
+        next.desired = TaskState::Ready;
+        world.apply(Observation::Tasks { service: web.id, tasks: vec![old, next] }, sample::NOW);
+        let findings = planned(&world, &node("a", NodeAction::Drain)).plan.findings;
+        assert!(findings.iter().any(|finding| finding.is(Code::ConcurrentChange)), "{findings:?}");
+    }
+
+    #[test]
+    fn a_node_that_left_is_named_with_the_reason() {
+        let unit = planned(&world(), &scale("web", 2)).plan.steps.remove(0);
+        let nodes = |name: &str, change: fn(&mut Node)| {
+            let mut nodes = ["a", "b", "c"].map(sample::node).to_vec();
+            change(nodes.iter_mut().find(|node| node.hostname == name).unwrap());
+            nodes
+        };
+        let drained: fn(&mut Node) = |node| node.availability = Availability::Drain;
+        for (now, wanted) in [
+            (nodes("a", |_| ()), None),
+            (nodes("b", drained), None),
+            // It keeps its tasks.
+            (nodes("a", |node| node.availability = Availability::Pause), None),
+            (nodes("a", drained), Some("it was drained")),
+            (nodes("a", |node| node.state = NodeState::Down), Some("it is down")),
+            (nodes("a", |node| node.hostname = "d".into()), Some("it left the swarm")),
+        ] {
+            let found: Vec<String> = Interference::of_nodes(&unit, &now).iter().map(|one| one.text.clone()).collect();
+            let wanted = wanted.map(|why| format!("a no longer runs tasks of web: {why}"));
+            assert_eq!(found, wanted.into_iter().collect::<Vec<_>>());
+        }
+    }
+}

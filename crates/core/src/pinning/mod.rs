@@ -1,0 +1,15 @@
+//! Pins applied to a swarm: the services that they cover, the images that follow, and their import and export.
+
+mod database_spec_import;
+mod edit_findings;
+mod effective;
+pub mod export;
+mod scopes;
+pub mod stack_file;
+
+pub use database_spec_import::{ImportError, PinImport, import, is_json};
+pub(crate) use edit_findings::edit_findings;
+pub(crate) use effective::image_of_manifest;
+pub use effective::{EffectiveImage, ImageOrigin, RequestedVersions, asked, effective};
+pub(crate) use scopes::covered_by;
+pub use scopes::{edit, key_for, synonyms, template};

@@ -1,0 +1,105 @@
+//! The services that the scope of a pin covers, and the edits that depend on them.
+
+use std::collections::BTreeSet;
+
+use crate::pins::{PinScope, covers, edit_as_read, key_by, names_of, read, set, with_images_as_comments};
+use crate::swarm::{GroupKey, GroupKind, Service, member_of};
+use crate::world::World;
+
+/// Returns all keys that are the same pin as this one, strongest first.
+pub fn synonyms(world: &World, group: &GroupKey, key: &PinScope) -> Vec<PinScope> {
+    let covered = |key: &PinScope| covered_by(key, group, world);
+    let mut names = match covered(key).as_slice() {
+        [service] => names_of(group, service),
+        _ => Vec::new(),
+    };
+    // In the stack `shop`, `shop_api` is also the short name of `shop_shop_api`.
+    names.retain(|name| name == key || covered(name).len() == 1);
+    if names.contains(key) { names } else { vec![key.clone()] }
+}
+
+pub(crate) fn covered_by<'a>(key: &PinScope, group: &GroupKey, world: &'a World) -> Vec<&'a Service> {
+    let mut services: Vec<&Service> = match key {
+        PinScope::Group => world.members(group).collect(),
+        PinScope::Member(name) | PinScope::Service(name) => world.members_named(group, name).collect(),
+    };
+    services.retain(|service| covers(key, group, service));
+    services
+}
+
+/// Returns the key under which `--pin MEMBER=REF` and the console pin a member: a db node, or else the
+/// service. `None` if the group has no such member.
+pub fn key_for(world: &World, group: &GroupKey, member: &str) -> Option<PinScope> {
+    let found = world.members_named(group, member).next()?;
+    Some(key_by(group, found, member))
+}
+
+/// Sets pins in a document, each under the name that it has there, and clears them under their other names. A pin without an image
+/// is cleared under all. Returns the names that were set, and all names of the cleared pins.
+pub fn edit(
+    text: &mut String,
+    world: &World,
+    group: &GroupKey,
+    pins: &[(PinScope, Option<String>)],
+) -> BTreeSet<PinScope> {
+    let doc = read(text);
+    let (mut edits, mut named) = (Vec::new(), BTreeSet::new());
+    for (key, image) in pins {
+        let names = synonyms(world, group, key);
+        if names.iter().any(|name| named.contains(name)) {
+            continue;
+        }
+        if image.is_none() {
+            edits.extend(names.iter().map(|name| (name.clone(), None)));
+            named.extend(names);
+            continue;
+        }
+        let pinned = names.iter().find(|name| doc.pins.contains_key(name));
+        let key = pinned.or_else(|| names.iter().find(|name| doc.headers.contains_key(name))).unwrap_or(key);
+        for other in names.iter().filter(|name| *name != key && doc.pins.contains_key(name)) {
+            edits.push((other.clone(), None));
+        }
+        edits.push((key.clone(), image.as_deref()));
+        named.insert(key.clone());
+    }
+    edit_as_read(text, &doc, edits);
+    named
+}
+
+/// Returns the initial document of a group without pins in force: comments that show what runs, and no pin.
+pub fn template(world: &World, group: &GroupKey) -> String {
+    use std::fmt::Write as _;
+    let mut text = String::new();
+    let what = match group.kind {
+        GroupKind::Database => "database",
+        GroupKind::Stack => "stack",
+        GroupKind::Service => "service",
+        GroupKind::Nodes => "swarm",
+    };
+    let meaning = if group.kind == GroupKind::Service { "the image" } else { "the images" };
+    let _ = writeln!(text, "# Image pins of {what} \"{}\": {meaning} it should run.", group.name);
+    match group.kind {
+        GroupKind::Database => text.push_str("# A service's pin overrides its db node's, which overrides the database's.\n# image = \"…\"   # pins every db node\n"),
+        GroupKind::Stack => text.push_str("# Pin a stack's services by name.\n"),
+        GroupKind::Service | GroupKind::Nodes => {}
+    }
+    let mut seen: Vec<(PinScope, Vec<String>)> = Vec::new();
+    for service in world.members(group) {
+        let key = key_by(group, service, &member_of(service));
+        // Members are adjacent, so an equal key can only be the last one.
+        match seen.last_mut().filter(|(known, _)| *known == key) {
+            Some((_, images)) if images.iter().any(|image| image == service.image()) => {}
+            Some((_, images)) => images.push(service.image().to_owned()),
+            None => seen.push((key, vec![service.image().to_owned()])),
+        }
+    }
+    for (key, images) in seen {
+        let pinned = set("", &key, images.first().map_or("", String::as_str));
+        let _ = writeln!(text);
+        text.push_str(&with_images_as_comments(&pinned));
+        for image in images.iter().skip(1) {
+            let _ = writeln!(text, "# another service has: {image}");
+        }
+    }
+    text
+}

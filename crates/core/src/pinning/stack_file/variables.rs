@@ -1,0 +1,88 @@
+//! Variables in a stack file, as `docker stack deploy` replaces them (docker/cli, `compose/template`).
+
+use std::collections::BTreeMap;
+
+/// The environment, by name.
+pub type Variables = BTreeMap<String, String>;
+
+#[derive(Debug, PartialEq, Eq)]
+pub(super) enum Part<'a> {
+    Text(&'a str),
+    /// A name, and what follows it within the braces: `:-default`.
+    Variable(&'a str, &'a str),
+}
+
+fn name_end(text: &str) -> usize {
+    text.find(|c: char| !c.is_ascii_alphanumeric() && c != '_').unwrap_or(text.len())
+}
+
+/// Returns the names of the variables in any value, also a malformed one.
+pub(super) fn names(text: &str) -> impl Iterator<Item = &str> {
+    let uses = text.split("$$").flat_map(|piece| piece.split('$').skip(1));
+    uses.map(|after| after.trim_start_matches('{')).map(|after| &after[..name_end(after)])
+}
+
+fn starts_with_rule(text: &str) -> bool {
+    text.strip_prefix(':').unwrap_or(text).starts_with(['-', '?'])
+}
+
+pub(super) fn parts(mut text: &str) -> Result<Vec<Part<'_>>, String> {
+    let mut all = Vec::new();
+    while let Some((before, after)) = text.split_once('$') {
+        all.push(Part::Text(before));
+        let (inner, rest) = match after.strip_prefix('{') {
+            Some(braced) => braced.split_once('}').ok_or("a `${` has no `}`")?,
+            None if after.starts_with('$') => {
+                all.push(Part::Text("$"));
+                text = &after[1..];
+                continue;
+            }
+            None => {
+                let (name, rest) = after.split_at(name_end(after));
+                if starts_with_rule(rest) {
+                    return Err(format!(
+                        "Docker reads `${after}` as `${{{after}}}`, which drops `{rest}`: write `${{{name}}}{rest}`"
+                    ));
+                }
+                (name, rest)
+            }
+        };
+        let (name, rule) = inner.split_at(name_end(inner));
+        if !name.starts_with(|first: char| !first.is_ascii_digit()) || !(rule.is_empty() || starts_with_rule(rule)) {
+            return Err(format!("`${{{inner}}}` is no variable that `docker stack deploy` knows"));
+        }
+        if rule.contains("${") {
+            return Err(format!("Docker replaces no variable within the default of {name}"));
+        }
+        // Docker looks for these in this order, anywhere within the braces.
+        if let Some(sign) = [":-", "-"].into_iter().find(|sign| rule.contains(sign))
+            && !rule.starts_with(sign)
+        {
+            return Err(format!(
+                "Docker ignores {name} in `${{{inner}}}`, and takes what follows the `{sign}`: remove that"
+            ));
+        }
+        all.push(Part::Variable(name, rule));
+        text = rest;
+    }
+    all.push(Part::Text(text));
+    Ok(all)
+}
+
+pub(super) fn value<'a>(part: &Part<'a>, variables: &'a Variables) -> Result<&'a str, String> {
+    let (name, rule) = match part {
+        Part::Text(text) => return Ok(text),
+        Part::Variable(name, rule) => (*name, *rule),
+    };
+    let set = variables.get(name).map(String::as_str).filter(|value| !value.is_empty() || !rule.starts_with(':'));
+    // Docker puts in nothing for a variable without a default, which makes no image that anybody meant.
+    set.or(rule.trim_start_matches(':').strip_prefix('-')).ok_or_else(|| format!("the variable {name} is not set"))
+}
+
+/// Replaces the variables of a value.
+///
+/// # Errors
+/// If one is malformed, or is not set and has no default.
+pub(crate) fn replaced(text: &str, variables: &Variables) -> Result<String, String> {
+    parts(text)?.iter().map(|part| value(part, variables)).collect()
+}

@@ -1,0 +1,50 @@
+//! A deploy or a hotfix in one line.
+
+use crate::plan::steps::object::Stage;
+use crate::plan::{PartChange, Plan, Step};
+use crate::text::name_list::join_names;
+use crate::text::sanitize::clean;
+
+impl Plan {
+    pub fn is_hotfix(&self) -> bool {
+        self.deploy.as_ref().is_some_and(|source| source.files.is_empty())
+    }
+
+    pub(crate) fn deploys_file(&self) -> bool {
+        self.deploy.is_some() && !self.is_hotfix()
+    }
+
+    /// Returns `deploy stack.yml: api, worker` or `set memory of api`; `None` for any other plan.
+    pub(crate) fn deploy_summary(&self) -> Option<String> {
+        let files = join_names(&self.deploy.as_ref()?.files, 2);
+        let mut steps: Vec<&Step> =
+            self.steps.iter().filter(|step| matches!(step.stage(), Stage::Services | Stage::Removals)).collect();
+        if steps.is_empty() {
+            steps.extend(&self.steps);
+        }
+        let names = join_names(&steps.iter().map(|step| &step.member).collect::<Vec<_>>(), 4);
+        Some(clean(&match steps.first()?.rewrite() {
+            Some(rewrite) if self.is_hotfix() => format!("set {} of {names}", PartChange::join(&rewrite.changes)),
+            _ => format!("deploy {files}: {names}"),
+        }))
+    }
+
+    /// Returns `Deploy stack.yml to shop: 2 changed, 1 new, 5 unchanged`; `None` for any other plan.
+    pub(crate) fn deploy_title(&self) -> Option<String> {
+        let source = self.deploy.as_ref()?;
+        if self.is_hotfix() {
+            return Some(format!("Change {}", clean(&self.steps.first()?.name)));
+        }
+        let count = |is_meant: fn(&Step) -> bool| self.steps.iter().filter(|step| is_meant(step)).count();
+        let counts = [
+            (count(|step| step.object().is_none()), "changed"),
+            (count(Step::creates_service), "new"),
+            (count(|step| step.stage() == Stage::Removals), "removed"),
+            (source.unchanged.len(), "unchanged"),
+        ];
+        let counts: Vec<String> =
+            counts.iter().filter(|(count, _)| *count > 0).map(|(count, word)| format!("{count} {word}")).collect();
+        let title = format!("Deploy {} to {}: {}", join_names(&source.files, 2), self.group.name, counts.join(", "));
+        Some(clean(title.trim_end_matches([':', ' '])))
+    }
+}

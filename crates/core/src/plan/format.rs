@@ -1,0 +1,17 @@
+//! The versions of the stored formats: of plans, and of the journal that holds them.
+
+/// The newest version of the journal's protocol that this program knows. Objects of a higher version are displayed, but
+/// never resumed, closed or pruned.
+pub const VERSION: u32 = DEPLOY_VERSION;
+
+/// The oldest version. It is written for everything that needs nothing newer, so that older programs can finish it.
+pub(crate) const FIRST_VERSION: u32 = 1;
+
+/// The version with tagged steps, restored revisions and temporary policies.
+pub(crate) const TAGGED_VERSION: u32 = 3;
+
+/// The version that lists the gates of each step, and holds the policy of the execution.
+pub(crate) const GATED_VERSION: u32 = 4;
+
+/// The version with deploys, hotfixes, the labels of nodes, and updates that go together.
+pub(crate) const DEPLOY_VERSION: u32 = 5;

@@ -1,0 +1,72 @@
+//! The course of a plan in words: what comes first, what goes together, and how long it takes.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use super::steps::object::Stage;
+use super::{Plan, Step};
+use crate::swarm::id::NodeId;
+use crate::text::name_list::{join_names, plural};
+use crate::text::sanitize::clean;
+use crate::time::span;
+
+impl Plan {
+    /// Describes what is done before the first step, a line each.
+    pub(super) fn opening(&self) -> Vec<String> {
+        let pulls = self.image_updates().filter_map(|placed| placed.step.pull());
+        let nodes: std::collections::BTreeSet<&NodeId> = pulls.flat_map(|pull| &pull.nodes).collect();
+        let mut lines: Vec<String> = self.ends_hold.iter().map(|hold| format!("first {}", hold.describe())).collect();
+        if !nodes.is_empty() {
+            lines.push(format!("pull on {} {} before any task stops", nodes.len(), plural(nodes.len(), "node")));
+        }
+        lines
+    }
+}
+
+impl Plan {
+    /// Says which services go together: `in this order: db, then api, web together`; `None` if no two do.
+    pub fn describe_waves(&self) -> Option<String> {
+        let steps: Vec<&Step> =
+            self.active().map(|(_, step)| step).filter(|step| step.stage() == Stage::Services).collect();
+        let words = |wave: &[&Step]| {
+            let names = join_names(&wave.iter().map(|step| &step.member).collect::<Vec<_>>(), 4);
+            if wave.len() > 1 { format!("{names} together") } else { names }
+        };
+        let waves: Vec<String> =
+            steps.chunk_by(|one, next| one.wave.is_some() && one.wave == next.wave).map(words).collect();
+        match waves.len() {
+            count if count == steps.len() => None,
+            1 => Some("the services go together".to_owned()),
+            _ => Some(clean(&format!("in this order: {}", waves.join(", then ")))),
+        }
+    }
+}
+
+impl Plan {
+    /// Describes the time that the plan takes if tasks have to stay up for `settle`: `about 25 s`. `None` if it takes no step,
+    /// or an older pinnace made it.
+    pub fn describe_duration(&self, settle: Duration) -> Option<String> {
+        let (mut waves, mut alone) = (BTreeMap::<u32, Duration>::new(), None::<Duration>);
+        for (_, step) in self.active() {
+            // A gate replaces the settle time.
+            let has_gate = step.member_rule().is_some_and(|rule| !rule.is_blind);
+            let is_watched = !has_gate
+                && step.needs_settling()
+                && (step.service().is_some() || step.effect.restarts + step.effect.starts > 0);
+            // Tasks settle while the engine watches them; a canary has settled before.
+            let settle = settle
+                .saturating_sub(Duration::from_secs(step.monitor_seconds.unwrap_or(0)))
+                .saturating_add(if step.canary().is_some() { settle } else { Duration::ZERO });
+            let time =
+                Duration::from_secs(step.seconds?).saturating_add(if is_watched { settle } else { Duration::ZERO });
+            let sum = alone.get_or_insert_default();
+            if let Some(wave) = step.company() {
+                let longest = waves.entry(wave).or_default();
+                *longest = time.max(*longest);
+            } else {
+                *sum = sum.saturating_add(time);
+            }
+        }
+        Some(format!("about {}", span(waves.into_values().fold(alone?, Duration::saturating_add))))
+    }
+}

@@ -1,0 +1,336 @@
+//! The check of a new version against the data that an earlier one wrote, by the rules in the table of products.
+
+use std::cmp::Ordering;
+use std::collections::BTreeSet;
+
+use crate::finding::{Code, FindingWithoutSubject, Severity};
+use crate::history::{evidence, last_healthy, ran_here, run_time};
+use crate::image::registry::{Fact, FactQuery, FactSource, ImageInfo};
+use crate::plan::{PlacedImageStep, StepState};
+use crate::planner::check::image_check_input::{ImageCheckInput, ImageCheckReason};
+use crate::reference::product::release_lines::ReleaseLines;
+use crate::reference::product::{DataStep, Product, Upgrade, VERSION_LABEL, earlier_majors_in};
+use crate::reference::tag::{Version, leading};
+use crate::reference::{ImageRef, same};
+use crate::swarm::{HealthState, Service, has_started, is_postgres};
+
+/// An image that a service had, beside the image under check.
+pub(super) struct Comparison<'a> {
+    case: &'a ImageCheckInput<'a>,
+    service: &'a Service,
+    /// The image that the service had.
+    pub before: ImageRef,
+}
+
+/// The release series of both images of a [`Comparison`], which differ.
+struct Crossing {
+    product: &'static Product,
+    step: &'static DataStep,
+    old: Version,
+    new: Version,
+    /// The first release between them that the data has to pass through.
+    skipped: Option<Version>,
+    /// Set if the newer image also holds the older server.
+    is_bundled: bool,
+}
+
+/// An update after which the older server refuses the data.
+pub(crate) struct OneWay {
+    pub product: &'static str,
+    pub older: Version,
+    pub newer: Version,
+}
+
+impl OneWay {
+    /// Compares the image under check with the one in a service's spec, to which a failed step would return.
+    pub(crate) fn of(case: &ImageCheckInput<'_>, service: &Service) -> Option<Self> {
+        let comparison = Comparison::with(case, service, service.image())?;
+        let product = comparison.common_product()?;
+        let (older, newer) = comparison.versions(product);
+        Self::between(product, older?, newer?)
+    }
+
+    fn between(product: &Product, older: Version, newer: Version) -> Option<Self> {
+        product.data_step.as_ref()?.is_one_way(&older, &newer).then_some(Self { product: product.name, older, newer })
+    }
+}
+
+impl<'a> Comparison<'a> {
+    /// Compares with the image that last ran healthy. The service's spec is not used for this: its image may never have started.
+    pub(crate) fn with_last_healthy(case: &'a ImageCheckInput<'a>, service: &'a Service) -> Option<Self> {
+        Self::with(case, service, &last_healthy(case.world, case.group, service)?)
+    }
+
+    /// Compares with an image; `None` if that is the very reference under check.
+    fn with(case: &'a ImageCheckInput<'a>, service: &'a Service, before: &str) -> Option<Self> {
+        let before = ImageRef::parse(before).ok().filter(|before| before.text != case.image.text)?;
+        Some(Self { case, service, before })
+    }
+
+    /// Returns the description of the earlier image, if known.
+    pub(crate) fn about_before(&self) -> Option<&'a ImageInfo> {
+        let digest = self.before.digest.as_ref()?;
+        self.case.facts.image_info(&self.before.by_digest(digest)).known().map(AsRef::as_ref)
+    }
+
+    /// Returns the product that wrote the data, if the service's labels or the earlier image's name say it.
+    fn named_product(&self) -> Option<&'static Product> {
+        if is_postgres(self.service) { Some(Product::postgresql()) } else { Product::of_image(&self.before) }
+    }
+
+    /// Returns the products whose data directories the service mounts.
+    fn mounted_products(&self) -> impl Iterator<Item = &'static Product> {
+        self.service.storage.iter().flat_map(|mount| Product::all_of_data_directory(&mount.target))
+    }
+
+    /// Returns the product that wrote the data. An image with a name of its own counts if it has the product's variables and
+    /// the service mounts the product's data directory: a backup tool that is built on the server's image has only the former.
+    pub fn product(&self) -> Option<&'static Product> {
+        let is_in_image = |product: &&Product| {
+            self.about_before().and_then(|it| product.configured_version(&it.config.versions)).is_some()
+        };
+        self.named_product().or_else(|| self.mounted_products().find(is_in_image))
+    }
+
+    /// Returns the product's version in the earlier image and in the one under check.
+    pub fn versions(&self, product: &Product) -> (Option<Version>, Option<Version>) {
+        let is_named = self.named_product().is_some();
+        let of = |image: &ImageRef, about: Option<&ImageInfo>| {
+            // The tag of an image with a name of its own counts that image's releases.
+            let named = if is_named || Product::of_image(image).is_some() {
+                product.named_version(image, about.and_then(|about| about.note(VERSION_LABEL)))
+            } else {
+                None
+            };
+            about.and_then(|about| product.configured_version(&about.config.versions)).or(named)
+        };
+        (of(&self.before, self.about_before()), of(self.case.image, self.case.image_info()))
+    }
+
+    /// Returns the product that wrote the data and the product under check, if they are two, and the data matters.
+    fn products_that_differ(&self) -> Option<(&'static Product, &'static Product)> {
+        let pair = self.product().zip(Product::of_image(self.case.image));
+        pair.filter(|(old, new)| old.name != new.name && old.data_step.is_some())
+    }
+
+    fn common_product(&self) -> Option<&'static Product> {
+        if self.products_that_differ().is_some() { None } else { self.product() }
+    }
+
+    fn crossing(&self) -> Option<Crossing> {
+        let product = self.common_product()?;
+        let step = product.data_step.as_ref()?;
+        let (Some(old), Some(new)) = self.versions(product) else { return None };
+        let bundled = earlier_majors_in(&self.before).min(earlier_majors_in(self.case.image));
+        let is_bundled = (1..=bundled).contains(&old.major().abs_diff(new.major()));
+        if !step.separates(&old, &new) || (is_bundled && old < new) {
+            return None;
+        }
+        let skipped = step.skipped(&old, &new);
+        Some(Crossing { product, step, old: step.series(&old), new: step.series(&new), skipped, is_bundled })
+    }
+
+    /// Returns whether the earlier image's server has started here, even if it never became healthy.
+    fn has_started(&self) -> bool {
+        let mut tasks = self.case.world.tasks(&self.service.id).iter();
+        tasks.any(|task| same(&self.before.text, &task.image) && has_started(&task.state, &task.error))
+            || self.has_run()
+    }
+
+    /// Returns whether the service has its volume where the official image of PostgreSQL had it before 18.
+    fn has_old_postgres_mount(&self) -> bool {
+        self.case.image.path.rsplit('/').next() == Some("postgres")
+            && self.service.storage.iter().any(|mount| mount.target.trim_end_matches('/') == "/var/lib/postgresql/data")
+            && !self.service.names.environment.iter().any(|name| name == "PGDATA")
+    }
+
+    /// Returns whether the earlier image is known to have run on this service's data, however it fared afterwards.
+    fn has_run(&self) -> bool {
+        let (world, group, service, image) = (self.case.world, self.case.group, self.service, &self.before.text);
+        let now = world.heard.unwrap_or_default();
+        let mut tasks = world.tasks(&service.id).iter().filter(|task| same(image, &task.image));
+        let is_of =
+            |placed: &PlacedImageStep<'_>| placed.step.effect.restarts > 0 && same(image, &placed.image.to.image);
+        let was_done = world.history(group).newest_first().any(|entry| {
+            let placed = entry.record.as_ref().and_then(|record| record.plan.image_step(&service.id)).filter(is_of);
+            placed.is_some_and(|placed| entry.step_state(placed.at) == StepState::Done)
+        });
+        (same(image, service.image()) && world.state(&service.id) == HealthState::Ok)
+            || was_done
+            || ran_here(world, group, service, image)
+            || world.memory().longest_run(&service.id, image).is_some()
+            || tasks.any(|task| run_time(task, service, now).is_some())
+    }
+
+    /// Returns the queries for the descriptions of both images.
+    pub fn descriptions(&self) -> impl Iterator<Item = FactQuery> {
+        let image = self.case.image;
+        // If only the engine could reach the registry, further queries by pinnace would fail too.
+        let ours = match self.case.facts.image(&image.text) {
+            Fact::Known { value, via: FactSource::Registry, .. } => Some(image.by_digest(&value.digest)),
+            _ => None,
+        };
+        let earlier = self.before.digest.as_ref().map(|digest| self.before.by_digest(digest));
+        ours.into_iter().chain(earlier).map(FactQuery::ImageInfo)
+    }
+
+    /// Returns whether the descriptions of the images can say something about the data.
+    pub(crate) fn may_hold_data(&self) -> bool {
+        self.named_product().into_iter().chain(self.mounted_products()).any(|product| product.data_step.is_some())
+    }
+
+    /// Returns whether both tags have all the numbers that decide about the data.
+    fn is_decided_by_tags(&self) -> bool {
+        let Some((product, step)) = self.named_product().and_then(|it| Some((it, it.data_step.as_ref()?))) else {
+            return false;
+        };
+        let decides = |image| product.named_version(image, None).is_some_and(|version| step.is_decided_by(&version));
+        decides(&self.before) && decides(self.case.image)
+    }
+}
+
+/// Reports a change of version that changes the data. For an image that the service goes back to, it is at most a warning.
+pub(crate) fn check(case: &ImageCheckInput<'_>, service: &Service) -> Option<FindingWithoutSubject> {
+    let healthy = Comparison::with_last_healthy(case, service);
+    let present = Comparison::with(case, service, service.image());
+    of_series(present.as_ref(), healthy.as_ref())
+        .or_else(|| present.iter().chain(&healthy).find_map(refused_data))
+        .or_else(|| other_spock(healthy.as_ref()?))
+        .or_else(|| skipped_gitlab_stop(healthy.as_ref()?))
+}
+
+fn refused_data(comparison: &Comparison<'_>) -> Option<FindingWithoutSubject> {
+    let product = comparison.common_product()?;
+    let (newer, older) = comparison.versions(product);
+    let OneWay { product, older, newer } = OneWay::between(product, older?, newer?)?;
+    let message = format!("{product} {newer} has started here; {older} will likely refuse its data");
+    let hint = format!("restore a backup that {older} made, or stay on {newer} or later");
+    comparison.has_started().then(|| FindingWithoutSubject::new(Severity::Warning, Code::Downgrade, message, hint))
+}
+
+fn other_spock(Comparison { case, service, before }: &Comparison<'_>) -> Option<FindingWithoutSubject> {
+    let major = |image: &ImageRef| Some(Version::at_start(image.tag.as_deref()?.split_once("-spock")?.1)?.0.major());
+    let (old, new) = major(before).zip(major(case.image)).filter(|(old, new)| old != new)?;
+    let severity = if case.ran_in(service) { Severity::Warning } else { Severity::Error };
+    let message = format!("it has Spock {old}; a new image alone does not take a database to Spock {new}");
+    Some(FindingWithoutSubject::new(severity, Code::MajorJump, message, format!("pin an image with Spock {old}")))
+}
+
+fn skipped_gitlab_stop(Comparison { case, service, before }: &Comparison<'_>) -> Option<FindingWithoutSubject> {
+    let (old, new) = (leading(before.tag.as_deref()?)?, leading(case.image.tag.as_deref()?)?);
+    let stop = ReleaseLines::of(before, &old).skipped_gitlab_stop(old.numbers(), new.numbers())?;
+    let severity = if case.ran_in(service) { Severity::Warning } else { Severity::Error };
+    let message = format!("GitLab cannot skip {stop} on the way from {old} to {new}");
+    Some(FindingWithoutSubject::new(severity, Code::MajorJump, message, format!("update to {stop} first")))
+}
+
+fn of_series<'a>(present: Option<&Comparison<'a>>, healthy: Option<&Comparison<'a>>) -> Option<FindingWithoutSubject> {
+    let [present, healthy] = [present, healthy].map(|one| one.filter(|one| one.may_hold_data()));
+    let Comparison { case, service, .. } = healthy.or(present)?;
+    if !case.ran_in(service) {
+        return of_new_image(healthy?);
+    }
+    // A newer server that ran and failed afterwards has changed the data all the same.
+    let comparison = present.into_iter().chain(healthy).find(|one| one.crossing().is_some() && one.has_run())?;
+    let crossing = comparison.crossing()?;
+    let found = if crossing.is_upgrade() { crossing.upgrade(comparison) } else { crossing.downgrade(true) };
+    Some(FindingWithoutSubject { severity: Severity::Warning, ..found })
+}
+
+fn of_new_image(comparison: &Comparison<'_>) -> Option<FindingWithoutSubject> {
+    if let Some((old, new)) = comparison.products_that_differ() {
+        let message = format!("its data is that of {}; {} may not read it", old.name, new.name);
+        let hint = format!("move the data by dump and restore, or stay on {}", old.name);
+        return Some(FindingWithoutSubject::new(Severity::Error, Code::MajorJump, message, hint));
+    }
+    let Some(crossing) = comparison.crossing() else { return unknown_origin(comparison) };
+    Some(if crossing.is_upgrade() { crossing.upgrade(comparison) } else { crossing.downgrade(comparison.has_run()) })
+}
+
+/// Warns if the version that wrote a volume cannot be learned, and any other version would refuse the data.
+fn unknown_origin(comparison: &Comparison<'_>) -> Option<FindingWithoutSubject> {
+    let Comparison { case, service, before } = comparison;
+    let product = comparison.product()?;
+    let step = product.data_step.as_ref().filter(|step| step.upgrade == Upgrade::Migration)?;
+    let (None, Some(new)) = comparison.versions(product) else { return None };
+    let description = before.digest.as_ref().map(|digest| case.facts.image_info(&before.by_digest(digest)));
+    if service.storage.is_empty() || description.is_some_and(|fact| fact.failed().is_none()) {
+        return None;
+    }
+    let (name, new) = (product.name, step.series(&new));
+    let message = format!("this is {name} {new}; the version that {} ran here is not known", before.short(false));
+    let hint = format!("ask the server for its version: if it is not {new}, {}", step.advice);
+    Some(FindingWithoutSubject::new(Severity::Warning, Code::MajorJump, message, hint))
+}
+
+impl Crossing {
+    fn is_upgrade(&self) -> bool {
+        self.old.compare(&self.new) == Ordering::Less
+    }
+
+    fn upgrade(&self, comparison: &Comparison<'_>) -> FindingWithoutSubject {
+        let Self { product: Product { name, .. }, step, old, new, skipped, .. } = self;
+        let Comparison { case, service, before } = comparison;
+        let known = if evidence(case.world, case.group, service, &before.text).ran_healthy() {
+            "it last ran healthy on"
+        } else if comparison.has_run() {
+            "it last ran on"
+        } else {
+            "its newest known version is"
+        };
+        let (severity, message, hint) = if step.upgrade == Upgrade::Migration {
+            let hint = format!("{}, or stay on {old}", step.advice);
+            let moves = old.major() < 18 && new.major() >= 18 && comparison.has_old_postgres_mount();
+            let mount = if moves { ", and its volume at /var/lib/postgresql unless `PGDATA` is set" } else { "" };
+            (Severity::Error, format!("{known} {old}; {new} requires a data migration{mount}"), hint)
+        } else if let Some(stop) = skipped {
+            let message = format!("{known} {old}; {name} cannot skip {stop} on the way to {new}");
+            (Severity::Error, message, format!("update to {stop} first"))
+        } else {
+            let message =
+                format!("{known} {old}; {name} {new} upgrades the data in place, and {old} may not read it again");
+            (Severity::Warning, message, step.advice.to_owned())
+        };
+        FindingWithoutSubject::new(severity, Code::MajorJump, message, hint)
+    }
+
+    fn downgrade(&self, has_run: bool) -> FindingWithoutSubject {
+        let Self { product: Product { name, .. }, old, new, .. } = self;
+        let known = if has_run { "ran here" } else { "is its newest known version" };
+        let message = format!("{name} {old} {known}; {new} may not read the data that {old} wrote");
+        let hint = format!("restore a backup that {new} made, or stay on {old}");
+        if self.is_bundled {
+            let message = format!("this image cannot run the data if that was upgraded to {name} {old}");
+            let hint = format!("ask the server for its version: go on if it is {new} or older");
+            FindingWithoutSubject::new(Severity::Warning, Code::Downgrade, message, hint)
+        } else if old.major() == new.major() {
+            FindingWithoutSubject::new(Severity::Warning, Code::Downgrade, message, hint)
+        } else {
+            FindingWithoutSubject::new(Severity::Error, Code::MajorJump, message, hint)
+        }
+    }
+}
+
+/// Warns that the tag of a running image has moved to a version that changes the data. `case` has the tag without its digest.
+pub(super) fn behind_moved_tag(case: &ImageCheckInput<'_>, service: &Service) -> Option<FindingWithoutSubject> {
+    let Crossing { product, old, new, .. } = Comparison::with(case, service, service.image())?.crossing()?;
+    let (tag, name) = (case.image.tag_or_latest(), product.name);
+    let message =
+        format!("`{tag}` names {name} {new} now, and this service has {old}: the next deploy of the tag brings {new}");
+    let hint = format!("use a tag of {old} until the data is ready for {new}");
+    Some(FindingWithoutSubject::new(Severity::Warning, Code::MajorJump, message, hint))
+}
+
+/// Returns the queries for a comparison with what the service has or had, where the tags leave its result open. A way back
+/// never waits for a registry that did not answer about its image.
+pub(crate) fn queries_beyond_tags(case: &ImageCheckInput<'_>, service: &Service) -> BTreeSet<FactQuery> {
+    if !matches!(case.facts.image(&case.image.text), Fact::Known { via: FactSource::Registry, .. }) {
+        return BTreeSet::new();
+    }
+    let earlier = [Comparison::with(case, service, service.image()), Comparison::with_last_healthy(case, service)];
+    let is_open = |comparison: &Comparison<'_>| {
+        let may_wait = case.by != ImageCheckReason::Back || comparison.before.host == case.image.host;
+        may_wait && comparison.may_hold_data() && !comparison.is_decided_by_tags()
+    };
+    earlier.iter().flatten().filter(|one| is_open(one)).flat_map(Comparison::descriptions).collect()
+}

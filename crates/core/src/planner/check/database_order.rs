@@ -1,0 +1,54 @@
+//! The check that an update never runs the old and the new server of a database side by side.
+
+use crate::finding::{Code, Finding, FindingWithoutSubject, Severity};
+use crate::swarm::{FailureAction, Service, ServiceMode, Task, TaskPair, shared_database};
+use crate::text::hint::Control;
+use crate::text::sanitize::quoted;
+use crate::world::World;
+
+/// Reports what can start a second server on a database's data. `starts_first` is the order of this update.
+pub(crate) fn check(service: &Service, starts_first: bool, world: &World) -> Vec<Finding> {
+    let Some(data) = shared_database(service, TaskPair::OldAndNew) else { return Vec::new() };
+    if service.mode.is_job() {
+        return Vec::new();
+    }
+    let found =
+        [order(service, &data, starts_first), if starts_first { None } else { slow_stop(service, &data, world) }];
+    found.into_iter().flatten().map(|finding| finding.about(&[service], world)).collect()
+}
+
+/// Reports a server that has longer to stop than the engine waits for it.
+fn slow_stop(service: &Service, data: &str, world: &World) -> Option<FindingWithoutSubject> {
+    let may_run = world.health(&service.id).is_none_or(|health| health.running > 0);
+    if service.stop_grace < Task::AWAITED_STOP || !may_run {
+        return None;
+    }
+    let (grace, awaited) = (service.stop_grace.as_secs(), Task::AWAITED_STOP.as_secs());
+    let message =
+        format!("{data}, and may take {grace} s to stop: after {awaited} s Docker starts the new server beside it");
+    let hint = match service.mode {
+        ServiceMode::Replicated(_) => {
+            format!(
+                "if it can need that long: `pinnace scale {}=0`, update this service alone, and scale it back",
+                quoted(&service.name)
+            )
+        }
+        _ => "if it can need that long, first do what shortens its stop, such as a checkpoint".to_owned(),
+    };
+    Some(FindingWithoutSubject::new(Severity::Warning, Code::DatabaseSlowStop, message, hint))
+}
+
+fn order(service: &Service, data: &str, starts_first: bool) -> Option<FindingWithoutSubject> {
+    if starts_first {
+        let message =
+            format!("{data}, and its update order is start-first: two servers would run on one data directory");
+        let hint = Control::StopFirst.or("--stop-first") + " makes this plan stop the old server first";
+        return Some(FindingWithoutSubject::new(Severity::Error, Code::DatabaseStartFirst, message, hint));
+    }
+    if !service.policy.rollback.start_first || service.policy.on_failure != FailureAction::Rollback {
+        return None;
+    }
+    let message = format!("{data}, and if the update fails, Docker rolls back start-first: two servers may run on it");
+    let hint = format!("first run `docker service update --rollback-order stop-first {}`", quoted(&service.name));
+    Some(FindingWithoutSubject::new(Severity::Warning, Code::DatabaseStartFirst, message, hint))
+}

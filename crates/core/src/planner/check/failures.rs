@@ -1,0 +1,235 @@
+//! Findings about services in which an image failed before, or fails now.
+
+use super::image_check_input::{ImageCheckInput, ImageCheckReason};
+use crate::finding::{Code, Finding, FindingWithoutSubject, Severity};
+use crate::history::{Reversal, RolledBack, evidence, failed_here};
+use crate::reference::same;
+use crate::swarm::{GroupKey, GroupKind, HealthState, Service, Task, has_crashed, member_of};
+use crate::text::hint::Hint;
+use crate::text::name_list::join_names;
+use crate::world::World;
+
+/// The most services that a message names.
+const NAMES: usize = 3;
+
+/// Warns about the services in which the image failed before. Unless the plan is a rollback, also about those in which it
+/// was rolled back: whoever did that saw a fault that no task shows.
+pub(crate) fn failed_before(case: &ImageCheckInput<'_>) -> Vec<Finding> {
+    let texts = texts(case);
+    case.each(|service| {
+        let what = if has_failed(case, &texts, service) {
+            "failed here before"
+        } else if case.by != ImageCheckReason::Back
+            && !texts.iter().any(|text| same(text, service.image()))
+            && matches!(
+                RolledBack::of(case.world, case.group, service)
+                    .find(case.image, case.facts.digest(&case.image.text).as_ref()),
+                Some(Reversal::Ordered | Reversal::WithOtherEdits)
+            )
+        {
+            "was rolled back here"
+        } else {
+            return None;
+        };
+        let message = format!("{} {what}", case.image.short(false));
+        let hint =
+            "find the reason first, in the history (" + Hint::history() + ") and the logs (" + Hint::logs() + ")";
+        Some(FindingWithoutSubject::new(Severity::Warning, Code::FailedHere, message, hint))
+    })
+}
+
+/// Warns about an image that fails now in another service of the swarm, or failed before in another instance of the same
+/// database. A service in which the image itself ran well or failed has better evidence.
+pub(super) fn fails_elsewhere(case: &ImageCheckInput<'_>) -> Vec<Finding> {
+    let texts = texts(case);
+    let is_it = |image: &str| texts.iter().any(|text| same(text, image));
+    let failing: Vec<&Service> =
+        case.world.failing().filter(|other| is_it(other.image()) && is_to_blame(case.world, other)).collect();
+    let failed: Vec<&Service> = match case.group.kind {
+        GroupKind::Database => case.world.members(case.group).filter(|other| has_failed(case, &texts, other)).collect(),
+        _ => Vec::new(),
+    };
+    if failing.is_empty() && failed.is_empty() {
+        return Vec::new();
+    }
+    case.each(|service| {
+        let is_known_here = |text: &String| {
+            let past = evidence(case.world, case.group, service, text);
+            past.has_failed() || (past.is_good() && !past.in_sibling)
+        };
+        if is_it(service.image()) || texts.iter().any(is_known_here) {
+            return None;
+        }
+        let keeps_ending = |other: &&Service| case.world.state(&other.id) == HealthState::Restarting;
+        let (verb, others) = match failing.as_slice() {
+            [] => ("failed before", &failed),
+            all if all.iter().all(keeps_ending) => ("keeps ending with exit code 0", &failing),
+            _ => ("fails now", &failing),
+        };
+        let names: Vec<String> = others.iter().map(|other| name_in(case.group, other)).collect();
+        let message = format!("{} {verb} in {}", case.image.short(false), join_names(&names, NAMES));
+        let hint = "find the reason in the logs of that service first, or pin another image";
+        Some(FindingWithoutSubject::new(Severity::Warning, Code::FailsElsewhere, message, hint))
+    })
+}
+
+/// Returns the texts by which services may name the image: as written, and with its digest if that is known.
+fn texts(case: &ImageCheckInput<'_>) -> Vec<String> {
+    let pinned = case.fact().map(|fact| case.image.pinned(&fact.digest));
+    [Some(case.image.text.clone()), pinned].into_iter().flatten().collect()
+}
+
+/// Returns whether an image that a service does not run now failed in it before.
+fn has_failed(case: &ImageCheckInput<'_>, texts: &[String], service: &Service) -> bool {
+    texts.iter().any(|text| text != service.image() && failed_here(case.world, case.group, service, text))
+}
+
+/// Returns whether the image of a failing service may be why it fails: a container of it ended. A node that rejects a task,
+/// such as for a missing folder, or cannot get the image, never started one.
+fn is_to_blame(world: &World, service: &Service) -> bool {
+    let crashed =
+        |task: &&Task| same(&task.image, service.image()) && has_crashed(service, task) && !task.spares_its_image();
+    let now = world.heard.unwrap_or_default();
+    !world.without_other_edits(&service.id, world.tasks(&service.id), now, crashed).is_empty()
+}
+
+/// Names a service for the operator of a group: `n2`, or `n2 of database/storefront` in another group.
+fn name_in(group: &GroupKey, service: &Service) -> String {
+    let other = GroupKey::of(service);
+    match other.kind {
+        GroupKind::Service => service.name.clone(),
+        _ if other == *group => member_of(service),
+        _ => format!("{} of {other}", member_of(service)),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::image::registry::Facts;
+    use crate::pins::PinDoc;
+    use crate::planner::check::image_check_input::ImageCheckReason;
+    use crate::reference::ImageRef;
+    use crate::sample;
+    use crate::swarm::{COMPONENT, DATABASE, DB_NODE, ServiceMode, Task, TaskState, UpdateState, UpdateStatus};
+    use crate::world::Observation;
+
+    const BAD: &str = "r.io/pg:bad";
+
+    fn instance(database: &str, member: &str, image: &str) -> Service {
+        let mut service = sample::service(&format!("pg-{database}-{member}"), image);
+        for (key, value) in [(DATABASE, database), (COMPONENT, "postgres"), (DB_NODE, member)] {
+            service.labels.insert(key.into(), value.into());
+        }
+        service
+    }
+
+    /// A task that ended so many seconds ago.
+    fn ended(service: &Service, state: TaskState, error: &str, seconds_ago: i64) -> Task {
+        let id = format!("{}-{seconds_ago}", service.name);
+        let task = sample::task(&id, service, "a", state, seconds_ago);
+        Task { desired: TaskState::Shutdown, error: error.into(), ..task }
+    }
+
+    fn world(services: &[Service]) -> World {
+        let mut world = World::default();
+        world.apply(Observation::Nodes(vec![sample::node("a")]), sample::NOW);
+        world.apply(Observation::Services(services.to_vec()), sample::NOW);
+        world
+    }
+
+    fn learn(world: &mut World, service: &Service, tasks: Vec<Task>) {
+        world.apply(Observation::Tasks { service: service.id.clone(), tasks }, sample::NOW);
+    }
+
+    /// Returns the messages about an image for all instances of the database `s`, each with its subject.
+    fn said(world: &World, image: &str) -> Vec<String> {
+        let group = GroupKey::parse("database/s").unwrap();
+        let (image, facts, doc) = (ImageRef::parse(image).unwrap(), Facts::default(), PinDoc::default());
+        let services = world.members(&group).collect();
+        let by = ImageCheckReason::Pin(&doc);
+        let case = ImageCheckInput { group: &group, services, world, facts: &facts, image: &image, by };
+        let found = failed_before(&case).into_iter().chain(fails_elsewhere(&case));
+        found.map(|finding| format!("{}: {}", finding.subject, finding.message)).collect()
+    }
+
+    #[test]
+    fn an_image_that_fails_in_another_service_is_named_with_it() {
+        let digest = |digit: &str| format!("@sha256:{}", digit.repeat(64));
+        let (one, two) = (digest("1"), digest("2"));
+        let exited = (TaskState::Failed, "task: non-zero exit (3)");
+        let warning = ["n1: bad fails now in n2 of database/other"];
+        for (runs, (state, error), pinned, expected) in [
+            (BAD.to_owned(), exited.clone(), BAD.to_owned(), &warning[..]),
+            (format!("{BAD}{one}"), exited.clone(), format!("{BAD}{one}"), &warning),
+            (format!("r.io/pg:latest{one}"), exited.clone(), format!("{BAD}{one}"), &warning),
+            (format!("{BAD}{two}"), exited.clone(), format!("{BAD}{one}"), &[]),
+            ("r.io/pg:2".into(), exited, BAD.into(), &[]),
+            // Its node, or the way to its registry, is to blame.
+            (BAD.into(), (TaskState::Rejected, "No such image: r.io/pg:bad"), BAD.into(), &[]),
+            (BAD.into(), (TaskState::Rejected, "invalid mount config for type \"bind\""), BAD.into(), &[]),
+            (BAD.into(), (TaskState::Failed, "starting container failed: port is already allocated"), BAD.into(), &[]),
+        ] {
+            let (here, other) = (instance("s", "n1", "r.io/pg:1"), instance("other", "n2", &runs));
+            let mut world = world(&[here, other.clone()]);
+            let tasks = [5, 15, 25, 35].map(|ago| ended(&other, state.clone(), error, ago));
+            learn(&mut world, &other, tasks.to_vec());
+            assert_eq!(said(&world, &pinned), expected, "{runs} {error}");
+        }
+    }
+
+    #[test]
+    fn an_image_that_paused_a_rollout_or_keeps_ending_is_named_too() {
+        let (here, other) = (instance("s", "n1", "r.io/pg:1"), instance("other", "n2", BAD));
+        let mut world = world(&[here, other.clone()]);
+        let tasks = [5, 35, 65].map(|ago| ended(&other, TaskState::Complete, "", ago));
+        learn(&mut world, &other, tasks.to_vec());
+        assert_eq!(said(&world, BAD), ["n1: bad keeps ending with exit code 0 in n2 of database/other"]);
+
+        let update =
+            UpdateStatus { state: UpdateState::Paused, message: String::new(), started: None, completed: None };
+        let paused = Service { update: Some(update), mode: ServiceMode::Replicated(2), ..other };
+        let before = Service { places: sample::places("r.io/pg:1"), ..paused.clone() };
+        world.apply(Observation::SomeServices(vec![paused.clone()]), sample::NOW);
+        let runs = sample::task("old", &before, "a", TaskState::Running, 900);
+        learn(
+            &mut world,
+            &paused,
+            vec![runs.clone(), ended(&paused, TaskState::Failed, "task: non-zero exit (3)", 300)],
+        );
+        assert_eq!(world.state(&paused.id), HealthState::Paused);
+        assert_eq!(said(&world, BAD), ["n1: bad fails now in n2 of database/other"]);
+        // A node can be why a rollout is paused.
+        learn(&mut world, &paused, vec![runs]);
+        assert_eq!(said(&world, BAD), [""; 0]);
+    }
+
+    #[test]
+    fn a_service_that_waits_for_a_node_says_nothing_about_its_image() {
+        let (here, other) = (instance("s", "n1", "r.io/pg:1"), instance("other", "n2", BAD));
+        let mut world = world(&[here, other.clone()]);
+        let mut task = sample::task("t", &other, "a", TaskState::Pending, 600);
+        (task.node, task.error) = (None, "no suitable node".into());
+        learn(&mut world, &other, vec![task]);
+        assert_eq!(said(&world, BAD), [""; 0]);
+    }
+
+    #[test]
+    fn a_service_that_runs_the_failing_image_already_is_not_warned_about() {
+        let (here, other) = (instance("s", "n1", BAD), instance("other", "n2", BAD));
+        let mut world = world(&[here, other.clone()]);
+        let tasks = [5, 15, 25, 35].map(|ago| ended(&other, TaskState::Failed, "task: non-zero exit (3)", ago));
+        learn(&mut world, &other, tasks.to_vec());
+        assert_eq!(said(&world, BAD), [""; 0]);
+    }
+
+    #[test]
+    fn all_instances_that_get_an_image_that_failed_in_one_are_warned_about() {
+        let members = ["n1", "n2", "n3"].map(|member| instance("s", member, "r.io/pg:1"));
+        let mut world = world(&members);
+        let failed =
+            Task { image: BAD.into(), ..ended(&members[0], TaskState::Failed, "task: non-zero exit (3)", 600) };
+        learn(&mut world, &members[0], vec![sample::task("now", &members[0], "a", TaskState::Running, 500), failed]);
+        assert_eq!(said(&world, BAD), ["n1 on a: bad failed here before", "n2, n3: bad failed before in n1"]);
+    }
+}

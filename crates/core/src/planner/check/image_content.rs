@@ -1,0 +1,130 @@
+//! Checks of an image's contents: contract, command and base image.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use crate::finding::{Code, Finding, FindingWithoutSubject, Severity};
+use crate::image::contract::{PlatformImage, violations};
+use crate::image::registry::{BaseStatus, Fact, FactQuery, FactSource, Facts, ImageInfo, base_verdict};
+use crate::planner::check::image_check_input::{ImageCheckInput, ImageCheckReason};
+use crate::reference::ImageRef;
+use crate::swarm::Service;
+
+/// The annotation that holds an image's title (OCI image-spec, annotations).
+const TITLE: &str = "org.opencontainers.image.title";
+
+/// Returns the findings about the image's contract, command and base image.
+///
+/// Command and base image are checked only once the image's description is known.
+pub fn check(case: &ImageCheckInput<'_>) -> Vec<Finding> {
+    let mut found = contract(case, case.image_info());
+    let Some(about) = case.image_info() else {
+        found.extend(why_undescribed(case).map(|why| {
+            let message =
+                format!("the command, base and versions of image \"{}\" were not checked: {why}", case.image.text);
+            case.all(Severity::Info, Code::NotChecked, message).hint("`pinnace inspect IMAGE` says what is in the way")
+        }));
+        return found;
+    };
+    found.extend(no_command(case, about));
+    found.extend(case.each(|service| outdated(case.image, about, base_named(case, service).as_deref(), case.facts)));
+    found
+}
+
+/// Reports an image that has neither an entry point nor a command, unless the service sets a command.
+/// Extension-only images have no server and no shell (`CloudNativePG` mounts them as volumes), so a command
+/// of the service does not help there.
+fn no_command(case: &ImageCheckInput<'_>, about: &ImageInfo) -> Vec<Finding> {
+    if about.has_command() {
+        return Vec::new();
+    }
+    let text = &case.image.text;
+    let extension = [about.note(TITLE).unwrap_or_default(), &case.image.path].iter().any(|name| name.ends_with("-ext"));
+    case.each(|service| {
+        if service.own_command && !extension {
+            return None;
+        }
+        let what = if extension { "an extension-only image" } else { "an image without a command" };
+        let message = format!("image \"{text}\" has neither entry point nor command: {what} cannot run as a service");
+        let hint = "pin the server's image; build extensions into that image";
+        Some(FindingWithoutSubject::new(Severity::Error, Code::NoCommand, message, hint))
+    })
+}
+
+/// Reports the rules that the image breaks of the contract named in the pin document. Rules about files
+/// need the layers and are left to `pinnace inspect`.
+fn contract(case: &ImageCheckInput<'_>, about: Option<&ImageInfo>) -> Vec<Finding> {
+    let (ImageCheckReason::Pin(doc) | ImageCheckReason::Manifest(doc)) = case.by else { return Vec::new() };
+    let mut by_contract: BTreeMap<String, Vec<&Service>> = BTreeMap::new();
+    for service in &case.services {
+        if let Some(name) = doc.rules_for(case.group, service).contract {
+            by_contract.entry(name).or_default().push(service);
+        }
+    }
+    let mut found = Vec::new();
+    for (name, services) in by_contract {
+        let mut report = |severity, message: String, hint: &str| {
+            let finding = FindingWithoutSubject::new(severity, Code::ContractBroken, message, hint);
+            found.push(finding.about(&services, case.world));
+        };
+        match (case.facts.contract(&name), about) {
+            (Err(problem), _) => report(Severity::Error, problem.why, &problem.hint),
+            (Ok(contract), Some(about)) => {
+                for breach in violations(&contract, case.image, &[PlatformImage { about, files: None }]) {
+                    report(Severity::Error, format!("contract {name}: {}", breach.message), &breach.hint);
+                }
+            }
+            // An operator who sets a contract must learn that it was skipped.
+            (Ok(_), None) if why_undescribed(case).is_some() => {
+                let message = format!("could not check contract {name}: the registry does not describe the image");
+                let hint = "log in, make the registry reachable from here, or remove `contract`";
+                report(Severity::Warning, message, hint);
+            }
+            (Ok(_), None) => {}
+        }
+    }
+    found
+}
+
+/// Returns why an image that exists has no description.
+fn why_undescribed(case: &ImageCheckInput<'_>) -> Option<String> {
+    let Fact::Known { value, via, .. } = case.facts.image(&case.image.text) else { return None };
+    if *via != FactSource::Registry {
+        return Some("only the engine gets an answer from the registry".to_owned());
+    }
+    let why = case.facts.image_info(&case.image.by_digest(&value.digest)).failed()?;
+    Some(why.sentence(&case.image.host, "description of it"))
+}
+
+/// Returns the base image that the pin document names for a service; it is used for images that name none.
+fn base_named(case: &ImageCheckInput<'_>, service: &Service) -> Option<String> {
+    match case.by {
+        ImageCheckReason::Pin(doc) | ImageCheckReason::Manifest(doc) => doc.rules_for(case.group, service).base,
+        ImageCheckReason::Back => None,
+    }
+}
+
+/// Reports that the image is built on an older build of its base image. If the image names no base, `named`
+/// is used, else the base from the configuration.
+pub(crate) fn outdated(
+    image: &ImageRef,
+    about: &ImageInfo,
+    named: Option<&str>,
+    facts: &Facts,
+) -> Option<FindingWithoutSubject> {
+    let named = named.or_else(|| facts.base_of(image));
+    let (BaseStatus::Outdated { name, since, now }, _) = base_verdict(about, named, facts) else { return None };
+    let since = since.map(|at| format!(" (built {})", at.date(0))).unwrap_or_default();
+    let message = format!("{} is built on an older {name}, which is now @{}{since}", image.short(false), now.short());
+    let hint = format!("rebuild it on {name}, then pin the new tag");
+    Some(FindingWithoutSubject::new(Severity::Info, Code::BaseOutdated, message, hint))
+}
+
+/// Returns the queries that must be answered before `outdated` can judge the base image.
+pub(crate) fn base_wants(
+    image: &ImageRef,
+    about: &ImageInfo,
+    named: Option<&str>,
+    facts: &Facts,
+) -> BTreeSet<FactQuery> {
+    base_verdict(about, named.or_else(|| facts.base_of(image)), facts).1
+}

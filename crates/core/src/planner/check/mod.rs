@@ -1,0 +1,199 @@
+//! Checks: findings about a pin document and the images it names, each with its position in the text.
+
+pub(crate) mod data_step;
+pub(crate) mod database_order;
+mod failures;
+pub mod image_check_input;
+mod image_content;
+mod images_by_pin;
+pub(crate) mod local_images;
+mod newer_release;
+pub(crate) mod other_causes;
+mod pin_text;
+pub mod planned_update;
+mod registry;
+pub(crate) mod removed_secrets;
+pub mod replicas;
+pub mod rollback_without_registry;
+mod room;
+pub mod running_image_checks;
+pub(crate) mod signatures;
+pub mod similar_stack;
+pub mod stack_file;
+pub(crate) mod stakes;
+mod step_checks;
+mod tags;
+pub(crate) mod versions;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
+
+pub(crate) use failures::failed_before;
+use image_check_input::{ImageCheckInput, ImageCheckReason};
+use images_by_pin::pinned_images;
+pub(crate) use room::ReplacementOrder;
+
+use crate::finding::{Code, Finding, Severity};
+use crate::history::in_force;
+use crate::image::failure;
+use crate::image::registry::{Fact, FactQuery, FactSource, Facts, is_answered};
+use crate::pinning::ImageOrigin;
+use crate::pins::{MANIFEST, PinDoc, PinScope};
+use crate::reference::ImageRef;
+use crate::swarm::{GroupKey, Service, is_postgres};
+use crate::world::World;
+
+/// The number of newest changes whose records are read to judge an image.
+const CHANGES: usize = 20;
+
+/// A finding about a pin document, with its position in the text.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct SpannedFinding {
+    /// The pin that the finding concerns; `None` for a mistake in the text and for a cleared pin.
+    pub key: Option<PinScope>,
+    /// The byte range of the document that the finding concerns.
+    pub at: Range<usize>,
+    pub finding: Finding,
+}
+
+/// Checks a pin document and returns its findings, ordered by position in the text, then by severity.
+pub fn document(group: &GroupKey, doc: &PinDoc, world: &World, facts: &Facts) -> Vec<SpannedFinding> {
+    let before = in_force(group, world);
+    let mut found = pin_text::check(group, doc, &before, world);
+    for pinned in pinned_images(group, doc, &before, world, facts) {
+        for finding in pinned.findings(group, doc, world, facts) {
+            let mut at = pinned.place(doc);
+            if let Some((mistake, _)) = pinned.mistake {
+                // A malformed reference is marked from the byte of its mistake; the 1 skips the opening quote.
+                at.start = (at.start + 1 + mistake).min(at.end);
+            }
+            found.push(SpannedFinding { key: pinned.key.clone(), at, finding });
+        }
+    }
+    found.sort_by_key(|placed| (placed.at.start, placed.finding.severity));
+    found
+}
+
+/// Returns the findings about one image for the services that would run it.
+pub(crate) fn about_image(case: &ImageCheckInput<'_>) -> Vec<Finding> {
+    [beside_signature(case), signatures::check(case)].concat()
+}
+
+pub(crate) fn beside_signature(case: &ImageCheckInput<'_>) -> Vec<Finding> {
+    // A rollback restores exactly the reference that ran, also one without a tag.
+    if case.by != ImageCheckReason::Back
+        && let Some(finding) = tags::no_tag(case)
+    {
+        return vec![finding];
+    }
+    let mut found = registry::check(case);
+    found.extend(tags::check(case));
+    found.extend(versions::check(case));
+    if case.by != ImageCheckReason::Back {
+        found.extend(image_content::check(case));
+        found.extend(failed_before(case));
+        found.extend(failures::fails_elsewhere(case));
+    }
+    found
+}
+
+/// Returns whether a failed look-up of an image is an error, which blocks its step. `ran`: the image ran in
+/// the service before.
+pub fn blocks(image: &ImageRef, fact: &Fact<crate::image::registry::ResolvedImage>, ran: bool) -> bool {
+    fact.failed().is_some_and(|why| failure(image, why, ran).severity == Severity::Error)
+}
+
+/// Returns the queries that must be answered to check a document, without those already answered.
+///
+/// More queries can follow an answer: the description of an image, for example, is queried by its digest.
+pub fn queries(group: &GroupKey, doc: &PinDoc, world: &World, facts: &Facts) -> BTreeSet<FactQuery> {
+    let before = in_force(group, world);
+    let mut wants = BTreeSet::new();
+    let images = pinned_images(group, doc, &before, world, facts);
+    let has_versions =
+        images.iter().any(|pinned| pinned.effective.asking || pinned.services.iter().copied().any(is_postgres));
+    if has_versions || doc.pins.values().any(|text| text == MANIFEST) {
+        wants.insert(FactQuery::Versions);
+    }
+    for pinned in images.iter().filter(|pinned| pinned.effective.origin != ImageOrigin::Runs) {
+        if let Some(image) = &pinned.image {
+            let by = ImageCheckReason::Pin(doc);
+            let case = ImageCheckInput { group, services: pinned.services.clone(), world, facts, image, by };
+            for service in &pinned.services {
+                wants.extend(local_images::queries(&case, service));
+                wants.extend(versions::queries(&case, service));
+                wants.extend(data_step::queries_beyond_tags(&case, service));
+            }
+            let named: BTreeSet<_> = pinned.services.iter().map(|service| doc.rules_for(group, service).base).collect();
+            for named in named {
+                wants.extend(image_wants(image, named.as_deref(), facts));
+            }
+        }
+    }
+    wants.retain(|want| !is_answered(want, facts));
+    if !images.is_empty() {
+        wants.extend(records(group, world));
+    }
+    wants
+}
+
+/// Returns queries for the records of the newest changes that were not read yet. Records show which images
+/// ran or failed here before.
+fn records(group: &GroupKey, world: &World) -> BTreeSet<FactQuery> {
+    let history = world.history(group);
+    let newest = history.newest_first().take(CHANGES).filter(|entry| entry.record.is_none() && !history.is_gone(entry));
+    newest.map(|entry| FactQuery::Record(entry.slot.change.clone())).collect()
+}
+
+/// Returns the images that a document sets, as texts, each with the services that would run it. Malformed
+/// references are left out, and so are services that keep what they run.
+pub fn images<'a>(
+    group: &GroupKey,
+    doc: &PinDoc,
+    world: &'a World,
+    facts: &Facts,
+) -> BTreeMap<String, Vec<&'a Service>> {
+    let mut found: BTreeMap<String, Vec<&Service>> = BTreeMap::new();
+    let images = pinned_images(group, doc, &in_force(group, world), world, facts);
+    for pinned in images.into_iter().filter(|pinned| pinned.effective.origin != ImageOrigin::Runs) {
+        if let Some(image) = pinned.image {
+            found.entry(image.text).or_default().extend(pinned.services);
+        }
+    }
+    found
+}
+
+/// Returns the queries that must be answered to check an image. `base` is the base image from the pins,
+/// used if the image names none.
+fn image_wants(image: &ImageRef, base: Option<&str>, facts: &Facts) -> BTreeSet<FactQuery> {
+    let mut wants = BTreeSet::new();
+    if image.tag.is_none() && image.digest.is_none() && !image.is_id() {
+        return wants;
+    }
+    wants.insert(FactQuery::Image(image.text.clone()));
+    wants.extend(facts.signature_query(image).map(FactQuery::Signature));
+    if image.tag.is_some() && image.digest.is_some() {
+        wants.insert(FactQuery::Image(image.without_digest().to_owned()));
+    }
+    // If only the engine could reach the registry, further queries by pinnace would fail too.
+    if let Fact::Known { value, via: FactSource::Registry, .. } = facts.image(&image.text) {
+        let whole = image.by_digest(&value.digest);
+        if let Some(about) = facts.image_info(&whole).known() {
+            wants.extend(image_content::base_wants(image, about, base, facts));
+        }
+        wants.insert(FactQuery::ImageInfo(whole));
+    }
+    wants
+}
+
+/// Builds the finding for a malformed reference; `message` says what is wrong.
+pub(crate) fn about_reference(message: &str, text: &str) -> Finding {
+    Finding::new(Severity::Error, Code::ReferenceSyntax, format!("`{text}`"), message)
+        .hint("write `[registry[:port]/]repository[:tag][@sha256:…]`")
+}
+
+/// Returns the names by which a group's services can be pinned, sorted.
+pub fn members(group: &GroupKey, world: &World) -> Vec<String> {
+    let names: BTreeSet<String> = world.members(group).map(crate::swarm::member_of).collect();
+    names.into_iter().collect()
+}

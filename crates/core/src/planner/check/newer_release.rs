@@ -1,0 +1,25 @@
+//! Whether a stack file has moved on past a pin.
+
+use crate::image::registry::{Facts, built};
+use crate::reference::ImageRef;
+use crate::reference::release::{Release, is_older};
+use crate::swarm::{STACK_IMAGE, Service};
+
+/// Returns whether an image is a newer release than the pin that a service runs.
+pub(super) fn supersedes(image: &ImageRef, service: &Service, facts: &Facts) -> bool {
+    let Ok(pin) = ImageRef::parse(service.image()) else { return false };
+    if pin.canonical_repository() != image.canonical_repository() {
+        return false;
+    }
+    let (tag, pinned) = (image.tag_or_latest(), pin.tag_or_latest());
+    // A pin may be a downgrade. What the stack had before it is then newer, and is what the pin keeps out.
+    if let Some(Ok(deployed)) = service.label(STACK_IMAGE).map(ImageRef::parse)
+        && (deployed.tag_or_latest() == tag || is_older(tag, deployed.tag_or_latest()))
+    {
+        return false;
+    }
+    if Release::parse(tag).is_some() && Release::parse(pinned).is_some() {
+        return is_older(pinned, tag);
+    }
+    built(&pin.text, facts).zip(built(&image.text, facts)).is_some_and(|(pin, image)| pin < image)
+}

@@ -1,0 +1,168 @@
+//! Warnings that a plan may not address why a service fails, or may cost its way back.
+
+use crate::finding::{Code, Finding, Severity};
+use crate::history::{RunVerdict, describe_edits, is_failing, last_good, offered, revisions};
+use crate::plan::{ImageStep, Step};
+use crate::planner::about;
+use crate::reference::{same, short};
+use crate::swarm::{GroupKey, HealthState, Service, UpdateState};
+use crate::text::hint::{Control, Hint};
+use crate::text::name_list::plural;
+use crate::text::sanitize::{clean, quoted};
+use crate::world::{OtherEdit, World};
+
+/// Says that only the operator can undo an edit.
+pub(crate) fn copy_is_gone() -> Hint {
+    "the engine's copy of the revision that worked is gone: deploy the earlier stack file, or correct a variable with "
+        + Hint::set_variable()
+}
+
+/// Returns the hint for a rollout that an edit of more than the image has paused: only a rollback of that edit ends it.
+pub(crate) fn way_out_of_pause(world: &World, service: &Service) -> Option<Hint> {
+    if !service.is_rollout_paused() {
+        return None;
+    }
+    Some(Hint::from(edited(&world.other_edit(service)?)) + " changed: " + way_out(world, service, false))
+}
+
+pub(crate) fn check(world: &World, service: &Service, step: &Step, is_rollback: bool) -> Option<Finding> {
+    // It may be what mends the edit.
+    if step.rewrite().is_some_and(crate::plan::Rewrite::has_other_parts) {
+        return None;
+    }
+    let Some(image) = step.image().filter(|image| step.effect.restarts > 0 || image.restore().is_some()) else {
+        // Its write replaces no task, but it overwrites the previous spec all the same.
+        let warning = other_edit(world, service, Some("this plan does not undo that"))?;
+        return can_undo(world, service).then_some(warning);
+    };
+    // Its task runs, and that proves nothing.
+    if world.state(&service.id) == HealthState::Degraded && is_rollback {
+        return None;
+    }
+    if image.restore().is_some() {
+        return not_the_image(world, service, "its present revision").or_else(|| ran_since(world, service, image));
+    }
+    let edit = other_edit(world, service, Some(&risk(world, service)));
+    if edit.is_some() || !is_rollback || image.keeps_image() {
+        return edit;
+    }
+    edit_since(world, service, image).or_else(|| not_the_image(world, service, &clean(&short(service.image()))))
+}
+
+/// Says that a service fails before its update.
+pub(crate) fn already_failing(world: &World, service: &Service) -> Option<Finding> {
+    let state = world.state(&service.id);
+    if !state.is_loop() && !matches!(state, HealthState::Failing | HealthState::Paused) {
+        return None;
+    }
+    let message = "it fails already, so it will likely fail with the new image too, which undoes the other updates";
+    let hint = "update it alone first, or apply with `--on-failure continue`";
+    Some(about(service, Severity::Info, Code::AlreadyFailing, message).hint(hint))
+}
+
+/// Warns about an edit of more than the image after which a service has not run well. `effect` is what the plan does to the
+/// service; `None` if it leaves it alone.
+pub(crate) fn other_edit(world: &World, service: &Service, effect: Option<&str>) -> Option<Finding> {
+    let edit = edited(&world.other_edit(service)?);
+    let message =
+        format!("{edit} changed, and no task is known to have run well since; {}", effect.unwrap_or("that stays"));
+    Some(about(service, Severity::Warning, Code::OtherEdit, message).hint(way_out(world, service, effect.is_some())))
+}
+
+/// Warns about a rollback to an image that ran with another template than the present one. It is an info if the present image ran
+/// with that template too: the edit then came by itself, as a new password does, and not for that image.
+fn edit_since(world: &World, service: &Service, step: &ImageStep) -> Option<Finding> {
+    let edit = edited(&world.edit_since(service, &step.to.image)?);
+    let image = clean(&short(&step.to.image));
+    let all = revisions(world, &GroupKey::of(service), service);
+    let earlier = offered(&all, &step.to.image);
+    let came_later = earlier.is_some_and(|earlier| {
+        all.iter().any(|one| same(&one.places.image, service.image()) && one.template.parts == earlier.template.parts)
+    });
+    let hint = match earlier {
+        Some(_) => {
+            "if this image needs the earlier state, take those parts too (" + Control::MarkAll.or("--with all") + ")"
+        }
+        None => "make sure that this image works with it".into(),
+    };
+    let (severity, message) = if came_later && !world.is_unsettled(service) {
+        (Severity::Info, format!("{edit} changed since {image} ran, and stays"))
+    } else {
+        (Severity::Warning, format!("{edit} changed since {image} ran; {}", risk(world, service)))
+    };
+    Some(about(service, severity, Code::OtherEdit, message).hint(hint))
+}
+
+/// Warns about a rollback of parts with which a service ran well before it began to fail.
+fn ran_since(world: &World, service: &Service, step: &ImageStep) -> Option<Finding> {
+    let parts = step.restored_parts()?;
+    let fails = world.state(&service.id).is_trouble() && !is_rolling_out(service);
+    if !fails || revisions(world, &GroupKey::of(service), service).first()?.verdict != RunVerdict::Ran {
+        return None;
+    }
+    let message = format!("it ran well after that edit, so {} may not be the cause", clean(&parts));
+    Some(cause_in_doubt(service, message))
+}
+
+fn edited(edit: &OtherEdit) -> String {
+    if edit.parts.is_empty() { "more than the image".to_owned() } else { describe_edits(&edit.parts) }
+}
+
+/// Describes what a plan that leaves the edit in place may do to a service.
+fn risk(world: &World, service: &Service) -> String {
+    match world.health(&service.id).map_or(0, |health| health.running) {
+        0 => "this plan does not undo that, so its new tasks may fail too".to_owned(),
+        1 => "this plan does not undo that, and may cost the only running task".to_owned(),
+        running => format!("this plan does not undo that, and may cost the {running} tasks that run"),
+    }
+}
+
+/// Returns whether the engine has a copy of a revision without the edit that is not known to fail.
+fn can_undo(world: &World, service: &Service) -> bool {
+    let all = revisions(world, &GroupKey::of(service), service);
+    last_good(&all).is_some_and(|good| all[0].has_other_parts(good))
+}
+
+/// Says how an edit is undone. `is_posted` is set if the plan updates the service, which overwrites its previous spec.
+fn way_out(world: &World, service: &Service, is_posted: bool) -> Hint {
+    let all = revisions(world, &GroupKey::of(service), service);
+    let rollback = if all.first().is_some_and(|present| is_failing(world, service, present)) {
+        Hint::rollback(&quoted(&service.name)) + " undoes that edit"
+    } else {
+        Hint::rollback(&format!("{} --with all", quoted(&service.name))) + " can undo that edit"
+    };
+    match (can_undo(world, service), is_posted) {
+        (true, true) => rollback + "; after this plan, the engine may have no copy left of what worked",
+        (true, false) => rollback,
+        (false, _) => copy_is_gone(),
+    }
+}
+
+/// Returns whether a rollout of another image or template has not ended, which is reason enough to go back.
+fn is_rolling_out(service: &Service) -> bool {
+    let is_over = |state: &UpdateState| matches!(state, UpdateState::Completed | UpdateState::RollbackCompleted);
+    service.update.as_ref().is_some_and(|update| !is_over(&update.state))
+        && service
+            .previous
+            .as_ref()
+            .is_some_and(|previous| previous.image != service.image() || service.compared.is_some())
+}
+
+/// Warns about a rollback of a service in trouble that runs well in some of its tasks. `what` names what is rolled back.
+fn not_the_image(world: &World, service: &Service, what: &str) -> Option<Finding> {
+    let state = world.state(&service.id);
+    if !(state.is_trouble() || state == HealthState::Starting) || is_rolling_out(service) {
+        return None;
+    }
+    let good = Some(world.runs_well_in(service)).filter(|count| *count > 0)?;
+    let (tasks, them) = (plural(good, "task"), if good == 1 { "it" } else { "them" });
+    let message =
+        format!("{what} runs well in {good} {tasks}, so that may not be the cause; this plan replaces {them} too");
+    Some(cause_in_doubt(service, message))
+}
+
+fn cause_in_doubt(service: &Service, message: String) -> Finding {
+    let how =
+        Hint::from(format!("`pinnace why {}`", quoted(&service.name))).in_console(Hint::logs() + " shows the logs");
+    about(service, Severity::Warning, Code::NotTheImage, message).hint("find the cause first: " + how)
+}

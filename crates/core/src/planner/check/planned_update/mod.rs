@@ -1,0 +1,271 @@
+//! Checks of the circumstances of a change: nodes, a rollout in progress, update policy, and the tool that
+//! owns the service.
+
+pub mod one_shot;
+
+use std::collections::BTreeMap;
+
+use crate::finding::{Code, Finding, FindingWithoutSubject, Severity};
+use crate::planner::check::{ReplacementOrder, room};
+use crate::reference::is_equivalent;
+use crate::swarm::id::NodeId;
+use crate::swarm::rollout_end::is_left_over;
+use crate::swarm::{
+    Availability, COMPONENT, EditableFields, FailureAction, GroupKey, GroupKind, Node, NodeLoads, NodeState,
+    RestartCondition, STACK_IMAGE, Service, ServiceMode, Task, UpdateState, candidates, impossible,
+};
+use crate::text::hint::Hint;
+use crate::text::sanitize::quoted;
+use crate::time::Time;
+use crate::world::World;
+
+/// An update whose circumstances are checked.
+pub(crate) struct PlannedUpdate<'a> {
+    /// The service as it is now.
+    pub service: &'a Service,
+    pub target: &'a EditableFields,
+    /// The order in which its tasks are replaced.
+    pub order: ReplacementOrder,
+    /// Set for a rollback.
+    pub back: bool,
+    /// Set if tasks restart, so that the scheduler chooses a node for them again.
+    pub restarts: bool,
+    /// Set if it does not go by the update policy; its notes then say what its pace costs.
+    pub has_own_pace: bool,
+}
+
+pub(crate) fn check(update: &PlannedUpdate<'_>, world: &World, loads: &NodeLoads<'_>) -> Vec<Finding> {
+    let PlannedUpdate { service, target, order, back, restarts, has_own_pace } = *update;
+    let tasks = world.tasks(&service.id);
+    let found = [
+        unplaceable(service, &world.nodes),
+        nodes(service, &world.candidates(service)),
+        room::check(service, target, order, world, loads),
+        reruns(service, tasks),
+        if restarts && !has_own_pace { one_shot::rolls_back(service, tasks) } else { None },
+        if restarts { exits(service, world) } else { None },
+    ];
+    let mut findings = Vec::new();
+    for found in found.into_iter().flatten() {
+        // During an incident a rollback must not need an acknowledgement.
+        let severity = if back && found.severity == Severity::Warning { Severity::Info } else { found.severity };
+        findings.push(FindingWithoutSubject { severity, ..found }.about(&[service], world));
+    }
+    if !has_own_pace && let Some(danger) = policy(service) {
+        let severity = if back { Severity::Info } else { Severity::Warning };
+        let finding = FindingWithoutSubject::new(severity, Code::DangerousPolicy, danger, "").about(&[service], world);
+        findings.push(finding.service_hint(|name| {
+            format!("first run `docker service update --update-parallelism 1 --update-failure-action pause {name}`")
+        }));
+    }
+    findings
+}
+
+/// Reports constraints that no node satisfies; `None` if one does, or if no nodes are known.
+pub fn unplaceable(service: &Service, nodes: &BTreeMap<NodeId, Node>) -> Option<FindingWithoutSubject> {
+    if nodes.is_empty() || !candidates(service, nodes.values()).is_empty() {
+        return None;
+    }
+    let impossible = impossible(service, nodes);
+    let named = match impossible.iter().map(|(constraint, _)| *constraint).collect::<Vec<_>>() {
+        // Each is satisfied somewhere, but not all on one node.
+        all if all.is_empty() => service.constraints.join(" and "),
+        some => some.join(", "),
+    };
+    let spelled: Vec<_> = impossible.iter().filter_map(|(_, spelling)| spelling.as_ref()).collect();
+    let hint = match spelled.as_slice() {
+        [] => removal(service, &impossible),
+        fitting => {
+            let fitting = fitting.iter().map(|fitting| format!("`{fitting}`")).collect::<Vec<_>>().join(", ");
+            format!("the engine compares the text that a node reports: write {fitting}")
+        }
+    };
+    Some(FindingWithoutSubject::new(Severity::Error, Code::NoNodeFits, format!("no node satisfies {named}"), hint))
+}
+
+/// Returns the commands that make a service placeable again: without the constraints, or with a label on a node.
+fn removal(service: &Service, impossible: &[(&str, Option<String>)]) -> String {
+    let all: Vec<&str> = match impossible {
+        [] => service.constraints.iter().map(String::as_str).collect(),
+        some => some.iter().map(|(constraint, _)| *constraint).collect(),
+    };
+    let options: Vec<String> = all.iter().map(|constraint| format!("--constraint-rm {}", quoted(constraint))).collect();
+    let remove = format!("`docker service update {} {}`", options.join(" "), quoted(&service.name));
+    let label = all.first().and_then(|constraint| constraint.strip_prefix("node.labels."));
+    match label.and_then(|label| label.split_once("==")) {
+        Some((key, value)) => {
+            let label = quoted(&format!("{}={}", key.trim(), value.trim()));
+            let add = format!("`pinnace node label NODE {label}`");
+            format!("remove the constraint: {remove}; or label a node: {add}")
+        }
+        None => format!("remove the constraint: {remove}"),
+    }
+}
+
+/// Reports candidate nodes that take no new tasks: an update would stop the old task there and never start
+/// the new one.
+///
+/// An error if none of the `candidates` takes tasks; a warning for a global service if some do not; else no
+/// finding.
+pub fn nodes(service: &Service, candidates: &[&Node]) -> Option<FindingWithoutSubject> {
+    let global = matches!(service.mode, ServiceMode::Global | ServiceMode::GlobalJob);
+    // A drained node has no task of a global service, and gets none.
+    let is_left_out = |node: &Node| global && node.availability == Availability::Drain;
+    let mut candidates: Vec<&Node> = candidates.iter().copied().filter(|node| !is_left_out(node)).collect();
+    candidates.sort_by(|one, other| one.hostname.cmp(&other.hostname));
+    let away: Vec<_> = candidates.iter().filter(|node| !node.takes_tasks()).collect();
+    if away.is_empty() {
+        return None;
+    }
+    let names: Vec<_> =
+        away.iter().map(|node| format!("{} ({}, {})", node.hostname, node.state, node.availability)).collect();
+    let severity = match (away.len() == candidates.len(), global) {
+        (true, _) => Severity::Error,
+        (false, true) => Severity::Warning,
+        (false, false) => return None,
+    };
+    let verb = if names.len() == 1 { "accepts" } else { "accept" };
+    let names = names.join(", ");
+    let message = format!("{names} {verb} no new tasks: the old task would stop and the new one stay pending");
+    let hint = if away.iter().all(|node| node.state != NodeState::Ready) {
+        "bring the node back first: start its machine, or the Docker daemon on it"
+    } else {
+        "make the node available first: `docker node update --availability active NODE`"
+    };
+    Some(FindingWithoutSubject::new(severity, Code::NodeNotReady, message, hint))
+}
+
+pub(crate) fn rollout(service: &Service, tasks: &[Task], back: bool, now: Time) -> Option<FindingWithoutSubject> {
+    let (what, hint) = match service.update.as_ref()?.state {
+        _ if one_shot::is_paused_by_its_end(service, tasks) => return None,
+        UpdateState::Updating if is_left_over(service, tasks, now) => return None,
+        UpdateState::Updating | UpdateState::RollbackStarted if back => ("is running", "go on: the rollback ends it"),
+        UpdateState::Updating | UpdateState::RollbackStarted => {
+            ("is running", "go on to replace every task that differs from this plan, or wait for it to end")
+        }
+        UpdateState::Paused | UpdateState::RollbackPaused => ("is paused", ""),
+        _ => return None,
+    };
+    let message = format!("its rollout {what}; this plan takes its place");
+    let severity = if back { Severity::Info } else { Severity::Warning };
+    Some(FindingWithoutSubject::new(severity, Code::RolloutActive, message, hint))
+}
+
+fn reruns(service: &Service, tasks: &[Task]) -> Option<FindingWithoutSubject> {
+    let message = if service.mode.is_job() {
+        "it is a job: the change runs it again from the start"
+    } else if service.restart == RestartCondition::None {
+        "it never restarts: the change runs it again"
+    } else if one_shot::has_finished(service, tasks) {
+        "it has run to its end: the change runs it again"
+    } else {
+        return None;
+    };
+    let hint = "leave it out if running it twice does harm";
+    Some(FindingWithoutSubject::new(Severity::Warning, Code::WillRunAgain, message, hint))
+}
+
+/// Reports tasks that end with exit code 0 before the change too: the new ones may do the same, and would fail it.
+fn exits(service: &Service, world: &World) -> Option<FindingWithoutSubject> {
+    let crashes = world.health(&service.id)?.crashes.as_ref()?;
+    // A single end can have been meant, such as to read a new configuration.
+    if !crashes.is_without_failure() || crashes.count < 2 {
+        return None;
+    }
+    let message =
+        "its tasks end with exit code 0 again and again: if the new ones do too, the change counts them as failed";
+    let hint = "if that is how the service works, apply with `--on-failure continue`: it then keeps the new tasks";
+    Some(FindingWithoutSubject::new(Severity::Warning, Code::KeepsExiting, message, hint))
+}
+
+fn policy(service: &Service) -> Option<&'static str> {
+    if matches!(service.mode, ServiceMode::Replicated(0 | 1)) {
+        None
+    } else if service.policy.parallelism == 0 {
+        Some("its update policy replaces all tasks at once (parallelism 0)")
+    } else if service.policy.on_failure == FailureAction::Continue {
+        Some("its update policy continues after failures: all tasks can be lost (failure action continue)")
+    } else {
+        None
+    }
+}
+
+/// Names the tool that owns the service and will restore its own image; `None` if the update leaves the tag that the service
+/// has, or brings that of the stack file. An info, so that it needs no acknowledgement.
+pub(crate) fn owner(group: &GroupKey, service: &Service, target: &EditableFields) -> Option<Finding> {
+    let named = |text: &str| text.split('@').next().unwrap_or(text).to_owned();
+    let is_target = |text: &str| is_equivalent(&named(text), &named(&target.image));
+    let is_managed = service.label(COMPONENT).is_some() || service.label(STACK_IMAGE).is_some();
+    if !is_managed || is_target(service.image()) || service.label(STACK_IMAGE).is_some_and(is_target) {
+        return None;
+    }
+    let info = |message| Finding::new(Severity::Info, Code::WillBeOverwritten, group.to_string(), message);
+    Some(match group.kind {
+        GroupKind::Database => info("the pgEdge control plane replaces this image at its next update of the database")
+            .hint(Hint::permanent_fix(&quoted(&group.name)) + " the `orchestrator_opts.swarm.image` for its spec"),
+        GroupKind::Stack => info("the next `docker stack deploy` may bring back the stack file's image")
+            .hint(format!("`pinnace pins {} --write FILE` makes the change last", quoted(&group.name))),
+        GroupKind::Service | GroupKind::Nodes => return None,
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::sample;
+    use crate::swarm::TaskState;
+    use crate::world::Observation;
+
+    #[test]
+    fn only_an_image_that_the_stack_file_does_not_name_is_overwritten() {
+        let mut service = sample::service("shop_web", "r/web:1@sha256:0a");
+        service.labels.insert("com.docker.stack.namespace".into(), "shop".into());
+        service.labels.insert(STACK_IMAGE.into(), "r/web:0".into());
+        for (image, is_overwritten) in
+            [("r/web:1", false), ("r/web:1@sha256:0b", false), ("r/web:0", false), ("r/web:2", true)]
+        {
+            let target = EditableFields { image: image.to_owned(), ..service.places.clone() };
+            assert_eq!(owner(&GroupKey::of(&service), &service, &target).is_some(), is_overwritten, "{image}");
+        }
+    }
+
+    #[test]
+    fn no_plan_of_any_kind_starts_tasks_that_fit_nowhere() {
+        let mut service = sample::service("pay_worker", "r/worker:1");
+        service.constraints = vec!["node.labels.disk==nvme".to_owned()];
+        let mut world = World::default();
+        world.apply(Observation::Nodes(vec![sample::node("a")]), sample::NOW);
+        world.apply(Observation::Services(vec![service.clone()]), sample::NOW);
+        let (order, target) = (ReplacementOrder::StopFirst, &service.places);
+        let update =
+            PlannedUpdate { service: &service, target, order, back: true, restarts: true, has_own_pace: false };
+        let found = check(&update, &world, &world.loads());
+        let [finding] = &found[..] else { panic!("{found:?}") };
+        assert_eq!((finding.severity, finding.is(Code::NoNodeFits)), (Severity::Error, true));
+        let hint = &finding.hint;
+        assert!(hint.contains("`docker service update --constraint-rm node.labels.disk==nvme pay_worker`"), "{hint}");
+        assert!(hint.contains("`pinnace node label NODE disk=nvme`"), "{hint}");
+    }
+
+    #[test]
+    fn tasks_that_exit_before_the_change_too_are_named_in_its_plan() {
+        let service = sample::service("cron", "r/cron:1");
+        let found = |exit: i64, ends: &[i64]| {
+            let state = if exit == 0 { TaskState::Complete } else { TaskState::Failed };
+            let ended = ends.iter().map(|ago| crate::swarm::Task {
+                desired: TaskState::Shutdown,
+                exit_code: Some(exit),
+                ..sample::task(&ago.to_string(), &service, "a", state.clone(), *ago)
+            });
+            let mut world = World::default();
+            world.apply(Observation::Services(vec![service.clone()]), sample::NOW);
+            world.apply(Observation::Tasks { service: service.id.clone(), tasks: ended.collect() }, sample::NOW);
+            let (order, target) = (ReplacementOrder::StopFirst, &service.places);
+            let update =
+                PlannedUpdate { service: &service, target, order, back: false, restarts: true, has_own_pace: false };
+            let found = check(&update, &world, &world.loads());
+            found.iter().any(|one| one.is(Code::KeepsExiting))
+        };
+        assert_eq!([found(0, &[20, 10]), found(0, &[10]), found(1, &[20, 10])], [true, false, false]);
+    }
+}

@@ -1,0 +1,264 @@
+//! Checks against the registry: existence, access, platforms, and agreement between engine and registry.
+
+use std::collections::BTreeSet;
+
+use super::image_check_input::{ImageCheckInput, ImageCheckReason};
+use super::planned_update::unplaceable;
+use super::rollback_without_registry;
+use crate::finding::{Code, Finding, FindingWithoutSubject, Severity};
+use crate::image::failure;
+use crate::image::registry::{Fact, FactSource, LookupError};
+use crate::reference::Platform;
+use crate::swarm::{Node, NodeNames, Service, ServiceMode, admits, with_image};
+
+/// Checks that the image exists and that the nodes of its services can run it.
+pub fn check(case: &ImageCheckInput<'_>) -> Vec<Finding> {
+    let mut found = match case.facts.image(&case.image.text) {
+        Fact::Unknown | Fact::Pending => Vec::new(),
+        Fact::Failed { why, .. } if case.by == ImageCheckReason::Back => {
+            case.each(|service| Some(rollback_without_registry::assess(case, service, why)))
+        }
+        Fact::Failed { why, .. } => {
+            let said = failure(case.image, why, case.ran_here());
+            case.each(|service| match super::local_images::assess(case, service) {
+                Some(local) if said.severity == Severity::Error => Some(local),
+                _ => Some(said.clone()),
+            })
+        }
+        Fact::Known { value, .. } => {
+            value.platforms.as_deref().map_or_else(|| vec![unknown(case)], |known| platform_findings(case, known))
+        }
+    };
+    if case.by != ImageCheckReason::Back {
+        found.extend(disagreement(case));
+    }
+    found.extend(case.each(|service| unplaceable(service, &case.world.nodes)));
+    found
+}
+
+/// Compares the engine's answer with the registry's answer to pinnace. The engine pulls as the nodes do, so
+/// a difference means that nodes may get another image, or none.
+fn disagreement(case: &ImageCheckInput<'_>) -> Option<Finding> {
+    let Fact::Known { value: ours, via: FactSource::Registry, .. } = case.facts.image(&case.image.text) else {
+        return None;
+    };
+    let host = &case.image.host;
+    let (message, hint) = match case.facts.engine(&case.image.text) {
+        Fact::Known { value: theirs, .. } if theirs.digest != ours.digest => (
+            format!("{host} has @{} here, but the engine sees @{}", ours.digest.short(), theirs.digest.short()),
+            "a mirror or a proxy may serve an old copy: check Registry Mirrors in `docker info`".to_owned(),
+        ),
+        Fact::Failed { why: LookupError::Filtered, .. } => return None,
+        Fact::Failed { why, .. } if why.concerns_login() => (
+            format!("{host} accepts the credentials from here, but not the same ones from the engine"),
+            "nodes that do not have it cached may not get it: try `docker pull` on a node".to_owned(),
+        ),
+        Fact::Failed { why, .. } => (
+            format!("{host} has it, but the engine cannot get it: {}", why.text()),
+            "nodes pull as the engine does: check its proxy, DNS, mirrors and insecure registries".to_owned(),
+        ),
+        _ => return None,
+    };
+    Some(case.all(Severity::Warning, Code::Disagree, message).hint(hint))
+}
+
+fn unknown(case: &ImageCheckInput<'_>) -> Finding {
+    let message = format!("the platforms of image \"{}\" are not known", case.image.text);
+    let hint = "the plan removes the platform filter: make sure that the image runs on these nodes";
+    case.all(Severity::Info, Code::PlatformsUnknown, message).hint(hint)
+}
+
+/// Compares the platforms of the image with those of the nodes, and with what the scheduler makes of them: it does not
+/// keep tasks of an image for 32-bit ARM away from other nodes.
+fn platform_findings(case: &ImageCheckInput<'_>, platforms: &[Platform]) -> Vec<Finding> {
+    let Some(first) = case.services.first() else { return Vec::new() };
+    let target = with_image(&first.places, &case.image.text, Some(platforms));
+    let made_for = platforms.iter().map(ToString::to_string).collect::<Vec<_>>().join(", ");
+    let mut blocked = Vec::new();
+    let [mut errors, mut infos, mut strays]: [BTreeSet<String>; 3] = Default::default();
+    let mut stray_architectures: BTreeSet<&str> = BTreeSet::new();
+    let names = NodeNames::new(case.world.nodes.values());
+    for service in &case.services {
+        let nodes = case.world.candidates(service);
+        let runs = |node: &Node| platforms.contains(&node.platform);
+        let (fit, misfit): (Vec<&Node>, Vec<&Node>) =
+            nodes.into_iter().partition(|node| runs(node) && admits(&target, node));
+        if misfit.is_empty() {
+            continue;
+        }
+        let named = |node: &&Node| {
+            // A node that could run it is refused only for its spelling, such as `i686`.
+            let architecture = if runs(node) { &node.offer.architecture } else { &node.platform.architecture };
+            format!("{} ({}/{architecture})", names.of(node), node.platform.os)
+        };
+        // The engine gives a global service no task on a node that its platforms exclude. It is a mistake only if the
+        // present image is meant for that node; a way back must not wait even then.
+        let needs_all = matches!(service.mode, ServiceMode::Global | ServiceMode::GlobalJob)
+            && case.by != ImageCheckReason::Back
+            && misfit.iter().any(|node| admits(&service.places, node));
+        if fit.is_empty() || needs_all {
+            errors.extend(misfit.iter().map(named));
+            blocked.push(service.name.clone());
+        } else {
+            let (stray, kept): (Vec<&Node>, Vec<&Node>) = misfit.into_iter().partition(|node| admits(&target, node));
+            strays.extend(stray.iter().map(named));
+            stray_architectures.extend(stray.iter().map(|node| node.offer.architecture.as_str()));
+            infos.extend(kept.iter().map(named));
+        }
+    }
+    let list = |hosts: &BTreeSet<String>| hosts.iter().cloned().collect::<Vec<_>>().join(", ");
+    let text = &case.image.text;
+    let mut found = Vec::new();
+    if !errors.is_empty() {
+        let message = format!("image \"{text}\" is built for {made_for}, not for {}", list(&errors));
+        let hint = "push the missing platform, or choose a tag that has it";
+        found.push(case.all(Severity::Error, Code::PlatformMissing, message).hint(hint).on(blocked));
+    }
+    if !strays.is_empty() {
+        let message = format!(
+            "image \"{text}\" is built for {made_for}, but the engine may place its tasks on {} too, where they fail",
+            list(&strays)
+        );
+        let add = stray_architectures.iter().map(|own| format!("--constraint-add node.platform.arch!={own}"));
+        let add = add.collect::<Vec<_>>().join(" ");
+        let hint = |name: &str| format!("keep its tasks away from them first: `docker service update {add} {name}`");
+        found.push(case.all(Severity::Warning, Code::PlatformMissing, message).service_hint(hint));
+    }
+    if !infos.is_empty() {
+        let message = format!("image \"{text}\" is built for {made_for}: its tasks will not run on {}", list(&infos));
+        let hint = "nothing to do if the other nodes are enough for it";
+        found.push(case.all(Severity::Info, Code::PlatformMissing, message).hint(hint).on([]));
+    }
+    found.extend(case.each(|service| newer_arm(case, service)));
+    found
+}
+
+/// Warns about nodes whose 32-bit ARM is older than each of the image's variants.
+fn newer_arm(case: &ImageCheckInput<'_>, service: &Service) -> Option<FindingWithoutSubject> {
+    let version = |text: &str| text.chars().find_map(|c| c.to_digit(10));
+    let arm = |platform: &Option<Platform>| platform.as_ref().is_some_and(|platform| platform.architecture == "arm");
+    let listed = case.image_info()?.entries.iter().filter(|entry| arm(&entry.platform));
+    // A variant that is not stated may be the oldest.
+    let least = listed.map(|entry| version(&entry.variant).unwrap_or(0)).min()?;
+    let nodes = case.world.candidates(service).into_iter().filter(|node| node.platform.architecture == "arm");
+    let older = nodes.filter(|node| version(&node.offer.architecture).is_some_and(|own| own < least));
+    let names: Vec<_> = older.map(|node| format!("{} ({})", node.hostname, node.offer.architecture)).collect();
+    if names.is_empty() {
+        return None;
+    }
+    let message = format!("{} is built for arm/v{least}: it may not run on {}", case.image.text, names.join(", "));
+    let hint = "choose an image that is also built for the older variant";
+    Some(FindingWithoutSubject::new(Severity::Warning, Code::PlatformMissing, message, hint))
+}
+
+#[cfg(test)]
+mod tests {
+    // Table tests of the checks of existence and platforms.
+
+    use super::*;
+    use crate::image::registry::{Facts, LookupError, ResolvedImage};
+    use crate::planner::check::image_check_input::ImageCheckReason;
+    use crate::reference::{Digest, ImageRef};
+    use crate::sample;
+    use crate::swarm::GroupKey;
+    use crate::world::{Observation, World};
+
+    fn world(architectures: &[&str], mode: ServiceMode) -> World {
+        let mut world = World::default();
+        let nodes = architectures.iter().enumerate().map(|(at, architecture)| {
+            let mut node = sample::node(&format!("host-{at}"));
+            node.platform = Platform::new("linux", architecture);
+            node.offer.architecture = (*architecture).to_owned();
+            node
+        });
+        world.apply(Observation::Nodes(nodes.collect()), sample::NOW);
+        let mut service = sample::service("web", "r/web:1");
+        service.mode = mode;
+        world.apply(Observation::Services(vec![service]), sample::NOW);
+        world
+    }
+
+    fn check(world: &World, fact: Fact<ResolvedImage>) -> Vec<(String, Severity)> {
+        let image = ImageRef::parse("r.io/web:2").unwrap();
+        let doc = crate::pins::PinDoc::default();
+        let mut facts = Facts::default();
+        facts.learn(&image.text, fact);
+        let services: Vec<_> = world.services.values().collect();
+        let group = GroupKey::parse("service/web").unwrap();
+        let case = ImageCheckInput {
+            group: &group,
+            services,
+            world,
+            facts: &facts,
+            image: &image,
+            by: ImageCheckReason::Pin(&doc),
+        };
+        super::check(&case).into_iter().map(|finding| (finding.code, finding.severity)).collect()
+    }
+
+    fn amd64() -> Fact<ResolvedImage> {
+        let digest = Digest::parse(&format!("sha256:{}", "1".repeat(64))).unwrap();
+        let value = ResolvedImage::new(digest, Some(vec![Platform::new("linux", "amd64")]));
+        Fact::Known { value, at: sample::NOW, via: FactSource::Registry }
+    }
+
+    #[test]
+    fn platforms_of_the_nodes_it_lands_on() {
+        let missing = |severity| vec![("platform-missing".to_owned(), severity)];
+        assert_eq!(check(&world(&["x86_64", "amd64"], ServiceMode::Replicated(1)), amd64()), []);
+        assert_eq!(check(&world(&["aarch64"], ServiceMode::Replicated(1)), amd64()), missing(Severity::Error));
+        assert_eq!(check(&world(&["aarch64", "amd64"], ServiceMode::Replicated(1)), amd64()), missing(Severity::Info));
+        let mut global = world(&["aarch64", "amd64"], ServiceMode::Global);
+        assert_eq!(check(&global, amd64()), missing(Severity::Error));
+        // The present image does not run there either.
+        let mut service = global.services["web-id"].clone();
+        service.places = with_image(&service.places, "r/web:1", Some(&[Platform::new("linux", "amd64")]));
+        global.apply(Observation::SomeServices(vec![service]), sample::NOW);
+        assert_eq!(check(&global, amd64()), missing(Severity::Info));
+    }
+
+    #[test]
+    fn every_failure_has_its_code_and_a_hint() {
+        let world = world(&["amd64"], ServiceMode::Replicated(1));
+        for (why, code) in [
+            (LookupError::NotFound, "image-not-found"),
+            (LookupError::Denied, "image-denied"),
+            (LookupError::NoCredentials, "no-credentials"),
+            (LookupError::Unreachable("connection refused".into()), "registry-unreachable"),
+            (LookupError::RateLimited, "registry-rate-limit"),
+            (LookupError::Status { code: 403, reason: String::new() }, "image-denied"),
+            (LookupError::Status { code: 412, reason: "3 vulnerabilities".into() }, "image-denied"),
+            (LookupError::Status { code: 503, reason: String::new() }, "registry-failed"),
+            (LookupError::WebPage("text/html".into()), "registry-failed"),
+            (LookupError::Other("no digest".into()), "registry-failed"),
+        ] {
+            assert_eq!(
+                check(&world, Fact::Failed { why: why.clone(), at: sample::NOW }),
+                [(code.to_owned(), Severity::Error)]
+            );
+            assert!(!failure(&ImageRef::parse("r.io/web:2").unwrap(), &why, false).hint.is_empty());
+        }
+        assert_eq!(check(&world, Fact::Pending), []);
+    }
+
+    #[test]
+    fn nodes_with_32_bit_arm() {
+        let built_for = |architecture: &str| {
+            let mut known = amd64();
+            if let Fact::Known { value, .. } = &mut known {
+                value.platforms = Some(vec![Platform::new("linux", architecture)]);
+            }
+            known
+        };
+        let missing = |severity| vec![("platform-missing".to_owned(), severity)];
+        assert_eq!(check(&world(&["armv7l", "armv6l"], ServiceMode::Replicated(1)), built_for("arm")), []);
+        assert_eq!(check(&world(&["x86_64"], ServiceMode::Replicated(1)), built_for("arm")), missing(Severity::Error));
+        // The engine does not keep the tasks away from the other node.
+        assert_eq!(
+            check(&world(&["armv7l", "x86_64"], ServiceMode::Replicated(1)), built_for("arm")),
+            missing(Severity::Warning)
+        );
+        // The scheduler compares `386` with `i686` as text.
+        assert_eq!(check(&world(&["i686"], ServiceMode::Replicated(1)), built_for("386")), missing(Severity::Error));
+    }
+}

@@ -1,0 +1,47 @@
+//! The check that the secrets and configs of a spec exist: the engine refuses to store a spec that names a removed one.
+
+use crate::finding::{Code, Finding, FindingWithoutSubject, Severity};
+use crate::image::registry::{FactQuery, Facts};
+use crate::swarm::Service;
+use crate::swarm::secret_reference::SecretReference;
+use crate::text::sanitize::quoted;
+use crate::world::World;
+
+/// Returns the references that may be to something removed, each with its query.
+///
+/// The engine removes nothing that a present spec names, and checks each spec that is posted. Only a rollback brings in a spec
+/// unchecked, and it stays the service's last rollout while no update is accepted. So no other service costs a call.
+fn in_doubt(service: &Service) -> impl Iterator<Item = (&SecretReference, FactQuery)> {
+    let since = service.update.as_ref().and_then(|update| update.started);
+    let references = if service.rollback().is_some() { &service.names.references[..] } else { &[] };
+    references.iter().map(move |one| (one, FactQuery::Secret { kind: one.kind, id: one.id.clone(), since }))
+}
+
+/// Returns the queries that must be answered for [`check`].
+pub(crate) fn queries(service: &Service) -> impl Iterator<Item = FactQuery> {
+    in_doubt(service).map(|(_, query)| query)
+}
+
+/// Reports the secrets and configs of a service's spec that are known to be removed.
+pub(crate) fn check(service: &Service, world: &World, facts: &Facts) -> Option<Finding> {
+    let removed = in_doubt(service).filter(|(_, query)| facts.exists(query).known() == Some(&false));
+    let removed: Vec<&SecretReference> = removed.map(|(reference, _)| reference).collect();
+    let (verb, them) = match removed.len() {
+        0 => return None,
+        1 => ("was", "it"),
+        _ => ("were", "them"),
+    };
+    let each = |separator: &str, text: fn(&SecretReference) -> String| {
+        removed.iter().copied().map(text).collect::<Vec<_>>().join(separator)
+    };
+    let names = each(" and ", |one| format!("the {} {}", one.kind.word(), one.name));
+    let message = format!("its spec names {names}, which {verb} removed: the engine refuses every update of this spec");
+    // One command for all of them, since the engine refuses a spec in which one is left.
+    let remove = each(" ", |one| format!("--{}-rm {}", one.kind.word(), quoted(&one.name)));
+    let add = each(" ", |one| format!("--{}-add {}", one.kind.word(), quoted(&format!("source=NAME{}", one.options))));
+    let hint = format!(
+        "run `docker service update {remove} {}`; if the tasks need {them}, add `{add}` to that command",
+        quoted(&service.name)
+    );
+    Some(FindingWithoutSubject::new(Severity::Error, Code::SecretMissing, message, hint).about(&[service], world))
+}

@@ -1,0 +1,303 @@
+//! Checks of another number of replicas: a rollout that any edit would resume, data that two tasks must not share, room
+//! for the new tasks, and who sets the number again.
+
+use super::planned_update::one_shot;
+use super::room::remedy;
+use crate::finding::{Code, Finding, FindingWithoutSubject, Severity};
+use crate::reference::short;
+use crate::swarm::rollout_end::is_left_over;
+use crate::swarm::{
+    COMPONENT, GroupKey, GroupKind, Node, NodeLoads, NodeNames, OwnTasks, STACK_IMAGE, Service, Task, TaskPair,
+    UpdateState, admits, is_postgres, listed, shared_database,
+};
+use crate::text::hint::{Control, Hint};
+use crate::text::sanitize::clean;
+use crate::time::Time;
+use crate::world::World;
+
+/// The largest number of new tasks that are placed to find out whether they fit.
+const PLACED: u64 = 1000;
+
+/// Another number of replicas for a service.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct PlannedReplicas<'a> {
+    /// The service as it is now.
+    pub service: &'a Service,
+    pub from: u64,
+    pub to: u64,
+}
+
+pub(crate) fn check(group: &GroupKey, planned: PlannedReplicas<'_>, world: &World) -> Vec<Finding> {
+    let PlannedReplicas { service, from, to } = planned;
+    let said = [databases(service, to), shared_storage(service, from, to), control_plane(service, from, to)];
+    said.into_iter()
+        .flatten()
+        .map(|said| said.about(&[service], world))
+        .chain(resets(group, service, to, world))
+        .collect()
+}
+
+/// Returns an error while a rollout is running, paused or rolling back: any edit resumes it, and the engine then replaces
+/// more tasks with its image. `tasks` is the service's task history, `to` the new number of replicas.
+pub fn rollout(service: &Service, tasks: &[Task], to: u64, now: Time) -> Option<FindingWithoutSubject> {
+    // However its last run went, stopping a one-shot that has no task left neither starts nor ends one.
+    let stops_nothing = to == 0 && one_shot::may_end(service) && tasks.iter().all(|task| task.state.is_over());
+    if one_shot::is_paused_by_its_end(service, tasks) || (stops_nothing && service.is_rollout_paused()) {
+        return None;
+    }
+    let name = clean(&service.name);
+    let (what, hint) = match service.update.as_ref()?.state {
+        UpdateState::Updating if is_left_over(service, tasks, now) => return None,
+        UpdateState::Updating => (
+            "its rollout is running, and another number of replicas would restart it",
+            "wait until it ends, or end it with " + Hint::rollback(&name) + "; then scale",
+        ),
+        UpdateState::RollbackStarted => (
+            "the engine is rolling it back, and another number of replicas would interfere",
+            "wait until the rollback ends; then scale".into(),
+        ),
+        UpdateState::Paused | UpdateState::RollbackPaused => (
+            "its rollout is paused, and another number of replicas would resume it",
+            "end it first with " + Hint::rollback(&name) + "; then scale",
+        ),
+        _ => return None,
+    };
+    let tasks = if to == 0 { "after a stop, every task would start" } else { "the engine would start more tasks" };
+    let message = format!("{what}: {tasks} with the image `{}`", clean(&short(service.image())));
+    Some(FindingWithoutSubject::new(Severity::Error, Code::RolloutActive, message, hint))
+}
+
+/// Returns an error if more than one task would write to the same database.
+pub fn databases(service: &Service, to: u64) -> Option<FindingWithoutSubject> {
+    if to <= 1 {
+        return None;
+    }
+    let holds = shared_database(service, TaskPair::Replicas)?;
+    let message = format!("{holds}: two database servers on one data directory destroy it");
+    let hint = "keep it at 1; for more servers add replicas that have their own data, as the database's tool does";
+    Some(FindingWithoutSubject::new(Severity::Error, Code::DatabaseReplicas, message, hint))
+}
+
+/// Warns about new tasks that write to the same mounts as the present ones.
+fn shared_storage(service: &Service, from: u64, to: u64) -> Option<FindingWithoutSubject> {
+    if to <= from.max(1) || shared_database(service, TaskPair::Replicas).is_some() {
+        return None;
+    }
+    let shared = service.storage.iter().filter(|mount| mount.is_shared_by(TaskPair::Replicas));
+    let mounts: Vec<String> = shared.map(|mount| format!("`{}`", clean(&mount.source))).collect();
+    let first = mounts.first()?;
+    let more = if mounts.len() > 1 { format!(" and {} more", mounts.len() - 1) } else { String::new() };
+    let message =
+        format!("its tasks write to {first}{more}: new ones write to the same data, or to that of another node");
+    let hint = "make sure that the program allows both";
+    Some(FindingWithoutSubject::new(Severity::Warning, Code::SharedStorage, message, hint))
+}
+
+/// Warns before a database instance of the pgEdge control plane is stopped or started: the control plane does both too.
+fn control_plane(service: &Service, from: u64, to: u64) -> Option<FindingWithoutSubject> {
+    let (message, hint) = match (from, to) {
+        (_, 0) if is_postgres(service) => (
+            "stops a database instance; the pgEdge control plane starts it again the next time it updates the database",
+            "make sure that the database can do without it, and that the control plane is not working on it",
+        ),
+        (0, 1) if is_postgres(service) => (
+            "starts a database instance that the pgEdge control plane may have stopped on purpose, as it does to restore data",
+            "make sure that the control plane has no running task for this database",
+        ),
+        _ => return None,
+    };
+    Some(FindingWithoutSubject::new(Severity::Warning, Code::WillBeOverwritten, message, hint))
+}
+
+/// Names who sets the number of replicas again.
+fn resets(group: &GroupKey, service: &Service, to: u64, world: &World) -> Vec<Finding> {
+    let mut found = Vec::new();
+    let info = |message: &str| {
+        FindingWithoutSubject::new(Severity::Info, Code::WillBeOverwritten, message, "").about(&[service], world)
+    };
+    if let Some(label) = autoscaler(service) {
+        let message = format!("its label `{}` leaves the number of replicas to an autoscaler", clean(label));
+        found.push(
+            info(&message)
+                .hint("the autoscaler may set another number at any time: change its limits, or stop it first"),
+        );
+    }
+    match group.kind {
+        GroupKind::Stack if service.label(STACK_IMAGE).is_some() => {
+            found.push(info("the next `docker stack deploy` sets the number of the stack file again").hint(
+                Hint::from(format!("set `deploy.replicas: {to}` there to keep it"))
+                    + Hint::default().in_console(Hint::from(": ") + Control::CopyFix + " copies the lines"),
+            ));
+        }
+        GroupKind::Database if service.label(COMPONENT).is_some() && !is_postgres(service) => found.push(
+            info("the pgEdge control plane sets its own number the next time it updates this service")
+                .hint("the database's spec has no number of replicas: there is no permanent fix"),
+        ),
+        _ => {}
+    }
+    found
+}
+
+/// Returns the label by which an autoscaler finds the services that it scales: those of the projects swarm-autoscaler,
+/// docker-scaler, Sablier and Orbiter.
+fn autoscaler(service: &Service) -> Option<&str> {
+    let is_one = |key: &&String| {
+        key.starts_with("swarm.autoscale")
+            || ["com.df.scaleMin", "com.df.scaleMax", "sablier.enable", "orbiter"].contains(&key.as_str())
+    };
+    let set = service.labels.iter().filter(|(_, value)| *value != "false");
+    set.map(|(key, _)| key).find(is_one).map(String::as_str)
+}
+
+/// Places new tasks of a service on the nodes that `loads` describes, and adds them to it. Returns the names of the nodes
+/// with room for at least one, and a warning if some fit nowhere.
+pub(crate) fn place<'a>(
+    service: &'a Service,
+    added: u64,
+    world: &'a World,
+    loads: &mut NodeLoads<'a>,
+) -> (Vec<String>, Option<FindingWithoutSubject>) {
+    let nodes: Vec<&Node> =
+        world.candidates(service).into_iter().filter(|node| admits(&service.places, node)).collect();
+    let fits =
+        |loads: &NodeLoads<'_>, node: &&Node| loads.refusal(node, service, &service.places, OwnTasks::Stay).is_none();
+    let names = NodeNames::new(world.nodes.values());
+    let mut open: Vec<String> =
+        nodes.iter().copied().filter(|node| fits(loads, node)).map(|node| names.of(node)).collect();
+    open.sort();
+    let wanted = added.min(PLACED);
+    for placed in 0..wanted {
+        // The engine spreads the tasks of a service.
+        let next = nodes.iter().copied().filter(|node| fits(loads, node)).min_by_key(|node| loads.tasks(node, service));
+        if let Some(node) = next {
+            loads.add(node, service);
+            continue;
+        }
+        let refusals = nodes
+            .iter()
+            .filter_map(|node| Some((*node, loads.refusal(node, service, &service.places, OwnTasks::Stay)?)));
+        let refusals: Vec<_> = refusals.collect();
+        let why = if refusals.is_empty() {
+            "its constraints and platforms admit no node".to_owned()
+        } else {
+            listed(&refusals)
+        };
+        let message = format!("its nodes have room for {placed} of {added} new tasks, the others stay pending: {why}");
+        let warning = FindingWithoutSubject::new(Severity::Warning, Code::NoRoom, message, remedy(&refusals));
+        return (open, Some(warning));
+    }
+    (open, None)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::sample;
+    use crate::swarm::{ServiceMode, TaskState, UpdateStatus, WritableMount};
+    use crate::world::Observation;
+
+    fn world(service: &Service) -> World {
+        let mut world = World::default();
+        world.apply(Observation::Nodes(["a", "b", "c"].map(sample::node).to_vec()), sample::NOW);
+        world.apply(Observation::Services(vec![service.clone()]), sample::NOW);
+        world
+    }
+
+    /// Returns severity and code of each finding.
+    fn told(service: &Service, from: u64, to: u64) -> Vec<String> {
+        let group = GroupKey::of(service);
+        let found = check(&group, PlannedReplicas { service, from, to }, &world(service));
+        found.iter().map(|finding| format!("{} {}", finding.severity, finding.code)).collect()
+    }
+
+    fn web(change: impl Fn(&mut Service)) -> Service {
+        let mut service = sample::service("web", "r/web:1");
+        change(&mut service);
+        service
+    }
+
+    fn member(service: &mut Service) {
+        for (key, value) in [("database.id", "s"), ("component", "postgres"), ("node.name", "n1")] {
+            service.labels.insert(format!("pgedge.{key}"), value.into());
+        }
+    }
+
+    fn with_mount(target: &'static str) -> impl Fn(&mut Service) {
+        move |service| service.storage = vec![WritableMount { source: "vol".into(), target: target.into() }]
+    }
+
+    #[test]
+    fn what_another_number_means_for_each_service() {
+        let label =
+            |key: &'static str| move |service: &mut Service| drop(service.labels.insert(key.into(), "true".into()));
+        let cases = vec![
+            (web(|_| ()), 1, 5, vec![]),
+            (web(member), 1, 2, vec!["error database-replicas"]),
+            (web(member), 3, 2, vec!["error database-replicas"]),
+            (web(member), 2, 1, vec![]),
+            (web(member), 1, 0, vec!["warning will-be-overwritten"]),
+            (web(member), 0, 1, vec!["warning will-be-overwritten"]),
+            (web(with_mount("/var/lib/postgresql/data")), 1, 2, vec!["error database-replicas"]),
+            (web(with_mount("/var/lib/postgresql/data")), 1, 0, vec![]),
+            (web(with_mount("/srv")), 1, 2, vec!["warning shared-storage"]),
+            (web(with_mount("/srv")), 0, 1, vec![]),
+            (web(with_mount("/srv")), 5, 2, vec![]),
+            (web(label("sablier.enable")), 1, 2, vec!["info will-be-overwritten"]),
+            (web(label("traefik.enable")), 1, 2, vec![]),
+        ];
+        for (service, from, to, wanted) in cases {
+            assert_eq!(told(&service, from, to), wanted, "{from} to {to}: {:?} {:?}", service.labels, service.storage);
+        }
+    }
+
+    #[test]
+    fn a_rollout_is_in_the_way_until_it_is_over() {
+        let rolls = |state: &str| {
+            web(|service| {
+                let (message, started, completed) = (String::new(), Some(sample::NOW), None);
+                service.update = Some(UpdateStatus { state: UpdateState::from(state), message, started, completed });
+            })
+        };
+        for (state, blocks) in [
+            ("updating", true),
+            ("paused", true),
+            ("rollback_started", true),
+            ("rollback_paused", true),
+            ("completed", false),
+        ] {
+            let service = rolls(state);
+            let found = rollout(&service, &[], 2, sample::NOW);
+            assert_eq!(found.is_some(), blocks, "{state}");
+            assert!(found.is_none_or(|found| found.severity == Severity::Error && !found.hint.is_empty()));
+        }
+        // If the leader is lost during a rollout, the engine never reports its end.
+        let service = rolls("updating");
+        let ran = |seconds| [sample::task("t", &service, "a", TaskState::Running, seconds)];
+        assert!(rollout(&service, &ran(5), 2, sample::NOW).is_some());
+        assert_eq!(rollout(&service, &ran(60), 2, sample::NOW), None);
+    }
+
+    #[test]
+    fn new_tasks_are_placed_together() {
+        let limited = |name: &str| {
+            let mut service = sample::service(name, "r/web:1");
+            service.mode = ServiceMode::Replicated(0);
+            service.needs.reserved.memory = 3;
+            service
+        };
+        let (one, other) = (limited("one"), limited("other"));
+        let mut world = World::default();
+        let nodes = ["a", "b"].map(|name| {
+            let mut node = sample::node(name);
+            node.offer.resources = Some(crate::swarm::Resources { memory: 4, nano_cpus: 1, ..Default::default() });
+            node
+        });
+        world.apply(Observation::Nodes(nodes.to_vec()), sample::NOW);
+        world.apply(Observation::Services(vec![one.clone(), other.clone()]), sample::NOW);
+        let mut loads = world.loads();
+        assert_eq!(place(&one, 1, &world, &mut loads), (vec!["a".to_owned(), "b".to_owned()], None));
+        let (open, warning) = place(&other, 2, &world, &mut loads);
+        assert_eq!(open, ["b"]);
+        assert!(warning.is_some_and(|warning| warning.message.starts_with("its nodes have room for 1 of 2 new tasks")));
+    }
+}

@@ -1,0 +1,137 @@
+//! Rollbacks to an image that its registry does not verify: allowed for a digest that ran here, after a
+//! separate acknowledgement (`!`, `--unverified`).
+
+use super::local_images::{confirmed, is_on_no_node, whereabouts};
+use crate::finding::{Code, FindingWithoutSubject, Severity};
+use crate::history::{evidence, landings, ran_here};
+use crate::image::registry::LookupError;
+use crate::image::registry::lookup_diagnosis::failure;
+use crate::planner::check::image_check_input::ImageCheckInput;
+use crate::reference::ImageRef;
+use crate::swarm::{GroupKey, Service};
+use crate::text::hint::Control;
+use crate::world::World;
+
+/// Judges a failed look-up for a service that rolls back to the image.
+///
+/// The previous spec and a digest that ran here need no registry: nodes that ran it have it cached. The result is then a warning
+/// with a separate acknowledgement. If the registry no longer has the digest, every node that may get a
+/// task must have run it, unless it is the previous spec of a failing service. Any other image stays an error.
+pub(crate) fn assess(case: &ImageCheckInput<'_>, service: &Service, why: &LookupError) -> FindingWithoutSubject {
+    let said = failure(case.image, why, true);
+    if said.severity != Severity::Error {
+        return said;
+    }
+    if matches!(why, LookupError::NotFound | LookupError::ImageId) && is_on_no_node(case, service) {
+        let message = said.message + &whereabouts(case, service);
+        return FindingWithoutSubject::new(
+            Severity::Error,
+            said.code,
+            message,
+            "build or push it again, or choose another image",
+        );
+    }
+    if let Some(local) = super::local_images::assess(case, service) {
+        return local;
+    }
+    let lands = landings(case.world, case.group, service, &case.image.text);
+    let lands = confirmed(lands, case.world, case.facts, &case.image.text);
+    let ran = case.image.digest.is_some() && ran_here(case.world, case.group, service, &case.image.text);
+    let cached = !lands.is_empty() && lands.iter().all(|land| land.ran);
+    let is_gone = *why == LookupError::NotFound && !cached;
+    let is_last_hope = is_previous(service, case.image) && case.world.is_unsettled(service);
+    let may_be_cached = (ran || has_copy(case.world, case.group, service, case.image)) && !is_gone;
+    if !is_last_hope && !may_be_cached {
+        return said;
+    }
+    let message = format!("{}{}", reason(case.image, why), whereabouts(case, service));
+    let hint = Control::AcceptUnverified.press_or_add("--unverified") + " to go on without the registry";
+    FindingWithoutSubject::new(Severity::Warning, Code::NotVerified, message, hint)
+}
+
+fn is_previous(service: &Service, image: &ImageRef) -> bool {
+    image.text != service.image() && service.previous.as_ref().is_some_and(|previous| previous.image == image.text)
+}
+
+/// Returns whether the engine has a revision with an image that is worth a try: the previous spec, or a task that likely ran.
+pub(crate) fn has_copy(world: &World, group: &GroupKey, service: &Service, image: &ImageRef) -> bool {
+    let past = evidence(world, group, service, &image.text);
+    if is_previous(service, image) {
+        return world.is_unsettled(service) || !past.has_failed();
+    }
+    image.text != service.image() && image.digest.is_some() && past.likely_ran
+}
+
+/// Explains in one clause why the registry does not verify an image.
+pub fn reason(image: &ImageRef, why: &LookupError) -> String {
+    let host = &image.host;
+    match why {
+        LookupError::NotFound if image.digest.is_some() => format!("{host} no longer has it"),
+        _ => why.sentence(host, "such image"),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::image::registry::Facts;
+    use crate::planner::check::image_check_input::ImageCheckReason;
+    use crate::sample;
+    use crate::swarm::{GroupKey, Task, TaskState};
+    use crate::world::{Observation, World};
+
+    /// Returns the result for a rollback to an image whose tasks ended in `state` on some of the nodes `a` and `b`.
+    fn said(text: &str, why: &LookupError, state: &TaskState, nodes: &[&str]) -> (Severity, &'static str) {
+        let service = sample::service("web", "r.io/web:2");
+        let group = GroupKey::of(&service);
+        let mut world = World::default();
+        world.apply(Observation::Nodes(["a", "b"].map(sample::node).to_vec()), sample::NOW);
+        world.apply(Observation::Services(vec![service.clone()]), sample::NOW);
+        let old = |node: &&str| Task {
+            image: text.into(),
+            desired: TaskState::Shutdown,
+            ..sample::task(node, &service, node, state.clone(), 60)
+        };
+        world.apply(
+            Observation::Tasks { service: service.id.clone(), tasks: nodes.iter().map(old).collect() },
+            sample::NOW,
+        );
+        let image = ImageRef::parse(text).unwrap();
+        let (services, facts) = (vec![&service], Facts::default());
+        let case = ImageCheckInput {
+            group: &group,
+            services,
+            world: &world,
+            facts: &facts,
+            image: &image,
+            by: ImageCheckReason::Back,
+        };
+        let said = assess(&case, &service, why);
+        assert!(!said.hint.is_empty());
+        (said.severity, said.code.name())
+    }
+
+    #[test]
+    fn a_digest_that_ran_takes_another_key_and_all_else_stays_an_error() {
+        let digest = format!("r.io/web:1@sha256:{}", "1".repeat(64));
+        let accept = (Severity::Warning, "not-verified");
+        let gone = (Severity::Error, "image-not-found");
+        let down = LookupError::Unreachable("connection refused".into());
+        let lost = (Severity::Error, "registry-unreachable");
+        for (text, why, state, nodes, expected) in [
+            (&*digest, &down, TaskState::Shutdown, &["a"][..], accept),
+            (&digest, &LookupError::Status { code: 503, reason: String::new() }, TaskState::Shutdown, &["a"], accept),
+            (&digest, &LookupError::Denied, TaskState::Shutdown, &["a"], accept),
+            (&digest, &down, TaskState::Rejected, &["a"], lost),
+            (&digest, &down, TaskState::Shutdown, &[], lost),
+            ("r.io/web:1", &down, TaskState::Shutdown, &["a"], lost),
+            (&digest, &LookupError::NotFound, TaskState::Shutdown, &["a", "b"], accept),
+            (&digest, &LookupError::NotFound, TaskState::Shutdown, &["a"], gone),
+            ("r.io/web:1", &LookupError::NotFound, TaskState::Shutdown, &["a", "b"], gone),
+            // The service pulls with its own credentials: an ordinary warning, without a separate acknowledgement.
+            (&digest, &LookupError::NoCredentials, TaskState::Shutdown, &["a"], (Severity::Warning, "no-credentials")),
+        ] {
+            assert_eq!(said(text, why, &state, nodes), expected, "{text} {why:?} {state} {nodes:?}");
+        }
+    }
+}

@@ -1,0 +1,197 @@
+//! Checks whether the nodes have room for the new tasks of a service: reservations, host ports, plugins, and the
+//! maximum number of tasks on one node.
+//!
+//! Tasks that are not known yet could only take more room, so a finding is certain as far as nothing else changes.
+
+use crate::finding::{Code, FindingWithoutSubject, Severity};
+use crate::swarm::{
+    Availability, EditableFields, Node, NodeLoads, OwnTasks, Refusal, Service, ServiceMode, UpdateState, admits, listed,
+};
+use crate::text::hint::{Control, Hint};
+use crate::text::sanitize::quoted;
+use crate::world::World;
+
+/// The way in which an update replaces the tasks of a service.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum ReplacementOrder {
+    /// An old task stops before its successor starts, and frees its place.
+    StopFirst,
+    /// A new task starts beside the old one, because the service's update policy says so.
+    StartFirst,
+    /// The same, because the operator chose it for this plan.
+    StartFirstChosen,
+}
+
+/// Returns the finding about an update to these editable fields; `None` if all new tasks fit, or if no node is open to
+/// the service at all, which other findings report.
+pub(super) fn check(
+    service: &Service,
+    target: &EditableFields,
+    order: ReplacementOrder,
+    world: &World,
+    loads: &NodeLoads<'_>,
+) -> Option<FindingWithoutSubject> {
+    let nodes: Vec<&Node> = world.candidates(service).into_iter().filter(|node| admits(target, node)).collect();
+    let open = || nodes.iter().filter(|node| node.takes_tasks());
+    let wanted = match service.mode {
+        ServiceMode::Replicated(replicas) => replicas,
+        ServiceMode::Global | ServiceMode::GlobalJob => open().count() as u64,
+        ServiceMode::ReplicatedJob(_) => 1,
+        ServiceMode::Other(_) => 0,
+    };
+    if wanted == 0 || open().next().is_none() {
+        return None;
+    }
+    let is_global = matches!(service.mode, ServiceMode::Global | ServiceMode::GlobalJob);
+    let room = |node: &Node| loads.room(node, service, target).min(if is_global { 1 } else { u64::MAX });
+    let total = open().map(|node| room(node)).fold(0, u64::saturating_add);
+    let refusals = |own| nodes.iter().filter_map(move |node| Some((*node, loads.refusal(node, service, target, own)?)));
+    if total == 0 {
+        let refusals: Vec<_> = refusals(OwnTasks::Leave).collect();
+        let message = format!("no node has room for a new task: {}", listed(&refusals));
+        return Some(FindingWithoutSubject::new(Severity::Error, Code::NoRoom, message, remedy(&refusals)));
+    }
+    let fits_beside = open().any(|node| loads.refusal(node, service, target, OwnTasks::Stay).is_none());
+    if order != ReplacementOrder::StopFirst && !service.mode.is_job() && !fits_beside {
+        let refusals: Vec<_> = refusals(OwnTasks::Stay).collect();
+        let message = format!("start-first needs room for one more task, and no node has it: {}", listed(&refusals));
+        let hint = match order {
+            ReplacementOrder::StartFirstChosen => {
+                "leave start-first off: the old task then makes room for the new one".into()
+            }
+            _ if service.exclusive => {
+                Control::StopFirst.or("--stop-first") + " makes this plan stop the old task first, which makes room"
+            }
+            // With another order, the present rollout would stop tasks that still run well.
+            _ if service.update.as_ref().is_some_and(|update| update.state == UpdateState::Updating) => {
+                "free room on a node first: another edit of the service would spread the image of its present rollout"
+                    .into()
+            }
+            _ => Hint::from(format!(
+                "run `docker service update --update-order stop-first {}` first: the old task then makes room",
+                quoted(&service.name)
+            )),
+        };
+        return Some(FindingWithoutSubject::new(Severity::Error, Code::NoRoom, message, hint));
+    }
+    if total >= wanted {
+        return None;
+    }
+    let refusals: Vec<_> =
+        if is_global { refusals(OwnTasks::Leave).collect() } else { refusals(OwnTasks::Stay).collect() };
+    let message = format!("its nodes have room for {total} of {wanted} new tasks: {}", listed(&refusals));
+    Some(FindingWithoutSubject::new(Severity::Warning, Code::NoRoom, message, remedy(&refusals)))
+}
+
+/// Returns the remedy for the first refusal that is not only an unavailable node. `refusals` are those of all nodes that the
+/// service may run on.
+pub(super) fn remedy(refusals: &[(&Node, Refusal)]) -> &'static str {
+    let is_inactive = refusals.iter().any(|(node, _)| node.availability != Availability::Active);
+    // An unavailable node is the cause only if no other node refuses.
+    let first = refusals.iter().map(|(_, refusal)| refusal).find(|refusal| **refusal != Refusal::Unavailable);
+    match first {
+        Some(Refusal::Resources(_)) => {
+            "free resources on a node, or lower what the service reserves (`--reserve-memory`, `--reserve-cpu`)"
+        }
+        Some(Refusal::HostModePort(_)) => "free the port on a node, or publish another one",
+        Some(Refusal::MaxPerNode(_)) if is_inactive => {
+            "make another node available, or raise `--replicas-max-per-node`"
+        }
+        Some(Refusal::MaxPerNode(_)) => "add a node, or raise `--replicas-max-per-node`",
+        Some(Refusal::Plugin(_)) => "install the plugin on a node first",
+        _ if is_inactive => "make a node available first: `docker node update --availability active NODE`",
+        _ if refusals.is_empty() => "add a node that its constraints and platforms admit, or change them",
+        _ => "start the nodes that do not respond, or add another one",
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::sample;
+    use crate::swarm::{Port, Resources, Task, TaskState};
+    use crate::world::Observation;
+
+    const GB: u64 = 1 << 30;
+
+    /// Returns a world of nodes with 4 GB each, `a` to `c`, and a service with tasks on the named ones.
+    fn world(service: &Service, on: &[&str], paused: &[&str]) -> World {
+        let mut world = World::default();
+        let nodes = ["a", "b", "c"].map(|name| {
+            let mut node = sample::node(name);
+            node.offer.resources = Some(Resources { nano_cpus: 1_000_000_000, memory: 4 * GB, ..Resources::default() });
+            if paused.contains(&name) {
+                node.availability = Availability::Pause;
+            }
+            node
+        });
+        world.apply(Observation::Nodes(nodes.to_vec()), sample::NOW);
+        world.apply(Observation::Services(vec![service.clone()]), sample::NOW);
+        let task = |name: &&str| Task {
+            reserved: Some(std::sync::Arc::new(service.needs.reserved.clone())),
+            ..sample::task(&format!("t-{name}"), service, name, TaskState::Running, 60)
+        };
+        world.apply(Observation::Running { of: None, tasks: on.iter().map(task).collect() }, sample::NOW);
+        world
+    }
+
+    fn told(service: &Service, on: &[&str], paused: &[&str], order: ReplacementOrder) -> String {
+        let world = world(service, on, paused);
+        let found = check(service, &service.places, order, &world, &world.loads());
+        found.map(|found| format!("{}: {}", found.severity, found.message)).unwrap_or_default()
+    }
+
+    #[test]
+    fn a_node_is_to_be_activated_only_if_one_is_not_active() {
+        let active = sample::node("a");
+        let paused = Node { availability: Availability::Pause, ..sample::node("b") };
+        let hint = |nodes: &[(&Node, Refusal)]| remedy(nodes).split([' ', ':']).take(3).collect::<Vec<_>>().join(" ");
+        let full = Refusal::MaxPerNode(1);
+        assert_eq!(hint(&[(&active, full.clone()), (&paused, Refusal::Unavailable)]), "make another node");
+        assert_eq!(hint(&[(&active, full)]), "add a node,");
+        assert_eq!(hint(&[(&paused, Refusal::Unavailable)]), "make a node");
+        assert_eq!(hint(&[(&active, Refusal::Unavailable)]), "start the nodes");
+        assert_eq!(hint(&[]), "add a node");
+    }
+
+    #[test]
+    fn each_shortage_by_order_of_replacement() {
+        use ReplacementOrder::{StartFirst, StopFirst};
+        let with = |change: fn(&mut Service)| {
+            let mut service = Service { mode: ServiceMode::Replicated(3), ..sample::service("db", "r/db:1") };
+            change(&mut service);
+            service
+        };
+        let all = ["a", "b", "c"];
+        let limited = with(|service| service.needs.max_per_node = 1);
+        let port = with(|service| service.needs.ports = vec![Port { number: 80, protocol: "tcp".into() }]);
+        let heavy = with(|service| service.needs.reserved.memory = 3 * GB);
+        let huge = with(|service| service.needs.reserved.memory = 9 * GB);
+        let global = Service { mode: ServiceMode::Global, ..huge.clone() };
+        let one = "start-first needs room for one more task, and no node has it: a, b, c";
+        for (service, paused, order, wanted) in [
+            (&with(|_| ()), &[][..], StartFirst, String::new()),
+            (&limited, &[], StopFirst, String::new()),
+            (&limited, &[], StartFirst, format!("error: {one} (has the maximum of 1 per node)")),
+            (&port, &[], StopFirst, String::new()),
+            (&port, &[], StartFirst, format!("error: {one} (port 80/tcp in use)")),
+            (&heavy, &[], StopFirst, String::new()),
+            (&heavy, &[], StartFirst, format!("error: {one} (2 GiB of memory short)")),
+            (&huge, &[], StopFirst, "error: no node has room for a new task: a, b, c (5 GiB of memory short)".into()),
+            (&global, &[], StopFirst, "error: no node has room for a new task: a, b, c (5 GiB of memory short)".into()),
+            (
+                &limited,
+                &["c"],
+                StopFirst,
+                "warning: its nodes have room for 2 of 3 new tasks: c (accepts no new tasks), a, b (has the maximum of 1 per node)"
+                    .into(),
+            ),
+            // Other findings report that no node is open.
+            (&limited, &["a", "b", "c"], StopFirst, String::new()),
+        ] {
+            assert_eq!(told(service, &all, paused, order), wanted, "{:?} {order:?}", service.needs);
+        }
+        // A service of which nothing runs needs no room beside an old task.
+        assert_eq!(told(&limited, &[], &[], StartFirst), "");
+    }
+}

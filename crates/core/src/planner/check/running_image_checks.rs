@@ -1,0 +1,184 @@
+//! Checks of running images, pinned or not: existence in the registry, newer builds and versions, drift.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::{data_step, removed_secrets, tags, versions};
+use crate::finding::{Code, Finding, FindingWithoutSubject, Severity};
+use crate::history::drift;
+use crate::image::registry::{Fact, FactQuery, FactSource, Facts, ImageInfo, LookupError};
+use crate::pins::PinDoc;
+use crate::planner::check::image_check_input::{ImageCheckInput, ImageCheckReason};
+use crate::planner::check::image_content;
+use crate::reference::{ImageRef, apart};
+use crate::swarm::{GroupKey, Service, ServiceMode, is_postgres};
+use crate::text::hint::Control;
+use crate::world::World;
+
+/// Returns whether a service runs permanently. Jobs and services with 0 replicas are not checked.
+fn runs(service: &Service) -> bool {
+    !matches!(service.mode, ServiceMode::Replicated(0)) && !service.mode.is_job()
+}
+
+/// Returns the findings about the images that a group runs. Findings about the pins of a document come from
+/// `check::document`.
+pub fn check(group: &GroupKey, in_force: &PinDoc, world: &World, facts: &Facts) -> Vec<Finding> {
+    let mut found = Vec::new();
+    let mut images: BTreeMap<&str, Vec<&Service>> = BTreeMap::new();
+    for service in world.members(group).filter(|service| runs(service)) {
+        images.entry(service.image()).or_default().push(service);
+    }
+    for (text, services) in images {
+        let Ok(image) = ImageRef::parse(text) else { continue };
+        let case = ImageCheckInput { group, services, world, facts, image: &image, by: ImageCheckReason::Back };
+        if let Some(tag) = moved_tag(&image, facts) {
+            let mut case = ImageCheckInput { services: case.services.clone(), image: &tag, ..case };
+            found.extend(case.each(|service| tags::tag_moved(&image, &case, service)));
+            // A pin of this tag has the finding already.
+            case.services.retain(|service| in_force.effective(group, service).is_none_or(|(_, pin)| pin != tag.text));
+            found.extend(case.each(|service| data_step::behind_moved_tag(&case, service)));
+        }
+        let up = |service: &Service| world.health(&service.id).is_some_and(|health| health.running > 0);
+        found.extend(case.each(|service| tags::gone(&image, facts, up(service))));
+        // There is no digest to pin, and nothing to pull, if the registry does not have the image.
+        if !facts.is_gone(&image.text) {
+            found.extend(case.each(|_| by_tag(&image)));
+        }
+        let mut unpinned = ImageCheckInput { services: case.services.clone(), ..case };
+        unpinned.services.retain(|service| in_force.effective(group, service).is_none());
+        if let Some(about) = about_running(&image, facts) {
+            found.extend(unpinned.each(|service| {
+                image_content::outdated(&image, about, in_force.rules_for(group, service).base.as_deref(), facts)
+            }));
+        }
+        found.extend(case.each(|service| drifted(group, in_force, service, world)));
+        if let Some(manifest) = facts.versions().known() {
+            unpinned.services.retain(|service| is_postgres(service));
+            found.extend(unpinned.each(|_| versions::newer_build_than_runs(manifest, &image)));
+            found.extend(unpinned.each(|service| versions::newer_version(manifest, &image, service, facts)));
+        }
+    }
+    found.extend(world.members(group).filter_map(|service| removed_secrets::check(service, world, facts)));
+    found.extend(manifest_old(facts));
+    found
+}
+
+/// Returns a warning for each image that a group runs and that could not be looked up.
+pub fn unchecked(group: &GroupKey, world: &World, facts: &Facts) -> Vec<Finding> {
+    let mut found = Vec::new();
+    for service in world.members(group).filter(|service| runs(service)) {
+        if let Ok(image) = ImageRef::parse(service.image())
+            && let Some(why) = facts.image(image.without_digest()).failed()
+            && !matches!(why, LookupError::NotFound | LookupError::ImageId)
+        {
+            let message =
+                format!("{} was not checked: {}", image.without_digest(), why.sentence(&image.host, "such image"));
+            let finding = Finding::new(Severity::Warning, Code::NotChecked, crate::swarm::member_of(service), message);
+            found.push(finding.hint(why.hint(&image.host)).on([service.name.clone()]));
+        }
+    }
+    found
+}
+
+/// Returns a running image without its digest, if its tag names another image now.
+fn moved_tag(running: &ImageRef, facts: &Facts) -> Option<ImageRef> {
+    tags::moved_to(running, facts).and_then(|_| ImageRef::parse(running.without_digest()).ok())
+}
+
+/// Returns the description of a running image, if known.
+fn about_running<'a>(image: &ImageRef, facts: &'a Facts) -> Option<&'a ImageInfo> {
+    let named = || facts.image(&image.text).known().map(|fact| fact.digest.clone());
+    facts.image_info(&image.by_digest(&image.digest.clone().or_else(named)?)).known().map(AsRef::as_ref)
+}
+
+/// Returns whether an answer about a reference can change what is known of a service's image: it is about the same repository, or
+/// may be about the base image.
+pub fn is_concerned(image: &str, answered: &ImageRef, facts: &Facts) -> bool {
+    // What cannot be parsed is looked up by its text.
+    let Ok(image) = ImageRef::parse(image) else { return true };
+    (&image.host, &image.path) == (&answered.host, &answered.path) || about_running(&image, facts).is_some()
+}
+
+/// Returns whether the image of a service is known to be built on an older build of its base image.
+pub fn base_is_old(image: &str, facts: &Facts) -> bool {
+    let Ok(image) = ImageRef::parse(image) else { return false };
+    about_running(&image, facts).is_some_and(|about| image_content::outdated(&image, about, None, facts).is_some())
+}
+
+/// Returns the queries about a running image: whether its tag and digest still exist, whether the tag
+/// moved, and whether the base image changed. More queries can follow an answer.
+pub fn wants_of(image: &str, facts: &Facts) -> BTreeSet<FactQuery> {
+    let mut wants = BTreeSet::new();
+    let Ok(image) = ImageRef::parse(image) else { return wants };
+    let Fact::Known { value: named, via, .. } = facts.image(image.without_digest()) else {
+        wants.insert(FactQuery::Image(image.without_digest().to_owned()));
+        // A digest can outlive its tag.
+        if image.digest.is_some() && facts.is_gone(image.without_digest()) {
+            wants.insert(FactQuery::Image(image.text.clone()));
+        }
+        return wants;
+    };
+    let digest = image.digest.as_ref().unwrap_or(&named.digest);
+    let there = *digest == named.digest || named.children.contains(digest) || {
+        wants.insert(FactQuery::Image(image.text.clone()));
+        facts.image(&image.text).known().is_some()
+    };
+    if there && *via == FactSource::Registry {
+        wants.insert(FactQuery::ImageInfo(image.by_digest(digest)));
+        if let Some(about) = about_running(&image, facts) {
+            wants.extend(image_content::base_wants(&image, about, None, facts));
+        }
+    }
+    wants
+}
+
+/// Returns the queries that must be answered for the findings about a group, without those already
+/// answered. More queries can follow an answer.
+pub fn queries(group: &GroupKey, world: &World, facts: &Facts) -> BTreeSet<FactQuery> {
+    let mut wants = BTreeSet::new();
+    for service in world.members(group).filter(|service| runs(service)) {
+        wants.extend(wants_of(service.image(), facts));
+        if is_postgres(service) {
+            wants.insert(FactQuery::Versions);
+        }
+        if let Some(tag) = ImageRef::parse(service.image()).ok().and_then(|image| moved_tag(&image, facts)) {
+            let by = ImageCheckReason::Back;
+            let case = ImageCheckInput { group, services: vec![service], world, facts, image: &tag, by };
+            wants.extend(data_step::queries_beyond_tags(&case, service));
+        }
+    }
+    wants.extend(world.members(group).flat_map(removed_secrets::queries));
+    wants.retain(|want| !crate::image::registry::is_answered(want, facts));
+    wants
+}
+
+/// Reports an image that runs by its tag only, without a digest.
+pub(crate) fn by_tag(image: &ImageRef) -> Option<FindingWithoutSubject> {
+    if image.digest.is_some() || image.is_id() {
+        return None;
+    }
+    let message = format!("{} has no digest; the next restart may pull another image", image.text);
+    let hint = "pin it with its digest, so that restarts use the same image";
+    Some(FindingWithoutSubject::new(Severity::Info, Code::RunsByTag, message, hint))
+}
+
+/// Reports drift: the service does not run the image of its pin in force.
+fn drifted(group: &GroupKey, in_force: &PinDoc, service: &Service, world: &World) -> Option<FindingWithoutSubject> {
+    let drift = drift::of(world, group, in_force, service)?;
+    let (due, has) = apart(&drift.due, &drift.has);
+    let message = format!("pinned to {due}, runs {has}: {}", drift.describe());
+    let hint = "plan the pin again with "
+        + Control::ToPin.or("pinnace apply GROUP --drift")
+        + ", or pin what runs with "
+        + Control::AcceptDrift.or("--drift=accept");
+    Some(FindingWithoutSubject::new(Severity::Info, Code::Drifted, message, hint))
+}
+
+/// Reports that the version manifest could not be refreshed, so that an older copy is used.
+fn manifest_old(facts: &Facts) -> Option<Finding> {
+    let Fact::Known { value: manifest, .. } = facts.versions() else { return None };
+    let problem = manifest.problem.as_ref()?;
+    let of = manifest.at.map(|at| format!(" ({at})")).unwrap_or_default();
+    let message = format!("{problem}; using an older copy{of}");
+    let hint = "check its address under [manifest] in the configuration";
+    Some(Finding::new(Severity::Info, Code::ManifestOld, "the version manifest", message).hint(hint))
+}

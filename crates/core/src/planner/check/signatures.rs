@@ -1,0 +1,48 @@
+//! The check that an image is signed by whom `[[trust]]` names. What cannot be verified counts as not signed.
+
+use super::image_check_input::{ImageCheckInput, ImageCheckReason};
+use crate::finding::{Code, Finding, FindingWithoutSubject, Severity};
+use crate::image::registry::{Fact, Facts};
+use crate::reference::ImageRef;
+
+/// Returns the error about an image; `None` if it is signed, needs no signature, or an answer is awaited.
+pub(crate) fn unsigned(image: &ImageRef, facts: &Facts) -> Option<FindingWithoutSubject> {
+    let (why, hint) = match facts.signature_query(image).as_ref().map(|query| facts.signature(query)) {
+        None if facts.needs_signature(image) && facts.image(&image.text).answered() => {
+            ("its digest is not known".to_owned(), "choose an image that its registry serves".to_owned())
+        }
+        Some(Fact::Known { value: Err(why), .. }) => {
+            (why.clone(), "sign this digest with `cosign sign`, or correct `[[trust]]` in the configuration".to_owned())
+        }
+        Some(Fact::Failed { why, .. }) => (why.sentence(&image.host, "signatures"), why.hint(&image.host)),
+        _ => return None,
+    };
+    let message = format!("image \"{}\" has no trusted signature: {why}", image.text);
+    Some(FindingWithoutSubject::new(Severity::Error, Code::NotSigned, message, hint))
+}
+
+pub(crate) fn check(case: &ImageCheckInput<'_>) -> Vec<Finding> {
+    let (ImageCheckReason::Pin(doc) | ImageCheckReason::Manifest(doc)) = case.by else { return Vec::new() };
+    if !case.facts.needs_signature(case.image) {
+        return case.each(|_| {
+            let parent = case.facts.trust.iter().find_map(|rule| rule.lacking_star(case.image))?;
+            let message =
+                format!("its signature is not checked: the rule of trust for `{parent}` covers nothing below that");
+            Some(FindingWithoutSubject::new(
+                Severity::Info,
+                Code::NotChecked,
+                message,
+                format!("write `{parent}/*` in `[[trust]]`"),
+            ))
+        });
+    }
+    case.each(|service| {
+        if case.image.digest.is_none() && doc.rules_for(case.group, service).floating == Some(true) {
+            let message =
+                format!("image \"{}\" is kept floating, so a node may pull one that is not signed", case.image.text);
+            let hint = "remove `floating = true`";
+            return Some(FindingWithoutSubject::new(Severity::Error, Code::NotSigned, message, hint));
+        }
+        unsigned(case.image, case.facts)
+    })
+}

@@ -1,0 +1,178 @@
+//! What a deploy of a stack file would do to pins and rollbacks.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::newer_release::supersedes;
+use crate::finding::{Code, Finding, Severity};
+use crate::history::{DockerRollback, Reversal, RolledBack};
+use crate::image::registry::{FactQuery, Facts};
+use crate::image::{self, registry};
+use crate::pinning::export;
+use crate::pinning::stack_file::variables::replaced;
+use crate::pinning::stack_file::{Variables, yaml};
+use crate::pins::PinDoc;
+use crate::plan::Scope;
+use crate::planner::check::signatures;
+use crate::reference::{ImageRef, digest_of, is_equivalent, is_named};
+use crate::swarm::GroupKey;
+use crate::text::sanitize::quoted;
+use crate::world::World;
+
+/// The image that a stack file gives a service.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct FileImage {
+    /// The service's whole name.
+    pub service: String,
+    pub image: ImageRef,
+    /// `None` if Docker read the file.
+    pub(crate) line: Option<usize>,
+}
+
+/// Reads the images of a stack's file.
+///
+/// # Errors
+/// What is wrong, and where.
+pub fn images(stack: &str, text: &str, variables: &Variables) -> Result<Vec<FileImage>, String> {
+    let file = yaml::read(text)?;
+    if let Some((service, line)) = file.without_image.first() {
+        return Err(format!(
+            "line {line}: service `{service}` has no image, so `docker stack deploy` would stop at it"
+        ));
+    }
+    if file.images.is_empty() {
+        return Err("its `services` names no service".to_owned());
+    }
+    let mut all = Vec::new();
+    for yaml::ImageLine { services, text, line, .. } in file.images {
+        let text = replaced(&text, variables).map_err(|why| format!("line {line}: {why}"))?;
+        let image = ImageRef::parse(&text).map_err(|why| format!("line {line}: `{text}` is no image: {why}"))?;
+        all.extend(services.iter().map(|name| FileImage {
+            service: format!("{stack}_{name}"),
+            image: image.clone(),
+            line: Some(line),
+        }));
+    }
+    all.sort_by(|a, b| a.service.cmp(&b.service));
+    Ok(all)
+}
+
+/// Returns the queries that [`check()`] needs and that are not answered.
+pub fn queries(images: &[FileImage], facts: &Facts) -> BTreeSet<FactQuery> {
+    let all = images.iter().flat_map(|FileImage { image, .. }| {
+        [Some(FactQuery::Image(image.text.clone())), facts.signature_query(image).map(FactQuery::Signature)]
+    });
+    all.flatten().filter(|query| !registry::is_answered(query, facts)).collect()
+}
+
+/// Returns the findings that no check of pins has: about the pins in force, about what was rolled back, and about new services.
+pub fn check(group: &GroupKey, images: &[FileImage], in_force: &PinDoc, world: &World, facts: &Facts) -> Vec<Finding> {
+    let lasting = export::lasting_images((group, &Scope::Group), in_force, world, facts);
+    let lasting: BTreeMap<_, _> = lasting.iter().map(|(service, image)| (&service.id, image)).collect();
+    let (mut found, stack) = (Vec::new(), quoted(&group.name));
+    for FileImage { service: name, image, line } in images {
+        let about =
+            |severity, code, message: String| Finding::new(severity, code, name.clone(), message).on([name.clone()]);
+        let Some(service) = world.members_named(group, name).find(|service| service.name == *name) else {
+            let failed = facts.image(&image.text).failed().map(|why| image::failure(image, why, false));
+            // Both are reported, because the first may be allowed.
+            let said = failed.into_iter().chain(signatures::unsigned(image, facts));
+            found.extend(said.map(|said| about(said.severity, said.code, said.message).hint(said.hint)));
+            continue;
+        };
+        let digest = facts.digest(&image.text);
+        let is_it = |other: &str| match digest.as_ref().zip(digest_of(other)) {
+            Some((ours, theirs)) => *ours == theirs,
+            None => is_equivalent(image.without_digest(), other.split('@').next().unwrap_or(other)),
+        };
+        let write = format!("`pinnace pins {stack} --write FILE` writes");
+        let has = format!(
+            "{} has {}",
+            line.map_or_else(|| "the file".to_owned(), |line| format!("line {line}")),
+            digest
+                .as_ref()
+                .map_or_else(|| image.text.clone(), |it| format!("{}@{}", image.without_digest(), it.short()))
+        );
+        let pinned = in_force.effective(group, service).and(lasting.get(&service.id));
+        if let Some(rollback) = DockerRollback::of(world, group, service)
+            && (rollback.image.is_none() || !rollback.edits.is_empty())
+            && is_it(rollback.image.unwrap_or(service.image()))
+        {
+            let message = format!("{}, and the file may bring that back", rollback.describe());
+            found.push(
+                about(Severity::Warning, Code::BringsBack, message).hint("make sure that the file mends what failed"),
+            );
+        }
+        let reversal = RolledBack::of(world, group, service).find(image, digest.as_ref());
+        if !is_it(service.image()) && matches!(reversal, Some(Reversal::Ordered | Reversal::AfterFailure)) {
+            let finding = about(Severity::Error, Code::BringsBack, format!("{has}, which was rolled back"));
+            found.push(finding.hint(if lasting.contains_key(&service.id) {
+                format!("name a build that works; {write} what was restored")
+            } else {
+                format!("name a build that works; the service has {} now", crate::reference::image_at(service.image()))
+            }));
+        } else if let Some(pin) = pinned
+            && is_named(pin, service.image())
+            && !is_it(pin)
+            && !supersedes(image, service, facts)
+        {
+            let finding = about(
+                Severity::Error,
+                Code::UndoesPin,
+                format!("{has}, and the pin is {}", crate::reference::image_at(pin)),
+            );
+            found.push(finding.hint(format!(
+                "{write} the pin; `pinnace apply {name} --unpin . --ack` clears it, and restarts nothing"
+            )));
+        }
+    }
+    found
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn read(service: &str) -> Result<Vec<FileImage>, String> {
+        images("s", &format!("services:\n  a:\n    {service}\n"), &[("V".to_owned(), "1".to_owned())].into())
+    }
+
+    #[test]
+    fn what_docker_reads_is_read() {
+        for rest in [
+            "command: [\n      a\n    ]",
+            "command: [a,\nb]",
+            "labels: {\n    a: b\n}",
+            "user: \"a\nb\"",
+            r#"command: ["a\'b\\'", 'c\']"#,
+            "user:\ta",
+            "\n---\nservices: {b: {image: b}}",
+        ] {
+            let all = read(&format!("image: app:${{V}}-alpine\n    {rest}")).expect(rest);
+            assert_eq!((all.len(), all[0].image.text.as_str()), (1, "app:1-alpine"));
+        }
+    }
+
+    #[test]
+    fn what_docker_refuses_or_misreads_is_refused_with_its_cause() {
+        for (service, cause) in [
+            ("build: .", "line 2: service `a` has no image"),
+            ("image: null", "has no image"),
+            ("image: a\n    image: b", "line 4: duplicate key `image`, already defined in line 3"),
+            ("image: a\n  'a': {image: b}", "duplicate key `a`"),
+            ("image: a\n    labels: {x: 1, x: 2}", "duplicate key `x`"),
+            ("image: app:$V-alpine", "write `${V}-alpine`"),
+            ("image: app:${V:?must-be set}", "Docker ignores V"),
+            ("image: app:${U:-${V}}", "within the default of U"),
+        ] {
+            let why = read(service).unwrap_err();
+            assert!(why.contains(cause), "{why}");
+        }
+    }
+
+    #[test]
+    fn thousands_of_services_share_one_record_of_their_anchor() {
+        let services: Vec<String> = (0..7000).map(|nth| format!("  s{nth}: {{<<: *x}}\n")).collect();
+        let file = yaml::read(&format!("x: &x {{image: a}}\nservices:\n{}", services.concat())).unwrap();
+        assert_eq!((file.images.len(), file.images[0].services.len()), (1, 7000));
+    }
+}

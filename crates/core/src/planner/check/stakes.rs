@@ -1,0 +1,222 @@
+//! The findings about what a plan's stops and starts put at stake, and about the same for what runs.
+
+use std::collections::BTreeSet;
+
+use crate::finding::{Code, Finding, Severity};
+use crate::image::registry::FactQuery;
+use crate::plan::{Step, StepState};
+use crate::planner::interruptions::{How, Interruption};
+use crate::planner::{Planner, about};
+use crate::swarm::safety_labels::{DATA_LABEL, DISPOSABLE, STEP_DOWN_LABEL};
+use crate::swarm::{Database, Service, ServiceMode, is_postgres};
+use crate::text::name_list::join_names;
+use crate::text::sanitize::{clean, quoted};
+use crate::world::World;
+use crate::world::exposure::{Ballot, Exposure, Voters};
+
+/// The most nodes or services that a finding names.
+const NAMED: usize = 4;
+
+/// Returns what a running service would lose at its next restart.
+pub fn data_at_stake(world: &World, service: &Service) -> Vec<Finding> {
+    let exposure = Exposure::of(world, service);
+    if service.mode == ServiceMode::Replicated(0) {
+        return Vec::new();
+    }
+    let ends = exposure.data_ends().then(|| data_ends(service));
+    ends.into_iter().chain(data_stays(service, exposure, &exposure.hosts(), "restart")).collect()
+}
+
+fn named(hosts: &BTreeSet<&str>) -> String {
+    clean(&join_names(&hosts.iter().collect::<Vec<_>>(), NAMED))
+}
+
+fn data_ends(service: &Service) -> Finding {
+    let message = "it seems to be a database without a mount for its data: the data ends with its task";
+    about(service, Severity::Warning, Code::DataEnds, message).service_hint(|name| {
+        let label = format!("`docker service update --label-add {DATA_LABEL}={DISPOSABLE} {name}`");
+        format!("save the data first, and give it a volume; if the data may go: {label}")
+    })
+}
+
+/// Warns if a new task may start on another node than the `hosts` that have the data; without any, they are not known.
+fn data_stays(service: &Service, exposure: Exposure<'_>, hosts: &BTreeSet<&str>, verb: &str) -> Option<Finding> {
+    if exposure.local_data().is_empty() {
+        return None;
+    }
+    let (data, others) = (clean(&exposure.local_data().join(", ")), &exposure.choices() - hosts);
+    let message = match (hosts.len(), others.len()) {
+        (_, 0) => return None,
+        (0, _) if !exposure.may_roam() => return None,
+        (0, _) => {
+            format!("it writes to {data}, and which node has that is not known; it may {verb} on {}", named(&others))
+        }
+        _ => format!("it writes to {data}, which stays on {}; it may {verb} on {}", named(hosts), named(&others)),
+    };
+    let finding = about(service, Severity::Warning, Code::DataStays, message);
+    let shared = "or make sure that this is shared storage";
+    Some(match (hosts.first(), &service.mode) {
+        (Some(host), ServiceMode::Replicated(0 | 1)) if hosts.len() == 1 && exposure.choices().contains(host) => {
+            let rule = quoted(&format!("node.hostname=={host}"));
+            finding.service_hint(|name| {
+                format!("keep it there: `docker service update --constraint-add {rule} {name}`; {shared}")
+            })
+        }
+        _ => finding.hint(format!("keep it on its node by a constraint, {shared}")),
+    })
+}
+
+impl<'a> Planner<'a> {
+    /// Adds the findings about what the steps put at stake. Their order and their gates are known by now.
+    pub(crate) fn weigh_stakes(&mut self) {
+        let all = self.interruptions();
+        let mut weighed: Vec<Voters<'a>> = Vec::new();
+        for one in &all {
+            let exposure = Exposure::of(self.world, one.service);
+            let is_waived = self
+                .projected
+                .get(&one.service.id)
+                .is_some_and(|after| after.safety_label(DATA_LABEL) == Some(DISPOSABLE));
+            let ends = (one.at_once > 0 && exposure.runs() && exposure.data_ends() && !is_waived)
+                .then(|| data_ends(one.service));
+            let found = [ends, self.left_data(one), self.unguarded_primary(one, &all)];
+            let step = &self.steps[one.at];
+            for mut finding in found.into_iter().flatten() {
+                if step.node().is_some() {
+                    finding.subject = clean(&one.service.name);
+                }
+                self.findings.push(finding.on([step.name.clone()]));
+            }
+            if !weighed.iter().any(|voters| voters.includes(one.service)) {
+                weighed.extend(Voters::of(self.world, one.service));
+            }
+        }
+        let lost: Vec<Finding> = weighed.iter().filter_map(|voters| self.lost_majority(voters, &all)).collect();
+        self.findings.extend(lost);
+    }
+
+    /// Reports local data that a task may leave behind.
+    fn left_data(&mut self, one: &Interruption<'a>) -> Option<Finding> {
+        let world = self.world;
+        let before = Exposure::of(world, one.service);
+        let data = Some(before.local_data()).filter(|data| !data.is_empty()).map(|data| clean(&data.join(", ")))?;
+        match one.how {
+            How::Restart => {
+                let subject = self.subject(&one.service.id)?;
+                let hosts = Some(before.hosts()).filter(|hosts| !hosts.is_empty())?;
+                let mut finding = data_stays(subject, Exposure::of(world, subject), &hosts, "restart")?;
+                // During an incident a rollback needs no acknowledgement, unless it risks a database that works.
+                if self.kind == crate::plan::PlanKind::Rollback && !(before.runs() && Database::of(subject).is_some()) {
+                    finding.severity = Severity::Info;
+                }
+                Some(finding)
+            }
+            How::Drain { moves } => {
+                let message = format!("it writes to {data}: that stays on {}", clean(&self.steps[one.at].name));
+                let hint = "make sure that it is shared storage, or that the service can do without it elsewhere";
+                moves.then(|| about(one.service, Severity::Warning, Code::DataStays, message).hint(hint))
+            }
+            How::Stop | How::Shrink => {
+                let hosts = Some(before.hosts()).filter(|hosts| !hosts.is_empty() && before.may_roam())?;
+                let message = format!(
+                    "it writes to {data}, which stays on {}; a later start may choose another node",
+                    named(&hosts)
+                );
+                Some(about(one.service, Severity::Info, Code::DataStays, message))
+            }
+            // A service that was made without replicas, and never edited, has no data yet.
+            How::Start if one.service.previous.is_none() => None,
+            How::Start => {
+                let hosts = self.hosts_at_stop(one.service);
+                data_stays(one.service, before, &hosts, "start")
+            }
+        }
+    }
+
+    /// Returns the nodes on which a stopped service ran, if the journal has its last stop.
+    fn hosts_at_stop(&mut self, service: &Service) -> BTreeSet<&'a str> {
+        let history = self.world.history(self.group);
+        for entry in history.newest_first().filter(|entry| !history.is_gone(entry)) {
+            let Some(record) = &entry.record else {
+                self.wants.insert(FactQuery::Record(entry.slot.change.clone()));
+                break;
+            };
+            let is_it = |(at, step): &(usize, &Step)| {
+                step.is_on(&service.id) && step.replicas().is_some() && entry.step_state(*at) == StepState::Done
+            };
+            if let Some((_, step)) = record.plan.active().find(is_it) {
+                let is_stop = step.replicas().is_some_and(|replicas| replicas.to == 0) && step.effect.ends > 0;
+                return step.hosts.split(',').filter(|host| is_stop && !host.is_empty()).collect();
+            }
+        }
+        BTreeSet::new()
+    }
+
+    /// Reports the stop of a primary whose role nothing hands over.
+    fn unguarded_primary(&self, one: &Interruption<'a>, all: &[Interruption<'a>]) -> Option<Finding> {
+        let (exposure, step) = (Exposure::of(self.world, one.service), &self.steps[one.at]);
+        if !one.stops_member() || step.via().is_some() || step.guards(&one.service.id) || !exposure.runs() {
+            return None;
+        }
+        let followers = exposure.followers(self.managed);
+        let goes_too =
+            |follower: &&Service| all.iter().any(|other| other.service.id == follower.id && other.how == one.how);
+        // `roles-unknown` speaks of an update of several members, and who stops all of them expects no writes.
+        let is_told =
+            if one.how == How::Restart { followers.iter().any(goes_too) } else { followers.iter().all(goes_too) };
+        if followers.is_empty() || is_told {
+            return None;
+        }
+        let message =
+            "it is the primary, and nothing hands that role over: writes stop until it is back or a replica takes over";
+        // An instance of pgEdge fails over by itself.
+        let is_expected = is_postgres(one.service) || self.kind == crate::plan::PlanKind::Rollback;
+        let finding =
+            about(one.service, if is_expected { Severity::Info } else { Severity::Warning }, Code::WritesStop, message);
+        Some(if is_expected {
+            finding
+        } else {
+            finding.hint(format!("switch over first, or give it the label `{STEP_DOWN_LABEL}`"))
+        })
+    }
+
+    /// Warns if so many voters are away at one time that the rest has no majority.
+    fn lost_majority(&self, voters: &Voters<'a>, all: &[Interruption<'a>]) -> Option<Finding> {
+        let (mut running, mut least) = (voters.running, voters.running);
+        for one in all.iter().filter(|one| voters.includes(one.service)) {
+            let health = self.world.health(&one.service.id)?;
+            let left = running.saturating_sub(one.at_once.min(health.running));
+            match one.how {
+                // The only member is down for as long as any other single task is.
+                How::Restart if voters.members == 1 => {}
+                // The next step begins only once this one's tasks run.
+                How::Restart => {
+                    if health.running > 0 {
+                        least = least.min(left);
+                    }
+                    running += health.desired.saturating_sub(health.running);
+                }
+                How::Start => running += 1,
+                How::Drain { .. } | How::Shrink | How::Stop => (running, least) = (left, least.min(left)),
+            }
+        }
+        if !voters.has_majority(voters.running) || voters.has_majority(least) {
+            return None;
+        }
+        let (code, cluster, harm) = match voters.ballot {
+            Ballot::Etcd => (Code::EtcdMajority, "etcd", "Patroni demotes a primary without it"),
+            Ballot::Sentinel => (Code::MajorityLost, "Sentinel", "no failover is possible without it"),
+            Ballot::ReplicaSet(_) => (Code::MajorityLost, "replica set", "it takes no writes without one"),
+        };
+        let mut names: Vec<&str> = voters.services.iter().map(|service| service.name.as_str()).collect();
+        names.sort_unstable();
+        let message =
+            format!("{least} of {} members of this {cluster} would run: no majority, and {harm}", voters.members);
+        let hint = if least == 0 && voters.running == voters.members {
+            "make sure that nothing needs it meanwhile"
+        } else {
+            "bring its other members back first, or stop fewer of them"
+        };
+        Some(Finding::new(Severity::Warning, code, join_names(&names, NAMED + 1), message).hint(hint))
+    }
+}

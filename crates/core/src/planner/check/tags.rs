@@ -1,0 +1,108 @@
+//! Checks of tags and digests: whether they match, and whether the tag can move.
+
+use crate::finding::{Code, Finding, FindingWithoutSubject, Severity};
+use crate::image::registry::Facts;
+use crate::planner::check::data_step;
+use crate::planner::check::image_check_input::{ImageCheckInput, ImageCheckReason};
+use crate::reference::tag::{TagMutability, constancy};
+use crate::reference::{Digest, ImageRef};
+use crate::swarm::Service;
+
+/// Reports a reference with neither tag nor digest.
+pub(crate) fn no_tag(case: &ImageCheckInput<'_>) -> Option<Finding> {
+    let image = case.image;
+    if image.tag.is_some() || image.digest.is_some() || image.is_id() {
+        return None;
+    }
+    let message = format!("image \"{}\" names neither a tag nor a digest", image.text);
+    let running = case.services.iter().filter_map(|service| ImageRef::parse(service.image()).ok());
+    let running = running.filter(|running| running.same_repository(image)).find_map(|running| running.tag);
+    let hint = match running {
+        Some(tag) => format!("add a tag; `{tag}` runs now. Without one, each node would pull `latest`"),
+        None => "add a tag; without one, each node would pull whatever `latest` names then".to_owned(),
+    };
+    Some(case.all(Severity::Error, Code::NoTag, message).hint(hint))
+}
+
+/// Returns the findings about the tag and digest of a pin.
+pub fn check(case: &ImageCheckInput<'_>) -> Vec<Finding> {
+    let ImageCheckReason::Pin(doc) = case.by else { return Vec::new() };
+    let mut found = Vec::from_iter(disagree(case));
+    found.extend(case.each(|service| {
+        let tag = case.image.tag.as_deref()?;
+        let TagMutability::Floating(why) = constancy(tag) else { return None };
+        if case.image.digest.is_some() || doc.rules_for(case.group, service).floating != Some(true) {
+            return None;
+        }
+        let message = format!("`{tag}` {why}, and the pin keeps it floating");
+        let hint = "remove `floating = true`: the plan then fixes the digest";
+        Some(FindingWithoutSubject::new(Severity::Warning, Code::FloatingTag, message, hint))
+    }));
+    found.extend(case.each(|service| moved(case, service)));
+    found
+}
+
+fn disagree(case: &ImageCheckInput<'_>) -> Option<Finding> {
+    let (tag, digest) = (case.image.tag.as_deref()?, case.image.digest.as_ref()?);
+    let named = case.facts.image(case.image.without_digest());
+    let now = named.known()?;
+    if now.digest == *digest {
+        return None;
+    }
+    let (index, part) = (now.digest.short(), digest.short());
+    if now.children.contains(digest) {
+        let platform = case.fact().and_then(|fact| fact.platforms.as_ref()?.first().map(ToString::to_string));
+        let platform = platform.unwrap_or_else(|| "one platform's".to_owned());
+        let message = format!("@{part} is the {platform} part of `{tag}`, not the whole image");
+        let hint = format!("pin the index, which has all platforms of the image: {}", case.image.pinned(&now.digest));
+        return Some(case.all(Severity::Warning, Code::ChildManifest, message).hint(hint));
+    }
+    // A floating tag is expected to be ahead of the pinned digest; a fixed tag that disagrees is probably a
+    // mistake.
+    let severity = if constancy(tag).floats() || case.ran_here() { Severity::Info } else { Severity::Warning };
+    let message = format!("`{tag}` names @{index} now; the pinned @{part} will run");
+    let hint = format!("the engine ignores the tag; to run what it names now, pin {}", case.image.without_digest());
+    Some(case.all(severity, Code::TagDigest, message).hint(hint))
+}
+
+/// Reports that the tag of the running image names another image now, if the pin `image` is that tag
+/// without a digest.
+fn moved(case: &ImageCheckInput<'_>, service: &Service) -> Option<FindingWithoutSubject> {
+    let running = ImageRef::parse(service.image()).ok()?;
+    let is_pinned = case.image.digest.is_none() && running.without_digest() == case.image.text;
+    if is_pinned { tag_moved(&running, case, service) } else { None }
+}
+
+/// Returns the digest that the tag of a running image names now, if that is another image.
+pub(super) fn moved_to<'a>(running: &ImageRef, facts: &'a Facts) -> Option<&'a Digest> {
+    let (_, digest) = running.tag.as_ref().zip(running.digest.as_ref())?;
+    let now = facts.image(running.without_digest()).known()?;
+    (now.digest != *digest && !now.children.contains(digest)).then_some(&now.digest)
+}
+
+/// `case` has the tag of the running image, without its digest.
+pub(super) fn tag_moved(
+    running: &ImageRef,
+    case: &ImageCheckInput<'_>,
+    service: &Service,
+) -> Option<FindingWithoutSubject> {
+    let now = moved_to(running, case.facts)?.short();
+    let message = format!("`{}` names @{now} now; @{} runs", running.tag.as_ref()?, running.digest.as_ref()?.short());
+    let changes_data = data_step::behind_moved_tag(case, service).is_some();
+    let hint = if changes_data { "" } else { "pin the tag to run what it names now; nothing changes automatically" };
+    Some(FindingWithoutSubject::new(Severity::Info, Code::TagMoved, message, hint))
+}
+
+/// Reports that a service's image is no longer in its registry. `up`: tasks of the service run.
+pub fn gone(running: &ImageRef, facts: &Facts, up: bool) -> Option<FindingWithoutSubject> {
+    if !facts.is_gone(&running.text) {
+        return None;
+    }
+    let what = running.digest.as_ref().map_or_else(|| running.short(true), |digest| format!("@{}", digest.short()));
+    // An image without a digest may never have been pushed.
+    let has = if up && running.digest.is_some() { "no longer has it" } else { "does not have it" };
+    let verb = if up { "runs" } else { "should run" };
+    let message = format!("{what} {verb}, but {} {has}", running.host);
+    let hint = "it restarts only on nodes that have it cached: push it again, or change to an image that exists";
+    Some(FindingWithoutSubject::new(Severity::Warning, Code::DigestGone, message, hint))
+}

@@ -1,0 +1,286 @@
+//! Checks of versions: the requested ones, those of the version manifest, and those that ran here before.
+
+use std::collections::BTreeSet;
+
+use crate::finding::{Code, Finding, FindingWithoutSubject, Severity};
+use crate::history::evidence;
+use crate::image::registry::{FactQuery, Facts, ImageInfo, Stability, VersionEntry, VersionManifest, named_base};
+use crate::pinning::{asked, image_of_manifest};
+use crate::pins::PinDoc;
+use crate::planner::check::data_step::{self, Comparison};
+use crate::planner::check::image_check_input::{ImageCheckInput, ImageCheckReason};
+use crate::reference::base_system::BaseSystem;
+use crate::reference::release::{Release, is_older};
+use crate::reference::tag::{PgEdgeTag, TagScheme, Version};
+use crate::reference::{ImageRef, apart, short};
+use crate::swarm::{Service, is_postgres};
+
+/// Returns the findings about versions, beside those of [`data_step`]; for a rollback, only a downgrade.
+pub fn check(case: &ImageCheckInput<'_>) -> Vec<Finding> {
+    let (ImageCheckReason::Pin(doc) | ImageCheckReason::Manifest(doc)) = case.by else {
+        return case.each(|service| older(case, service));
+    };
+    let mut found = case.each(|service| mismatch(case, doc, service));
+    found.extend(case.each(|service| older(case, service)));
+    found.extend(case.each(|service| family(case, service)));
+    let Some(manifest) = case.facts.versions().known() else { return found };
+    found.extend(unstable(case, manifest));
+    if let ImageCheckReason::Pin(_) = case.by {
+        found.extend(case.each(|service| beside_the_manifest(case, manifest, doc, service)));
+        found.extend(case.each(|service| newer_version(manifest, case.image, service, case.facts)));
+    }
+    found
+}
+
+/// Returns the queries for comparing a new image with the one that last ran healthy.
+pub(crate) fn queries(case: &ImageCheckInput<'_>, service: &Service) -> BTreeSet<FactQuery> {
+    let is_needed = |comparison: &Comparison<'_>| {
+        comparison.may_hold_data() || releases_of_two_schemes(&comparison.before, case.image).is_some()
+    };
+    Comparison::with_last_healthy(case, service).filter(is_needed).iter().flat_map(Comparison::descriptions).collect()
+}
+
+fn pg_tag(image: &ImageRef) -> Option<PgEdgeTag> {
+    PgEdgeTag::parse(image.tag.as_deref()?)
+}
+
+/// Compares the versions in the image's tag with those of the pin document, by prefix as the control plane
+/// does (pgEdge control-plane, pull request 431).
+fn mismatch(case: &ImageCheckInput<'_>, doc: &PinDoc, service: &Service) -> Option<FindingWithoutSubject> {
+    if !is_postgres(service) || (doc.postgres_version.is_none() && doc.spock_version.is_none()) {
+        return None;
+    }
+    let Some(tag) = pg_tag(case.image) else {
+        let tag = case.image.tag.as_deref().unwrap_or("the digest");
+        let message = format!("`{tag}` does not show its versions, so they cannot be compared with the requested ones");
+        let hint = "use a tag like 17.9-spock5.0.6-standard-2";
+        return Some(FindingWithoutSubject::new(Severity::Info, Code::VersionUnknown, message, hint));
+    };
+    let differs = |has: &Version, wanted: &Option<String>| {
+        let wanted = wanted.as_deref()?;
+        let fits = Version::parse(wanted).is_some_and(|wanted| has.has_prefix(&wanted));
+        (!fits).then(|| wanted.to_owned())
+    };
+    let (what, has, wanted) = if let Some(wanted) = differs(&tag.postgres, &doc.postgres_version) {
+        ("postgres", &tag.postgres, wanted)
+    } else if let Some(wanted) = differs(&tag.spock, &doc.spock_version) {
+        ("spock", &tag.spock, wanted)
+    } else {
+        return None;
+    };
+    let message = format!("image tag {what} version {has} does not match spec version {wanted}");
+    let manifest = case.facts.versions().known();
+    let of_asked = manifest.zip(asked(case.group, doc, service, case.world));
+    let of_asked = of_asked.and_then(|(manifest, asked)| manifest.postgres(&asked.postgres, &asked.spock).ok());
+    let hint = match of_asked {
+        Some(entry) => format!("pin {}, the manifest image", short(&entry.image)),
+        None => format!("change `{what}_version`, or pin an image of {wanted}"),
+    };
+    Some(FindingWithoutSubject::new(Severity::Error, Code::VersionMismatch, message, hint))
+}
+
+/// Returns the releases of two tags of a repository that changed from versions to dates, or the other way.
+fn releases_of_two_schemes(old: &ImageRef, new: &ImageRef) -> Option<(Release, Release)> {
+    let releases = Release::parse(old.tag.as_deref()?).zip(Release::parse(new.tag.as_deref()?));
+    releases.filter(|(of_old, of_new)| old.same_repository(new) && !of_old.scheme.is_comparable(of_new.scheme))
+}
+
+/// Returns whether the image under check is of an earlier year, where the numbers of the tags cannot be compared.
+fn is_of_earlier_year(case: &ImageCheckInput<'_>, comparison: &Comparison<'_>) -> bool {
+    let year = |release: &Release, about: Option<&ImageInfo>| {
+        // A reproducible build has a made-up time, such as 1970, which is no year of a tag either.
+        let built = || TagScheme::year(about?.created()?.date(0).get(..4)?);
+        TagScheme::year(&release.version.major().to_string()).or_else(built)
+    };
+    let Some((old, new)) = releases_of_two_schemes(&comparison.before, case.image) else { return false };
+    year(&old, comparison.about_before()).zip(year(&new, case.image_info())).is_some_and(|(old, new)| new < old)
+}
+
+/// Reports an older version of the repository than the one that last ran healthy: an info if this image ran
+/// in the service before, else a warning.
+fn older(case: &ImageCheckInput<'_>, service: &Service) -> Option<FindingWithoutSubject> {
+    let comparison = Comparison::with_last_healthy(case, service)?;
+    let before = &comparison.before;
+    let by_tags = is_older(case.image.tag_or_latest(), before.tag_or_latest());
+    let versions = comparison.product().map(|product| comparison.versions(product));
+    let by_product = matches!(versions, Some((Some(old), Some(new))) if new.compare(&old).is_lt());
+    if !before.same_repository(case.image) || !(by_tags || by_product || is_of_earlier_year(case, &comparison)) {
+        return None;
+    }
+    // A step back that changes the data has a finding that says more.
+    if by_product && data_step::check(case, service).is_some() {
+        return None;
+    }
+    let ran = evidence(case.world, case.group, service, &before.text).ran_healthy();
+    let known = if ran { "which ran healthy here" } else { "which this service had" };
+    let resolved = case.fact().map_or_else(|| case.image.text.clone(), |fact| case.image.pinned(&fact.digest));
+    let (new, old) = apart(&resolved, &before.text);
+    let message = format!("{new} is older than {old}, {known}");
+    if case.ran_in(service) {
+        return Some(FindingWithoutSubject::new(Severity::Info, Code::Downgrade, message, ""));
+    }
+    let hint =
+        "the newer version may have written data that the older one cannot read; pin the newer one, or acknowledge";
+    Some(FindingWithoutSubject::new(Severity::Warning, Code::Downgrade, message, hint))
+}
+
+/// Warns about another base system under a database: its C library sorts text differently, which can
+/// corrupt indexes.
+fn family(case: &ImageCheckInput<'_>, service: &Service) -> Option<FindingWithoutSubject> {
+    let comparison = Comparison::with_last_healthy(case, service)?;
+    if !comparison.product()?.sorts_by_c_library || case.ran_in(service) {
+        return None;
+    }
+    let by_tag = |image: &ImageRef| BaseSystem::named_in(image.tag.as_deref()?);
+    let by_note = |about: Option<&ImageInfo>| BaseSystem::named_in(named_base(about?)?.rsplit('/').next()?);
+    let (old_tag, new_tag) = (by_tag(&comparison.before), by_tag(case.image));
+    let is_in_a_tag = old_tag.is_some() || new_tag.is_some();
+    let (old, new) =
+        (old_tag.or_else(|| by_note(comparison.about_before())), new_tag.or_else(|| by_note(case.image_info())));
+    let differ = match (&old, &new) {
+        (Some(old), Some(new)) => old.differs_from(new),
+        // A tag without a base follows the newest one. One image's annotation is not enough: few images have it.
+        _ => is_in_a_tag,
+    };
+    if !differ {
+        return None;
+    }
+    // An image on Alpine says so in its tag.
+    let is_alpine = [&old, &new].into_iter().flatten().any(|base| base.to_string() == "alpine");
+    let unnamed = if is_alpine { "another base" } else { "a base that is not named" };
+    let [old, new] = [old, new].map(|base| base.map_or_else(|| unnamed.to_owned(), |base| base.to_string()));
+    let message =
+        format!("from {old} to {new}: the C library may sort text differently, and indexes on text may be corrupt");
+    let hint = "choose a tag on the same base, or plan to reindex";
+    Some(FindingWithoutSubject::new(Severity::Warning, Code::FamilyChange, message, hint))
+}
+
+fn unstable(case: &ImageCheckInput<'_>, manifest: &VersionManifest) -> Option<Finding> {
+    let (_, entry) = manifest.of_image(case.image).filter(|(_, entry)| entry.stability == Stability::Dev)?;
+    let message = format!("the version manifest marks {} as under development", short(&entry.image));
+    Some(case.all(Severity::Warning, Code::VersionUnstable, message).hint("pin a stable image of the same version"))
+}
+
+/// Returns the PostgreSQL and Spock versions by which a pin is compared with the version manifest: those of
+/// the document, else those in the tag, else those that run.
+fn compared(case: &ImageCheckInput<'_>, doc: &PinDoc, service: &Service) -> Option<(String, String)> {
+    let tag = pg_tag(case.image);
+    let running = asked(case.group, doc, service, case.world);
+    let postgres = doc.postgres_version.clone().or_else(|| tag.as_ref().map(|tag| tag.postgres.to_string()));
+    let spock = doc.spock_version.clone().or_else(|| tag.as_ref().map(|tag| tag.spock.major().to_string()));
+    Some((
+        postgres.or(running.as_ref().map(|asked| asked.postgres.clone()))?,
+        spock.or(running.map(|asked| asked.spock))?,
+    ))
+}
+
+/// Compares a pin with the version manifest's image for its version.
+fn beside_the_manifest(
+    case: &ImageCheckInput<'_>,
+    manifest: &VersionManifest,
+    doc: &PinDoc,
+    service: &Service,
+) -> Option<FindingWithoutSubject> {
+    if !is_postgres(service) {
+        let (_, entry) = manifest.of_image(case.image)?;
+        return Some(equals(entry, case, doc, service));
+    }
+    let (postgres, spock) = compared(case, doc, service)?;
+    let entry = match manifest.postgres(&postgres, &spock) {
+        Ok(entry) => entry,
+        Err(why) if doc.postgres_version.is_some() => {
+            let hint = manifest.hint_of_age();
+            let hint = hint.unwrap_or_else(|| "the version manifest has no image to compare this pin with".to_owned());
+            return Some(FindingWithoutSubject::new(Severity::Info, Code::VersionUnknown, why, hint));
+        }
+        Err(_) => return None,
+    };
+    let of_entry = ImageRef::parse(&entry.image).ok()?;
+    if of_entry.same_repository(case.image) && of_entry.tag == case.image.tag {
+        return Some(equals(entry, case, doc, service));
+    }
+    if is_mirrored(&of_entry, case) {
+        let message = format!("it is the manifest image for {}, served by {}", entry.label(), case.image.host);
+        let hint = format!("nothing to do; `image = \"manifest\"` would take it from {}", of_entry.host);
+        return Some(FindingWithoutSubject::new(Severity::Info, Code::EqualsManifest, message, hint));
+    }
+    if let Some(said) = newer_build(entry, case.image) {
+        return Some(said);
+    }
+    let message = format!(
+        "image \"{}\" is not the manifest image for version {} (manifest image: {})",
+        case.image.without_digest(),
+        entry.label(),
+        entry.image
+    );
+    let hint = "nothing to do if this is intended";
+    Some(FindingWithoutSubject::new(Severity::Info, Code::DiffersFromManifest, message, hint))
+}
+
+/// Returns whether a checked image is the manifest's from another registry: a mirror keeps path and tag, perhaps behind a
+/// prefix of its own, and a copy under any name keeps the digest.
+fn is_mirrored(of_entry: &ImageRef, case: &ImageCheckInput<'_>) -> bool {
+    let image = case.image;
+    let has_name = image.path == of_entry.path || image.path.ends_with(&format!("/{}", of_entry.path));
+    if has_name && image.tag.is_some() && image.tag == of_entry.tag {
+        return true;
+    }
+    let published = of_entry.digest.as_ref().or_else(|| Some(&case.facts.image(&of_entry.text).known()?.digest));
+    image.digest.is_some() && image.digest.as_ref() == published
+}
+
+fn equals(entry: &VersionEntry, case: &ImageCheckInput<'_>, doc: &PinDoc, service: &Service) -> FindingWithoutSubject {
+    let message = format!("it is the manifest image for {}; this pin keeps it fixed", entry.label());
+    // Without a version in the document, the manifest is asked for the one that runs: that would drop an upgrade.
+    let followed = image_of_manifest(case.group, doc, service, case.world, case.facts);
+    let is_same = followed.is_some_and(|image| image == entry.image);
+    let hint = if is_same { "set `image = \"manifest\"` to follow the manifest instead" } else { "" };
+    FindingWithoutSubject::new(Severity::Info, Code::EqualsManifest, message, hint)
+}
+
+/// Reports a newer build of the same PostgreSQL version in the version manifest.
+fn newer_build(entry: &VersionEntry, image: &ImageRef) -> Option<FindingWithoutSubject> {
+    let of_entry = ImageRef::parse(&entry.image).ok()?;
+    let (theirs, ours) = (pg_tag(&of_entry)?, pg_tag(image)?);
+    let newer = theirs.postgres == ours.postgres && (&theirs.spock, theirs.build()) > (&ours.spock, ours.build());
+    if !newer || !of_entry.same_repository(image) {
+        return None;
+    }
+    let message = format!("the manifest has a newer build for {}: {}", entry.label(), of_entry.short(false));
+    let hint = "pin it when convenient: tab in its image line lists it first";
+    Some(FindingWithoutSubject::new(Severity::Info, Code::NewerBuild, message, hint))
+}
+
+pub(super) fn newer_version(
+    manifest: &VersionManifest,
+    image: &ImageRef,
+    service: &Service,
+    facts: &Facts,
+) -> Option<FindingWithoutSubject> {
+    if !is_postgres(service) {
+        return None;
+    }
+    let tag = pg_tag(image)?;
+    let newer = manifest.newer(&tag.postgres, Some(tag.spock.major()));
+    let newest = newer.first()?;
+    let message = format!("published upstream: version {} as {}", newest.label(), short(&newest.image));
+    let published = ImageRef::parse(&newest.image).ok()?;
+    let tags = facts.tags(image.repository()).known();
+    let is_listed = tags.map(|tags| tags.names.iter().any(|name| Some(name) == published.tag.as_ref()));
+    let hint = match is_listed {
+        Some(false) if !tags.is_some_and(|tags| tags.cut) => {
+            format!("pin it once {} has it: it has no such tag yet", image.repository())
+        }
+        // The vendor's manifest says nothing about a mirror.
+        None | Some(false) if !published.same_repository(image) => {
+            format!("pin it once {} has it: that is not known", image.repository())
+        }
+        _ => "pin it when convenient: tab in its image line lists it".to_owned(),
+    };
+    Some(FindingWithoutSubject::new(Severity::Info, Code::NewerVersion, message, hint))
+}
+
+pub(super) fn newer_build_than_runs(manifest: &VersionManifest, running: &ImageRef) -> Option<FindingWithoutSubject> {
+    let tag = pg_tag(running)?;
+    newer_build(manifest.postgres(&tag.postgres.to_string(), &tag.spock.major().to_string()).ok()?, running)
+}

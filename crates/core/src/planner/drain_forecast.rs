@@ -1,0 +1,275 @@
+//! The prediction of what a drain, or the loss of a label, does to each task.
+//!
+//! Everything on the node stops at once, and each task before its successor starts, whatever the update policies say. A
+//! successor gets the service's present spec, and the scheduler chooses its node. Observed on Docker Engine 28.5.2; the
+//! rules of replacement are those of swarmkit's `orchestrator/restart` package.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use crate::image::registry::FactQuery;
+use crate::plan::{OtherInstances, TaskFate, TaskForecast};
+use crate::planner::goal::image::matches_target;
+use crate::swarm::id::{NodeId, ServiceId};
+use crate::swarm::{
+    GroupKey, HealthState, Node, NodeLoads, NodeState, OwnTasks, ROLE, Service, ServiceMode, Task, TaskState,
+    UpdateState, is_postgres, listed, member_of, satisfies, share_slot,
+};
+use crate::time::{Time, age};
+use crate::world::World;
+use crate::world::exposure::Exposure;
+
+/// The number of tasks that the engine keeps of a slot by default; older ones are forgotten.
+const KEPT: usize = 5;
+
+/// The forecast of a drain of some nodes, which then all accept no tasks.
+pub(crate) struct DrainForecast<'a> {
+    world: &'a World,
+    now: Time,
+    leaving: &'a BTreeSet<NodeId>,
+    /// The node with its new labels, if only the tasks leave that do not fit those.
+    labelled: Option<&'a Node>,
+    loads: NodeLoads<'a>,
+    /// The services of the tasks that need another node, one entry for each task.
+    movers: Vec<&'a Service>,
+    /// The fits of these services, by id.
+    fits: BTreeMap<&'a str, (TaskFate, String)>,
+}
+
+impl<'a> DrainForecast<'a> {
+    /// Prepares the forecast for nodes that leave together, by id.
+    pub fn new(world: &'a World, leaving: &'a BTreeSet<NodeId>, now: Time) -> Self {
+        Self::of_evictions(world, leaving, None, now)
+    }
+
+    pub(super) fn of_evictions(
+        world: &'a World,
+        leaving: &'a BTreeSet<NodeId>,
+        labelled: Option<&'a Node>,
+        now: Time,
+    ) -> Self {
+        let (loads, fits) = (world.loads(), BTreeMap::new());
+        let mut forecast = Self { world, now, leaving, labelled, loads, movers: Vec::new(), fits };
+        let tasks =
+            leaving.iter().flat_map(|node| tasks_on(world, node)).filter(|(service, _)| forecast.leaves(service));
+        let moves = |fate| matches!(fate, TaskFate::Moves | TaskFate::MayBeLost);
+        let moving = tasks.filter(|(service, task)| moves(forecast.without_room(service, task).0));
+        forecast.movers = moving.map(|(service, _)| service).collect();
+        let services: BTreeMap<&str, &Service> =
+            forecast.movers.iter().map(|service| (service.id.as_str(), *service)).collect();
+        forecast.fits = services.into_iter().map(|(id, service)| (id, forecast.fit(service))).collect();
+        forecast
+    }
+
+    /// Returns the tasks of a node with their fates.
+    pub fn of_node(&self, node: &Node) -> Vec<TaskForecast> {
+        let tasks = tasks_on(self.world, &node.id).filter(|(service, _)| self.leaves(service));
+        tasks.map(|(service, task)| self.of_task(service, task)).collect()
+    }
+
+    fn leaves(&self, service: &Service) -> bool {
+        self.labelled.is_none_or(|node| !satisfies(node, service))
+    }
+
+    fn of_task(&self, service: &Service, task: &Task) -> TaskForecast {
+        let (mut fate, mut why) = self.without_room(service, task);
+        if fate == TaskFate::Moves
+            && let Some((of_service, reason)) = self.fits.get(service.id.as_str())
+        {
+            (fate, why) = (*of_service, reason.clone());
+        }
+        let has_successor = matches!(fate, TaskFate::Moves | TaskFate::MayStrand | TaskFate::Stranded);
+        let is_last = has_successor && self.is_last(service);
+        if is_last && fate == TaskFate::Moves {
+            why = match self.labelled {
+                Some(_) => "restart delay + pull unless cached + start".to_owned(),
+                None => format!("stop ≤ {} + pull unless cached + start", age(service.stop_grace)),
+            };
+        }
+        let was_failing = keeps_failing(self.world, service) || is_next_try(self.world, service, task);
+        if was_failing && fate == TaskFate::Moves {
+            "the change does not wait for its successor".clone_into(&mut why);
+        }
+        let is_changed = has_successor && !matches_target(task, service, &service.places);
+        TaskForecast {
+            task: task.id.clone(),
+            service: service.name.clone(),
+            service_id: service.id.clone(),
+            group: GroupKey::of(service),
+            slot: task.slot,
+            fate,
+            why,
+            returns_with: is_changed.then(|| service.image().to_owned()),
+            is_last,
+            was_failing,
+            member: if is_postgres(service) { database_member(service) } else { String::new() },
+            other_instances: (is_postgres(service) && fate != TaskFate::Stays).then(|| self.other_instances(service)),
+            leaves: if has_successor { Exposure::of(self.world, service).local_data().to_vec() } else { Vec::new() },
+        }
+    }
+
+    /// Returns the fate of a task if there was room for everything.
+    fn without_room(&self, service: &Service, task: &Task) -> (TaskFate, String) {
+        if self.labelled.is_some() && !matches!(service.mode, ServiceMode::Replicated(_)) {
+            return (TaskFate::Ends, if service.mode.is_job() { "a job is broken off" } else { "global" }.to_owned());
+        }
+        if service.mode.is_job() || task.desired == TaskState::Complete {
+            return (TaskFate::Stays, "a job runs on to its end".to_owned());
+        }
+        if service.mode == ServiceMode::Global {
+            return (TaskFate::Ends, "global: it starts again when the node is active".to_owned());
+        }
+        let Some(limit) = &task.restart_limit else { return (TaskFate::Moves, String::new()) };
+        if limit.attempts == 0 {
+            return (TaskFate::Lost, "restart condition `none`: the engine does not replace it".to_owned());
+        }
+        // Each earlier task of the slot with the same spec was replaced once.
+        let is_earlier = |other: &&Task| {
+            other.slot == task.slot && other.id != task.id && other.created < task.created && has_same_spec(other, task)
+        };
+        let earlier = || self.world.tasks(&service.id).iter().filter(is_earlier);
+        let counts = |other: &&Task| {
+            limit.window.is_zero() || other.since.is_none_or(|since| self.now.since(since) <= limit.window)
+        };
+        let used = earlier().filter(counts).count() as u64;
+        if used >= limit.attempts {
+            let why = format!("its restart policy allows {}, and had them", attempts(limit.attempts));
+            (TaskFate::Lost, why)
+        } else if earlier().count() + 1 >= KEPT {
+            let why = format!("its restart policy allows {}, and some were forgotten", attempts(limit.attempts));
+            (TaskFate::MayBeLost, why)
+        } else {
+            (TaskFate::Moves, String::new())
+        }
+    }
+
+    /// Returns whether the successors of a service's tasks find another node.
+    fn fit(&self, service: &Service) -> (TaskFate, String) {
+        let nodes = || self.world.nodes.values().filter(|node| !self.leaving.contains(&node.id));
+        let refusal = |node| self.loads.refusal(node, service, &service.places, OwnTasks::Stay);
+        let open: Vec<&Node> = nodes().filter(|node| refusal(node).is_none()).collect();
+        if open.is_empty() {
+            let refusals: Vec<_> = nodes().filter_map(|node| Some((node, refusal(node)?))).collect();
+            let why = if refusals.is_empty() {
+                "no other node".to_owned()
+            } else {
+                format!("no other node accepts it: {}", listed(&refusals))
+            };
+            return (TaskFate::Stranded, why);
+        }
+        let mut others = self.movers.clone();
+        if let Some(own) = others.iter().position(|other| other.id == service.id) {
+            others.swap_remove(own);
+        }
+        if self.loads.always_fits(service, &others, &open) {
+            return (TaskFate::Moves, String::new());
+        }
+        (TaskFate::MayStrand, "fits on another node, but perhaps not together with the others".to_owned())
+    }
+
+    /// Returns what runs on the nodes that stay of the db node that a service belongs to.
+    fn other_instances(&self, service: &Service) -> OtherInstances {
+        let (group, member) = (GroupKey::of(service), member_of(service));
+        let instances = self.world.members(&group);
+        let instances = instances.filter(|other| is_postgres(other) && member_of(other) == member);
+        let stays = |task: &&Task| task.node.as_ref().is_some_and(|node| !self.leaving.contains(node));
+        let tasks = instances.flat_map(|one| self.world.tasks(&one.id));
+        let running: Vec<&Task> = tasks.filter(|task| task.state == TaskState::Running).filter(stays).collect();
+        let responds = |task: &Task| {
+            let node = task.node.as_ref().and_then(|id| self.world.nodes.get(id));
+            node.is_some_and(|node| node.state == NodeState::Ready)
+        };
+        if running.iter().any(|task| task.desired == TaskState::Running && responds(task)) {
+            OtherInstances::Running
+        } else if !self.world.knows_running() || running.iter().any(|task| !responds(task)) {
+            // A node that the managers lost may still run its containers.
+            OtherInstances::Unknown
+        } else {
+            OtherInstances::None
+        }
+    }
+
+    /// Returns whether a service that is well has no task on a node that stays.
+    fn is_last(&self, service: &Service) -> bool {
+        let stays = |task: &Task| {
+            let node = task.node.as_ref().and_then(|id| self.world.nodes.get(id));
+            node.is_some_and(|node| !self.leaving.contains(&node.id))
+        };
+        let runs = |task: &Task| task.state == TaskState::Running && task.desired == TaskState::Running;
+        !self.world.state(&service.id).is_trouble()
+            && !self.world.tasks(&service.id).iter().any(|task| runs(task) && stays(task))
+    }
+}
+
+fn attempts(count: u64) -> String {
+    if count == 1 { "1 restart".to_owned() } else { format!("{count} restarts") }
+}
+
+fn has_same_spec(one: &Task, other: &Task) -> bool {
+    let rest = one.rest.as_ref().zip(other.rest.as_ref()).is_none_or(|(one, other)| one == other);
+    one.image == other.image && rest && one.places.force.value == other.places.force.value
+}
+
+/// Returns the known tasks that are to run on a node, with their services: those that run or start, and those that wait there
+/// for their start (desired `ready`), as during an update until the task before has stopped, or between two tries of a task
+/// that fails. A drain stops them all.
+pub(crate) fn tasks_on<'a>(world: &'a World, node: &'a NodeId) -> impl Iterator<Item = (&'a Service, &'a Task)> {
+    // The history may be older than the list of what runs.
+    let is_replaced = |task: &Task| {
+        let is_next = |other: &Task| other.desired == TaskState::Running && other.created > task.created;
+        let is_of_slot = |other: &Task| other.slot == task.slot && (task.slot.is_some() || other.node == task.node);
+        world.tasks(&task.service).iter().any(|other| is_of_slot(other) && is_next(other))
+    };
+    let is_wanted = move |task: &Task| match task.desired {
+        TaskState::Running | TaskState::Complete => true,
+        TaskState::Ready => !is_replaced(task),
+        _ => false,
+    };
+    let tasks =
+        world.services.values().flat_map(|service| world.tasks(&service.id).iter().map(move |task| (service, task)));
+    tasks.filter(move |(_, task)| task.node.as_deref() == Some(node) && task.is_on_its_node() && is_wanted(task))
+}
+
+/// Returns whether the tasks of a service fail one after another, also if its rollout is paused for that.
+pub(super) fn keeps_failing(world: &World, service: &Service) -> bool {
+    let Some(health) = world.health(&service.id) else { return false };
+    let is_loop = health.crashes.as_ref().is_some_and(|crashes| crashes.count > 1);
+    is_loop || health.state.is_loop() || health.state == HealthState::Failing
+}
+
+/// Returns whether a task waits for the restart delay after a failure. The engine replaces it only after that delay, even on a
+/// drained node.
+fn is_next_try(world: &World, service: &Service, task: &Task) -> bool {
+    let earlier = world
+        .tasks(&service.id)
+        .iter()
+        .filter(|other| share_slot(service, other, task) && other.created < task.created);
+    task.desired == TaskState::Ready && earlier.max_by_key(|other| other.created).is_some_and(Task::failed)
+}
+
+/// Returns the queries for the task histories without which a forecast would be wrong: of jobs, whose tasks are in no
+/// list of running ones, of tasks with a limited number of restarts, and of services in a rollout or in trouble.
+pub(crate) fn queries(world: &World, leaving: &BTreeSet<NodeId>) -> BTreeSet<FactQuery> {
+    let limited: BTreeSet<&ServiceId> = leaving
+        .iter()
+        .flat_map(|node| tasks_on(world, node))
+        .filter(|(_, task)| task.restart_limit.is_some())
+        .map(|(service, _)| &service.id)
+        .collect();
+    let needs = |service: &&Service| {
+        let ends = |state| matches!(state, UpdateState::Completed | UpdateState::RollbackCompleted);
+        let rolls = || service.update.as_ref().is_some_and(|update| !ends(update.state.clone()));
+        match world.state(&service.id) {
+            HealthState::Finished | HealthState::Stopped => false,
+            _ if service.mode.is_job() => true,
+            // A task that an update is about to start is in no list of running ones.
+            state => state.is_trouble() || limited.contains(&service.id) || rolls(),
+        }
+    };
+    let unread = world.services.values().filter(|service| !world.knows_history(&service.id)).filter(needs);
+    unread.map(|service| FactQuery::Tasks(service.id.clone())).collect()
+}
+
+fn database_member(service: &Service) -> String {
+    let role = service.safety_label(ROLE).map(|role| format!(", {role}")).unwrap_or_default();
+    format!("db node {}{role}", member_of(service))
+}

@@ -1,0 +1,64 @@
+//! The time that a plan takes. It is an estimate: pulls are not in it, and starts only as far as one was seen.
+
+use std::time::Duration;
+
+use crate::plan::Step;
+use crate::planner::check::planned_update::one_shot;
+use crate::swarm::databases::patroni::NEW_PRIMARY;
+use crate::swarm::{Service, UpdatePolicy};
+use crate::world::World;
+
+/// The time until the engine reports a task as stopped that ends at once (3 to 4 s on 28.5).
+const STOP: Duration = Duration::from_secs(4);
+/// The time for a start, where none was seen.
+const START: Duration = Duration::from_secs(1);
+
+/// The time that a member of a database takes to stream, and again for a switchover.
+const MEMBER: Duration = Duration::from_secs(5);
+
+/// Returns the number of batches in which a policy replaces so many tasks.
+pub(super) fn batches(policy: &UpdatePolicy, tasks: u64) -> u32 {
+    let at_once = if policy.parallelism == 0 { u64::MAX } else { policy.parallelism };
+    u32::try_from(tasks.div_ceil(at_once)).unwrap_or(u32::MAX)
+}
+
+/// Estimates the time until the tasks of a step run. `service` is its service, with the policy that the step goes by.
+pub(super) fn estimate(step: &Step, service: Option<&Service>, world: &World) -> Duration {
+    let start = service.and_then(|service| world.memory().last_start(&service.id)).unwrap_or_default().max(START);
+    if step.stage() != crate::plan::Stage::Services {
+        return Duration::ZERO;
+    }
+    let Some(service) = step.image().and(service) else {
+        let stops = step.effect.restarts + step.effect.ends > 0;
+        return if stops { STOP + start } else { start };
+    };
+    let policy = &service.policy;
+    let batches = batches(policy, step.effect.restarts);
+    let runs_none = world.health(&service.id).is_some_and(|health| health.running == 0);
+    let batch = if runs_none || policy.start_first { start } else { STOP + start };
+
+    let held = step.canary().and_then(|canary| canary.release_after).map(Duration::from_secs).unwrap_or_default();
+    let monitor = monitor_period(step, Some(service), world).unwrap_or(START).saturating_add(held);
+    batch
+        .saturating_mul(batches)
+        .saturating_add(policy.delay.saturating_mul(batches.saturating_sub(1)))
+        .saturating_add(monitor)
+        .saturating_add(of_member(step))
+}
+
+/// Returns how long the engine watches the last new task of a step.
+pub(super) fn monitor_period(step: &Step, service: Option<&Service>, world: &World) -> Option<Duration> {
+    let service = step.image().and(service)?;
+    let runs_once = service.mode.is_job() || one_shot::has_finished(service, world.tasks(&service.id));
+    (step.effect.restarts > 0 && !runs_once).then_some(service.policy.monitor)
+}
+
+/// Estimates what the gates of a cluster add to a restart.
+fn of_member(step: &Step) -> Duration {
+    match step.member_rule() {
+        Some(rule) if rule.switches_over && step.tries_build() => MEMBER * 2 + NEW_PRIMARY,
+        Some(rule) if rule.switches_over => MEMBER * 2,
+        _ if step.is_member() => MEMBER,
+        _ => Duration::ZERO,
+    }
+}

@@ -1,0 +1,101 @@
+//! The staleness of a plan: the first difference to the same plan made again.
+
+use crate::finding::Severity;
+use crate::plan::{Plan, PlanKind, Step, StepAction, TaskForecast, Values, identity, risks};
+use crate::reference::{digest_of, short};
+use crate::text::sanitize::clean;
+use crate::world::World;
+
+/// Describes in one clause what differs between a plan and the same plan made again; `None` if they are
+/// equal.
+pub fn moved(old: &Plan, new: &Plan, world: &World) -> Option<String> {
+    if old.id == new.id || id_as_update(old).is_some_and(|id| id == new.id) {
+        return old.steps.iter().zip(&new.steps).find_map(|(step, now)| also_stopped(step, now));
+    }
+    if old.parent != new.parent {
+        let newest = world.history(&new.group).newest();
+        return Some(newest.map_or("the group's history changed".to_owned(), |entry| {
+            format!("change {} by {} is newer than the plan", entry.slot.name(), clean(&entry.slot.labels.by))
+        }));
+    }
+    for step in &old.steps {
+        // A node can have two steps, which differ in their edits.
+        let is_same = |other: &&Step| other.target() == step.target();
+        let exact = new.steps.iter().filter(is_same).find(|other| other.edits() == step.edits());
+        let Some(now) = exact.or_else(|| new.steps.iter().find(is_same)) else {
+            let there = world.object(step.target()).is_some();
+            let what = if there { "needs no change any more" } else { "no longer exists" };
+            return Some(format!("{} {what}", clean(&step.name)));
+        };
+        if let Some(what) = step_difference(step, now, new) {
+            return Some(what);
+        }
+    }
+    if new.steps.len() > old.steps.len() {
+        return Some("the plan affects more services now".to_owned());
+    }
+    let same = old.pins_before == new.pins_before;
+    Some(if same { "the plan changed".to_owned() } else { "the pins in force changed".to_owned() })
+}
+
+/// Returns the id that a saved edit of pins or redeploy has if its steps are called updates; `None` if they all are. Such a
+/// file can call a step a rollback because its image ran before, and does the same.
+fn id_as_update(plan: &Plan) -> Option<String> {
+    let is_misnamed = |step: &Step| step.action == StepAction::Rollback;
+    if !matches!(plan.kind, PlanKind::Pin | PlanKind::Redeploy) || !plan.steps.iter().any(is_misnamed) {
+        return None;
+    }
+    let mut plan = plan.clone();
+    plan.steps.iter_mut().filter(|step| is_misnamed(step)).for_each(|step| step.action = StepAction::Update);
+    Some(identity(&plan))
+}
+
+/// Names a service that a drain would stop now and that the plan does not name. Its tasks may only move, which is no part of the
+/// plan's id: those of a service that is named come and go.
+fn also_stopped(step: &Step, now: &Step) -> Option<String> {
+    let is_named = |task: &TaskForecast| step.forecast().iter().any(|known| known.service_id == task.service_id);
+    let stops = |task: &&TaskForecast| task.fate.stops() && !task.was_failing;
+    let task = now.forecast().iter().filter(stops).find(|task| !is_named(task))?;
+    Some(format!("{} of {} would also stop {} now", node_edit(step), clean(&step.name), clean(&task.service)))
+}
+
+fn node_edit(step: &Step) -> &'static str {
+    if step.labels_node() { "the new labels" } else { "a drain" }
+}
+
+fn step_difference(step: &Step, now: &Step, new: &Plan) -> Option<String> {
+    let name = clean(&step.name);
+    let services = step.service().zip(now.service());
+    if let Some((_, now)) = services.filter(|(then, now)| then.from != now.from) {
+        return Some(format!("{name} runs {} now", clean(&short(&now.from.image))));
+    }
+    if now.action == StepAction::Blocked && step.action != StepAction::Blocked {
+        let mut errors = new.findings.iter().filter(|finding| finding.severity == Severity::Error);
+        let cause = errors.find(|finding| finding.services.is_empty() || finding.services.contains(&step.name));
+        let cause = cause.map(|finding| format!(": {}", clean(&finding.message))).unwrap_or_default();
+        return Some(format!("{name} is blocked now{cause}"));
+    }
+    if let Some((_, now)) = services.filter(|(then, now)| then.to != now.to) {
+        let to = digest_of(&now.to.image).map_or_else(|| now.to.image.clone(), |d| format!("@{}", d.short()));
+        return Some(format!("the target of {name} is {} now", clean(&to)));
+    }
+    if let (Some(Values { from: then, .. }), Some(Values { from: has, .. })) = (step.plain_values(), now.plain_values())
+        && then != has
+    {
+        return Some(format!("{name} has {has} now, not {then}"));
+    }
+    if now.spec() != step.spec() {
+        return Some(format!("another client edited {name}"));
+    }
+    if let Some(what) = also_stopped(step, now) {
+        return Some(what);
+    }
+    if risks(now.forecast()) != risks(step.forecast()) {
+        return Some(format!("{} of {name} would do something else to its tasks now", node_edit(step)));
+    }
+    if now.image().map(|image| image.credentials) != step.image().map(|image| image.credentials) {
+        return Some(format!("the credentials for {name} changed"));
+    }
+    let (before, now) = (step.action, now.action);
+    (now != before).then(|| format!("{name} needs “{}” now, not “{}”", now.label(), before.label()))
+}

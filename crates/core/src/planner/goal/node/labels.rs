@@ -1,0 +1,138 @@
+//! The plan that edits the labels of a node, with the tasks that go and come.
+//!
+//! After a write of an active node, the engine rejects each task there whose service's constraints the node does not satisfy
+//! (swarmkit's `constraintenforcer` package). The restart policy then replaces it like a task that failed.
+
+use std::collections::BTreeSet;
+
+use super::NAMED;
+use crate::finding::{Code, Finding, Severity};
+use crate::plan::{NodeLabels, Remark, Step, StepAction, TaskFate, TaskForecast};
+use crate::planner::Planner;
+use crate::planner::drain_forecast::{DrainForecast, keeps_failing, queries, tasks_on};
+use crate::swarm::id::NodeId;
+use crate::swarm::{GroupKey, Node, NodeLoads, OwnTasks, Service, ServiceMode, TaskState, satisfies};
+use crate::text::name_list::join_names;
+use crate::text::sanitize::clean;
+use crate::world::World;
+use crate::world::exposure::Exposure;
+
+impl Planner<'_> {
+    pub(crate) fn label_node(&mut self, id: &NodeId, labels: &NodeLabels) {
+        let world = self.world;
+        let Some(node) = world.nodes.get(id) else { return self.missing_node(id) };
+        let mut edits = labels.edits(node);
+        if labels.are_on(node) {
+            let message = format!("it already has {}", labels.describe());
+            self.findings.push(Finding::new(Severity::Info, Code::NothingToDo, self.node_name(node), message));
+            return self.steps.push(Step { action: StepAction::None, ..self.edit_step(node, edits, Vec::new()) });
+        }
+        edits.retain(|edit| edit.before != edit.after);
+        let (labelled, leaving) = (labels.put_on(node), BTreeSet::from([id.clone()]));
+        if !node.takes_tasks() {
+            let mut step = self.edit_step(node, edits, Vec::new());
+            step.remark(Remark::fact(format!("the node is {}: no task comes or goes now", node.standing())));
+            self.findings.extend(later_evictions(world, &labelled));
+            return self.steps.push(step);
+        }
+        self.wants.extend(queries(world, &leaving));
+        let mut tasks = DrainForecast::of_evictions(world, &leaving, Some(&labelled), self.now).of_node(node);
+        for task in &mut tasks {
+            self.miss_image(task, node);
+        }
+        self.task_findings(node, &tasks, "has its labels");
+        let evicts = !tasks.is_empty();
+        for task in arrivals(world, node, &labelled) {
+            self.note_data_elsewhere(node, &task);
+            tasks.push(task);
+        }
+        let mut step = self.edit_step(node, edits, tasks);
+        if evicts {
+            step.remark(Remark::fact("tasks that no longer fit stop at once, whatever the update policies say"));
+            step.notes.push("a successor starts after its restart delay, even if the old task still stops".to_owned());
+        } else if step.forecast().is_empty() {
+            step.remark(Remark::fact("no task comes or goes"));
+        }
+        self.steps.push(step);
+    }
+
+    /// Warns if a pending task would start here although its predecessor wrote to the disk of another node.
+    fn note_data_elsewhere(&mut self, node: &Node, task: &TaskForecast) {
+        let world = self.world;
+        let Some(service) = world.services.get(&task.service_id) else { return };
+        let data = Exposure::of(world, service).local_data().join(", ");
+        if data.is_empty() || task.slot.is_none() {
+            return;
+        }
+        self.want_history(service);
+        let placed = world.tasks(&service.id).iter().filter(|one| one.slot == task.slot && one.node.is_some());
+        let Some(last) = placed.max_by_key(|one| one.created).and_then(|one| one.node.as_ref()) else { return };
+        // A machine that joined again has another id, and the same disk.
+        let host = world.nodes.get(last).map_or("a node that was removed", |last| &last.hostname);
+        if host != node.hostname {
+            let message = clean(&format!("it writes to {data}, which stays on {host}; it starts on {}", node.hostname));
+            let finding = Finding::new(Severity::Warning, Code::DataStays, clean(&service.name), message);
+            let hint = "label the node that has the data, or make sure that this is shared storage";
+            self.findings.push(finding.hint(hint).on([node.hostname.clone()]));
+        }
+    }
+}
+
+/// Warns of the tasks that a paused node keeps only until it is active: the plan of that activation does not name them.
+fn later_evictions(world: &World, labelled: &Node) -> Option<Finding> {
+    let evicted = tasks_on(world, &labelled.id).filter(|(service, _)| !satisfies(labelled, service));
+    let names = Vec::from_iter(evicted.map(|(service, _)| clean(&service.name)).collect::<BTreeSet<_>>());
+    names.first()?;
+    let message = "its tasks no longer fit this node, and stop as soon as it is active";
+    let finding = Finding::new(Severity::Warning, Code::TaskStranded, join_names(&names, NAMED), message);
+    Some(finding.hint("activate the node first: this plan then says where they go").on([labelled.hostname.clone()]))
+}
+
+/// Returns the pending and global tasks that a node accepts only with its new labels.
+fn arrivals(world: &World, node: &Node, labelled: &Node) -> Vec<TaskForecast> {
+    let fitting = || world.services.values().filter(|service| satisfies(labelled, service));
+    // What is evicted frees its room.
+    let loads = NodeLoads::new(fitting().map(|service| (service, world.tasks(&service.id))));
+    let mut waiting: Vec<(&Service, Option<u64>)> = Vec::new();
+    for service in fitting().filter(|service| !satisfies(node, service)) {
+        if loads.refusal(labelled, service, &service.places, OwnTasks::Stay).is_some() {
+            continue;
+        }
+        if matches!(service.mode, ServiceMode::Global | ServiceMode::GlobalJob) {
+            waiting.push((service, None));
+            continue;
+        }
+        let tasks = world.tasks(&service.id).iter();
+        let pending = tasks.filter(|task| task.state == TaskState::Pending && task.desired <= TaskState::Complete);
+        waiting.extend(pending.map(|task| (service, task.slot)));
+    }
+    let mut tasks = Vec::new();
+    for (at, (service, slot)) in waiting.iter().enumerate() {
+        let mut others: Vec<&Service> = waiting.iter().map(|(other, _)| *other).collect();
+        others.swap_remove(at);
+        let (fate, why) = if service.mode.is_job() {
+            (TaskFate::MayStart, "the change does not wait for a job")
+        } else if loads.always_fits(service, &others, &[labelled]) {
+            (TaskFate::Starts, "")
+        } else {
+            (TaskFate::MayStart, "fits here, but perhaps not together with the others")
+        };
+        tasks.push(TaskForecast {
+            task: String::new(),
+            service: service.name.clone(),
+            service_id: service.id.clone(),
+            group: GroupKey::of(service),
+            slot: *slot,
+            fate,
+            why: why.to_owned(),
+            returns_with: None,
+            is_last: false,
+            was_failing: keeps_failing(world, service)
+                && world.tasks(&service.id).iter().any(|task| task.failed() && !task.was_evicted()),
+            member: String::new(),
+            other_instances: None,
+            leaves: Vec::new(),
+        });
+    }
+    tasks
+}

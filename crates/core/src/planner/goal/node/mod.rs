@@ -1,0 +1,974 @@
+//! Plans that change nodes: whether they take tasks, or their role.
+
+mod labels;
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use crate::finding::{Code, Finding, Severity};
+use crate::history::landings;
+use crate::image::registry::FactQuery;
+use crate::plan::{
+    CandidateNode, Direction, NodeAction, NodeStep, OtherInstances, Remark, RollbackChoice, SpecEdit, Step, StepAction,
+    StepKind, TaskFate, TaskForecast, TaskImpact, at_most,
+};
+use crate::planner::Planner;
+use crate::planner::drain_forecast::{DrainForecast, queries, tasks_on};
+use crate::reference::short;
+use crate::swarm::id::NodeId;
+use crate::swarm::manager_votes::ManagerVotes;
+use crate::swarm::{
+    AVAILABILITY, Availability, Database, GroupKey, Node, NodeNames, NodeState, OwnTasks, Role, Service, ServiceMode,
+    TaskState, WHOLE_NODE, admits, candidates, member_of,
+};
+use crate::text::name_list::{join_names, plural};
+use crate::text::problem::Problem;
+use crate::text::sanitize::clean;
+
+/// The planned change of one node.
+pub(crate) type NodeTarget<'a> = (&'a Node, NodeAction);
+
+impl<'a> Planner<'a> {
+    /// Plans an action on nodes, given by their ids.
+    pub(crate) fn nodes(&mut self, ids: &[NodeId], action: NodeAction) {
+        let mut targets = Vec::new();
+        for id in ids {
+            match self.world.nodes.get(id) {
+                Some(node) => targets.push((node, action)),
+                None => self.missing_node(id),
+            }
+        }
+        self.change_nodes(&targets);
+    }
+
+    /// Plans the way back from a change of nodes: each gets the availability, the role and the labels that it had before.
+    pub(crate) fn nodes_back(&mut self, to: Option<&RollbackChoice>) {
+        let history = self.world.history(self.group);
+        let entry = match to {
+            Some(RollbackChoice::Change(change)) => history.find(change),
+            Some(RollbackChoice::Image(text)) if self.refuses_as_ambiguous(text) => return,
+            Some(RollbackChoice::Image(text) | RollbackChoice::Revision(text)) => history.find(text),
+            None => history.newest_ended(),
+        };
+        let Some(entry) = entry.filter(|entry| entry.record.is_some() || !history.is_gone(entry)) else {
+            let message = "no change of nodes that can be taken back";
+            return self.raise(Severity::Info, Code::NoWayBack, message, "run `pinnace history` to list the changes");
+        };
+        let Some(record) = &entry.record else {
+            self.wants.insert(FactQuery::Record(entry.slot.change.clone()));
+            return;
+        };
+        let mut targets = Vec::new();
+        let mut seen = BTreeSet::new();
+        for (_, planned) in record.plan.active() {
+            let Some(step) = planned.node() else { continue };
+            if step.removes() {
+                let message = "it was removed from the swarm, which cannot be taken back";
+                let finding = Finding::new(Severity::Info, Code::NoWayBack, clean(&planned.member), message);
+                self.findings.push(finding.hint(REJOIN));
+                continue;
+            }
+            if let Some(labels) = step.labels(Direction::Back) {
+                self.label_node(&step.node, &labels);
+                continue;
+            }
+            // Of several edits of a node, the first has the value from before the change.
+            if !seen.insert(&step.node) {
+                continue;
+            }
+            let Some(edit) = step.edits.first() else { continue };
+            let before = edit.before.as_ref().and_then(|value| value.as_str()).unwrap_or_default();
+            match (self.world.nodes.get(&step.node), NodeAction::of_edit(&edit.path, before)) {
+                (Some(node), Some(action)) => targets.push((node, action)),
+                _ => self.missing_node(&planned.name),
+            }
+        }
+        self.change_nodes(&targets);
+    }
+
+    pub(super) fn missing_node(&mut self, name: &str) {
+        let finding = Finding::new(Severity::Error, Code::NodeUnusable, clean(name), "the swarm has no such node");
+        self.findings.push(finding.hint("run `pinnace status` to list the nodes"));
+    }
+
+    fn change_nodes(&mut self, targets: &[NodeTarget<'a>]) {
+        let (done, open): (Vec<NodeTarget<'a>>, Vec<_>) =
+            targets.iter().copied().partition(|(node, action)| action.is_done(node));
+        for (node, action) in done {
+            let (path, value) = action.edit();
+            let state =
+                if path == AVAILABILITY { format!("availability is `{value}`") } else { format!("is a {value}") };
+            let finding =
+                Finding::new(Severity::Info, Code::NothingToDo, self.node_name(node), format!("{state} already"));
+            self.findings.push(finding);
+            self.steps.push(Step { action: StepAction::None, ..self.node_step(node, action, value, Vec::new()) });
+        }
+        let leaving: BTreeSet<NodeId> =
+            open.iter().filter(|(_, action)| *action == NodeAction::Drain).map(|(node, _)| node.id.clone()).collect();
+        if !leaving.is_empty() {
+            self.wants.extend(queries(self.world, &leaving));
+        }
+        // No node may take the tasks of another one that is drained before it.
+        let pauses =
+            |node: &Node| leaving.len() > 1 && leaving.contains(&node.id) && node.availability == Availability::Active;
+        for (node, _) in open.iter().filter(|(node, _)| pauses(node)) {
+            let mut step = self.node_step(node, NodeAction::Pause, "active", Vec::new());
+            step.remark(Remark::fact("first paused, so that it takes no tasks of the other nodes"));
+            self.steps.push(step);
+        }
+        self.role_findings(&open);
+        self.removal_findings(&open);
+        let forecast = DrainForecast::new(self.world, &leaving, self.now);
+        for (node, action) in open {
+            let before = match action.edit().0 {
+                AVAILABILITY if pauses(node) => "pause",
+                AVAILABILITY | WHOLE_NODE => node.availability.as_str(),
+                _ => node.role.as_str(),
+            };
+            let mut tasks = if action == NodeAction::Drain { forecast.of_node(node) } else { Vec::new() };
+            for task in &mut tasks {
+                self.miss_image(task, node);
+            }
+            self.task_findings(node, &tasks, "is active");
+            let mut step = self.node_step(node, action, before, tasks);
+            if action == NodeAction::Drain {
+                self.note_drain(&mut step, node, &leaving);
+            }
+            for note in self.node_notes(node, action) {
+                step.remark(Remark::fact(note));
+            }
+            self.steps.push(step);
+        }
+    }
+
+    /// Corrects the fate of a task whose successor may find no image: its registry has none, and no other node is known to.
+    pub(super) fn miss_image(&mut self, task: &mut TaskForecast, node: &Node) {
+        let Some(service) = self.world.services.get(&task.service_id) else {
+            return;
+        };
+        let own = self.node_name(node);
+        let has_image = |land: &CandidateNode| land.ran && land.node != own;
+        if task.fate == TaskFate::Moves
+            && self.is_image_gone(service)
+            && !landings(self.world, &task.group, service, service.image()).iter().any(has_image)
+        {
+            let why = "the registry does not have its image any more, and no other node is known to have it".to_owned();
+            (task.fate, task.why) = (TaskFate::MayStrand, why);
+        }
+    }
+
+    /// Returns the name of a node, with its id if others have the same host name.
+    pub(crate) fn node_name(&self, node: &Node) -> String {
+        NodeNames::new(self.world.nodes.values()).of(node)
+    }
+
+    /// Builds the step of one edit of a node, whose value is `before` until then.
+    fn node_step(&self, node: &Node, action: NodeAction, before: &str, tasks: Vec<TaskForecast>) -> Step {
+        self.edit_step(node, vec![action.spec_edit(before)], tasks)
+    }
+
+    pub(super) fn edit_step(&self, node: &Node, edits: Vec<SpecEdit>, tasks: Vec<TaskForecast>) -> Step {
+        let count = |is_meant: fn(TaskFate) -> bool| tasks.iter().filter(|task| is_meant(task.fate)).count() as u64;
+        let effect = TaskImpact {
+            restarts: count(TaskFate::stops),
+            stays: count(|fate| fate == TaskFate::Stays),
+            starts: count(|fate| fate == TaskFate::Starts),
+            ..TaskImpact::default()
+        };
+        let step = NodeStep { node: node.id.clone(), edits, rest: node.rest.clone(), tasks };
+        let step = Step::new(&node.hostname, StepAction::Update, StepKind::Node(step));
+        Step { member: self.node_name(node), effect, ..step }
+    }
+}
+
+// What an operator has to know before a change of a node: warnings about its tasks, and the effects in notes.
+
+impl Planner<'_> {
+    /// Adds the warnings about tasks that do not just move. `as_before` says what lets the node take them again: `is active`.
+    pub(super) fn task_findings(&mut self, node: &Node, tasks: &[TaskForecast], as_before: &str) {
+        for task in tasks {
+            let member = if task.member.is_empty() { String::new() } else { format!(" ({})", task.member) };
+            let subject = format!("{}{member}", task.service);
+            let about = |code, message: String, hint: &str| {
+                Finding::new(Severity::Warning, code, subject.clone(), message).hint(hint).on([node.hostname.clone()])
+            };
+            let of_member = self.member_hint(task, as_before);
+            let is_gone =
+                |id: &str| self.world.services.get(id).is_some_and(|service| self.facts.is_gone(service.image()));
+            self.findings.extend(match task.fate {
+                TaskFate::Lost | TaskFate::MayBeLost => {
+                    let hint = "start it again afterwards: `pinnace redeploy SERVICE`";
+                    Some(about(Code::TaskLost, task.why.clone(), hint))
+                }
+                TaskFate::Stranded | TaskFate::MayStrand => {
+                    let hint = match task.fate {
+                        _ if !of_member.is_empty() => &of_member,
+                        TaskFate::Stranded if task.is_last => {
+                            &format!("the service is down until this node {as_before} again, or another one accepts it")
+                        }
+                        TaskFate::Stranded => &format!(
+                            "this task stays pending until this node {as_before} again, or another one accepts it"
+                        ),
+                        _ if is_gone(&task.service_id) => "push its image again, or load it on another node first",
+                        _ => "look after it: it may stay pending; or make room on the other nodes first",
+                    };
+                    Some(about(Code::TaskStranded, task.why.clone(), hint))
+                }
+                TaskFate::Moves | TaskFate::Ends | TaskFate::Stays | TaskFate::Starts | TaskFate::MayStart => None,
+            });
+            if let Some(image) = &task.returns_with {
+                let message = format!("its successor runs the service's present spec, {}", short(image));
+                let hint = "if its rollout is paused or failed, roll the service back first; else wait for its end";
+                self.findings.push(about(Code::ReturnsChanged, message, hint));
+            }
+        }
+    }
+
+    /// Returns what the stop of a stranded instance means for its db node; empty for a task of no database.
+    fn member_hint(&self, task: &TaskForecast, as_before: &str) -> String {
+        let service = self.world.services.get(&task.service_id);
+        let Some((service, others)) = service.zip(task.other_instances) else {
+            let Some((service, database)) = service.and_then(|one| Some((one, Database::of(one)?))) else {
+                return String::new();
+            };
+            let group = GroupKey::of(service);
+            if self.world.survey(&group).is_some_and(|survey| survey.find(&service.id).is_some()) {
+                return format!("its cluster lacks this member until the node {as_before} again");
+            }
+            let mut others = self.world.members(&group).filter(|other| other.id != service.id).filter_map(Database::of);
+            let hint = "it seems to be a member of a database: fail over first if it is the primary";
+            return if others.any(|other| database.is_peer_of(&other)) { hint.to_owned() } else { String::new() };
+        };
+        let member = member_of(service);
+        let until = match task.fate {
+            TaskFate::Stranded => &format!("until this node {as_before} again"),
+            _ => "until its task runs again",
+        };
+        match others {
+            OtherInstances::Running => {
+                format!("{member} also runs on another node: fail over first if this instance is the primary")
+            }
+            OtherInstances::None => format!("{member} runs nowhere else: it is down {until}"),
+            OtherInstances::Unknown => {
+                format!("it is not known whether {member} runs elsewhere: it may be down {until}")
+            }
+        }
+    }
+
+    /// Returns the effects of an action on a node, the most important first.
+    fn node_notes(&self, node: &Node, action: NodeAction) -> Vec<String> {
+        match action {
+            NodeAction::Drain => Vec::from_iter(self.vote_note(node)),
+            NodeAction::Pause => {
+                let count = tasks_on(self.world, &node.id).count();
+                let verb = if count == 1 { "runs" } else { "run" };
+                vec![
+                    format!("{count} {} {verb} on; the node takes no new ones", plural(count, "task")),
+                    "a global task that ends there is replaced only when the node is active".to_owned(),
+                ]
+            }
+            NodeAction::Activate => self.activation_notes(node),
+            NodeAction::Remove => self.removal_notes(node),
+            NodeAction::Promote | NodeAction::Demote => Vec::new(),
+        }
+    }
+
+    fn note_drain(&self, step: &mut Step, node: &Node, leaving: &BTreeSet<NodeId>) {
+        if !self.world.nodes.values().any(|node| node.takes_tasks() && !leaving.contains(&node.id)) {
+            step.remark(Remark::fact("no node of the swarm takes tasks then: nothing that stops starts again"));
+        }
+        let count = step.effect.restarts;
+        if node.state != NodeState::Ready {
+            let state = &node.state;
+            let note = format!("the node is {state}: nothing is stopped there, and its containers may still run");
+            step.remark(Remark::fact(note));
+        } else if count == 0 {
+            step.remark(Remark::fact("no task stops"));
+        } else {
+            let stop = if count == 1 { "task stops" } else { "tasks stop" };
+            let most = at_most(step.forecast());
+            step.remark(Remark::fact(format!("{most}{count} {stop} at once, whatever the update policies say")));
+            step.notes.push("each stops before its successor starts; the engine chooses the other node".to_owned());
+        }
+    }
+
+    /// Describes what a stop of the machine would mean for the managers: a drain leaves a manager its vote.
+    fn vote_note(&self, node: &Node) -> Option<String> {
+        node.reachability.as_ref()?;
+        let votes = ManagerVotes::new(self.world.nodes.values()).after_stop(node);
+        Some(format!("it stays a manager: if the machine is then stopped, {}", votes.describe()))
+    }
+
+    /// Describes what starts on a node once it is active. Nothing that runs elsewhere comes back.
+    fn activation_notes(&self, node: &Node) -> Vec<String> {
+        let active = Node { availability: Availability::Active, ..node.clone() };
+        let loads = self.world.loads();
+        let mut names = Vec::new();
+        for service in self.world.services.values() {
+            let starts = if service.mode == ServiceMode::Global {
+                !tasks_on(self.world, &node.id).any(|(own, _)| own.id == service.id)
+            } else {
+                let mut tasks = self.world.tasks(&service.id).iter();
+                tasks.any(|task| task.desired <= TaskState::Running && task.state == TaskState::Pending)
+            };
+            if starts && loads.refusal(&active, service, &service.places, OwnTasks::Stay).is_none() {
+                names.push(clean(&service.name));
+            }
+        }
+        let mut notes = vec![match names.len() {
+            0 => "no task waits for this node".to_owned(),
+            _ => format!("pending and global tasks may start here: {}", join_names(&names, NAMED)),
+        }];
+        notes.push("tasks that moved away stay where they are".to_owned());
+        if node.state != NodeState::Ready {
+            notes.push(format!("the node is {}: it takes tasks when it is ready", node.state));
+        }
+        notes
+    }
+
+    /// Adds the findings about the managers' majority, and refuses what would lose it.
+    fn role_findings(&mut self, targets: &[(&Node, NodeAction)]) {
+        let mut votes = ManagerVotes::new(self.world.nodes.values());
+        for (node, action) in targets {
+            let after = match action {
+                NodeAction::Promote => votes.with_one_more(),
+                NodeAction::Demote => votes.without(node),
+                _ => continue,
+            };
+            let found = self.role_finding(node, *action, after);
+            if found.iter().all(|finding| finding.severity != Severity::Error) {
+                votes = after;
+            }
+            self.findings.extend(found);
+        }
+    }
+
+    fn role_finding(&self, node: &Node, action: NodeAction, after: ManagerVotes) -> Vec<Finding> {
+        let name = self.node_name(node);
+        let about = |severity, code, message: String, hint: &str| {
+            Finding::new(severity, code, name.clone(), message).hint(hint).on([node.hostname.clone()])
+        };
+        let majority = |severity, message, hint| about(severity, Code::ManagerMajority, message, hint);
+        let more = "promote another node first, or accept that the loss of one manager stops all changes";
+        if action == NodeAction::Promote {
+            if node.state != NodeState::Ready {
+                let message = format!("the node is {}: it could not vote", node.state);
+                let hint = "start it first, and promote it then";
+                return vec![about(Severity::Error, Code::NodeUnusable, message, hint)];
+            }
+            return even(after).map(|text| majority(Severity::Info, text, "")).into_iter().collect();
+        }
+        if self.world.engine.node == node.id {
+            let others = self.world.nodes.values().filter(|other| other.reachability.is_some() && other.id != node.id);
+            let others: Vec<String> = others.map(|other| clean(&other.hostname)).collect();
+            let message =
+                "pinnace is connected through this node, which would no longer answer for the swarm".to_owned();
+            let hint = match &others[..] {
+                [] => "promote another node first, and connect through it".to_owned(),
+                others => format!("connect through another manager: {}", others.join(", ")),
+            };
+            return vec![about(Severity::Error, Code::NodeUnusable, message, &hint)];
+        }
+        let (reachable, members) = (after.reachable, after.members);
+        if members == 0 {
+            return vec![majority(Severity::Error, "it is the last manager".into(), "promote another node first")];
+        }
+        if after.spare().is_none() {
+            let message = format!("{reachable} of {members} managers would be reachable: no majority");
+            let hint = "bring the unreachable managers back, or demote them first";
+            return vec![majority(Severity::Error, message, hint)];
+        }
+        let mut found = Vec::new();
+        if node.leader {
+            let message =
+                "it is the leader: another manager takes over, which interrupts writes for a moment".to_owned();
+            found.push(majority(Severity::Warning, message, "demote another manager, if any will do"));
+        }
+        // A manager that is lost already has no vote to lose.
+        let severity = if node.is_reachable_manager() { Severity::Warning } else { Severity::Info };
+        match members {
+            1 => found.push(majority(severity, "1 manager remains, and it may not be lost".into(), more)),
+            2 => found.push(majority(severity, "2 managers remain, and neither may be lost".into(), more)),
+            _ => found.extend(even(after).map(|text| majority(Severity::Info, text, ""))),
+        }
+        found
+    }
+}
+
+/// Describes an even number of managers, which tolerates no more losses than one manager less.
+fn even(votes: ManagerVotes) -> Option<String> {
+    let members = votes.members;
+    let is_even = members.is_multiple_of(2) && members > 2;
+    is_even.then(|| format!("{members} managers tolerate no more losses than {}", members - 1))
+}
+
+// The removal of a node that is down: what the swarm forgets with it, and why it may not be removed. The engine refuses to
+// remove a node that responds, or a manager, unless it is forced; pinnace never forces it. Observed on Docker Engine 28.5.2.
+
+/// The most services or labels that a note names.
+pub(super) const NAMED: usize = 5;
+
+/// The way of a removed node's machine back into the swarm.
+pub const REJOIN: &str =
+    "to use the machine again, run `docker swarm leave --force` on it, then `docker swarm join`: it becomes a new node";
+
+/// Returns the reason why a node cannot be removed now; `None` if it can.
+pub fn removal_obstacle(node: &Node) -> Option<Problem> {
+    let name = clean(&node.hostname);
+    if node.state != NodeState::Down {
+        let message = format!("the node is {}: only a node that is down can be removed", node.state);
+        return Some(Problem::new(message, "if it has to go, drain it and stop its machine first"));
+    }
+    if node.role != Role::Manager && node.reachability.is_none() {
+        return None;
+    }
+    let message = "it is a manager, and counts for the majority as long as it is one";
+    Some(Problem::new(message, format!("demote it first: `pinnace node demote {name}`")))
+}
+
+impl Planner<'_> {
+    /// Adds the findings about nodes that are to be removed: why one cannot be, else what is lost with it.
+    fn removal_findings(&mut self, targets: &[(&Node, NodeAction)]) {
+        let removed = || targets.iter().filter(|(_, action)| *action == NodeAction::Remove).map(|(node, _)| *node);
+        let remaining: Vec<&Node> =
+            self.world.nodes.values().filter(|node| removed().all(|gone| gone.id != node.id)).collect();
+        for node in removed() {
+            let name = self.node_name(node);
+            let about = |severity, code, subject: String, message: String, hint: String| {
+                Finding::new(severity, code, subject, message).hint(hint).on([node.hostname.clone()])
+            };
+            if let Some(Problem { why: message, hint }) = removal_obstacle(node) {
+                self.findings.push(about(Severity::Error, Code::NodeUnusable, name, message, hint.into()));
+                continue;
+            }
+            let message = "the removal cannot be taken back".to_owned();
+            self.findings.push(about(Severity::Warning, Code::NodeRemoval, name, message, REJOIN.to_owned()));
+            for service in self.world.services.values().filter(|service| is_bound(service, node, &remaining)) {
+                let rules = service.constraints.iter().map(|rule| clean(rule)).collect::<Vec<_>>().join(", ");
+                let rules = if rules.is_empty() { "platform".to_owned() } else { rules };
+                let message = format!("no remaining node satisfies its placement ({rules})");
+                let hint = "change its constraint, or give another node the label: `pinnace node label`";
+                let subject = clean(&service.name);
+                self.findings.push(about(Severity::Warning, Code::TaskStranded, subject, message, hint.to_owned()));
+            }
+        }
+    }
+
+    /// Returns what the swarm forgets with a node, the most important first.
+    fn removal_notes(&self, node: &Node) -> Vec<String> {
+        if removal_obstacle(node).is_some() {
+            return Vec::new();
+        }
+        let mut counted: BTreeMap<&str, &Service> = BTreeMap::new();
+        let mut tasks = 0;
+        for service in self.world.services.values() {
+            let on_it = |task: &&crate::swarm::Task| task.node.as_ref() == Some(&node.id) && task.is_on_its_node();
+            let count = self.world.tasks(&service.id).iter().filter(on_it).count();
+            if count > 0 {
+                tasks += count;
+                counted.insert(&service.name, service);
+            }
+        }
+        let mut notes = vec![if tasks == 0 {
+            "the swarm counts no task on it; if its machine runs, containers may still run there".to_owned()
+        } else {
+            let names = join_names(&counted.keys().map(|name| clean(name)).collect::<Vec<_>>(), NAMED);
+            let noun = plural(tasks, "task");
+            format!(
+                "the swarm still counts {tasks} {noun} on it ({names}): if its machine runs, their containers may too"
+            )
+        }];
+        let data = counted.values().filter(|service| !service.needs.local_data.is_empty());
+        let data: Vec<String> =
+            data.map(|one| clean(&format!("{} of {}", one.needs.local_data.join(", "), one.name))).collect();
+        if !data.is_empty() {
+            notes.push(format!("data that stays on its disk: {}", join_names(&data, NAMED)));
+        }
+        if !node.labels.is_empty() {
+            let labels: Vec<String> = node.labels.iter().map(|(key, value)| clean(&format!("{key}={value}"))).collect();
+            notes.push(format!("its labels are lost: {}", join_names(&labels, NAMED)));
+        }
+        let votes = ManagerVotes::new(self.world.nodes.values());
+        notes.push(format!("it has no vote: {} of {} managers stay reachable", votes.reachable, votes.members));
+        notes
+    }
+}
+
+/// Returns whether a service can run on a node, and on none of the remaining ones, by its constraints and platforms alone.
+fn is_bound(service: &Service, node: &Node, remaining: &[&Node]) -> bool {
+    let fits = |nodes: &[&Node]| {
+        candidates(service, nodes.iter().copied()).into_iter().any(|node| admits(&service.places, node))
+    };
+    let wants_tasks = !matches!(service.mode, ServiceMode::Replicated(0));
+    wants_tasks && !service.mode.is_job() && fits(&[node]) && !fits(remaining)
+}
+
+#[cfg(test)]
+mod tests {
+
+    use NodeAction::{Demote, Promote};
+    use TaskFate::{Ends, Lost, MayStrand, Moves, Stays, Stranded};
+
+    use crate::finding::{Code, Severity};
+    use crate::image::registry::{Fact, FactQuery, Facts, LookupError};
+    use crate::plan::*;
+    use crate::planner::{PlanDraft, moved, plan};
+    use crate::sample;
+    use crate::swarm::{
+        Availability, COMPONENT, DATABASE, DB_NODE, Node, NodeState, Resources, RestartLimit, Role, Service,
+        ServiceMode, Task, TaskState, UpdateState, UpdateStatus,
+    };
+    use crate::time::Time;
+    use crate::world::{Observation, World};
+
+    const GB: u64 = 1_000_000_000;
+
+    /// Returns a world of three nodes with 4 GB each, and these services with tasks on the named nodes.
+    fn world(services: &[(Service, &[&str])]) -> World {
+        let mut world = World::default();
+        let node = |name: &str| {
+            let mut node = sample::node(name);
+            node.offer.resources = Some(Resources { nano_cpus: 8 * GB, memory: 4 * GB, ..Resources::default() });
+            node
+        };
+        world.apply(Observation::Nodes(["a", "b", "c"].map(node).to_vec()), sample::NOW);
+        world.apply(Observation::Services(services.iter().map(|(service, _)| service.clone()).collect()), sample::NOW);
+        world.apply(Observation::Slots(Vec::new()), sample::NOW);
+        for (service, on) in services {
+            let task = |(slot, node): (u64, &&str)| Task {
+                slot: (service.mode != ServiceMode::Global).then_some(slot),
+                reserved: Some(std::sync::Arc::new(service.needs.reserved.clone())),
+                desired: if service.mode.is_job() { TaskState::Complete } else { TaskState::Running },
+                ..sample::task(&format!("{}-{slot}", service.name), service, node, TaskState::Running, 60)
+            };
+            let tasks = (1..).zip(*on).map(task).collect();
+            world.apply(Observation::Tasks { service: service.id.clone(), tasks }, sample::NOW);
+        }
+        world
+    }
+
+    fn service(name: &str, replicas: u64, change: impl FnOnce(&mut Service)) -> Service {
+        let mut service = Service { mode: ServiceMode::Replicated(replicas), ..sample::service(name, "r/a:1") };
+        change(&mut service);
+        service
+    }
+
+    fn planned(world: &World, nodes: &[&str], action: NodeAction) -> PlanDraft {
+        let ids = nodes.iter().map(|name| format!("{name}-id").into()).collect();
+        plan(
+            &Goal::nodes(ids, action),
+            &PlanOptions::default(),
+            world,
+            &sample::unanswered(&["r/a:1", "r/a:2"]),
+            sample::NOW,
+        )
+    }
+
+    /// Changes the tasks of a service.
+    fn edit(world: &mut World, service: &Service, change: impl Fn(&mut Vec<Task>)) {
+        let mut tasks = world.tasks(&service.id).to_vec();
+        change(&mut tasks);
+        world.apply(Observation::Tasks { service: service.id.clone(), tasks }, sample::NOW);
+    }
+
+    #[test]
+    fn each_fate() {
+        let limit = |attempts| Some(std::sync::Arc::new(RestartLimit { attempts, window: std::time::Duration::ZERO }));
+        let heavy = |service: &mut Service| service.needs.reserved.memory = 3 * GB;
+        let services = [
+            (service("web", 2, |_| ()), &["a", "b"][..]),
+            (service("single", 1, |_| ()), &["a"]),
+            (service("bound", 1, |one| one.constraints = vec!["node.hostname==a".into()]), &["a"]),
+            (service("agent", 0, |one| one.mode = ServiceMode::Global), &["a", "b", "c"]),
+            (service("job", 0, |one| one.mode = ServiceMode::ReplicatedJob(1)), &["a"]),
+            (service("never", 1, |_| ()), &["a"]),
+            (service("used-up", 1, |_| ()), &["a"]),
+            (service("crashing", 1, |one| one.constraints = vec!["node.hostname==a".into()]), &["a"]),
+            (service("big", 1, heavy), &["a"]),
+            (service("also-big", 2, heavy), &["a", "b"]),
+            (service("rolling", 2, |one| one.places.image = "r/a:2".into()), &["a", "b"]),
+        ];
+        let mut world = world(&services);
+        let named = |name: &str| &services.iter().find(|(service, _)| service.name == name).unwrap().0;
+        edit(&mut world, named("never"), |tasks| tasks[0].restart_limit = limit(0));
+        edit(&mut world, named("used-up"), |tasks| {
+            tasks[0].restart_limit = limit(1);
+            tasks.push(Task {
+                id: "old".into(),
+                ..sample::task("old", named("used-up"), "b", TaskState::Shutdown, 900)
+            });
+        });
+        edit(&mut world, named("rolling"), |tasks| tasks[0].image = "r/a:1".into());
+        crash_loop(&mut world, named("crashing"), true);
+        let draft = planned(&world, &["a"], NodeAction::Drain);
+        assert_eq!(draft.wants, [].into());
+        let step = &draft.plan.steps[0];
+        let fate = |name: &str| {
+            let task = step.forecast().iter().find(|task| task.service == name).unwrap();
+            (task.fate, task.is_last, task.returns_with.as_deref())
+        };
+        for (name, wanted) in [
+            ("web", (Moves, false, None)),
+            ("single", (Moves, true, None)),
+            ("bound", (Stranded, true, None)),
+            ("agent", (Ends, false, None)),
+            ("job", (Stays, false, None)),
+            ("never", (Lost, false, None)),
+            ("used-up", (Lost, false, None)),
+            // One of the two fits on the third node.
+            ("big", (MayStrand, true, None)),
+            ("also-big", (MayStrand, false, None)),
+            ("rolling", (Moves, false, Some("r/a:2"))),
+            ("crashing", (Stranded, false, None)),
+        ] {
+            assert_eq!(fate(name), wanted, "{name}");
+        }
+        assert!(step.notes[0].starts_with("up to 10 tasks stop at once"), "{:?}", step.notes);
+        assert!(step.notes.last().unwrap().ends_with("2 of 3 managers remain, and no further one may be lost"));
+        let codes: Vec<_> =
+            draft.plan.findings.iter().map(|finding| (finding.severity, finding.code.as_str())).collect();
+        assert!(codes.iter().all(|(severity, _)| *severity == Severity::Warning), "{codes:?}");
+        for code in [Code::TaskLost, Code::TaskStranded, Code::ReturnsChanged] {
+            assert!(codes.iter().any(|(_, known)| *known == code.name()), "{codes:?}");
+        }
+    }
+
+    #[test]
+    fn nobody_waits_for_the_successor_of_a_next_try_in_a_paused_rollout() {
+        let update =
+            UpdateStatus { state: UpdateState::Paused, message: String::new(), started: None, completed: None };
+        let web = service("web", 2, |one| one.update = Some(update));
+        let mut world = world(&[(web.clone(), &["a", "a"])]);
+        crash_loop(&mut world, &web, true);
+        edit(&mut world, &web, |tasks| tasks.retain(|task| !["crash-40", "crash-20"].contains(&task.id.as_str())));
+        let plan = planned(&world, &["a"], NodeAction::Drain).plan;
+        let failing = plan.steps[0].forecast().iter().filter(|task| task.was_failing);
+        assert_eq!(failing.map(|task| task.task.as_str()).collect::<Vec<_>>(), ["next"]);
+    }
+
+    /// Lets the only task of a service fail again and again; the next one runs, or still waits for its start.
+    fn crash_loop(world: &mut World, service: &Service, is_waiting: bool) {
+        edit(world, service, |tasks| {
+            let crash = |ago: i64| Task {
+                desired: TaskState::Shutdown,
+                slot: tasks[0].slot,
+                created: Some(Time(sample::NOW.0 - (ago + 15) * 1000)),
+                ..sample::task(&format!("crash-{ago}"), service, "a", TaskState::Failed, ago)
+            };
+            let crashes = [crash(40), crash(20), crash(2)];
+            let state = if is_waiting { TaskState::Ready } else { TaskState::Running };
+            tasks[0] = Task { desired: state.clone(), ..sample::task("next", service, "a", state, 1) };
+            tasks[0].slot = crashes[0].slot;
+            tasks.extend(crashes);
+        });
+    }
+
+    #[test]
+    fn a_service_that_keeps_failing_counts_the_same_while_its_task_runs_and_between_two_tries() {
+        let (web, crashing) = (service("web", 1, |_| ()), service("crashing", 1, |_| ()));
+        let plan_of = |is_waiting| {
+            let mut world = world(&[(web.clone(), &["a"]), (crashing.clone(), &["a"])]);
+            crash_loop(&mut world, &crashing, is_waiting);
+            planned(&world, &["a"], NodeAction::Drain).plan
+        };
+        let (between, running) = (plan_of(true), plan_of(false));
+        let told = |plan: &Plan| (plan.steps[0].effect, plan.steps[0].notes.clone(), plan.steps[0].forecast_lines());
+        assert_eq!(told(&between), told(&running));
+        let step = &between.steps[0];
+        assert!(step.notes[0].starts_with("up to 2 tasks stop at once"), "{:?}", step.notes);
+        // What the plan says to move is what the change waits for.
+        let lines = step.forecast_lines();
+        let lines: Vec<_> = lines.iter().map(|line| (line.fate, line.tasks.as_str())).collect();
+        assert_eq!(lines, [("down meanwhile", "web"), ("keeps failing", "crashing")]);
+        assert_eq!(step.forecast().iter().filter(|task| task.has_to_move()).count(), 1);
+    }
+
+    #[test]
+    fn several_nodes_are_paused_before_the_first_is_drained() {
+        let services = [(service("web", 1, |one| one.constraints = vec!["node.hostname!=c".into()]), &["a"][..])];
+        let world = world(&services);
+        let draft = planned(&world, &["a", "b"], NodeAction::Drain);
+        let steps: Vec<_> = draft
+            .plan
+            .steps
+            .iter()
+            .map(|step| (step.name.as_str(), step.plain_values().map(|values| (values.from, values.to)).unwrap()))
+            .collect();
+        let value = |from: &str, to: &str| (from.to_owned(), to.to_owned());
+        let wanted = [
+            ("a", value("active", "pause")),
+            ("b", value("active", "pause")),
+            ("a", value("pause", "drain")),
+            ("b", value("pause", "drain")),
+        ];
+        assert_eq!(steps, wanted);
+        // Alone, it would move to the other one.
+        assert_eq!(draft.plan.steps[2].forecast()[0].fate, TaskFate::Stranded);
+        assert_eq!(planned(&world, &["a"], NodeAction::Drain).plan.steps[0].forecast()[0].fate, TaskFate::Moves);
+    }
+
+    #[test]
+    fn what_makes_a_drain_stale() {
+        let (web, job) = (service("web", 1, |_| ()), service("job", 0, |one| one.mode = ServiceMode::ReplicatedJob(1)));
+        let mut world = world(&[(web.clone(), &["a"]), (job.clone(), &[])]);
+        let before = planned(&world, &["a"], NodeAction::Drain).plan;
+        assert_eq!((before.v, before.kind), (2, PlanKind::Nodes));
+        edit(&mut world, &web, |tasks| tasks[0].id = "successor".into());
+        assert_eq!(moved(&before, &planned(&world, &["a"], NodeAction::Drain).plan, &world), None);
+        edit(&mut world, &web, |tasks| {
+            tasks[0].restart_limit =
+                Some(std::sync::Arc::new(RestartLimit { attempts: 0, window: std::time::Duration::ZERO }));
+        });
+        let now = planned(&world, &["a"], NodeAction::Drain).plan;
+        assert_eq!(
+            moved(&before, &now, &world).as_deref(),
+            Some("a drain of a would do something else to its tasks now")
+        );
+        let drained = |node: &str| Node {
+            availability: if node == "a" { Availability::Drain } else { Availability::Active },
+            ..sample::node(node)
+        };
+        world.apply(Observation::Nodes(["a", "b", "c"].map(drained).to_vec()), sample::NOW);
+        let draft = planned(&world, &["a"], NodeAction::Drain);
+        assert!(draft.plan.has_nothing_to_do(), "{:?}", draft.plan.findings);
+        assert!(moved(&before, &draft.plan, &world).is_some());
+    }
+
+    #[test]
+    fn a_successor_without_an_image_is_told_also_after_the_registry_was_forgotten() {
+        let web = service("web", 1, |_| ());
+        let world = world(&[(web, &["a"])]);
+        let drain = |facts: &Facts| {
+            plan(
+                &Goal::nodes(vec!["a-id".into()], NodeAction::Drain),
+                &PlanOptions::default(),
+                &world,
+                facts,
+                sample::NOW,
+            )
+        };
+        let mut facts = Facts::default();
+        facts.learn("r/a:1", Fact::Failed { why: LookupError::NotFound, at: sample::NOW });
+        assert_eq!(drain(&facts).plan.steps[0].forecast()[0].fate, MayStrand);
+        facts.forget_tags();
+        assert_eq!(drain(&facts).wants, [FactQuery::Image("r/a:1".into())].into());
+    }
+
+    #[test]
+    fn unread_histories_are_asked_for_where_they_decide() {
+        let (web, limited) = (service("web", 1, |_| ()), service("limited", 1, |_| ()));
+        let job = service("job", 0, |one| one.mode = ServiceMode::GlobalJob);
+        let known = world(&[(web.clone(), &["a"]), (limited.clone(), &["a"]), (job.clone(), &[])]);
+        let mut fresh = world(&[]);
+        fresh.apply(Observation::Services(vec![web.clone(), limited.clone(), job.clone()]), sample::NOW);
+        let mut tasks = [&web, &limited].map(|service| known.tasks(&service.id)[0].clone()).to_vec();
+        tasks[1].restart_limit =
+            Some(std::sync::Arc::new(RestartLimit { attempts: 3, window: std::time::Duration::ZERO }));
+        fresh.apply(Observation::Running { of: None, tasks }, sample::NOW);
+        let wants = planned(&fresh, &["a"], NodeAction::Drain).wants;
+        assert_eq!(wants, [&limited, &job].map(|service| FactQuery::Tasks(service.id.clone())).into());
+    }
+
+    /// Returns managers by name, each with whether it is reachable, and workers without.
+    fn managers(nodes: &[(&str, Option<bool>)]) -> World {
+        let mut world = World::default();
+        let node = |(name, reachable): &(&str, Option<bool>)| Node {
+            role: if reachable.is_some() { Role::Manager } else { Role::Worker },
+            reachability: reachable.map(|reachable| if reachable { "reachable" } else { "unreachable" }.to_owned()),
+            ..sample::node(name)
+        };
+        world.apply(Observation::Nodes(nodes.iter().map(node).collect()), sample::NOW);
+        world.apply(Observation::Slots(Vec::new()), sample::NOW);
+        world
+    }
+
+    #[test]
+    fn no_sequence_of_plans_loses_the_majority() {
+        let names = ["a", "b", "c", "d", "e"];
+        // All sequences of four actions on five nodes, of which the first three are managers.
+        for sequence in 0..10_usize.pow(4) {
+            let mut nodes: Vec<(&str, Option<bool>)> =
+                names.iter().enumerate().map(|(at, name)| (*name, (at < 3).then_some(at != sequence % 4))).collect();
+            let mut left = sequence;
+            for _ in 0..4 {
+                let (at, action) = (left % 5, if left % 10 < 5 { Promote } else { Demote });
+                left /= 10;
+                let draft = planned(&managers(&nodes), &[names[at]], action);
+                if draft.plan.active().next().is_none() {
+                    continue;
+                }
+                nodes[at].1 = (action == Promote).then_some(true);
+                let members = nodes.iter().filter(|(_, manager)| manager.is_some()).count();
+                let reachable = nodes.iter().filter(|(_, manager)| *manager == Some(true)).count();
+                assert!(reachable > members / 2, "{sequence}: {nodes:?}");
+            }
+        }
+    }
+
+    #[test]
+    fn roles_with_their_severity() {
+        let told = |nodes: &[(&str, Option<bool>)], name: &str, action| {
+            let plan = planned(&managers(nodes), &[name], action).plan;
+            plan.findings.iter().map(|finding| format!("{}: {}", finding.severity, finding.message)).collect::<Vec<_>>()
+        };
+        let (up, lost) = (Some(true), Some(false));
+        for (nodes, name, action, wanted) in [
+            (
+                vec![("a", up), ("b", up), ("c", up), ("d", up), ("e", up)],
+                "a",
+                Demote,
+                "info: 4 managers tolerate no more losses than 3",
+            ),
+            (vec![("a", up), ("b", up), ("c", up)], "a", Demote, "warning: 2 managers remain, and neither may be lost"),
+            (vec![("a", up), ("b", up)], "a", Demote, "warning: 1 manager remains, and it may not be lost"),
+            (vec![("a", up), ("b", None)], "a", Demote, "error: it is the last manager"),
+            (
+                vec![("a", up), ("b", up), ("c", lost)],
+                "a",
+                Demote,
+                "error: 1 of 2 managers would be reachable: no majority",
+            ),
+            (vec![("a", up), ("b", up), ("c", lost)], "c", Demote, "info: 2 managers remain, and neither may be lost"),
+            (
+                vec![("a", up), ("b", up), ("c", up), ("d", None)],
+                "d",
+                Promote,
+                "info: 4 managers tolerate no more losses than 3",
+            ),
+            (vec![("a", up), ("b", None)], "b", Demote, "info: is a worker already"),
+        ] {
+            assert_eq!(told(&nodes, name, action), [wanted], "{nodes:?} {name}");
+        }
+    }
+
+    #[test]
+    fn a_drain_says_which_db_node_loses_its_last_instance() {
+        let instance = |member: &str, host: &str| {
+            service(&format!("pg-{member}-{host}"), 1, |one| {
+                one.constraints = vec![format!("node.hostname=={host}")];
+                let labels = [(DATABASE, "shop"), (COMPONENT, "postgres"), (DB_NODE, member)];
+                one.labels = labels.map(|(key, value)| (key.to_owned(), value.to_owned())).into();
+            })
+        };
+        let instances = [
+            (instance("n1", "a"), &["a"][..]),
+            (instance("n1", "b"), &["b"]),
+            (instance("n2", "a"), &["a"]),
+            (instance("n3", "a"), &["a"]),
+            (instance("n3", "c"), &["c"]),
+        ];
+        let mut world = world(&instances);
+        let told = |world: &World, nodes: &[&str]| {
+            let plan = planned(world, nodes, NodeAction::Drain).plan;
+            let of_a = plan.findings.into_iter().filter(|one| one.subject.contains("-a ")).map(|one| one.hint);
+            (
+                of_a.collect::<Vec<_>>(),
+                plan.steps.iter().find_map(|step| step.forecast_lines().first().cloned()).unwrap(),
+            )
+        };
+        let also = |member: &str| {
+            format!("{member} also runs on another node: fail over first if this instance is the primary")
+        };
+        let down = |member: &str| format!("{member} runs nowhere else: it is down until this node is active again");
+        let (hints, line) = told(&world, &["a"]);
+        assert_eq!(hints, [also("n1"), down("n2"), also("n3")]);
+        assert_eq!(line.tasks, "pg-n1-a (db node n1), pg-n2-a (db node n2, runs nowhere else), pg-n3-a (db node n3)");
+        // The other node leaves as well.
+        assert_eq!(told(&world, &["a", "b"]).0, [down("n1"), down("n2"), also("n3")]);
+        // Another instance that fails is none; one on a node without contact may run.
+        edit(&mut world, &instances[1].0, |tasks| tasks[0].state = TaskState::Failed);
+        let mut nodes: Vec<Node> = world.nodes.values().cloned().collect();
+        nodes.iter_mut().find(|node| node.hostname == "c").unwrap().state = NodeState::Down;
+        world.apply(Observation::Nodes(nodes), sample::NOW);
+        let unknown =
+            "it is not known whether n3 runs elsewhere: it may be down until this node is active again".to_owned();
+        assert_eq!(told(&world, &["a"]).0, [down("n1"), down("n2"), unknown]);
+    }
+
+    #[test]
+    fn what_is_lost_with_a_removed_node() {
+        let services = [
+            (service("bound", 1, |one| one.constraints = vec!["node.labels.disk==ssd".into()]), &["c"][..]),
+            (service("web", 2, |_| ()), &["a", "c"]),
+            (service("stopped", 0, |one| one.constraints = vec!["node.hostname==c".into()]), &[]),
+        ];
+        let world = world(&services);
+        let removed = |change: &dyn Fn(&mut Node)| {
+            let (mut world, mut nodes) = (world.clone(), world.nodes.values().cloned().collect::<Vec<_>>());
+            let node = nodes.iter_mut().find(|node| node.hostname == "c").unwrap();
+            node.labels = [("disk".to_owned(), "ssd".to_owned())].into();
+            (node.role, node.reachability, node.state) = (Role::Worker, None, NodeState::Down);
+            change(node);
+            world.apply(Observation::Nodes(nodes), sample::NOW);
+            planned(&world, &["c"], NodeAction::Remove).plan
+        };
+        let plan = removed(&|_| ());
+        let codes: Vec<_> =
+            plan.findings.iter().map(|one| (one.severity, one.code.as_str(), one.subject.as_str())).collect();
+        let wanted = [(Code::NodeRemoval, "c"), (Code::TaskStranded, "bound")];
+        assert_eq!(codes, wanted.map(|(code, subject)| (Severity::Warning, code.name(), subject)));
+        let notes = plan.steps[0].notes.join("; ");
+        assert!(notes.contains("2 tasks on it (bound, web)") && notes.contains("disk=ssd"), "{notes}");
+        assert!(plan.is_irreversible() && plan.steps[0].edits()[0].after.is_none());
+        for (change, why) in [
+            (&(|node: &mut Node| node.state = NodeState::Ready) as &dyn Fn(&mut Node), "only a node that is down"),
+            (&|node| node.state = NodeState::Unknown, "only a node that is down"),
+            (&|node| node.role = Role::Manager, "it is a manager"),
+            (&|node| node.reachability = Some("unreachable".into()), "it is a manager"),
+        ] {
+            let plan = removed(change);
+            assert_eq!((plan.steps[0].action, plan.findings.len()), (StepAction::Blocked, 1));
+            assert!(plan.findings[0].message.contains(why), "{:?}", plan.findings);
+        }
+        assert_ne!(plan.id, removed(&|node| node.availability = Availability::Drain).id, "it was edited meanwhile");
+    }
+
+    /// Lets an update replace the only task of a service on node `a`: the one before stops, and the next one waits for that, so that
+    /// no list of running tasks has either.
+    fn replaced(world: &mut World, service: &Service, state: &TaskState) {
+        edit(world, service, |tasks| {
+            tasks.truncate(1);
+            tasks[0].desired = TaskState::Shutdown;
+            let next = sample::task("next", service, "a", state.clone(), 1);
+            tasks.push(Task { desired: TaskState::Ready, ..next });
+        });
+    }
+
+    #[test]
+    fn a_drain_stops_the_task_that_an_update_is_about_to_start() {
+        let updating = |one: &mut Service| {
+            let state = UpdateState::Updating;
+            one.update = Some(UpdateStatus { state, message: String::new(), started: None, completed: None });
+        };
+        let bound = service("bound", 1, |one| {
+            updating(one);
+            one.constraints = vec!["node.hostname==a".into()];
+        });
+        let (web, api) = (service("web", 1, updating), service("api", 1, |_| ()));
+        let mut world = world(&[(bound.clone(), &["a"]), (web.clone(), &["a"]), (api, &["a"])]);
+        let before = planned(&world, &["a"], NodeAction::Drain).plan;
+        for state in [TaskState::Assigned, TaskState::Preparing, TaskState::Ready] {
+            replaced(&mut world, &bound, &state);
+            replaced(&mut world, &web, &state);
+            let now = planned(&world, &["a"], NodeAction::Drain).plan;
+            let step = &now.steps[0];
+            let fates: Vec<_> = step.forecast().iter().map(|task| (task.service.as_str(), task.fate)).collect();
+            assert_eq!(fates, [("api", Moves), ("bound", Stranded), ("web", Moves)], "{state:?}");
+            assert!(step.notes[0].starts_with("3 tasks stop at once"), "{:?}", step.notes);
+            assert!(now.findings.iter().any(|finding| finding.is(Code::TaskStranded)), "{:?}", now.findings);
+            assert_eq!(moved(&before, &now, &world), None, "{state:?}");
+        }
+    }
+
+    #[test]
+    fn a_drain_is_stale_once_it_would_stop_a_service_that_it_does_not_name() {
+        let (web, api) = (service("web", 1, |_| ()), service("api", 2, |_| ()));
+        let mut world = world(&[(web.clone(), &["b"]), (api, &["a", "b"])]);
+        let before = planned(&world, &["a"], NodeAction::Drain).plan;
+        edit(&mut world, &web, |tasks| tasks[0].node = Some("a-id".into()));
+        // It has another task elsewhere, and so only moves.
+        edit(&mut world, &web, |tasks| tasks.push(sample::task("other", &web, "c", TaskState::Running, 60)));
+        let now = planned(&world, &["a"], NodeAction::Drain).plan;
+        assert_eq!(moved(&before, &now, &world).as_deref(), Some("a drain of a would also stop web now"));
+        assert_eq!(moved(&now, &before, &world), None, "a plan that names more than it stops does no harm");
+    }
+}

@@ -1,0 +1,559 @@
+//! Plans that set the number of replicas, and plans that take such a change back.
+
+use std::collections::BTreeMap;
+
+use serde_json::Value;
+
+use crate::finding::{Code, Finding, FindingWithoutSubject, Severity};
+use crate::history::landings;
+use crate::image::registry::FactQuery;
+use crate::journal::ChangeEntry;
+use crate::plan::{
+    CandidateNode, Direction, ImageStep, PlanKind, ReplicaTarget, Replicas, ScaleStep, Scope, SpecEdit, SpecImage,
+    Step, StepAction, StepKind, StepState, TaskImpact, counted_replicas,
+};
+use crate::planner::Planner;
+use crate::planner::check::replicas::{self, PlannedReplicas};
+use crate::swarm::id::ChangeId;
+use crate::swarm::{NodeLoads, REPLICAS, Service, ServiceMode, Task, member_of, scale_down};
+use crate::text::hint::Control;
+use crate::text::name_list::{join_names, plural};
+use crate::text::sanitize::clean;
+use crate::time::age;
+
+/// The most nodes or slots that a note names.
+const NAMED: usize = 6;
+
+/// The new number of replicas of a service.
+struct NewNumber {
+    /// The value in the spec; `None` removes it, which the engine takes as 1.
+    value: Option<Value>,
+    /// The number that the value means.
+    count: u64,
+    action: StepAction,
+    reason: String,
+}
+
+impl<'a> Planner<'a> {
+    /// Plans the numbers of replicas of services, by their names.
+    pub(crate) fn scale(&mut self, wanted: &BTreeMap<String, ReplicaTarget>) {
+        let mut loads = self.world.loads();
+        for (name, target) in wanted {
+            let world = self.world;
+            let Some(service) = world.members(self.group).find(|service| service.name == *name) else {
+                let message = format!("nothing to do: {} has no service `{}`", self.group, clean(name));
+                self.findings.push(Finding::new(Severity::Info, Code::NothingToDo, clean(name), message));
+                continue;
+            };
+            let Some(now) = self.scalable(service) else { continue };
+            let (count, reason) = match target {
+                ReplicaTarget::Count(count) => (*count, reason(now, *count)),
+                ReplicaTarget::Start => self.before_stop(service, now),
+            };
+            let to = NewNumber { value: Some(count.into()), count, action: StepAction::Update, reason };
+            self.set_replicas(service, now, to, &mut loads);
+        }
+    }
+
+    /// Returns whether a change set numbers of replicas; adds a look-up if its record is not read yet.
+    pub(crate) fn is_scale(&mut self, change: &ChangeId) -> bool {
+        let Some(entry) = self.world.history(self.group).find(change) else { return false };
+        if entry.record.is_none() && !self.world.history(self.group).is_gone(entry) {
+            self.wants.insert(FactQuery::Record(entry.slot.change.clone()));
+        }
+        entry.record.as_ref().is_some_and(|record| record.plan.kind == PlanKind::Scale)
+    }
+
+    /// Plans the numbers of replicas from before a change, for the services that still have the number that it set.
+    pub(crate) fn unscale(&mut self, scope: &Scope, change: &ChangeId) {
+        let world = self.world;
+        let record = world.history(self.group).find(change).and_then(|entry| entry.record.as_ref());
+        let mut loads = world.loads();
+        for (_, step) in record.into_iter().flat_map(|record| record.plan.active()) {
+            let StepKind::Scale(scale) = &step.kind else { continue };
+            let Replicas { from: before, to: after } = scale.replicas(Direction::Forward);
+            let Some(service) = world.services.get(&scale.service).filter(|service| scope.holds(service)) else {
+                continue;
+            };
+            let Some(now) = self.scalable(service) else { continue };
+            if now != before && now != after {
+                let message = format!(
+                    "it has {} now, not the {after} that this change set: another client or a later change set them",
+                    counted_replicas(now)
+                );
+                let hint = Control::SetReplicas.or(format!("pinnace scale {}={before}", clean(&service.name)))
+                    + " sets the number all the same";
+                let found = FindingWithoutSubject::new(Severity::Error, Code::NoWayBack, message, hint);
+                self.findings.push(found.about(&[service], world));
+            }
+            let to = NewNumber {
+                value: scale.edit.before.clone(),
+                count: before,
+                action: StepAction::Rollback,
+                reason: "goes back to the number before the change".to_owned(),
+            };
+            self.set_replicas(service, now, to, &mut loads);
+        }
+    }
+
+    /// Returns the present number of replicas; adds an error if the service has none.
+    fn scalable(&mut self, service: &Service) -> Option<u64> {
+        let ServiceMode::Replicated(now) = service.mode else {
+            let why = forbids_scaling(service).unwrap_or("it has no number of replicas");
+            let message = format!("{} cannot be scaled: {why}", clean(&service.name));
+            let hint = "leave it out";
+            self.findings
+                .push(Finding::new(Severity::Error, Code::NotScalable, member_of(service), message).hint(hint));
+            return None;
+        };
+        Some(now)
+    }
+
+    /// Returns the number that a stopped service had, and where it is known from. Records are read one at a time.
+    fn before_stop(&mut self, service: &Service, now: u64) -> (u64, String) {
+        if now > 0 {
+            return (now, "it is not stopped".to_owned());
+        }
+        let history = self.world.history(self.group);
+        for entry in history.newest_first().filter(|entry| !history.is_gone(entry)) {
+            if entry.record.is_none() {
+                self.wants.insert(FactQuery::Record(entry.slot.change.clone()));
+                return (1, String::new());
+            }
+            if let Some(count) = last_number(entry, service) {
+                return (count, "starts again with its last number in the journal".to_owned());
+            }
+        }
+        (1, "starts with 1: no change says which number it had before".to_owned())
+    }
+
+    /// Adds the step that sets the number of replicas of a service, with its findings.
+    fn set_replicas(&mut self, service: &'a Service, now: u64, to: NewNumber, loads: &mut NodeLoads<'a>) {
+        let NewNumber { value, count, action, reason } = to;
+        if count == now {
+            let message = format!("nothing to do: it has {} already", counted_replicas(now));
+            self.findings.push(Finding::new(Severity::Info, Code::NothingToDo, member_of(service), message));
+        }
+        self.want_history(service);
+        let is_change = count != now;
+        let action = if is_change { action } else { StepAction::None };
+        let running = self.world.health(&service.id).map_or(now, |health| health.running.min(now));
+        let edit = SpecEdit::new(REPLICAS, service.replicas.clone(), value);
+        let (mut notes, mut lands) = (Vec::new(), Vec::new());
+        if is_change {
+            let planned = PlannedReplicas { service, from: now, to: count };
+            self.findings.extend(replicas::check(self.group, planned, self.world));
+            if count > now {
+                (notes, lands) = self.growth(service, now, count, loads);
+            } else {
+                notes = shrinkage(self.world.tasks(&service.id), service, running, now, count);
+            }
+            if action == StepAction::Rollback {
+                notes.push("if it fails, the change stops and asks you; nothing is put back automatically".to_owned());
+            } else if count > now {
+                notes.push(format!("if a new task fails, pinnace returns it to {}", counted_replicas(now)));
+            }
+        }
+        let Service { id, rest, .. } = service;
+        let image = SpecImage::new(service.image());
+        let fared = self.fared(service);
+        let kind = if is_change {
+            StepKind::Scale(ScaleStep { service: id.clone(), edit, rest: rest.clone(), image, fared, lands })
+        } else {
+            StepKind::Image(ImageStep { fared, ..ImageStep::new(id.clone(), image.clone(), image, rest.clone()) })
+        };
+        self.steps.push(Step {
+            member: member_of(service),
+            hosts: self.world.hosts(service).join(","),
+            reasons: vec![reason],
+            notes,
+            effect: impact(running, now, count),
+            ..Step::new(&service.name, action, kind)
+        });
+    }
+
+    /// Describes the new tasks, with the nodes that have room for them, and warns if some fit nowhere.
+    fn growth(
+        &mut self,
+        service: &'a Service,
+        now: u64,
+        to: u64,
+        loads: &mut NodeLoads<'a>,
+    ) -> (Vec<String>, Vec<CandidateNode>) {
+        let added = to - now;
+        let world = self.world;
+        let (nodes, warning) = replicas::place(service, added, world, loads);
+        self.findings.extend(warning.map(|warning| warning.about(&[service], world)));
+        if self.is_image_gone(service) {
+            let message = "the registry does not have its image: a new task starts only where it is cached";
+            let hint = "push the image again, or change to one that exists";
+            let subject = member_of(service);
+            self.findings.push(Finding::new(Severity::Warning, Code::DigestGone, subject, message).hint(hint));
+        }
+        let mut lands = landings(world, self.group, service, service.image());
+        lands.retain(|land| nodes.contains(&land.node));
+        let starts = if added == 1 { "1 task starts".to_owned() } else { format!("{added} tasks start") };
+        let stay = match now {
+            0 => "none was running",
+            _ if world.health(&service.id).is_some_and(|health| health.running == 0) => "none runs now",
+            1 => "the present one stays",
+            _ => "the present ones stay",
+        };
+        let mut notes = vec![format!("{starts}, {stay}")];
+        if nodes.is_empty() {
+            notes.push("no node has room now".to_owned());
+        } else if lands.is_empty() {
+            let names: Vec<String> = nodes.iter().map(|name| clean(name)).collect();
+            notes.push(format!("room on {}", join_names(&names, NAMED)));
+        }
+        (notes, lands)
+    }
+}
+
+/// Returns the reason why a service cannot be scaled; `None` if it can.
+pub fn forbids_scaling(service: &Service) -> Option<&'static str> {
+    match service.mode {
+        ServiceMode::Replicated(_) => None,
+        ServiceMode::Global => Some("it runs one task on each of its nodes, and has no number of replicas"),
+        ServiceMode::ReplicatedJob(_) | ServiceMode::GlobalJob => {
+            Some("it is a job: it runs to its end, and has no replicas")
+        }
+        ServiceMode::Other(_) => Some("its mode is not known here"),
+    }
+}
+
+fn reason(now: u64, to: u64) -> String {
+    match (now, to) {
+        (_, 0) => "stops; the journal keeps the number for the next start".to_owned(),
+        (0, _) => "starts".to_owned(),
+        _ => format!("{} {} {}", to.abs_diff(now), if to > now { "more" } else { "fewer" }, {
+            plural(usize::try_from(to.abs_diff(now)).unwrap_or(2), "replica")
+        }),
+    }
+}
+
+/// Returns the number of replicas that a service had in a change, other than 0: the one that it set, else the one before.
+fn last_number(entry: &ChangeEntry, service: &Service) -> Option<u64> {
+    let steps = entry.record.iter().flat_map(|record| record.plan.steps.iter().enumerate());
+    let mut set = steps.filter(|(_, step)| step.is_on(&service.id));
+    set.find_map(|(at, step)| {
+        let Replicas { from: before, to: after } = step.replicas()?;
+        let is_set = !matches!(entry.step_state(at), StepState::Untouched | StepState::RolledBack);
+        [after, before].into_iter().skip(usize::from(!is_set)).find(|count| *count > 0)
+    })
+}
+
+/// Counts the tasks that another number of replicas starts and ends, and those that stay. Only a task that is `running` can end
+/// or stay.
+fn impact(running: u64, now: u64, to: u64) -> TaskImpact {
+    TaskImpact {
+        stays: running.min(to),
+        starts: to.saturating_sub(now),
+        ends: if running == 0 { 0 } else { now.saturating_sub(to) },
+        ..TaskImpact::default()
+    }
+}
+
+/// Describes which tasks end when a service is scaled down. `tasks` is its task history, and `running` the number that runs.
+fn shrinkage(tasks: &[Task], service: &Service, running: u64, now: u64, to: u64) -> Vec<String> {
+    if running == 0 {
+        return vec!["no task runs now".to_owned(), "the logs of its past tasks are removed".to_owned()];
+    }
+    let ends = now - to;
+    let noun = if ends == 1 { "1 task ends".to_owned() } else { format!("{ends} tasks end") };
+    let slots = |tasks: &[&Task]| {
+        let mut slots: Vec<String> = tasks.iter().filter_map(|task| task.slot).map(|slot| slot.to_string()).collect();
+        slots.dedup();
+        format!("{} {}", plural(slots.len(), "slot"), join_names(&slots, NAMED))
+    };
+    let what = match scale_down(tasks, now, to) {
+        _ if to == 0 => format!("{noun}: none is left"),
+        Some(found) => {
+            let verb = if to == 1 { "stays" } else { "stay" };
+            format!("{noun}: {}; {} {verb}", slots(&found.ends), slots(&found.stays))
+        }
+        None => format!("{noun}: the engine chooses which, and balances the nodes"),
+    };
+    let (lost, each) = if ends == 1 {
+        ("its log and its past tasks are removed with it", "it has")
+    } else {
+        ("their logs and past tasks are removed with them", "each has")
+    };
+    vec![what, lost.to_owned(), format!("{each} {} to stop", age(service.stop_grace))]
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::admission::{Consent, plan_needs};
+    use crate::change::{ChangeRecord, ChangeState};
+    use crate::history::{TargetSearch, way_back};
+    use crate::image::registry::Facts;
+    use crate::journal::{ChangeSlot, SlotContent};
+    use crate::plan::{Goal, PlanOptions, RollbackChoice};
+    use crate::planner::{PlanDraft, plan};
+    use crate::sample;
+    use crate::swarm::{GroupKey, TaskState};
+    use crate::world::{Observation, World};
+
+    fn group() -> GroupKey {
+        GroupKey::parse("service/web").unwrap()
+    }
+
+    /// Returns a world with one service of three replicas, whose history was read.
+    fn world(change: impl Fn(&mut Service)) -> World {
+        let mut world = World::default();
+        world.apply(Observation::Nodes(["a", "b", "c"].map(sample::node).to_vec()), sample::NOW);
+        world.apply(Observation::Slots(Vec::new()), sample::NOW);
+        world.apply(
+            Observation::Sightings { group: group(), sightings: Vec::new(), known_here: [].into() },
+            sample::NOW,
+        );
+        let mut service = sample::service("web", "r/web:1");
+        (service.mode, service.replicas) = (ServiceMode::Replicated(3), Some(3.into()));
+        change(&mut service);
+        put(&mut world, service);
+        world
+    }
+
+    /// Adds a service with a running task for each replica.
+    fn put(world: &mut World, service: Service) {
+        let ServiceMode::Replicated(count) = service.mode else {
+            world.apply(Observation::Services(vec![service]), sample::NOW);
+            return;
+        };
+        let task = |slot: u64| Task {
+            slot: Some(slot),
+            ..sample::task(
+                &format!("t{slot}"),
+                &service,
+                ["a", "b", "c"][usize::try_from(slot % 3).unwrap()],
+                TaskState::Running,
+                900,
+            )
+        };
+        let tasks = (1..=count).map(task).collect();
+        world.apply(Observation::Services(vec![service.clone()]), sample::NOW);
+        world.apply(Observation::Tasks { service: service.id, tasks }, sample::NOW);
+    }
+
+    fn to(target: ReplicaTarget) -> Goal {
+        Goal::Scale { group: group(), replicas: [("web".to_owned(), target)].into() }
+    }
+
+    fn draft(world: &World, goal: &Goal) -> PlanDraft {
+        plan(goal, &PlanOptions::default(), world, &sample::unanswered(&["r/web:1"]), sample::NOW)
+    }
+
+    /// Applies a plan to the world, as the executor and the engine would.
+    fn carry_out(world: &mut World, plan: &crate::plan::Plan, state: ChangeState, step: StepState) -> String {
+        let seq = plan.parent + 1;
+        let change = format!("change-{seq}");
+        let labels = SlotContent {
+            group: plan.group.to_string(),
+            owner: String::new(),
+            beat: 1,
+            state,
+            units: vec![step],
+            post: None,
+            by: "root".into(),
+            why: String::new(),
+            at: Some(sample::NOW),
+            summary: String::new(),
+            home: String::new(),
+            extra: BTreeMap::new(),
+        };
+        let slot = ChangeSlot {
+            config: change.clone(),
+            index: 1,
+            created: None,
+            written: None,
+            clock_offset: crate::time::ClockOffset::default(),
+            seq,
+            v: plan.v,
+            change: change.clone().into(),
+            group_hash: plan.group.hash(),
+            labels,
+        };
+        world.apply(Observation::ChangeSlot(Box::new(slot)), sample::NOW);
+        let record = ChangeRecord {
+            v: plan.v,
+            change: change.clone().into(),
+            plan: plan.clone(),
+            extra: serde_json::Map::new(),
+        };
+        world.apply(Observation::Record { change: change.clone().into(), record: Some(Box::new(record)) }, sample::NOW);
+        if let (Some(Replicas { to, .. }), StepState::Done) = (plan.steps[0].replicas(), step) {
+            set(world, to);
+        }
+        change
+    }
+
+    fn set(world: &mut World, count: u64) {
+        let mut service = world.services["web-id"].clone();
+        (service.mode, service.replicas) = (ServiceMode::Replicated(count), Some(count.into()));
+        service.previous = Some(service.places.clone());
+        put(world, service);
+    }
+
+    fn messages(draft: &PlanDraft) -> String {
+        draft.plan.findings.iter().map(ToString::to_string).collect::<Vec<_>>().join("\n")
+    }
+
+    #[test]
+    fn one_field_is_edited_and_the_plan_names_what_starts_and_ends() {
+        let world = world(|_| ());
+        let up = draft(&world, &to(ReplicaTarget::Count(5)));
+        assert!(up.wants.is_empty() && up.plan.findings.is_empty(), "{up:?}");
+        let step = &up.plan.steps[0];
+        assert_eq!((up.plan.v, up.plan.kind, step.action), (2, PlanKind::Scale, StepAction::Update));
+        assert_eq!(
+            step.edits(),
+            [SpecEdit { path: REPLICAS.into(), before: Some(3.into()), after: Some(5.into()), kept: false }]
+        );
+        assert_eq!(step.service().unwrap().from, step.service().unwrap().to);
+        assert_eq!(step.effect.describe(), "2 start, 3 stay");
+        assert_eq!(step.notes[0], "2 tasks start, the present ones stay");
+        let nodes: Vec<&str> = step.service().unwrap().lands.iter().map(|land| land.node.as_str()).collect();
+        assert!(nodes == ["a", "b", "c"] || step.notes[1] == "room on a, b, c", "{step:?}");
+        assert_eq!(plan_needs(&up, &Consent::default()).first(), None);
+        let down = draft(&world, &to(ReplicaTarget::Count(1)));
+        assert_eq!(down.plan.steps[0].notes[0], "2 tasks end: slots 2, 3; slot 1 stays");
+        assert!(down.plan.steps[0].notes[1].contains("logs"));
+        let same = draft(&world, &to(ReplicaTarget::Count(3)));
+        assert!(same.plan.has_nothing_to_do() && messages(&same).contains("it has 3 replicas already"));
+    }
+
+    #[test]
+    fn of_a_service_without_a_running_task_none_stays_and_none_ends() {
+        let mut world = world(|_| ());
+        let service = world.services["web-id"].clone();
+        let ended = |slot: u64| Task {
+            slot: Some(slot),
+            ..sample::task(&format!("t{slot}"), &service, "a", TaskState::Complete, 900)
+        };
+        let tasks = (1..=3).map(ended).collect();
+        world.apply(Observation::Tasks { service: service.id.clone(), tasks }, sample::NOW);
+        let up = draft(&world, &to(ReplicaTarget::Count(4))).plan;
+        assert_eq!(
+            (up.steps[0].effect.describe(), &*up.steps[0].notes[0]),
+            ("1 start, 0 stay".into(), "1 task starts, none runs now")
+        );
+        let stop = draft(&world, &to(ReplicaTarget::Count(0))).plan;
+        assert_eq!(
+            (stop.steps[0].effect.describe(), &*stop.steps[0].notes[0]),
+            ("no task runs".into(), "no task runs now")
+        );
+        assert!(!stop.steps[0].notes.concat().contains("to stop"), "{:?}", stop.steps[0].notes);
+    }
+
+    #[test]
+    fn an_absent_number_is_one_and_comes_back_absent() {
+        let mut world = world(|service| (service.mode, service.replicas) = (ServiceMode::Replicated(1), None));
+        let up = draft(&world, &to(ReplicaTarget::Count(2))).plan;
+        assert_eq!(
+            (up.steps[0].edits()[0].before.as_ref(), up.steps[0].replicas()),
+            (None, Some(Replicas { from: 1, to: 2 }))
+        );
+        let change = carry_out(&mut world, &up, ChangeState::Done, StepState::Done);
+        let goal = Goal::Back { group: group(), scope: Scope::Group, to: Some(RollbackChoice::Change(change.into())) };
+        let back = draft(&world, &goal).plan;
+        let edit = &back.steps[0].edits()[0];
+        assert_eq!((edit.before.as_ref(), edit.after.as_ref()), (Some(&2.into()), None));
+    }
+
+    #[test]
+    fn a_start_brings_back_the_number_that_the_journal_has() {
+        let mut world = world(|_| ());
+        let stop = draft(&world, &to(ReplicaTarget::Count(0))).plan;
+        assert_eq!(stop.steps[0].label(), "stop");
+        carry_out(&mut world, &stop, ChangeState::Done, StepState::Done);
+        let start = draft(&world, &to(ReplicaTarget::Start)).plan;
+        assert_eq!((start.steps[0].replicas(), start.steps[0].label()), (Some(Replicas { from: 0, to: 3 }), "start"));
+        // Without a change that names it, nothing is guessed.
+        let mut unknown = self::world(|service| service.mode = ServiceMode::Replicated(0));
+        let start = draft(&unknown, &to(ReplicaTarget::Start)).plan;
+        assert!(
+            start.steps[0].replicas() == Some(Replicas { from: 3, to: 1 })
+                && start.steps[0].reasons[0].contains("no change says")
+        );
+        set(&mut unknown, 4);
+        assert!(draft(&unknown, &to(ReplicaTarget::Start)).plan.has_nothing_to_do());
+    }
+
+    #[test]
+    fn a_change_is_taken_back_unless_the_number_is_not_its_own_any_more() {
+        let mut world = world(|_| ());
+        let up = draft(&world, &to(ReplicaTarget::Count(5))).plan;
+        let change = carry_out(&mut world, &up, ChangeState::Done, StepState::Done);
+        let goal = Goal::Back { group: group(), scope: Scope::Group, to: Some(RollbackChoice::Change(change.into())) };
+        let back = draft(&world, &goal).plan;
+        assert_eq!(
+            (back.steps[0].replicas(), back.steps[0].action),
+            (Some(Replicas { from: 5, to: 3 }), StepAction::Rollback)
+        );
+        assert!(back.is_rollback() && !up.is_rollback() && back.kind == PlanKind::Scale);
+        set(&mut world, 7);
+        let late = draft(&world, &goal);
+        assert_eq!(late.plan.steps[0].action, StepAction::Blocked);
+        assert!(
+            messages(&late).contains("it has 7 replicas now, not the 5 that this change set"),
+            "{}",
+            messages(&late)
+        );
+        set(&mut world, 3);
+        assert!(draft(&world, &goal).plan.has_nothing_to_do(), "it is back already");
+    }
+
+    #[test]
+    fn the_way_back_to_an_image_passes_over_numbers_of_replicas() {
+        let mut world = world(|service| service.previous = Some(sample::places("r/web:0")));
+        let service = world.services["web-id"].clone();
+        let old = Task { image: "r/web:0".into(), ..sample::task("old", &service, "a", TaskState::Shutdown, 900) };
+        let tasks = world.tasks(&"web-id".into()).iter().cloned().chain([Task {
+            places: sample::places("r/web:0").into(),
+            desired: TaskState::Shutdown,
+            ..old
+        }]);
+        let tasks = tasks.collect();
+        world.apply(Observation::Tasks { service: service.id.clone(), tasks }, sample::NOW);
+        let target = |world: &World| match way_back(world, &Facts::default(), &group(), &world.services["web-id"]) {
+            TargetSearch::Found(way) => way.places.image,
+            other => panic!("{other:?}"),
+        };
+        assert_eq!(target(&world), "r/web:0");
+        for (count, state) in [(5, StepState::Done), (2, StepState::Failed)] {
+            let plan = draft(&world, &to(ReplicaTarget::Count(count))).plan;
+            carry_out(
+                &mut world,
+                &plan,
+                if state == StepState::Done { ChangeState::Done } else { ChangeState::Failed },
+                state,
+            );
+            let tasks = [Task {
+                image: "r/web:0".into(),
+                places: sample::places("r/web:0").into(),
+                desired: TaskState::Shutdown,
+                ..sample::task("old", &service, "a", TaskState::Shutdown, 900)
+            }];
+            let tasks = world.tasks(&"web-id".into()).iter().cloned().chain(tasks).collect();
+            world.apply(Observation::Tasks { service: service.id.clone(), tasks }, sample::NOW);
+            assert_eq!(target(&world), "r/web:0", "after {count}");
+            assert!(
+                !crate::history::failed_here(&world, &group(), &service, "r/web:1"),
+                "a failed scale says nothing of the image"
+            );
+        }
+    }
+
+    #[test]
+    fn what_has_no_number_says_so() {
+        for (mode, why) in [(ServiceMode::Global, "each of its nodes"), (ServiceMode::ReplicatedJob(2), "it is a job")]
+        {
+            let world = world(|service| service.mode = mode.clone());
+            let draft = draft(&world, &to(ReplicaTarget::Count(2)));
+            assert!(draft.plan.steps.is_empty() && !plan_needs(&draft, &Consent::default()).is_empty());
+            assert!(messages(&draft).contains(why), "{}", messages(&draft));
+        }
+    }
+}

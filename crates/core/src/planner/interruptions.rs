@@ -1,0 +1,86 @@
+//! The tasks that a plan stops or starts, whatever its verb. Stakes and the gates of clusters are all found from this one list.
+
+use super::Planner;
+use crate::plan::{Replicas, Rewrite, Stage, Step, TaskFate};
+use crate::swarm::Service;
+
+/// What a step does to the tasks of one service.
+#[derive(Clone, Copy)]
+pub(super) struct Interruption<'a> {
+    /// The step's index in the plan.
+    pub at: usize,
+    pub service: &'a Service,
+    pub how: How,
+    /// The most tasks that it takes away at one time.
+    pub at_once: u64,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum How {
+    /// They are replaced.
+    Restart,
+    /// Their node is drained, or no longer fits them; `moves` is set if one may start on another node.
+    Drain { moves: bool },
+    /// Some of them end.
+    Shrink,
+    /// All of them end.
+    Stop,
+    /// The service had no replicas.
+    Start,
+}
+
+impl Interruption<'_> {
+    /// Returns whether it takes the service's only task away, if it has only one.
+    pub(super) fn stops_member(&self) -> bool {
+        !matches!(self.how, How::Start | How::Shrink)
+    }
+}
+
+impl<'a> Planner<'a> {
+    pub(super) fn interruptions(&self) -> Vec<Interruption<'a>> {
+        let active = self.steps.iter().enumerate().filter(|(_, step)| step.action.is_active());
+        active.flat_map(|(at, step)| self.interrupted_by(at, step)).collect()
+    }
+
+    fn interrupted_by(&self, at: usize, step: &Step) -> Vec<Interruption<'a>> {
+        let mut ids = step.touched();
+        ids.sort();
+        ids.dedup();
+        let one = |service: &'a Service| {
+            // Of a service that also gets a new spec, the restart weighs more than another number.
+            let resized = step.rewrite().and_then(Rewrite::replicas).filter(|_| step.effect.restarts == 0);
+            let (how, at_once) = match step.replicas().or(resized) {
+                _ if step.stage() == Stage::Removals => (How::Stop, step.effect.ends),
+                Some(Replicas { from: 0, .. }) => (How::Start, 0),
+                Some(Replicas { from, to }) if to < from => {
+                    (if to == 0 { How::Stop } else { How::Shrink }, step.effect.ends)
+                }
+                None if step.node().is_some() => {
+                    let tasks =
+                        || step.forecast().iter().filter(|task| task.service_id == service.id && task.fate.stops());
+                    tasks().next()?;
+                    let moves = tasks().any(|task| matches!(task.fate, TaskFate::Moves | TaskFate::MayStrand));
+                    (How::Drain { moves }, tasks().count() as u64)
+                }
+                None if step.effect.restarts > 0 => {
+                    let batch = step
+                        .image()?
+                        .pace
+                        .map_or(self.subject(&service.id)?.policy.parallelism, |pace| pace.parallelism);
+                    (How::Restart, if batch == 0 { step.effect.restarts } else { batch.min(step.effect.restarts) })
+                }
+                _ => return None,
+            };
+            Some(Interruption { at, service, how, at_once })
+        };
+        ids.into_iter().filter_map(|id| one(self.world.services.get(id)?)).collect()
+    }
+
+    /// Lets the chosen steps change places with each other; all others keep theirs.
+    pub(super) fn sort_among<K: Ord>(&mut self, key: impl Fn(&Step) -> Option<K>) {
+        let places: Vec<usize> = (0..self.steps.len()).filter(|at| key(&self.steps[*at]).is_some()).collect();
+        let mut chosen: Vec<Step> = places.iter().map(|at| self.steps[*at].clone()).collect();
+        chosen.sort_by_key(key);
+        places.into_iter().zip(chosen).for_each(|(at, step)| self.steps[at] = step);
+    }
+}

@@ -1,0 +1,1187 @@
+//! The planner's entry point: from a goal to a draft of a plan.
+
+mod blocking;
+pub mod check;
+pub(crate) mod drain_forecast;
+mod duration;
+mod freshness;
+mod goal;
+mod interruptions;
+mod order;
+
+use std::collections::{BTreeMap, BTreeSet};
+
+pub use blocking::GUESSES;
+pub use check::stakes::data_at_stake;
+pub(crate) use drain_forecast::{DrainForecast, queries as drain_queries, tasks_on};
+pub use freshness::moved;
+pub use goal::node::{REJOIN, removal_obstacle};
+pub use goal::scale::forbids_scaling;
+pub use order::precautions::{forbids_canary, ignored_labels};
+
+use crate::change::ChangeRecord;
+use crate::finding::{Code, Finding, Severity, gathered};
+use crate::history::{evidence, failed_here};
+use crate::image::registry;
+use crate::image::registry::{FactQuery, Facts};
+use crate::journal::{Interference, RECORD_LIMIT, may_touch, touched_services};
+use crate::pins;
+use crate::pins::PinDoc;
+use crate::plan::{
+    Acceptance, DeploySource, DriftResolution, Goal, ImageRecord, Plan, PlanKind, PlanOptions, Proposal, Step,
+    StepAction, identity,
+};
+use crate::planner::check::image_check_input::{ImageCheckInput, ImageCheckReason};
+use crate::planner::duration::{estimate, monitor_period};
+use crate::reference::ImageRef;
+use crate::swarm::databases::control_plane::ManagedDatabase;
+use crate::swarm::id::{ChangeId, ServiceId};
+use crate::swarm::{EditableFields, GroupKey, GroupKind, Port, Service, member_of};
+use crate::text::hint::{Control, Hint};
+use crate::text::sanitize::clean;
+use crate::time::Time;
+use crate::world::World;
+
+/// The length of a change's id in its record, a `UUIDv7` in text form.
+const CHANGE_ID: usize = 36;
+
+/// A plan in the making, with the look-ups that are still missing.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct PlanDraft {
+    /// The plan as far as it is known.
+    pub plan: Plan,
+    /// The look-ups that must be answered before the plan can be applied.
+    pub wants: BTreeSet<FactQuery>,
+}
+
+/// Makes a plan from its arguments alone. `now` is the plan's creation time, and the reference for
+/// displayed ages.
+pub fn plan(goal: &Goal, options: &PlanOptions, world: &World, facts: &Facts, now: Time) -> PlanDraft {
+    let mut planner = Planner::new(goal, options, world, facts, now);
+    planner.end_hold(matches!(goal, Goal::Back { .. }));
+    match goal {
+        Goal::Back { group, scope, to: None }
+            if planner.ends_hold.as_ref().is_some_and(|hold| hold.is_all_of(world, group, scope)) => {}
+        Goal::Pins { text, set, .. } => planner.pins(&planner.pins_without_left_out(text), set),
+        Goal::Back { group, to, .. } if group.kind == GroupKind::Nodes => planner.nodes_back(to.as_ref()),
+        Goal::Back { scope, to, .. } => planner.back(scope, to.as_ref()),
+        Goal::Redeploy { scope, by, .. } => planner.redeploy(scope, *by),
+        Goal::Drift { scope, how, .. } => planner.resolve_drift(scope, *how),
+        Goal::Nodes { nodes, action, .. } => planner.nodes(nodes, *action),
+        Goal::Labels { node, labels, .. } => planner.label_node(node, labels),
+        Goal::Scale { replicas, .. } => {
+            let mut replicas = replicas.clone();
+            replicas.retain(|name, _| !world.service_named(name).is_some_and(|service| planner.leave_out(service)));
+            planner.scale(&replicas);
+        }
+        Goal::Deploy { proposal, .. } => planner.deploy(proposal),
+        Goal::Permanent { .. } => {}
+    }
+    if let Err(problem) = planner.ask_control_plane(goal) {
+        planner.raise(Severity::Error, Code::ControlPlaneRefuses, problem.why, problem.hint);
+    }
+    planner.finish()
+}
+
+/// The planner's state while it makes a plan.
+pub(super) struct Planner<'a> {
+    pub(super) group: &'a GroupKey,
+    pub(super) options: &'a PlanOptions,
+    pub(super) world: &'a World,
+    pub(super) facts: &'a Facts,
+    /// The current time, for displayed ages only.
+    pub(super) now: Time,
+    pub(super) kind: PlanKind,
+    pub(super) steps: Vec<Step>,
+    pub(super) accepts: Vec<Acceptance>,
+    pub(super) findings: Vec<Finding>,
+    pub(super) wants: BTreeSet<FactQuery>,
+    pub(super) pins_before: Option<String>,
+    pub(super) pins_after: Option<String>,
+    /// The services that a rollback gives another template or pace, as they are then.
+    pub(super) projected: BTreeMap<ServiceId, Service>,
+    /// The image, platforms and force counter that each service gets from its step.
+    pub(super) targets: BTreeMap<ServiceId, EditableFields>,
+    /// The services whose step only adds the digest of the build that runs.
+    pub(super) kept_builds: BTreeSet<ServiceId>,
+    /// The names in the operator's choice of parts that were found.
+    pub(super) used_choices: BTreeSet<String>,
+    /// What the control plane says of the group.
+    pub(super) managed: Option<&'a ManagedDatabase>,
+    pub(super) ends_hold: Option<crate::plan::EndedHold>,
+    pub(super) proposal: Option<&'a Proposal>,
+    pub(super) source: Option<DeploySource>,
+    /// Set if independent services go together.
+    pub(super) is_parallel: bool,
+    /// The ports of the routing mesh that services have afterwards, by their names, if a deploy or its rollback sets them.
+    pub(super) claimed_ports: BTreeMap<String, BTreeSet<Port>>,
+    pub(super) image_places: std::cell::OnceCell<crate::history::ImagePlaces>,
+}
+
+impl<'a> Planner<'a> {
+    fn new(goal: &'a Goal, options: &'a PlanOptions, world: &'a World, facts: &'a Facts, now: Time) -> Self {
+        let kind = match goal {
+            _ if goal.group().kind == GroupKind::Nodes => PlanKind::Nodes,
+            Goal::Pins { .. }
+            | Goal::Permanent { .. }
+            | Goal::Deploy { .. }
+            | Goal::Drift { how: DriftResolution::Accept, .. } => PlanKind::Pin,
+            Goal::Back { .. } | Goal::Drift { how: DriftResolution::Back, .. } => PlanKind::Rollback,
+            Goal::Redeploy { .. } => PlanKind::Redeploy,
+            Goal::Nodes { .. } | Goal::Labels { .. } => PlanKind::Nodes,
+            Goal::Scale { .. } => PlanKind::Scale,
+        };
+        let group = goal.group();
+        let mut planner = Self {
+            group,
+            options,
+            world,
+            facts,
+            now,
+            kind,
+            steps: Vec::new(),
+            accepts: Vec::new(),
+            findings: Vec::new(),
+            wants: BTreeSet::new(),
+            pins_before: None,
+            pins_after: None,
+            projected: BTreeMap::new(),
+            targets: BTreeMap::new(),
+            kept_builds: BTreeSet::new(),
+            used_choices: BTreeSet::new(),
+            managed: None,
+            ends_hold: None,
+            proposal: if let Goal::Deploy { proposal, .. } = goal { Some(proposal) } else { None },
+            source: None,
+            claimed_ports: BTreeMap::new(),
+            is_parallel: options.parallel || matches!(goal, Goal::Deploy { .. }),
+            image_places: std::cell::OnceCell::new(),
+        };
+        match world.journal_fault() {
+            Some(fault) => {
+                let message = format!("changes and pins are not known: {}", clean(&fault.why));
+                planner.raise(Severity::Error, Code::JournalUnreadable, message, clean(&fault.hint));
+            }
+            None if !world.knows_journal() => planner.want(FactQuery::Journal),
+            None => {}
+        }
+        if kind == PlanKind::Nodes {
+            return planner;
+        }
+        match world.history(group).pins() {
+            Ok(text) => planner.pins_before = text.map(str::to_owned),
+            Err(change) => planner.want(FactQuery::Record(change.to_owned())),
+        }
+        planner.pins_after.clone_from(&planner.pins_before);
+        planner.note_unreadable_pins();
+        planner
+    }
+
+    /// Warns if the pins in force cannot be read: the plan then starts from none.
+    fn note_unreadable_pins(&mut self) {
+        let history = self.world.history(self.group);
+        let Some(entry) = history.in_force().filter(|entry| entry.record.is_none() && history.is_gone(entry)) else {
+            return;
+        };
+        let unreadable = history.unreadable(entry);
+        let problem = match unreadable {
+            Some(record) => format!("cannot be read (config {}: {})", clean(&record.config), clean(&record.why)),
+            None => "does not exist".to_owned(),
+        };
+        let repair = "the plan starts without pins; `pinnace journal repair`";
+        let hint = match unreadable {
+            Some(record) if record.is_newer => {
+                "update this pinnace: it does not touch the entries of a newer one".to_owned()
+            }
+            Some(record) => format!(
+                "{repair} shows what can be done; `docker config rm {}` removes the record",
+                clean(&record.config)
+            ),
+            None => format!("{repair} writes the record again if this machine has it"),
+        };
+        // Edited pins would replace pins that nobody could read; a way back must not wait for that.
+        let severity =
+            if unreadable.is_some() && self.kind == PlanKind::Pin { Severity::Error } else { Severity::Warning };
+        let change = entry.slot.name();
+        let message = format!("the pins in force are not known: the record of change {change} {problem}");
+        let finding = Finding::new(severity, Code::RecordUnreadable, self.group.to_string(), message).hint(hint);
+        self.findings.push(finding.on(self.world.members(self.group).map(|service| service.name.clone())));
+    }
+
+    pub(super) fn deploys_file(&self) -> bool {
+        self.proposal.is_some_and(|proposal| !proposal.files.is_empty())
+    }
+
+    pub(super) fn doc(text: Option<&String>) -> PinDoc {
+        text.map(|text| pins::read(text)).unwrap_or_default()
+    }
+
+    /// Makes the plan wait for a fact, unless it is answered.
+    pub(super) fn want(&mut self, query: FactQuery) {
+        if !registry::is_answered(&query, self.facts) {
+            self.wants.insert(query);
+        }
+    }
+
+    pub(super) fn want_all(&mut self, queries: impl IntoIterator<Item = FactQuery>) {
+        self.wants.extend(queries.into_iter().filter(|query| !registry::is_answered(query, self.facts)));
+    }
+
+    pub(super) fn check_input<'b>(
+        &self,
+        service: &'b Service,
+        image: &'b ImageRef,
+        by: ImageCheckReason<'b>,
+    ) -> ImageCheckInput<'b>
+    where
+        'a: 'b,
+    {
+        ImageCheckInput { group: self.group, services: vec![service], world: self.world, facts: self.facts, image, by }
+    }
+
+    /// Adds a finding about the group as a whole.
+    pub(super) fn raise(&mut self, severity: Severity, code: Code, message: impl Into<String>, hint: impl Into<Hint>) {
+        self.findings.push(Finding::new(severity, code, self.group.to_string(), message).hint(hint));
+    }
+
+    /// Makes the plan wait for the task history of a service, unless it is known.
+    pub(super) fn want_history(&mut self, service: &Service) {
+        if !self.world.knows_history(&service.id) {
+            self.wants.insert(FactQuery::Tasks(service.id.clone()));
+        }
+    }
+
+    /// Returns whether the registry no longer has a service's image; until it answered, the plan waits for it.
+    pub(super) fn is_image_gone(&mut self, service: &Service) -> bool {
+        self.want(FactQuery::Image(service.image().to_owned()));
+        self.facts.is_gone(service.image())
+    }
+
+    /// Returns how the present image of a service has fared in it.
+    pub(super) fn fared(&self, service: &Service) -> ImageRecord {
+        let past = evidence(self.world, self.group, service, service.image());
+        let failed = failed_here(self.world, self.group, service, service.image());
+        ImageRecord { ran: past.is_good() && !past.in_sibling, failed }
+    }
+
+    /// Returns a service with the template and the policy that its step goes by.
+    pub(super) fn subject(&self, id: &ServiceId) -> Option<&Service> {
+        self.projected.get(id).or_else(|| self.world.services.get(id))
+    }
+
+    fn estimate_steps(&mut self) {
+        for at in 0..self.steps.len() {
+            let step = &self.steps[at];
+            if step.action.is_active() {
+                let service = step.service().and_then(|of| self.subject(of.id));
+                let (all, monitor) = (estimate(step, service, self.world), monitor_period(step, service, self.world));
+                (self.steps[at].seconds, self.steps[at].monitor_seconds) =
+                    (Some(all.as_secs()), monitor.map(|time| time.as_secs()));
+            }
+        }
+    }
+
+    fn finish(mut self) -> PlanDraft {
+        self.order();
+        self.leave_held_service();
+        self.mark_unverified();
+        self.offer_login();
+        self.mark_one_way_updates();
+        self.take_care();
+        self.guard_members();
+        self.start_members();
+        self.guard_labelled_members();
+        self.form_waves();
+        self.weigh_stakes();
+        self.busy();
+        let concurrent = self.concurrent_changes();
+        self.check_steps();
+        if self.deploys_file() {
+            self.fit_findings_to_file();
+        }
+        // A step that an error blocks still says what it would do.
+        let planned: Vec<usize> = (0..self.steps.len()).filter(|at| self.steps[*at].action.is_active()).collect();
+        self.block();
+        self.annotate(&planned);
+        self.note_delays();
+        self.note_builds();
+        self.note_members();
+        self.say_if_idle();
+        self.findings = gathered(std::mem::take(&mut self.findings));
+        self.estimate_steps();
+        let mut plan = Plan {
+            v: 0,
+            id: String::new(),
+            created: self.now,
+            swarm: self.world.engine.swarm.clone(),
+            group: self.group.clone(),
+            parent: self.world.history(self.group).parent(),
+            kind: self.kind,
+            api: self.world.engine.api.clone(),
+            pins_before: self.pins_before,
+            pins_after: self.pins_after,
+            steps: self.steps,
+            accepts: self.accepts,
+            ends_hold: self.ends_hold,
+            deploy: self.source,
+            concurrent,
+            findings: self.findings,
+            extra: serde_json::Map::new(),
+        };
+        plan.use_oldest_format();
+        plan.id = identity(&plan);
+        let mut record =
+            ChangeRecord { v: plan.v, change: "0".repeat(CHANGE_ID).into(), plan, extra: serde_json::Map::new() };
+        if record.size() > RECORD_LIMIT {
+            let message = "its record would exceed the swarm's limit of 1,023,999 bytes";
+            let finding = Finding::new(Severity::Error, Code::PlanTooLarge, self.group.to_string(), message);
+            record.plan.findings.insert(0, finding.hint("change fewer services at once"));
+        }
+        PlanDraft { plan: record.plan, wants: self.wants }
+    }
+
+    /// Adds a finding if the plan would otherwise be empty.
+    fn say_if_idle(&mut self) {
+        if self.wants.is_empty()
+            && self.steps.iter().all(|step| step.action == StepAction::None)
+            && self.pins_after == self.pins_before
+            && self.findings.iter().all(|finding| self.proposal.is_some() && finding.severity == Severity::Info)
+            && self.ends_hold.is_none()
+        {
+            let message = match self.kind {
+                _ if self.proposal.is_some_and(|proposal| !proposal.kept_secrets.is_empty()) => {
+                    "nothing to do, as far as the swarm can be read"
+                }
+                _ if !self.options.left_out.is_empty() => "nothing to do: every step is left out",
+                _ if self.deploys_file() => "nothing to do: the swarm has what the file says",
+                _ if self.proposal.is_some() => "nothing to do: the service has that already",
+                PlanKind::Redeploy => "no task to restart: every service of the plan is stopped",
+                PlanKind::Rollback => "nothing to do: the services have the images from before it",
+                _ => "nothing to do: no pin differs from the pins in force",
+            };
+            self.raise(Severity::Info, Code::NothingToDo, message, "");
+        }
+    }
+
+    /// Adds an error if the group has an unfinished change.
+    fn busy(&mut self) {
+        let Some(entry) = self.world.history(self.group).unfinished() else { return };
+        // An unfinished change that has not begun is closed by the next claim if its owner shows no sign of
+        // life; the claim checks that.
+        if self.ends_hold.is_some() || (entry.slot.is_unbegun() && !entry.slot.is_foreign()) {
+            return;
+        }
+        let (change, labels) = (entry.slot.name(), &entry.slot.labels);
+        let message = format!("change {change} by {} is not finished ({})", labels.by, labels.state.label());
+        let hint =
+            "wait for its end, or end it: " + Control::History.or(format!("pinnace resume {change}")) + " opens it";
+        let finding = Finding::new(Severity::Error, Code::ChangeUnfinished, self.group.to_string(), message);
+        self.findings.push(finding.hint(hint).on(self.steps.iter().map(|step| step.name.clone())));
+    }
+
+    /// Warns of unfinished changes of other groups that touch the same tasks, and returns them.
+    fn concurrent_changes(&mut self) -> Vec<ChangeId> {
+        let mut changes = Vec::new();
+        if touched_services(&self.steps).is_empty() {
+            return changes;
+        }
+        for history in self.world.histories() {
+            let Some(entry) = history.unfinished().filter(|entry| may_touch(self.group, &entry.slot)) else { continue };
+            if entry.record.is_none() && !history.is_gone(entry) {
+                self.wants.insert(FactQuery::Record(entry.slot.change.clone()));
+                continue;
+            }
+            if let Some(found) = Interference::of_change(self.group, &self.steps, &entry.slot, entry.record.as_ref()) {
+                let resume = Control::History.or(format!("pinnace resume {}", entry.slot.name()));
+                let hint = "wait for its end, or end it first: " + resume + " opens it";
+                let subject = self.group.to_string();
+                self.findings
+                    .push(Finding::new(Severity::Warning, Code::ConcurrentChange, subject, found.text).hint(hint));
+                changes.push(entry.slot.change.clone());
+            }
+        }
+        changes
+    }
+}
+
+/// Creates a finding about one service; as an error, it blocks only that service's step.
+pub(super) fn about(service: &Service, severity: Severity, code: Code, message: impl Into<String>) -> Finding {
+    Finding::new(severity, code, member_of(service), message).on([service.name.clone()])
+}
+
+#[cfg(test)]
+mod tests {
+    use super::PlanDraft;
+    use crate::admission::{Consent, plan_needs};
+    use crate::change::{ChangeRecord, ChangeState};
+    use crate::history::{CandidateSource, TargetSearch, way_back};
+    use crate::image::registry::{Fact, FactQuery, FactSource, FactUpdate, Facts, LookupError, ResolvedImage};
+    use crate::journal::{ChangeSlot, RECORD_LIMIT, SlotContent};
+    use crate::plan::{StepState, *};
+    use crate::reference::{Digest, Platform};
+    use crate::swarm::{Availability, GroupKey, Task, TaskState};
+    use crate::time::Time;
+    use crate::world::{Observation, World};
+    use crate::{pins, sample};
+
+    fn plan(goal: &Goal, world: &World, facts: &Facts, now: Time) -> PlanDraft {
+        super::plan(goal, &PlanOptions::default(), world, facts, now)
+    }
+
+    const OLD: &str = "r.io/pg:1";
+
+    fn digest(digit: &str) -> Digest {
+        Digest::parse(&format!("sha256:{}", digit.repeat(64))).unwrap()
+    }
+
+    fn group() -> GroupKey {
+        GroupKey::parse("database/s").unwrap()
+    }
+
+    /// Returns a world with a database of two members and a support service; its journal was read and is empty.
+    fn world() -> World {
+        let mut world = World::default();
+        world.apply(Observation::Nodes(["a", "b", "c"].map(sample::node).to_vec()), sample::NOW);
+        let mut services = Vec::new();
+        for (name, member, host) in [("pg-n1-a", "n1", "a"), ("pg-n1-b", "n1", "b"), ("pg-n2-c", "n2", "c")] {
+            let mut service = sample::service(name, OLD);
+            for (key, value) in
+                [("pgedge.database.id", "s"), ("pgedge.component", "postgres"), ("pgedge.node.name", member)]
+            {
+                service.labels.insert(key.into(), value.into());
+            }
+            service.constraints = vec![format!("node.id=={host}-id")];
+            services.push(service);
+        }
+        let mut support = sample::service("s-mcp", "r.io/mcp:1");
+        support.labels.insert("pgedge.database.id".into(), "s".into());
+        support.labels.insert("pgedge.component".into(), "service".into());
+        services.push(support);
+        world.apply(Observation::Services(services), sample::NOW);
+        world.apply(Observation::Slots(Vec::new()), sample::NOW);
+        world.apply(
+            Observation::Sightings { group: group(), sightings: Vec::new(), known_here: [].into() },
+            sample::NOW,
+        );
+        world
+    }
+
+    fn facts(known: &[(&str, &str)]) -> Facts {
+        let mut facts = Facts::default();
+        for (reference, digit) in known {
+            let value = ResolvedImage::new(digest(digit), Some(vec![Platform::new("linux", "amd64")]));
+            let image = crate::reference::ImageRef::parse(reference).unwrap();
+            facts.take(FactUpdate::ImageInfo(image.by_digest(&value.digest), not_asked()));
+            let fact = |via| Fact::Known { value: value.clone(), at: sample::NOW, via };
+            facts.take(FactUpdate::Engine((*reference).to_owned(), fact(FactSource::Engine)));
+            facts.learn(reference, fact(FactSource::Registry));
+        }
+        facts.take(FactUpdate::Versions(not_asked()));
+        facts.take(login("r.io", false));
+        facts
+    }
+
+    /// Returns the answer to the question whether the operator has credentials for a registry.
+    fn login(host: &str, has: bool) -> FactUpdate {
+        FactUpdate::Login(host.to_owned(), Fact::Known { value: has, at: sample::NOW, via: FactSource::Curated })
+    }
+
+    fn not_asked<T>() -> Fact<T> {
+        Fact::Failed { why: LookupError::Other("not asked here".into()), at: sample::NOW }
+    }
+
+    fn pin(text: &str) -> Goal {
+        Goal::Pins { group: group(), text: text.to_owned(), set: std::collections::BTreeSet::new() }
+    }
+
+    fn back(scope: Scope) -> Goal {
+        Goal::Back { group: group(), scope, to: None }
+    }
+
+    fn actions(plan: &Plan) -> Vec<(&str, StepAction)> {
+        plan.steps.iter().map(|step| (step.name.as_str(), step.action)).collect()
+    }
+
+    fn codes(plan: &Plan) -> Vec<&str> {
+        plan.findings.iter().map(|finding| finding.code.as_str()).collect()
+    }
+
+    /// Applies a plan to the world, as the executor and the engine would.
+    fn carry_out(world: &mut World, plan: &Plan, state: ChangeState, letters: &str) {
+        let units: Vec<_> = letters.chars().map(|letter| StepState::from_letter(letter).unwrap()).collect();
+        let seq = plan.parent + 1;
+        let change = format!("change-{seq}");
+        let labels = SlotContent {
+            group: plan.group.to_string(),
+            owner: String::new(),
+            beat: 1,
+            state,
+            units: units.clone(),
+            post: None,
+            by: "root".into(),
+            why: String::new(),
+            at: Some(sample::NOW),
+            summary: String::new(),
+            home: String::new(),
+            extra: std::collections::BTreeMap::new(),
+        };
+        let slot = ChangeSlot {
+            config: change.clone(),
+            index: 1,
+            created: None,
+            written: None,
+            clock_offset: crate::time::ClockOffset::default(),
+            seq,
+            v: 1,
+            change: change.clone().into(),
+            group_hash: plan.group.hash(),
+            labels,
+        };
+        world.apply(Observation::ChangeSlot(Box::new(slot)), sample::NOW);
+        let record =
+            ChangeRecord { v: 1, change: change.clone().into(), plan: plan.clone(), extra: serde_json::Map::new() };
+        world.apply(Observation::Record { change: change.into(), record: Some(Box::new(record)) }, sample::NOW);
+        for (step, state) in plan.steps.iter().zip(units) {
+            if !matches!(state, StepState::Done | StepState::Failed) || step.edits().is_empty() {
+                continue;
+            }
+            let mut service = world.services[&step.image().unwrap().service].clone();
+            service.previous = Some(service.places.clone());
+            service.places.image.clone_from(&step.image().unwrap().to.image);
+            for edit in step.edits().iter().filter(|edit| edit.path.ends_with("Platforms")) {
+                service.places.platforms.value.clone_from(&edit.after);
+            }
+            world.apply(Observation::SomeServices(vec![service]), sample::NOW);
+        }
+    }
+
+    #[test]
+    fn no_edit_is_nothing_to_do() {
+        let world = world();
+        for text in [
+            String::new(),
+            crate::pinning::template(&world, &group()),
+            "# only words\n# postgres_version = \"17.9\"\n".into(),
+        ] {
+            let draft = plan(&pin(&text), &world, &Facts::default(), sample::NOW);
+            assert!(draft.plan.has_nothing_to_do() && draft.wants.is_empty() && draft.plan.steps.is_empty(), "{text}");
+            assert_eq!(codes(&draft.plan), ["nothing-to-do"]);
+        }
+    }
+
+    #[test]
+    fn only_services_whose_effective_pin_changes_are_planned() {
+        let world = world();
+        let goal = pin("[node.n1]\nimage = \"r.io/pg:2\"\n");
+        let draft = plan(&goal, &world, &Facts::default(), sample::NOW);
+        assert_eq!(
+            draft.wants,
+            [FactQuery::Image("r.io/pg:2".into()), FactQuery::Login("r.io".into()), FactQuery::Versions].into()
+        );
+        assert!(
+            !plan_needs(&draft, &Consent { warnings: true, unverified: true, partial: true, ..Consent::default() })
+                .is_empty()
+        );
+        let draft = plan(&goal, &world, &facts(&[("r.io/pg:2", "2")]), sample::NOW);
+        assert!(draft.wants.is_empty());
+        assert_eq!(actions(&draft.plan), [("pg-n1-a", StepAction::Update), ("pg-n1-b", StepAction::Update)]);
+        let step = &draft.plan.steps[0];
+        assert_eq!(step.image().unwrap().to.image, format!("r.io/pg:2@{}", digest("2")));
+        assert_eq!(
+            (step.image().unwrap().from.digest.clone(), step.image().unwrap().to.digest.clone(), step.hosts.as_str()),
+            (None, Some(digest("2")), "a")
+        );
+        assert_eq!(
+            step.edits().iter().map(|edit| edit.path.as_str()).collect::<Vec<_>>(),
+            ["/TaskTemplate/ContainerSpec/Image", "/TaskTemplate/Placement/Platforms"]
+        );
+        assert_eq!(
+            plan_needs(&draft, &Consent::default()).first(),
+            None,
+            "a good pin has no warning: {:?}",
+            draft.plan.findings
+        );
+    }
+
+    /// Returns the record that the plan would be stored as.
+    fn record_of(plan: &Plan) -> ChangeRecord {
+        let change = "01890f3e-7b6c-7cc2-98c4-dc0c0c07398f".to_owned();
+        ChangeRecord { v: 1, change: change.into(), plan: plan.clone(), extra: serde_json::Map::new() }
+    }
+
+    #[test]
+    fn a_plan_is_too_large_by_the_byte_that_the_swarm_does_not_store() {
+        let (world, facts) = (world(), facts(&[("r.io/pg:2", "2")]));
+        let padded = |bytes: usize| {
+            let text = format!("# {}\nimage = \"r.io/pg:2\"\n", "x".repeat(bytes));
+            plan(&pin(&text), &world, &facts, sample::NOW)
+        };
+        let room = RECORD_LIMIT - ChangeRecord::size(&record_of(&padded(0).plan));
+        let (fits, over) = (padded(room), padded(room + 1));
+        assert_eq!(ChangeRecord::size(&record_of(&fits.plan)), 1_023_999);
+        let consent = Consent { warnings: true, unverified: true, partial: true, ..Consent::default() };
+        assert!(!codes(&fits.plan).contains(&"plan-too-large") && plan_needs(&fits, &consent).is_empty());
+        assert!(codes(&over.plan).contains(&"plan-too-large") && !plan_needs(&over, &consent).is_empty());
+    }
+
+    #[test]
+    fn equal_inputs_give_the_equal_plan() {
+        let (world, facts) = (world(), facts(&[("r.io/pg:2", "2")]));
+        let goal = pin("image = \"r.io/pg:2\"\n");
+        let first = plan(&goal, &world, &facts, sample::NOW).plan;
+        let later = plan(&goal, &world, &facts, Time(sample::NOW.0 + 99_000)).plan;
+        assert_eq!(first.id, later.id);
+        let mut moved = world.clone();
+        let mut service = moved.services["pg-n1-a-id"].clone();
+        service.index += 5;
+        moved.apply(Observation::SomeServices(vec![service.clone()]), sample::NOW);
+        assert_eq!(plan(&goal, &moved, &facts, sample::NOW).plan.id, first.id, "an index alone is no change");
+        service.rest = crate::swarm::UntouchedHash("edited".into());
+        moved.apply(Observation::SomeServices(vec![service]), sample::NOW);
+        assert_ne!(plan(&goal, &moved, &facts, sample::NOW).plan.id, first.id);
+    }
+
+    #[test]
+    fn an_error_blocks_its_own_steps_and_names_the_hosts() {
+        let world = world();
+        let mut facts = facts(&[("r.io/pg:2", "2")]);
+        facts.learn("r.io/pg:missing", Fact::Failed { why: LookupError::NotFound, at: sample::NOW });
+        let goal = pin("[node.n1]\nimage = \"r.io/pg:missing\"\n[node.n2]\nimage = \"r.io/pg:2\"\n");
+        let draft = plan(&goal, &world, &facts, sample::NOW);
+        assert_eq!(
+            actions(&draft.plan),
+            [("pg-n1-a", StepAction::Blocked), ("pg-n1-b", StepAction::Blocked), ("pg-n2-c", StepAction::Update)]
+        );
+        assert_eq!(codes(&draft.plan), ["image-not-found", "not-checked", "will-be-overwritten"]);
+        assert_eq!(draft.plan.findings[0].subject, "n1 on a, b");
+    }
+
+    #[test]
+    fn a_node_that_takes_no_tasks_blocks() {
+        let mut world = world();
+        let mut nodes: Vec<_> = world.nodes.values().cloned().collect();
+        nodes[0].availability = Availability::Drain;
+        world.apply(Observation::Nodes(nodes), sample::NOW);
+        let draft = plan(&pin("image = \"r.io/pg:2\"\n"), &world, &facts(&[("r.io/pg:2", "2")]), sample::NOW);
+        assert_eq!(
+            actions(&draft.plan),
+            [("pg-n1-a", StepAction::Blocked), ("pg-n1-b", StepAction::Update), ("pg-n2-c", StepAction::Update)]
+        );
+        assert!(codes(&draft.plan).contains(&"node-not-ready"));
+    }
+
+    #[test]
+    fn pinning_the_running_tag_changes_no_service() {
+        let world = world();
+        let draft = plan(&pin(&format!("image = \"{OLD}\"\n")), &world, &facts(&[(OLD, "1")]), sample::NOW);
+        assert!(draft.plan.steps.iter().all(|step| step.action == StepAction::None));
+        assert!(draft.plan.changes_pins() && !draft.plan.has_nothing_to_do(), "the pins change all the same");
+        assert!(codes(&draft.plan).contains(&"runs-by-tag"));
+    }
+
+    #[test]
+    fn back_to_the_letter_and_only_once() {
+        let mut world = world();
+        let facts = facts(&[("r.io/pg:2", "2"), (OLD, "1")]);
+        let forward = plan(&pin("[node.n1]\nimage = \"r.io/pg:2\"\n"), &world, &facts, sample::NOW).plan;
+        carry_out(&mut world, &forward, ChangeState::Done, "dd");
+        let draft = plan(&back(Scope::Group), &world, &facts, sample::NOW);
+        assert_eq!(actions(&draft.plan), [("pg-n1-a", StepAction::Rollback), ("pg-n1-b", StepAction::Rollback)]);
+        assert_eq!(draft.plan.steps[0].image().unwrap().to.image, OLD, "the bare tag, as it was");
+        assert_eq!(draft.plan.pins_after, None, "the document before it");
+        for (step, before) in draft.plan.steps.iter().zip(&forward.steps) {
+            let reversed: Vec<_> = before.edits().iter().map(|edit| (&edit.path, &edit.after, &edit.before)).collect();
+            assert_eq!(
+                step.edits().iter().map(|edit| (&edit.path, &edit.before, &edit.after)).collect::<Vec<_>>(),
+                reversed
+            );
+        }
+        carry_out(&mut world, &draft.plan, ChangeState::Done, "dd");
+        let again = plan(&back(Scope::Group), &world, &facts, sample::NOW);
+        assert!(again.plan.has_nothing_to_do());
+        assert_eq!(codes(&again.plan), ["nothing-to-do"]);
+    }
+
+    #[test]
+    fn one_service_back_keeps_the_others_pinned() {
+        let mut world = world();
+        let facts = facts(&[("r.io/pg:2", "2"), (OLD, "1")]);
+        let forward = plan(&pin("[node.n1]\nimage = \"r.io/pg:2\"\n"), &world, &facts, sample::NOW).plan;
+        carry_out(&mut world, &forward, ChangeState::Done, "dd");
+        let draft = plan(&back(Scope::Service("pg-n1-b".into())), &world, &facts, sample::NOW);
+        assert_eq!(actions(&draft.plan), [("pg-n1-b", StepAction::Rollback)]);
+        let doc = pins::read(draft.plan.pins_after.as_deref().unwrap());
+        let effective =
+            |name: &str| doc.effective(&group(), world.service_named(name).unwrap()).map(|(_, image)| image);
+        assert_eq!((effective("pg-n1-a"), effective("pg-n1-b")), (Some("r.io/pg:2"), Some(OLD)));
+    }
+
+    #[test]
+    fn changed_elsewhere_goes_to_the_engines_previous_spec() {
+        let mut world = world();
+        let mut service = world.services["pg-n2-c-id"].clone();
+        service.previous = Some(service.places.clone());
+        service.places.image = "r.io/pg:bad".into();
+        world.apply(Observation::SomeServices(vec![service.clone()]), sample::NOW);
+        let ask = |world: &World| way_back(world, &Facts::default(), &group(), &world.services["pg-n2-c-id"]);
+        assert_eq!(ask(&world), TargetSearch::Needs([FactQuery::Tasks("pg-n2-c-id".into())].into()));
+        world.apply(Observation::Tasks { service: service.id.clone(), tasks: Vec::new() }, sample::NOW);
+        let TargetSearch::Found(way) = ask(&world) else { panic!() };
+        assert_eq!(way.places.image, OLD, "the other instances run it");
+        let others = world.services.keys().filter(|id| **id != service.id).cloned().collect();
+        world.apply(Observation::GoneServices(others), sample::NOW);
+        assert_eq!(ask(&world), TargetSearch::NoneKnown, "a spec that was only written is no proof of a run");
+        let ran = sample::task("old", &sample::service("pg-n2-c", OLD), "c", TaskState::Shutdown, 500);
+        world.apply(Observation::Tasks { service: service.id.clone(), tasks: vec![ran] }, sample::NOW);
+        let TargetSearch::Found(way) = ask(&world) else { panic!() };
+        assert_eq!((way.places.image.as_str(), way.source), (OLD, CandidateSource::EnginePrevious));
+    }
+
+    #[test]
+    fn what_never_came_up_is_never_the_default() {
+        let mut world = world();
+        let mut service = world.services["pg-n2-c-id"].clone();
+        let mut waits = sample::task("w", &sample::service("pg-n2-c", "r.io/pg:2"), "c", TaskState::Pending, 300);
+        let mut old = sample::task("o", &sample::service("pg-n2-c", OLD), "c", TaskState::Shutdown, 500);
+        (waits.desired, old.desired) = (TaskState::Shutdown, TaskState::Shutdown);
+        service.places.image = "r.io/pg:3".into();
+        service.previous = Some(sample::places("r.io/pg:2"));
+        world.apply(Observation::SomeServices(vec![service.clone()]), sample::NOW);
+        world.apply(Observation::Tasks { service: service.id.clone(), tasks: vec![waits, old] }, sample::NOW);
+        let TargetSearch::Found(way) = way_back(&world, &Facts::default(), &group(), &service) else { panic!() };
+        assert_eq!(
+            (way.places.image.as_str(), way.source),
+            (OLD, CandidateSource::OldTask),
+            "its task only waited for a node"
+        );
+    }
+
+    #[test]
+    fn what_failed_here_is_never_the_default() {
+        let mut world = world();
+        let mut service = world.services["pg-n2-c-id"].clone();
+        let task = |id: &str, image: &str, state: TaskState, ago: i64| {
+            let mut task = sample::task(id, &sample::service("pg-n2-c", image), "c", state, ago);
+            task.desired = TaskState::Shutdown;
+            task
+        };
+        let tasks: Vec<Task> = vec![
+            task("old", OLD, TaskState::Shutdown, 500),
+            task("bad", "r.io/pg:bad", TaskState::Rejected, 300),
+            task("new", "r.io/pg:3", TaskState::Running, 100),
+        ];
+        service.places.image = "r.io/pg:3".into();
+        service.previous = Some(sample::places("r.io/pg:bad"));
+        world.apply(Observation::SomeServices(vec![service.clone()]), sample::NOW);
+        world.apply(Observation::Tasks { service: service.id.clone(), tasks }, sample::NOW);
+        let TargetSearch::Found(way) = way_back(&world, &Facts::default(), &group(), &service) else { panic!() };
+        assert_eq!((way.places.image.as_str(), way.source), (OLD, CandidateSource::OldTask));
+    }
+
+    #[test]
+    fn a_failed_change_that_was_put_back_is_passed_over() {
+        let mut world = world();
+        let facts = facts(&[("r.io/pg:2", "2"), ("r.io/pg:3", "3"), (OLD, "1")]);
+        let first = plan(&pin("[node.n2]\nimage = \"r.io/pg:2\"\n"), &world, &facts, sample::NOW).plan;
+        carry_out(&mut world, &first, ChangeState::Done, "d");
+        let second = plan(&pin("[node.n2]\nimage = \"r.io/pg:3\"\n"), &world, &facts, sample::NOW).plan;
+        carry_out(&mut world, &second, ChangeState::Failed, "U");
+        let draft = plan(&back(Scope::Member("n2".into())), &world, &facts, sample::NOW);
+        assert_eq!(draft.plan.steps[0].image().unwrap().to.image, OLD);
+    }
+
+    #[test]
+    fn a_change_under_way_blocks() {
+        let mut world = world();
+        let facts = facts(&[("r.io/pg:2", "2")]);
+        let forward = plan(&pin("[node.n1]\nimage = \"r.io/pg:2\"\n"), &world, &facts, sample::NOW).plan;
+        carry_out(&mut world, &forward, ChangeState::Running, "p-");
+        let draft = plan(&pin("[node.n2]\nimage = \"r.io/pg:2\"\n"), &world, &facts, sample::NOW);
+        assert_eq!(actions(&draft.plan), [("pg-n2-c", StepAction::Blocked)]);
+        assert!(codes(&draft.plan).contains(&"change-unfinished"));
+    }
+
+    use crate::finding::Code;
+    use crate::plan::{CredentialOrigin, CredentialPolicy, UpdateOrderOption};
+
+    fn planned(world: &World, facts: &Facts, goal: &Goal, options: &PlanOptions) -> Plan {
+        super::plan(goal, options, world, facts, sample::NOW).plan
+    }
+
+    fn names(plan: &Plan) -> Vec<&str> {
+        plan.steps.iter().map(|step| step.name.as_str()).collect()
+    }
+
+    fn labelled(world: &mut World, service: &str, role: &str) {
+        let mut service = world.services[service].clone();
+        service.labels.insert("pinnace.role".into(), role.into());
+        world.apply(Observation::SomeServices(vec![service]), sample::NOW);
+    }
+
+    #[test]
+    fn a_database_goes_one_instance_after_another_known_replicas_first() {
+        let (mut world, facts) = (world(), facts(&[("r.io/pg:2", "2")]));
+        let goal = pin("image = \"r.io/pg:2\"\n");
+        let plain = PlanOptions::default();
+        let unknown = planned(&world, &facts, &goal, &plain);
+        assert_eq!(names(&unknown), ["pg-n1-a", "pg-n1-b", "pg-n2-c"]);
+        assert!(codes(&unknown).contains(&"roles-unknown"));
+        labelled(&mut world, "pg-n1-a-id", "primary");
+        labelled(&mut world, "pg-n1-b-id", "replica");
+        labelled(&mut world, "pg-n2-c-id", "primary");
+        let known = planned(&world, &facts, &goal, &plain);
+        assert_eq!(names(&known), ["pg-n1-b", "pg-n1-a", "pg-n2-c"]);
+        assert!(!codes(&known).contains(&"roles-unknown"));
+        let order = vec!["pg-n2-c-id".into()];
+        let chosen = planned(&world, &facts, &goal, &PlanOptions { order, ..plain });
+        assert_eq!(names(&chosen), ["pg-n2-c", "pg-n1-b", "pg-n1-a"]);
+        assert_ne!(chosen.id, known.id, "another order is another plan");
+    }
+
+    #[test]
+    fn the_way_back_from_an_update_that_found_no_room_is_open() {
+        let (mut world, facts) = (world(), facts(&[(OLD, "1")]));
+        let mut service = world.services["pg-n2-c-id"].clone();
+        (service.policy.start_first, service.needs.max_per_node) = (true, 1);
+        let runs = sample::task("runs", &service, "c", TaskState::Running, 3600);
+        service.previous = Some(service.places.clone());
+        service.places.image = "r.io/pg:bad".into();
+        let waits = Task { node: None, ..sample::task("waits", &service, "c", TaskState::Pending, 60) };
+        let id = service.id.clone();
+        world.apply(Observation::SomeServices(vec![service]), sample::NOW);
+        world.apply(Observation::Tasks { service: id, tasks: vec![runs, waits] }, sample::NOW);
+        let plan = planned(&world, &facts, &back(Scope::Service("pg-n2-c".into())), &PlanOptions::default());
+        assert_eq!(actions(&plan), [("pg-n2-c", StepAction::Rollback)], "{:?}", plan.findings);
+    }
+
+    #[test]
+    fn credentials_are_kept_but_for_a_new_registry() {
+        let world = world();
+        let mut facts = facts(&[("r.io/pg:2", "2"), ("new.io/pg:2", "2")]);
+        facts.take(login("r.io", true));
+        facts.take(login("new.io", true));
+        let with = |facts: &Facts, image: &str, sending| {
+            let options = PlanOptions { sending, ..PlanOptions::default() };
+            let goal = pin(&format!("[node.n2]\nimage = \"{image}\"\n"));
+            let plan = planned(&world, facts, &goal, &options);
+            (plan.steps[0].image().unwrap().credentials, plan.steps[0].notes.join("; "), plan.id)
+        };
+        let (kept, told, kept_id) = with(&facts, "r.io/pg:2", CredentialPolicy::Auto);
+        assert_eq!(kept, CredentialOrigin::Stored);
+        assert!(told.contains("any that the service has; yours for r.io can be sent"), "{told}");
+        let (sent, told, sent_id) = with(&facts, "r.io/pg:2", CredentialPolicy::Operator);
+        assert_eq!(sent, CredentialOrigin::Operator);
+        assert!(told.contains("yours for r.io replace any"), "{told}");
+        assert_ne!(kept_id, sent_id);
+        assert_eq!(with(&facts, "new.io/pg:2", CredentialPolicy::Auto).0, CredentialOrigin::Operator, "a new registry");
+        assert_eq!(with(&facts, "new.io/pg:2", CredentialPolicy::Stored).0, CredentialOrigin::Stored);
+        facts.take(login("new.io", false));
+        let (none, told, _) = with(&facts, "new.io/pg:2", CredentialPolicy::Operator);
+        assert_eq!(none, CredentialOrigin::Stored);
+        assert!(told.contains("you have none for new.io"), "{told}");
+    }
+
+    #[test]
+    fn a_way_back_never_needs_the_operators() {
+        let mut world = world();
+        let facts = facts(&[(OLD, "1")]);
+        let mut service = world.services["pg-n2-c-id"].clone();
+        service.previous = Some(crate::swarm::EditableFields { update: None, ..service.places.clone() });
+        service.places.image = "new.io/pg:2".into();
+        world.apply(Observation::SomeServices(vec![service.clone()]), sample::NOW);
+        let ran = sample::task("old", &sample::service("pg-n2-c", OLD), "c", crate::swarm::TaskState::Shutdown, 500);
+        world.apply(Observation::Tasks { service: service.id.clone(), tasks: vec![ran] }, sample::NOW);
+        let goal = back(Scope::Service(service.name));
+        let draft = self::plan(&goal, &world, &facts, sample::NOW);
+        assert!(draft.wants.is_empty(), "not even whether there are any: {:?}", draft.wants);
+        assert_eq!(draft.plan.steps[0].image().unwrap().credentials, CredentialOrigin::Previous);
+    }
+
+    #[test]
+    fn start_first_is_an_edit_like_any_other() {
+        let mut world = world();
+        let instance = world.services["pg-n2-c-id"].clone();
+        let mut helper = instance.clone();
+        helper.labels.insert(crate::swarm::COMPONENT.into(), "service".into());
+        world.apply(Observation::SomeServices(vec![helper]), sample::NOW);
+        let facts = facts(&[("r.io/pg:2", "2"), (OLD, "1")]);
+        let options = PlanOptions { replacing: UpdateOrderOption::StartFirst, ..PlanOptions::default() };
+        let goal = pin("[service.pg-n2-c]\nimage = \"r.io/pg:2\"\n");
+        let plan = planned(&world, &facts, &goal, &options);
+        let edit = plan.steps[0].edits().iter().find(|edit| edit.path == "/UpdateConfig").unwrap();
+        assert_eq!((edit.before.as_ref(), &edit.after.as_ref().unwrap()["Order"]), (None, &"start-first".into()));
+        assert!(plan.steps[0].notes.iter().any(|note| note.contains("stays in its update policy")));
+        // The engine stores the edited policy; a rollback restores the earlier one, even if there was none.
+        carry_out(&mut world, &plan, ChangeState::Done, "d");
+        let mut service = world.services["pg-n2-c-id"].clone();
+        service.places.update.as_mut().unwrap().value.clone_from(&edit.after);
+        service.policy.start_first = true;
+        world.apply(Observation::SomeServices(vec![service.clone()]), sample::NOW);
+        let back = planned(&world, &facts, &back(Scope::Group), &PlanOptions::default());
+        let undone = back.steps[0].edits().iter().find(|edit| edit.path == "/UpdateConfig").unwrap();
+        assert_eq!((undone.before.as_ref(), undone.after.as_ref()), (edit.after.as_ref(), None));
+        // If two tasks would clash, start-first is not used, and a note says so.
+        service.places = sample::places(OLD);
+        (service.exclusive, service.policy.start_first) = (true, false);
+        for service in [service, instance] {
+            let mut world = self::world();
+            world.apply(Observation::SomeServices(vec![service]), sample::NOW);
+            let plan = planned(&world, &facts, &goal, &options);
+            assert!(plan.steps[0].edits().iter().all(|edit| edit.path != "/UpdateConfig"));
+            assert!(plan.steps[0].notes.iter().any(|note| note.contains("stays stop-first")));
+        }
+    }
+
+    fn redeploy(scope: Scope, by: RedeployImage) -> Goal {
+        Goal::Redeploy { group: group(), scope, by }
+    }
+
+    #[test]
+    fn tasks_start_anew_by_the_same_digest_or_the_tags_new_one() {
+        let mut world = world();
+        let mut service = world.services["pg-n2-c-id"].clone();
+        let pinned = format!("{OLD}@{}", digest("1"));
+        service.places.image.clone_from(&pinned);
+        world.apply(Observation::SomeServices(vec![service]), sample::NOW);
+        let facts = facts(&[(&pinned, "1"), (OLD, "2")]);
+        let one = || Scope::Service("pg-n2-c".into());
+        let same = planned(&world, &facts, &redeploy(one(), RedeployImage::Same), &PlanOptions::default());
+        let step = &same.steps[0];
+        assert_eq!((step.action, &step.image().unwrap().to.image), (StepAction::Update, &pinned), "the digest stays");
+        assert_eq!(step.edits().len(), 1);
+        assert_eq!(
+            (step.edits()[0].path.as_str(), &step.edits()[0].after),
+            ("/TaskTemplate/ForceUpdate", &Some(1.into()))
+        );
+        assert_eq!((step.effect.restarts, same.changes_pins()), (1, false));
+        let newest = planned(&world, &facts, &redeploy(one(), RedeployImage::Tag), &PlanOptions::default());
+        assert_eq!(newest.steps[0].image().unwrap().to.digest, Some(digest("2")), "{:?}", newest.steps[0].reasons);
+        assert_eq!(newest.steps[0].action, StepAction::Update);
+        // A bare tag is pinned to the digest that it names now, because its tasks restart anyway.
+        let bare = planned(
+            &world,
+            &facts,
+            &redeploy(Scope::Service("pg-n1-a".into()), RedeployImage::Same),
+            &PlanOptions::default(),
+        );
+        assert_eq!(bare.steps[0].image().unwrap().to.digest, Some(digest("2")));
+    }
+
+    #[test]
+    fn a_redeploy_to_another_digest_takes_the_pin_along() {
+        let mut world = world();
+        let pinned = format!("{OLD}@{}", digest("1"));
+        let facts = facts(&[(&pinned, "1"), (OLD, "2")]);
+        let goal = pin(&format!("[node.n2]\nimage = \"{pinned}\"\n"));
+        let plan = planned(&world, &facts, &goal, &PlanOptions::default());
+        carry_out(&mut world, &plan, ChangeState::Done, "d");
+        let newest =
+            planned(&world, &facts, &redeploy(Scope::Member("n2".into()), RedeployImage::Tag), &PlanOptions::default());
+        let doc = pins::read(newest.pins_after.as_deref().unwrap());
+        let effective = doc.effective(&group(), &world.services["pg-n2-c-id"]).unwrap().1;
+        assert!(effective.ends_with(&digest("2").to_string()), "{effective}");
+    }
+
+    #[test]
+    fn going_back_passes_over_tasks_that_were_only_started_anew() {
+        let mut world = world();
+        let facts = facts(&[("r.io/pg:2", "2"), (OLD, "1")]);
+        let forward = planned(&world, &facts, &pin("[node.n2]\nimage = \"r.io/pg:2\"\n"), &PlanOptions::default());
+        carry_out(&mut world, &forward, ChangeState::Done, "d");
+        let mut with = facts.clone();
+        let pinned = world.services["pg-n2-c-id"].image().to_owned();
+        let value = ResolvedImage::new(digest("2"), None);
+        with.learn(&pinned, Fact::Known { value, at: sample::NOW, via: FactSource::Registry });
+        let anew =
+            planned(&world, &with, &redeploy(Scope::Member("n2".into()), RedeployImage::Same), &PlanOptions::default());
+        carry_out(&mut world, &anew, ChangeState::Done, "d");
+        let mut service = world.services["pg-n2-c-id"].clone();
+        service.places.force.value = Some(1.into());
+        world.apply(Observation::SomeServices(vec![service]), sample::NOW);
+        let back = planned(&world, &with, &back(Scope::Member("n2".into())), &PlanOptions::default());
+        assert_eq!(back.steps[0].image().unwrap().to.image, OLD, "not to what runs already: {:?}", back.steps[0]);
+        let force = back.steps[0].edits().iter().find(|edit| edit.path.ends_with("ForceUpdate")).unwrap();
+        assert_eq!(force.after, Some(0.into()), "to the letter");
+    }
+
+    #[test]
+    fn a_tag_chosen_from_the_registry_is_no_claim_of_the_journal() {
+        let mut world = world();
+        let mut service = world.services["pg-n2-c-id"].clone();
+        service.places.image = "r.io/pg:1.3.0-std-1".into();
+        world.apply(Observation::SomeServices(vec![service.clone()]), sample::NOW);
+        world.apply(Observation::Tasks { service: service.id, tasks: Vec::new() }, sample::NOW);
+        let mut facts = facts(&[("r.io/pg:1.4.0-std-1", "4")]);
+        let tags = crate::image::registry::Tags { names: vec!["1.4.0-std-1".into()], cut: false };
+        let tags = Fact::Known { value: std::sync::Arc::new(tags), at: sample::NOW, via: FactSource::Registry };
+        facts.take(FactUpdate::Tags("r.io/pg".into(), tags));
+        let to = Some(RollbackChoice::Image("1.4.0-std-1".into()));
+        let goal = Goal::Back { group: group(), scope: Scope::Service("pg-n2-c".into()), to };
+        let plan = planned(&world, &facts, &goal, &PlanOptions::default());
+        assert_eq!(plan.steps.len(), 1, "{:?}", plan.findings);
+        assert!(!codes(&plan).contains(&"only-in-journal"), "{:?}", plan.findings);
+    }
+
+    #[test]
+    fn each_chosen_service_goes_back_and_the_rest_stays() {
+        let mut world = world();
+        let facts = facts(&[("r.io/pg:2", "2"), (OLD, "1")]);
+        for (id, text) in [
+            ("dd", "[node.n1]\nimage = \"r.io/pg:2\"\n"),
+            ("d", "[node.n1]\nimage = \"r.io/pg:2\"\n[node.n2]\nimage = \"r.io/pg:2\"\n"),
+        ] {
+            let forward = plan(&pin(text), &world, &facts, sample::NOW).plan;
+            carry_out(&mut world, &forward, ChangeState::Done, id);
+        }
+        let whole = plan(&back(Scope::Group), &world, &facts, sample::NOW).plan;
+        assert_eq!(actions(&whole), [("pg-n2-c", StepAction::Rollback)], "only what changed last");
+        let chosen = Scope::Services(["pg-n1-b".to_owned(), "pg-n2-c".to_owned()].into());
+        let text = serde_json::to_string(&chosen).unwrap();
+        assert_eq!(text, r#"{"services":["pg-n1-b","pg-n2-c"]}"#);
+        let scope: Scope = serde_json::from_str(&text).unwrap();
+        let draft = plan(&back(scope), &world, &facts, sample::NOW);
+        assert_eq!(actions(&draft.plan), [("pg-n1-b", StepAction::Rollback), ("pg-n2-c", StepAction::Rollback)]);
+        let doc = pins::read(draft.plan.pins_after.as_deref().unwrap());
+        let effective =
+            |name: &str| doc.effective(&group(), world.service_named(name).unwrap()).map(|(_, image)| image);
+        assert_eq!((effective("pg-n1-a"), effective("pg-n1-b")), (Some("r.io/pg:2"), Some(OLD)));
+        let mut new = world.services["pg-n2-c-id"].clone();
+        (new.id, new.name) = ("new-id".into(), "new".into());
+        let tasks = Observation::Tasks { service: new.id.clone(), tasks: Vec::new() };
+        world.apply(Observation::SomeServices(vec![new]), sample::NOW);
+        world.apply(tasks, sample::NOW);
+        let chosen = Scope::Services(["new".to_owned(), "pg-n2-c".to_owned()].into());
+        let plan = plan(&back(chosen), &world, &facts, sample::NOW).plan;
+        let without: Vec<_> =
+            plan.findings.iter().filter(|one| one.is(Code::NoWayBack)).map(|one| &one.message).collect();
+        assert_eq!(without, ["left out: no earlier image is known to have run well in new"], "{plan:?}");
+    }
+
+    #[test]
+    fn taking_a_rollback_back_is_named_so_and_can_itself_be_rolled_back() {
+        let mut world = world();
+        let facts = facts(&[("r.io/pg:2", "2"), (OLD, "1")]);
+        let forward = plan(&pin("[node.n1]\nimage = \"r.io/pg:2\"\n"), &world, &facts, sample::NOW).plan;
+        carry_out(&mut world, &forward, ChangeState::Done, "dd");
+        let describe = |world: &World| {
+            let entry = world.history(&group()).newest().unwrap();
+            crate::history::TimelineEntry::Change(entry).describe()
+        };
+        let back = plan(&back(Scope::Group), &world, &facts, sample::NOW).plan;
+        carry_out(&mut world, &back, ChangeState::Done, "dd");
+        assert_eq!(describe(&world), "rollback to 1 · 2 services");
+        let rollback = world.history(&group()).newest().unwrap().slot.change.clone();
+        let to = Some(RollbackChoice::Change(rollback));
+        let goal = Goal::Back { group: group(), scope: Scope::Group, to };
+        let undo = plan(&goal, &world, &facts, sample::NOW).plan;
+        let labels = |plan: &Plan| plan.steps.iter().map(|step| plan.action_label(step)).collect::<Vec<_>>();
+        assert_eq!(
+            (undo.steps[0].image().unwrap().to.digest.clone(), labels(&undo)),
+            (Some(digest("2")), vec!["undo rollback"; 2])
+        );
+        carry_out(&mut world, &undo, ChangeState::Done, "dd");
+        assert_eq!(describe(&world), "undo rollback, to 2 · 2 services");
+        let again = plan(&self::back(Scope::Group), &world, &facts, sample::NOW).plan;
+        assert_eq!((again.steps[0].image().unwrap().to.image.as_str(), labels(&again)), (OLD, vec!["rollback"; 2]));
+    }
+
+    #[test]
+    fn a_rollback_to_an_image_without_proof_is_one_and_warns() {
+        let mut world = world();
+        let facts = facts(&[("r.io/pg:old", "2")]);
+        let mut service = world.services["pg-n2-c-id"].clone();
+        service.previous = Some(sample::places("r.io/pg:old"));
+        world.apply(Observation::SomeServices(vec![service.clone()]), sample::NOW);
+        world.apply(Observation::Tasks { service: service.id, tasks: Vec::new() }, sample::NOW);
+        let to = Some(RollbackChoice::Image("old".into()));
+        let goal = Goal::Back { group: group(), scope: Scope::Service("pg-n2-c".into()), to };
+        let plan = planned(&world, &facts, &goal, &PlanOptions::default());
+        assert_eq!((actions(&plan), plan.image_verb()), (vec![("pg-n2-c", StepAction::Rollback)], "rollback to "));
+        assert!(codes(&plan).contains(&"not-known-to-run"), "{:?}", plan.findings);
+    }
+
+    #[test]
+    fn a_pin_is_an_update_whatever_ran_before() {
+        let mut world = world();
+        let mut ran = |name: &str| {
+            let mut service = world.services[name].clone();
+            service.places.image = format!("r.io/pg:2@{}", digest("2").as_str());
+            let task = sample::task("old", &service, "c", TaskState::Shutdown, 900);
+            world.apply(Observation::Tasks { service: service.id, tasks: vec![task] }, sample::NOW);
+            plan(&pin("image = \"r.io/pg:2\"\n"), &world, &facts(&[("r.io/pg:2", "2"), (OLD, "1")]), sample::NOW).plan
+        };
+        let units = ["pg-n1-a", "pg-n1-b", "pg-n2-c"];
+        for name in ["pg-n2-c-id", "pg-n1-a-id", "pg-n1-b-id"] {
+            let plan = ran(name);
+            let mut actions = actions(&plan);
+            actions.sort_by_key(|(step, _)| *step);
+            assert_eq!(actions, units.map(|step| (step, StepAction::Update)), "{name}");
+            let mut saved = plan.clone();
+            saved.steps.iter_mut().for_each(|step| step.action = StepAction::Rollback);
+            saved.id = crate::plan::identity(&saved);
+            assert_eq!(
+                crate::planner::moved(&saved, &plan, &World::default()),
+                None,
+                "a file that says `back` does the same"
+            );
+        }
+    }
+
+    use crate::swarm::{Service, ServiceMode};
+
+    /// The service `pg-n2-c`, whose rollout from `OLD` to another image is paused: two of three tasks still have the old spec.
+    /// Its tasks are not read yet.
+    fn paused_rollout() -> (World, Service, Vec<Task>) {
+        let mut world = world();
+        let mut service = world.services["pg-n2-c-id"].clone();
+        service.mode = ServiceMode::Replicated(3);
+        service.places.image = format!("{OLD}@{}", digest("1").as_str());
+        let old = service.clone();
+        service.previous = Some(service.places.clone());
+        service.places.image = "r.io/pg:bad".into();
+        let mut tasks: Vec<Task> =
+            ["1", "2"].iter().map(|id| sample::task(id, &old, "c", TaskState::Running, 900)).collect();
+        tasks.push(sample::task("3", &service, "c", TaskState::Failed, 9));
+        world.apply(Observation::SomeServices(vec![service.clone()]), sample::NOW);
+        (world, service, tasks)
+    }
+
+    /// Returns the numbers of tasks that restart and that stay, and the note about them.
+    fn effect(goal: &Goal, world: &World) -> (u64, u64, String) {
+        let step = plan(goal, world, &facts(&[(OLD, "1")]), sample::NOW).plan.steps.remove(0);
+        (step.effect.restarts, step.effect.stays, step.notes[0].clone())
+    }
+
+    #[test]
+    fn the_same_tasks_stay_whichever_way_the_image_before_is_reached() {
+        let (mut world, service, tasks) = paused_rollout();
+        world.apply(Observation::Tasks { service: service.id.clone(), tasks }, sample::NOW);
+        let rollback = effect(&back(Scope::Service(service.name)), &world);
+        assert_eq!((rollback.0, rollback.1), (1, 2));
+        assert_eq!(effect(&pin("[node.n2]\nimage = \"r.io/pg:1\"\n"), &world), rollback);
+    }
+
+    #[test]
+    fn a_pin_writes_platforms_that_refuse_a_node_and_says_that_tasks_may_stay() {
+        let (mut world, mut service, tasks) = paused_rollout();
+        world.apply(Observation::Tasks { service: service.id.clone(), tasks }, sample::NOW);
+        service.constraints.clear();
+        world.apply(Observation::SomeServices(vec![service]), sample::NOW);
+        let mut other = sample::node("b");
+        other.offer.architecture = "aarch64".into();
+        world.apply(Observation::Nodes(vec![sample::node("a"), other, sample::node("c")]), sample::NOW);
+        let goal = pin("[node.n2]\nimage = \"r.io/pg:1\"\n");
+        let step = plan(&goal, &world, &facts(&[(OLD, "1")]), sample::NOW).plan.steps.remove(0);
+        assert_eq!(step.effect.describe(), "up to 3 restarts, 0 stay");
+        assert!(step.notes[0].starts_with("up to 3 tasks restart"), "{:?}", step.notes);
+    }
+
+    #[test]
+    fn whether_a_task_stays_is_known_only_with_its_whole_spec() {
+        let (mut world, service, mut tasks) = paused_rollout();
+        tasks.retain(|task| task.state == TaskState::Running);
+        world.apply(Observation::Running { of: None, tasks }, sample::NOW);
+        let draft = plan(&pin("[node.n2]\nimage = \"r.io/pg:1\"\n"), &world, &facts(&[(OLD, "1")]), sample::NOW);
+        assert!(draft.wants.contains(&FactQuery::Tasks(service.id)), "{:?}", draft.wants);
+    }
+}

@@ -1,0 +1,124 @@
+//! The members of clusters with the labels `pinnace.ready` and `pinnace.step-down` in a plan: their gates, and what stands in their way.
+
+use crate::finding::{Code, Finding, Severity};
+use crate::plan::{PlanKind, PlannedGate, Step, StepAction};
+use crate::planner::interruptions::{How, Interruption};
+use crate::planner::{Planner, ignored_labels};
+use crate::swarm::databases::labelled::{LabelledMember, NamedMember};
+use crate::swarm::members::cluster_members;
+use crate::swarm::safety_labels::{READY_LABEL, STEP_DOWN_LABEL};
+use crate::swarm::{GroupKey, Service, member_of};
+use crate::text::name_list::join_names;
+use crate::world::World;
+use crate::world::exposure::Exposure;
+
+/// The most members that a finding names.
+const NAMED: usize = 4;
+
+/// Returns a service's cluster, among the services of its group with the same command.
+fn members<'a>(world: &'a World, service: &'a Service) -> Vec<&'a Service> {
+    let Some(command) = service.member_command(READY_LABEL) else { return vec![service] };
+    let group = GroupKey::of(service);
+    cluster_members(service, world.members(&group).filter(|other| other.member_command(READY_LABEL) == Some(command)))
+}
+
+/// States the gates of a member. The words are the same for each member of a cluster, so the plan says them once.
+fn rule_in_words(one: &Interruption<'_>, cluster: &[&Service], [asks, steps_down]: [bool; 2]) -> Finding {
+    let names: Vec<String> = cluster.iter().map(|member| member_of(member)).collect();
+    let rules = [
+        (asks && cluster.len() > 1)
+            .then(|| format!("the others of {} must pass `{READY_LABEL}`", join_names(&names, NAMED))),
+        steps_down.then(|| format!("its `{STEP_DOWN_LABEL}` runs")),
+    ];
+    let before = Some(rules.into_iter().flatten().collect::<Vec<_>>().join(", and ")).filter(|rules| !rules.is_empty());
+    let before = before.map(|rules| format!("before a member stops, {rules}"));
+    let after =
+        (asks && one.how == How::Restart).then(|| format!("once restarted, it must keep passing `{READY_LABEL}`"));
+    let rules: Vec<String> = before.into_iter().chain(after).collect();
+    let message = format!("{}. The commands run by exec or a short job", rules.join("; "));
+    Finding::new(Severity::Info, Code::MemberOrder, member_of(one.service), message)
+}
+
+impl<'a> Planner<'a> {
+    /// Gives the steps that stop members their gates. Members that are down go first, unless the operator chose the order.
+    pub(crate) fn guard_labelled_members(&mut self) {
+        let world = self.world;
+        if self.options.order.is_empty() && self.steps.iter().all(|step| step.via().is_none()) {
+            self.sort_among(|step: &Step| {
+                let service = world.services.get(step.service()?.id)?;
+                service.member_command(READY_LABEL).map(|_| Exposure::of(world, service).runs())
+            });
+        }
+        let mut all = self.interruptions();
+        all.retain(|one| one.stops_member() && self.steps[one.at].via().is_none());
+        for one in &all {
+            // An update has said so already.
+            if one.how != How::Restart {
+                let name = &self.steps[one.at].name;
+                self.findings.extend(ignored_labels(one.service, Severity::Info).map(|found| found.on([name.clone()])));
+            }
+            let [asks, steps_down] =
+                [READY_LABEL, STEP_DOWN_LABEL].map(|label| one.service.member_command(label).is_some());
+            if !asks && !steps_down {
+                continue;
+            }
+            let cluster = members(world, one.service);
+            let stays = |member: &&Service| {
+                Exposure::of(world, member).runs() && !all.iter().any(|other| other.service.id == member.id)
+            };
+            // Who stops all members does not expect the cluster to go on.
+            if one.how != How::Restart && asks && !cluster.iter().any(stays) {
+                continue;
+            }
+            self.findings.extend(self.absent_members(one, &cluster, &all));
+            self.findings.push(rule_in_words(one, &cluster, [asks, steps_down]));
+            let named = |member: &&Service| NamedMember { id: member.id.clone(), member: member_of(member) };
+            let rule = LabelledMember {
+                service: one.service.id.clone(),
+                cluster: cluster.iter().map(named).collect(),
+                allows_not_whole: self.options.allow.contains(Code::ClusterNotWhole.name()),
+            };
+            let step = &mut self.steps[one.at];
+            if let Some(pace) = step.image_mut().and_then(|image| image.pace.as_mut()) {
+                pace.together = false;
+            }
+            step.add_gates(asks.then(|| PlannedGate::Ready(rule.clone())));
+            step.add_gates(steps_down.then_some(PlannedGate::StepDown(rule)));
+        }
+    }
+
+    /// Reports the stop of a member that runs while others are known to be down then. Whether those that run are ready shows later.
+    fn absent_members(
+        &self,
+        one: &Interruption<'a>,
+        cluster: &[&Service],
+        all: &[Interruption<'a>],
+    ) -> Option<Finding> {
+        let step = &self.steps[one.at];
+        let goes_back = self.kind == PlanKind::Rollback || step.action == StepAction::Rollback;
+        if goes_back || !Exposure::of(self.world, one.service).runs() {
+            return None;
+        }
+        let is_absent = |member: &&&Service| {
+            let runs = Exposure::of(self.world, member).runs();
+            match all.iter().find(|other| other.service.id == member.id) {
+                Some(other) if other.how == How::Restart => false,
+                Some(other) if other.at < one.at => other.how != How::Drain { moves: true },
+                Some(other) => other.at == one.at || !runs,
+                None => !runs,
+            }
+        };
+        let others = cluster.iter().filter(|member| member.id != one.service.id);
+        let absent: Vec<String> = others.filter(is_absent).map(|member| member_of(member)).collect();
+        absent.first()?;
+        // It may fail too, and then its restart is a repair. Only its command can tell.
+        if one.how == How::Restart && !self.options.allow.contains(Code::ClusterNotWhole.name()) {
+            let message =
+                format!("without {}, it restarts only if it fails `{READY_LABEL}` itself", join_names(&absent, NAMED));
+            return Some(Finding::new(Severity::Info, Code::ClusterNotWhole, member_of(one.service), message));
+        }
+        let message = format!("the cluster would not be whole: {} would be down too", join_names(&absent, NAMED));
+        let finding = Finding::new(Severity::Error, Code::ClusterNotWhole, member_of(one.service), message);
+        Some(finding.hint("bring the others back first, or stop one at a time").on([step.name.clone()]))
+    }
+}

@@ -1,0 +1,564 @@
+//! Image references, digests and platforms.
+//!
+//! References are read as the Docker Engine reads them. A mistake keeps its position, so that an editor can mark it.
+
+pub(crate) mod base_system;
+pub mod product;
+pub(crate) mod release;
+pub mod tag;
+
+use std::fmt;
+
+use serde::{Deserialize, Serialize};
+
+use crate::text::sanitize::clean;
+
+/// A content digest, `sha256:` and 64 hexadecimal digits: the identity of an image within a repository.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[serde(try_from = "String", into = "String")]
+pub struct Digest(String);
+
+impl Digest {
+    /// Parses a digest; `None` for anything but `sha256:` and 64 lower-case hexadecimal digits.
+    pub fn parse(text: &str) -> Option<Self> {
+        let hex = text.strip_prefix("sha256:")?;
+        (hex.len() == 64 && is_hex(hex)).then(|| Self(text.to_owned()))
+    }
+
+    /// Returns the whole text, `sha256:…`.
+    pub fn as_str(&self) -> &str {
+        &self.0
+    }
+
+    /// Returns whether its hexadecimal digits begin with these.
+    pub fn begins_with(&self, start: &str) -> bool {
+        self.0[7..].starts_with(start)
+    }
+
+    /// Returns the first eight hexadecimal digits, the form that screens show.
+    pub fn short(&self) -> &str {
+        &self.0[7..15]
+    }
+}
+
+impl fmt::Display for Digest {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.0)
+    }
+}
+
+impl TryFrom<String> for Digest {
+    type Error = String;
+    fn try_from(text: String) -> Result<Self, String> {
+        Self::parse(&text).ok_or_else(|| format!("`{text}` is not a sha256 digest"))
+    }
+}
+
+impl From<Digest> for String {
+    fn from(digest: Digest) -> Self {
+        digest.0
+    }
+}
+
+/// The platform of a node or an image, in the spelling of registries (`amd64`, not `x86_64`).
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+pub struct Platform {
+    /// The operating system: `linux`, `windows`.
+    pub os: String,
+    /// The CPU architecture: `amd64`, `arm64`, `arm`, …
+    pub architecture: String,
+}
+
+impl Platform {
+    /// Creates a platform with normalized spelling: the Engine reports `x86_64` for a node and `amd64` for
+    /// an image.
+    pub fn new(os: &str, architecture: &str) -> Self {
+        let architecture = match architecture {
+            "x86_64" => "amd64",
+            "aarch64" => "arm64",
+            "armhf" => "arm",
+            // 32-bit kernels add the version and the byte order: `armv6l`, `armv7l`.
+            versioned if versioned.starts_with("armv") => "arm",
+            "i686" | "i386" => "386",
+            other => other,
+        };
+        Self { os: os.to_lowercase(), architecture: architecture.to_owned() }
+    }
+
+    /// Returns whether this is no real platform, such as the placeholder `unknown/unknown` of an attestation.
+    pub fn is_unknown(&self) -> bool {
+        self.os == "unknown" || self.architecture == "unknown" || self.architecture.is_empty()
+    }
+}
+
+impl fmt::Display for Platform {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}/{}", self.os, self.architecture)
+    }
+}
+
+/// A mistake in a reference, with its position.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("{message}")]
+pub struct RefError {
+    /// The byte offset of the mistake in the text.
+    pub at: usize,
+    pub message: String,
+}
+
+/// An image reference as a person wrote it: `[host[:port]/]path[:tag][@digest]`.
+///
+/// The text stays as written; host and path are canonical, so that `nginx`, `docker.io/nginx` and
+/// `index.docker.io/library/nginx` name one repository.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub struct ImageRef {
+    /// The text as written, without surrounding whitespace.
+    pub text: String,
+    /// The registry's host and port; `docker.io` if none is written, and for `index.docker.io`.
+    pub host: String,
+    /// The repository's path at that registry (`pgedge/pgedge-postgres`); `nginx` at Docker Hub becomes
+    /// `library/nginx`.
+    pub path: String,
+    pub tag: Option<String>,
+    pub digest: Option<Digest>,
+}
+
+impl ImageRef {
+    /// Parses a reference. The error holds the byte offset of the mistake.
+    pub fn parse(text: &str) -> Result<Self, RefError> {
+        Self::read(text).map_err(|error| match check_pasted(text.trim()) {
+            Err((at, message)) => RefError { at: text.len() - text.trim_start().len() + at, message },
+            Ok(()) => error,
+        })
+    }
+
+    fn read(text: &str) -> Result<Self, RefError> {
+        let lead = text.len() - text.trim_start().len();
+        let text = text.trim();
+        let fail = |at: usize, message: &str| RefError { at: lead + at, message: message.to_owned() };
+        if text.is_empty() {
+            return Err(fail(0, "the image reference is empty"));
+        }
+        let (name_and_tag, digest) = match text.split_once('@') {
+            Some((left, right)) => {
+                let at = left.len() + 1;
+                let digest = Digest::parse(right)
+                    .ok_or_else(|| fail(at, "a digest is `sha256:` and 64 lower-case hexadecimal digits"))?;
+                (left, Some(digest))
+            }
+            None => (text, None),
+        };
+        let (name, tag) = split_tag(name_and_tag);
+        if let Some(tag) = tag {
+            check_tag(tag).map_err(|(at, message)| fail(name.len() + 1 + at, message))?;
+        }
+        let (host, path, path_at) = split_host(name);
+        check_host(host.unwrap_or("docker.io")).map_err(|(at, message)| fail(at, message))?;
+        check_path(path).map_err(|(at, message)| fail(path_at + at, message))?;
+        let host = host.filter(|host| *host != "index.docker.io").unwrap_or("docker.io");
+        let is_official = host == "docker.io" && !path.contains('/');
+        let path = if is_official { format!("library/{path}") } else { path.to_owned() };
+        Ok(Self { text: text.to_owned(), host: host.to_owned(), path, tag: tag.map(str::to_owned), digest })
+    }
+
+    /// Returns whether this is the id of an image, as `docker images` shows it or whole. No registry knows ids.
+    pub fn is_id(&self) -> bool {
+        let hex = self.text.strip_prefix("sha256:").unwrap_or(&self.text);
+        matches!(hex.len(), 12 | 64) && is_hex(hex)
+    }
+
+    /// Returns the text without tag and digest, as written.
+    pub fn repository(&self) -> &str {
+        split_tag(self.without_digest()).0
+    }
+
+    /// Returns the canonical name of the repository, the same for each way to write it: `docker.io/library/nginx`.
+    pub(crate) fn canonical_repository(&self) -> String {
+        format!("{}/{}", self.host, self.path)
+    }
+
+    /// Returns the reference with this digest; the tag stays, for readers only: `repo:tag@sha256:…`.
+    pub fn pinned(&self, digest: &Digest) -> String {
+        format!("{}@{digest}", self.without_digest())
+    }
+
+    /// Returns the repository with this digest and without a tag, the key for queries about an image.
+    pub fn by_digest(&self, digest: &Digest) -> String {
+        format!("{}@{digest}", self.repository())
+    }
+
+    /// Returns the text, with `latest` if it has neither tag nor digest.
+    pub fn with_tag(&self) -> String {
+        if self.tag.is_some() || self.digest.is_some() || self.is_id() {
+            self.text.clone()
+        } else {
+            format!("{}:latest", self.text)
+        }
+    }
+
+    pub fn without_digest(&self) -> &str {
+        without_digest(&self.text)
+    }
+
+    /// Returns the tag, or `latest` if none is written, as Docker does.
+    pub(crate) fn tag_or_latest(&self) -> &str {
+        self.tag.as_deref().unwrap_or("latest")
+    }
+
+    /// Returns the identifier to request from the registry: the digest if there is one, else the tag.
+    pub fn wanted(&self) -> &str {
+        self.digest.as_ref().map_or_else(|| self.tag_or_latest(), Digest::as_str)
+    }
+
+    /// Returns whether both references name the same repository at the same registry.
+    pub fn same_repository(&self, other: &Self) -> bool {
+        self.host == other.host && self.path == other.path
+    }
+
+    /// Returns a short form for a column: the tag (`17.9-…`), or else the name with a short digest.
+    /// `with_name` puts the last part of the path before the tag.
+    pub fn short(&self, with_name: bool) -> String {
+        let name = self.path.rsplit('/').next().unwrap_or(&self.path);
+        match (&self.tag, &self.digest) {
+            (Some(tag), _) if with_name => format!("{name}:{tag}"),
+            (Some(tag), _) => tag.clone(),
+            (None, Some(digest)) => format!("{name}@{}", digest.short()),
+            (None, None) => name.to_owned(),
+        }
+    }
+}
+
+impl fmt::Display for ImageRef {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.text)
+    }
+}
+
+/// Returns the short form of an image text; a text that is not a reference is returned unchanged.
+pub fn short(image: &str) -> String {
+    ImageRef::parse(image).map_or_else(|_| image.to_owned(), |image| image.short(false))
+}
+
+/// Returns two images in the shortest form that distinguishes them: by tag, or else by tag and digest.
+pub fn apart(one: &str, other: &str) -> (String, String) {
+    let (left, right) = (short(one), short(other));
+    if left != right {
+        return (left, right);
+    }
+    let with = |text: &str| {
+        let digest = digest_of(text).map_or("(tag only)".to_owned(), |digest| format!("@{}", digest.short()));
+        format!("{} {digest}", short(text))
+    };
+    (with(one), with(other))
+}
+
+pub(crate) fn without_digest(image: &str) -> &str {
+    image.split('@').next().unwrap_or_default()
+}
+
+/// Returns the digest in an image text, if it has one.
+pub fn digest_of(text: &str) -> Option<Digest> {
+    Digest::parse(text.rsplit_once('@')?.1)
+}
+
+/// Returns whether two references name the same image: by an equal text or an equal digest.
+pub fn same(one: &str, other: &str) -> bool {
+    // This is asked for each task, and two digests seldom end alike.
+    let may_share_digest = || one.as_bytes().last_chunk::<8>() == other.as_bytes().last_chunk();
+    one == other || (may_share_digest() && digest_of(one).is_some_and(|digest| Some(digest) == digest_of(other)))
+}
+
+/// Returns whether a text names an image that something reports: by digest, or by tag if the text has no digest.
+pub(crate) fn is_named(text: &str, reported: &str) -> bool {
+    same(text, reported) || (digest_of(text).is_none() && without_digest(reported) == text)
+}
+
+/// Returns whether two references have the same repository, tag and digest, whichever way each is written: a change from
+/// `nginx:1` to `docker.io/nginx:1` would restart tasks for nothing.
+pub(crate) fn is_equivalent(one: &str, other: &str) -> bool {
+    let parts = |text: &str| ImageRef::parse(text).map(|it| (it.host, it.path, it.tag, it.digest));
+    one == other || matches!((parts(one), parts(other)), (Ok(one), Ok(other)) if one == other)
+}
+
+/// Splits an image as screens show it into the name, which may be empty, and the first digits of its digest.
+pub fn with_short_digest(text: &str) -> Option<(&str, &str)> {
+    let (name, digest) = text.trim().rsplit_once('@')?;
+    let start = digest.strip_prefix("sha256:").unwrap_or(digest);
+    ((4..=64).contains(&start.len()) && is_hex(start) && Digest::parse(digest).is_none()).then_some((name, start))
+}
+
+/// Returns whether screens show an image by this name before a short digest: its tag, or the last part of its repository with or
+/// without the tag, or its repository.
+pub fn is_shown_as(image: &str, name: &str) -> bool {
+    let Ok(image) = ImageRef::parse(image) else { return false };
+    let last = image.path.rsplit('/').next().unwrap_or_default();
+    [image.without_digest(), image.repository(), last, &image.short(true), &image.short(false)].contains(&name)
+}
+
+/// Returns an image in short form: its tag and the first four digits of its digest.
+pub fn image_at(image: &str) -> String {
+    let digest = digest_of(image).map(|digest| format!("@{}", &digest.short()[..4])).unwrap_or_default();
+    format!("{}{digest}", clean(&short(image)))
+}
+
+// The grammar of image references: that of the `distribution/reference` package, which the Docker Engine uses. Each check
+// returns the byte offset of the mistake with its description.
+
+/// The longest repository path, in characters.
+const LONGEST_PATH: usize = 255;
+/// The longest tag, in characters.
+const LONGEST_TAG: usize = 128;
+
+type Check = Result<(), (usize, &'static str)>;
+
+fn split_tag(name: &str) -> (&str, Option<&str>) {
+    match name.rsplit_once(':') {
+        Some((left, right)) if !right.contains('/') => (left, Some(right)),
+        _ => (name, None),
+    }
+}
+
+/// Splits off the registry's host: the first part, if it has a dot or a colon or is `localhost`, which no path can
+/// begin with. The last value is the offset of the path.
+///
+/// Newer engines also take a first part with an upper-case letter for a host; here that is a mistake, as for 20.10.
+pub(crate) fn split_host(name: &str) -> (Option<&str>, &str, usize) {
+    match name.split_once('/') {
+        Some((first, rest)) if first.contains(['.', ':']) || first == "localhost" => {
+            (Some(first), rest, first.len() + 1)
+        }
+        _ => (None, name, 0),
+    }
+}
+
+fn check_host(host: &str) -> Check {
+    let (name, port) = match host.strip_prefix('[').map(|rest| rest.split_once(']')) {
+        Some(Some((address, port))) => {
+            if address.is_empty() || !address.bytes().all(|b| b.is_ascii_hexdigit() || b == b':') {
+                return Err((1, "an IPv6 address has only hexadecimal digits and `:` between `[` and `]`"));
+            }
+            if !port.is_empty() && !port.starts_with(':') {
+                return Err((address.len() + 2, "only `:` and a port may follow `]`"));
+            }
+            ("", port.strip_prefix(':').map(|port| (address.len() + 3, port)))
+        }
+        Some(None) => return Err((0, "the IPv6 address has no `]`")),
+        None => match host.split_once(':') {
+            Some((name, port)) => (name, Some((name.len() + 1, port))),
+            None => (host, None),
+        },
+    };
+    if let Some((at, port)) = port {
+        if port.is_empty() || !port.bytes().all(|b| b.is_ascii_digit()) {
+            return Err((at, "a port is a number"));
+        }
+        if port.parse::<u16>().is_err() {
+            return Err((at, "a port is at most 65535"));
+        }
+    }
+    let mut start = 0;
+    for label in name.split('.').filter(|_| !name.is_empty() || !host.starts_with('[')) {
+        if label.is_empty() {
+            return Err((start, "a part of the registry's name is empty"));
+        }
+        if let Some(at) = label.find(|c: char| !c.is_ascii_alphanumeric() && c != '-') {
+            return Err((start + at, "a registry's name may contain only letters, digits, `.` and `-`"));
+        }
+        if label.starts_with('-') || label.ends_with('-') {
+            return Err((start, "a part of the registry's name starts and ends with a letter or a digit"));
+        }
+        start += label.len() + 1;
+    }
+    Ok(())
+}
+
+fn check_path(path: &str) -> Check {
+    let mut start = 0;
+    for part in path.split('/') {
+        if part.is_empty() {
+            return Err((start, "a part of the repository name is empty"));
+        }
+        if let Some((at, c)) = part
+            .char_indices()
+            .find(|(_, c)| !(c.is_ascii_lowercase() || c.is_ascii_digit() || matches!(c, '.' | '_' | '-')))
+        {
+            let message = if c.is_ascii_uppercase() {
+                "a repository name is lower case"
+            } else {
+                "a repository name may contain only lower-case letters, digits, `.`, `_` and `-`"
+            };
+            return Err((start + at, message));
+        }
+        let edge = |c: char| !c.is_ascii_alphanumeric();
+        if part.starts_with(edge) || part.ends_with(edge) {
+            return Err((start, "a part of the repository name starts and ends with a letter or a digit"));
+        }
+        if let Some(at) = bad_separator(part) {
+            return Err((
+                start + at,
+                "between letters and digits stands one `.`, one or two `_`, or any number of `-`",
+            ));
+        }
+        start += part.len() + 1;
+    }
+    if path.len() > LONGEST_PATH {
+        return Err((LONGEST_PATH, "a repository name has at most 255 characters"));
+    }
+    Ok(())
+}
+
+/// Returns the offset of the first separator in a part of a path that the grammar does not have, such as `..`.
+fn bad_separator(part: &str) -> Option<usize> {
+    let mut at = 0;
+    for run in part.split(|c: char| c.is_ascii_alphanumeric()) {
+        let good = matches!(run, "" | "." | "_" | "__") || run.bytes().all(|b| b == b'-');
+        if !good {
+            return Some(at);
+        }
+        at += run.len() + 1;
+    }
+    None
+}
+
+pub(crate) fn is_hex(text: &str) -> bool {
+    text.bytes().all(|b| b.is_ascii_digit() || (b'a'..=b'f').contains(&b))
+}
+
+/// Names what was copied along with a reference.
+fn check_pasted(text: &str) -> Result<(), (usize, String)> {
+    const QUOTES: [char; 7] = ['"', '\'', '`', '“', '”', '‘', '’'];
+    if let Some(at) = text.find(QUOTES).filter(|_| text.starts_with(QUOTES) || text.ends_with(QUOTES)) {
+        return Err((at, "the quotes are not part of an image reference: leave them out".to_owned()));
+    }
+    match text.split_once("://") {
+        Some((scheme, _)) if scheme.bytes().all(|b| b.is_ascii_alphabetic()) => {
+            Err((0, format!("`{scheme}://` is not part of an image reference: leave it out")))
+        }
+        _ => Ok(()),
+    }
+}
+
+fn check_tag(tag: &str) -> Check {
+    if tag.is_empty() {
+        return Err((0, "the tag after `:` is empty"));
+    }
+    let bad = tag
+        .char_indices()
+        .find(|&(at, c)| !(c.is_ascii_alphanumeric() || c == '_' || (at > 0 && (c == '.' || c == '-'))));
+    if let Some((at, _)) = bad {
+        let message = "a tag may contain only letters, digits, `_`, `.` and `-`, and must not start with `.` or `-`";
+        return Err((at, message));
+    }
+    if tag.len() > LONGEST_TAG {
+        return Err((LONGEST_TAG, "a tag has at most 128 characters"));
+    }
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn references() {
+        let hex = "a".repeat(64);
+        for (text, host, path, tag, digest) in [
+            ("nginx", "docker.io", "library/nginx", None, false),
+            ("nginx:1.29", "docker.io", "library/nginx", Some("1.29"), false),
+            (
+                "ghcr.io/pgedge/pgedge-postgres:17.9-spock5.0.6-standard-2",
+                "ghcr.io",
+                "pgedge/pgedge-postgres",
+                Some("17.9-spock5.0.6-standard-2"),
+                false,
+            ),
+            ("10.77.0.1:5000/pg", "10.77.0.1:5000", "pg", None, false),
+            ("localhost/a/b:1", "localhost", "a/b", Some("1"), false),
+            ("docker.io/nginx:1", "docker.io", "library/nginx", Some("1"), false),
+            ("index.docker.io/nginx", "docker.io", "library/nginx", None, false),
+            ("docker.io/library/nginx", "docker.io", "library/nginx", None, false),
+            ("index.docker.io/pgedge/pg", "docker.io", "pgedge/pg", None, false),
+            ("[fd00::1]:5000/a__b/c--d.e", "[fd00::1]:5000", "a__b/c--d.e", None, false),
+            ("Reg-1.Example:5000/a", "Reg-1.Example:5000", "a", None, false),
+            (&format!("reg:5000/pg:v1@sha256:{hex}"), "reg:5000", "pg", Some("v1"), true),
+            (&format!("pgedge/pg@sha256:{hex}"), "docker.io", "pgedge/pg", None, true),
+        ] {
+            let image = ImageRef::parse(text).unwrap();
+            assert_eq!(
+                (image.host.as_str(), image.path.as_str(), image.tag.as_deref(), image.digest.is_some()),
+                (host, path, tag, digest),
+                "{text}"
+            );
+        }
+    }
+
+    #[test]
+    fn ways_to_write_one_reference() {
+        for (one, other, expected) in [
+            ("nginx:1", "index.docker.io/library/nginx:1", true),
+            ("nginx:1", "docker.io/nginx:2", false),
+            ("nginx", "nginx:latest", false),
+            ("a b", "a b", true),
+            ("a b", "a c", false),
+        ] {
+            assert_eq!(is_equivalent(one, other), expected, "{one} {other}");
+        }
+    }
+
+    #[test]
+    fn what_the_engine_refuses_is_refused_at_its_place() {
+        let long = |length: usize| format!("r.io/{}", "a".repeat(length));
+        assert!(ImageRef::parse(&long(255)).is_ok());
+        for (text, at) in [
+            (long(256).as_str(), 260),
+            (&format!("pg:{}", "1".repeat(129)), 131),
+            ("https://r.io/a", 0),
+            ("\"a:1\"", 0),
+            ("re_g.io/a", 2),
+            ("reg..io/a", 4),
+            ("-reg.io/a", 0),
+            ("reg.io:/a", 7),
+            ("reg.io:x/a", 7),
+            ("reg.io:70000/a", 7),
+            ("[::1/a", 0),
+            ("[::g]:5000/a", 1),
+            ("[::1]5000/a", 5),
+            ("a..b", 1),
+            ("x/a___b", 3),
+            ("x/a._b:1", 3),
+            ("r.io/../a", 5),
+            ("pg:../x", 3),
+        ] {
+            assert_eq!(ImageRef::parse(text).map_err(|error| error.at), Err(at), "{text}");
+        }
+    }
+
+    #[test]
+    fn mistakes_have_a_place() {
+        for (text, at) in [
+            ("ghcr.io/A/b:1", 8),
+            ("  ghcr.io/a/B", 12),
+            ("UPPER CASE!!", 0),
+            ("pg:", 3),
+            ("pg:-x", 3),
+            ("pg:a b", 4),
+            ("a//b", 2),
+            ("pg@sha256:abc", 3),
+            ("pg-", 0),
+            ("", 0),
+        ] {
+            assert_eq!(ImageRef::parse(text).unwrap_err().at, at, "{text}");
+        }
+    }
+
+    #[test]
+    fn pinning_keeps_the_tag_as_decoration() {
+        let old = Digest::parse(&format!("sha256:{}", "1".repeat(64))).unwrap();
+        let new = Digest::parse(&format!("sha256:{}", "2".repeat(64))).unwrap();
+        let image = ImageRef::parse(&format!("reg:5000/pg:v1@{old}")).unwrap();
+        assert_eq!(image.pinned(&new), format!("reg:5000/pg:v1@{new}"));
+        assert_eq!((image.repository(), image.without_digest()), ("reg:5000/pg", "reg:5000/pg:v1"));
+        assert_eq!((image.short(false), image.short(true)), ("v1".into(), "pg:v1".into()));
+        assert_eq!(digest_of(&image.text), Some(old));
+    }
+}

@@ -1,0 +1,138 @@
+//! Which releases of a product are worth an update: some lines are short-lived, and some cannot be skipped.
+
+use super::{DataStep, Product};
+use crate::reference::ImageRef;
+use crate::reference::tag::Version;
+
+/// What the numbers of an image's version mean.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct ReleaseLines {
+    name: Option<Named>,
+    /// The product whose version the tag begins with.
+    product: Option<&'static Product>,
+}
+
+/// A product without data of its own whose releases follow a policy.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Named {
+    /// Odd second numbers are short-lived.
+    EvenMinors,
+    /// Odd first numbers are.
+    EvenMajors,
+    Java,
+    Ubuntu,
+    Debian,
+    GitLab,
+}
+
+/// By the last part of the repository's name.
+const NAMED: [(&[&str], Named); 6] = [
+    (&["nginx", "nginx-unprivileged", "haproxy"], Named::EvenMinors),
+    (&["node"], Named::EvenMajors),
+    (&["eclipse-temurin", "amazoncorretto", "openjdk", "sapmachine"], Named::Java),
+    (&["ubuntu"], Named::Ubuntu),
+    (&["debian"], Named::Debian),
+    (&["gitlab-ce", "gitlab-ee"], Named::GitLab),
+];
+
+/// GitLab's required upgrade stops before 17.5; from then on they are x.2, x.5, x.8 and x.11 (docs.gitlab.com, "Upgrade paths").
+const OLD_GITLAB_STOPS: [[u64; 2]; 15] = [
+    [13, 0],
+    [13, 1],
+    [13, 8],
+    [13, 12],
+    [14, 0],
+    [14, 3],
+    [14, 9],
+    [14, 10],
+    [15, 0],
+    [15, 4],
+    [15, 11],
+    [16, 3],
+    [16, 7],
+    [16, 11],
+    [17, 3],
+];
+
+impl ReleaseLines {
+    /// Returns the policy of an image whose tag begins with this version.
+    pub fn of(image: &ImageRef, version: &Version) -> Self {
+        let last = image.path.rsplit('/').next().unwrap_or_default();
+        let is_its =
+            |product: &&Product| product.named_version(image, None).is_some_and(|own| own.major() == version.major());
+        Self {
+            name: NAMED.iter().find(|(names, _)| names.contains(&last)).map(|(_, named)| *named),
+            product: Product::of_image(image).filter(is_its),
+        }
+    }
+
+    /// Returns whether the numbers are a known product's version, also if they look like a year.
+    pub fn is_version(self) -> bool {
+        self.product.is_some()
+    }
+
+    /// Returns whether the second number counts fixes, as in PostgreSQL 16.4.
+    pub(crate) fn second_is_fix(self, major: u64) -> bool {
+        let from =
+            self.product.and_then(|product| product.data_step.as_ref()).map_or(0, |step| step.minor_is_safe_from);
+        self.name == Some(Named::Debian) || (from > 0 && major >= from)
+    }
+
+    pub(crate) fn is_short_lived(self, version: &[u64]) -> bool {
+        match (self.name, version) {
+            (Some(Named::EvenMinors), [_, minor, ..]) => minor % 2 == 1,
+            // From 27 on, each line of Node.js gets long-term support.
+            (Some(Named::EvenMajors), [major, ..]) => major % 2 == 1 && *major < 27,
+            (Some(Named::Java), [major, ..]) => !matches!(major, 8 | 11) && (*major < 17 || major % 4 != 1),
+            (Some(Named::Ubuntu), [year, month, ..]) => year % 2 == 1 || *month != 4,
+            _ => false,
+        }
+    }
+
+    /// Returns the first required stop that an update of GitLab leaves out.
+    pub(crate) fn skipped_gitlab_stop(self, old: &[u64], new: &[u64]) -> Option<Version> {
+        let (Some(Named::GitLab), [major, minor, ..], [new_major, new_minor, ..]) = (self.name, old, new) else {
+            return None;
+        };
+        let regular = (*major..=major + 1)
+            .flat_map(|major| [2, 5, 8, 11].map(|minor| [major, minor]))
+            .filter(|stop| *stop >= [17, 5]);
+        let mut stops = OLD_GITLAB_STOPS.into_iter().chain(regular);
+        stops.find(|stop| [*major, *minor] < *stop && *stop < [*new_major, *new_minor]).map(|stop| Version::of(&stop))
+    }
+
+    /// Returns whether an update leaves out a release that it has to pass through.
+    pub(crate) fn skips(self, old: &[u64], new: &[u64]) -> bool {
+        if self.skipped_gitlab_stop(old, new).is_some() {
+            return true;
+        }
+        let Some(step) = self.product.and_then(|product| product.data_step.as_ref()) else { return false };
+        // A stop within the present major is offered beside the next major, as its `minor`.
+        let from = match (old, new) {
+            ([major, ..], [new_major, ..]) if major != new_major => Version::of(&[*major, u64::MAX]),
+            _ => Version::of(old),
+        };
+        step.skipped(&from, &Version::of(new)).is_some()
+    }
+}
+
+/// Returns the rules of an image's product, with its versions in the image's tag and in another one.
+fn versions(image: &ImageRef, tag: &str) -> Option<(&'static DataStep, [Option<Version>; 2])> {
+    let product = Product::of_image(image)?;
+    let other = ImageRef { tag: Some(tag.to_owned()), ..image.clone() };
+    Some((product.data_step.as_ref()?, [image, &other].map(|image| product.named_version(image, None))))
+}
+
+/// Returns whether another tag of an image's repository names a version that changes the data.
+pub(crate) fn changes_data(image: &ImageRef, tag: &str) -> bool {
+    match versions(image, tag) {
+        Some((step, [Some(old), Some(new)])) => step.separates(&old, &new),
+        Some((_, [old, new])) => old != new,
+        None => false,
+    }
+}
+
+/// Returns whether an image refuses its data after an update to another tag of its repository.
+pub(crate) fn is_one_way(image: &ImageRef, tag: &str) -> bool {
+    matches!(versions(image, tag), Some((step, [Some(old), Some(new)])) if step.is_one_way(&old, &new))
+}

@@ -1,0 +1,327 @@
+//! The release that a tag names, and which of two tags is the older one.
+
+use std::cmp::Ordering;
+
+use crate::reference::tag::{PgEdgeTag, TagScheme, Version};
+
+/// The stages of a release, in their order.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+enum Stage {
+    Development(u64),
+    Alpha(u64),
+    Beta(u64),
+    Milestone(u64),
+    Candidate(u64),
+    Final,
+}
+
+/// The letters of counters that grow with each build of one version: Bitnami's `r28`, linuxserver.io's `ls290`, Java's `b08`,
+/// Spilo's `p2`, SQL Server's `CU27`.
+const COUNTERS: [&str; 5] = ["r", "ls", "b", "p", "cu"];
+
+/// The words after which a number counts builds, as in pgEdge's `standard-2`. After any other it may name a variant: `debian-12`.
+const BEFORE_COUNTERS: [&str; 7] = ["standard", "minimal", "build", "rev", "patch", "hotfix", "security"];
+
+/// The words that may name a variant as well as a prerelease.
+const PREVIEWS: [&str; 14] = [
+    "alpha", "beta", "rc", "dev", "develop", "nightly", "canary", "edge", "next", "unstable", "test", "testing", "ea",
+    "snapshot",
+];
+
+/// What the tags of one variant and precision have in common.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Shape {
+    has_v: bool,
+    /// The count of the version's numbers; `None` if a build number makes any count exact.
+    pub precision: Option<usize>,
+    pub variant: Vec<String>,
+    /// The letters of each counter, and the count of its numbers.
+    builds: Vec<(String, usize)>,
+}
+
+/// The place of a release among those of its shape, the oldest first.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct Place {
+    pub version: Vec<u64>,
+    stage: Stage,
+    pub builds: Vec<Vec<u64>>,
+}
+
+/// A tag, taken apart: `RELEASE.2025-04-22T22-12-26Z`, `v3.5.0-rc2`, `16.4.0-debian-12-r28`.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Release {
+    /// The letters before the version, without a `v`.
+    pub prefix: String,
+    has_v: bool,
+    pub version: Version,
+    pub scheme: TagScheme,
+    stage: Stage,
+    /// The words that name a variant, in which a smaller number is not older: `debian`, `12`, `php8.2`.
+    pub variant: Vec<String>,
+    /// The numbers that count the builds of this version and variant, each with its letters.
+    builds: Vec<(String, Version)>,
+}
+
+impl Release {
+    /// Takes a tag apart; `None` if it names no version and no date, as with `latest`, `pr-12` or a commit.
+    pub fn parse(tag: &str) -> Option<Self> {
+        let tag = tag.to_ascii_lowercase();
+        let (prefix, rest) = tag.split_at(tag.find(|c: char| c.is_ascii_digit())?);
+        let has_v = prefix.ends_with('v');
+        let prefix = prefix.strip_suffix('v').unwrap_or(prefix);
+        let (numbers, rest) = Version::at_start(rest)?;
+        let scheme = TagScheme::of(&tag[prefix.len()..tag.len() - rest.len()])?;
+        let is_plain = prefix.is_empty() || numbers.numbers().len() > 1 || scheme == TagScheme::Date;
+        if !is_plain || scheme == TagScheme::Build {
+            return None;
+        }
+        let mut release = Self {
+            prefix: prefix.to_owned(),
+            has_v,
+            version: numbers,
+            scheme,
+            stage: Stage::Final,
+            variant: Vec::new(),
+            builds: Vec::new(),
+        };
+        let mut words = rest.split(['-', '_', '+']);
+        release.take_attached(words.next().unwrap_or_default().trim_start_matches('.'))?;
+        words.for_each(|word| release.take_word(word));
+        Some(release)
+    }
+
+    /// Takes the letters that follow the version without a separator; `None` if they make it a commit, such as `8f3a91c`.
+    fn take_attached(&mut self, text: &str) -> Option<()> {
+        match (text, counted(text)) {
+            ("", _) => {}
+            // Java 8 calls 8.0.462 `8u462`.
+            (_, Some(("u", Some(update)))) => {
+                self.version = Version::parse(&format!("{}.0.{update}", self.version.major()))?;
+            }
+            (_, Some(("a", Some(number)))) if self.version.numbers().len() > 1 => self.stage = Stage::Alpha(number),
+            (_, Some(("b", Some(number)))) if self.version.numbers().len() > 1 => self.stage = Stage::Beta(number),
+            _ if stage(text).is_some() || self.version.numbers().len() > 1 => self.take_word(text),
+            _ => return None,
+        }
+        Some(())
+    }
+
+    fn take_word(&mut self, word: &str) {
+        // The rest of a date, or the build of a version, comes before the first word of the variant.
+        let follows_version = self.variant.is_empty();
+        let is_date = word.len() == 8 && TagScheme::of(word) == Some(TagScheme::Date);
+        // Seven digits and more may be a commit.
+        let bare = Version::parse(word).filter(|_| is_date || (follows_version && word.len() < 7));
+        let counter = counted(word).filter(|(letters, _)| COUNTERS.contains(letters) && word.len() < 7);
+        if let Some(stage) = stage(word) {
+            self.stage = stage;
+        } else if let Some(number) = bare {
+            self.builds.push((String::new(), number));
+        } else if let Some((letters, Some(number))) = counter {
+            self.builds.push((letters.to_owned(), Version::of(&[number])));
+        } else if self.scheme == TagScheme::Date && word.bytes().all(|b| b.is_ascii_digit() || b"tz".contains(&b)) {
+            // Parts of a timestamp: `22t22`, `26z`.
+            self.builds.extend(word.split(['t', 'z']).filter_map(Version::parse).map(|number| (String::new(), number)));
+        } else {
+            self.variant.push(word.to_owned());
+        }
+    }
+
+    pub(crate) fn is_final(&self) -> bool {
+        self.stage == Stage::Final
+    }
+
+    pub(crate) fn may_be_preview(&self) -> bool {
+        let mut words = self.variant.iter().filter_map(|word| word.split(|c: char| !c.is_ascii_alphabetic()).next());
+        words.any(|word| PREVIEWS.contains(&word))
+    }
+
+    /// Splits the variant into its words and the dotted versions of what the image bundles: `vectorchord` and 0.4.3.
+    pub(crate) fn bundled(&self) -> (Vec<&str>, Vec<Version>) {
+        let (mut names, mut versions) = (Vec::new(), Vec::new());
+        for word in &self.variant {
+            let (name, number) = word.split_at(word.find(|c: char| c.is_ascii_digit()).unwrap_or(word.len()));
+            let version = Version::parse(number).filter(|version| version.numbers().len() > 1);
+            names.push(if version.is_some() { name } else { word });
+            versions.extend(version);
+        }
+        (names, versions)
+    }
+
+    /// Returns what all releases of its variant and precision have in common, and its place among them.
+    pub(crate) fn shape(&self) -> (Shape, Place) {
+        // Java writes `25_36` for its first release, and `8u462-b08` for an old one.
+        let letters = |letters: &str| if letters == "b" { String::new() } else { letters.to_owned() };
+        let mut builds: Vec<(String, Version)> =
+            self.builds.iter().map(|(name, number)| (letters(name), number.clone())).collect();
+        let is_exact = builds.iter().any(|(name, number)| name.is_empty() && number.numbers().len() == 1);
+        let mut variant = Vec::new();
+        for (at, word) in self.variant.iter().enumerate() {
+            let (name, number) = word.split_at(word.find(|c: char| c.is_ascii_digit()).unwrap_or(word.len()));
+            let before = self.variant[..at].last().map_or("", String::as_str);
+            match Version::parse(number) {
+                // The last number of `spock5.0.6` moves; `php8.2` is a variant.
+                Some(version) if version.numbers().len() == 3 && !name.is_empty() => {
+                    variant.push(format!("{name}{}", version.first(2)));
+                    builds.push((name.to_owned(), Version::of(&version.numbers()[2..])));
+                }
+                Some(version) if name.is_empty() && BEFORE_COUNTERS.contains(&before) => {
+                    builds.push((before.to_owned(), version));
+                }
+                _ if is_commit(word) => variant.push("a commit".to_owned()),
+                _ => variant.push(word.clone()),
+            }
+        }
+        let shape = Shape {
+            has_v: self.has_v,
+            precision: Some(self.version.numbers().len()).filter(|_| !is_exact),
+            variant,
+            builds: builds.iter().map(|(name, number)| (name.clone(), number.numbers().len())).collect(),
+        };
+        let builds = builds.into_iter().map(|(_, number)| number.numbers().to_vec()).collect();
+        (shape, Place { version: self.version.numbers().to_vec(), stage: self.stage, builds })
+    }
+
+    /// Returns whether the numbers of both can be compared.
+    pub(crate) fn is_comparable(&self, other: &Self) -> bool {
+        self.prefix == other.prefix && self.scheme.is_comparable(other.scheme)
+    }
+
+    /// Returns whether this is known to be older than another release of its repository.
+    fn is_before(&self, other: &Self) -> bool {
+        if !self.is_comparable(other) {
+            return false;
+        }
+        match self.version.compare(&other.version) {
+            Ordering::Equal if self.version != other.version => {
+                // `18.1` comes after `18rc1`; a floating `3.5` may be anything beside `3.5.1-rc1`.
+                other.version.has_prefix(&self.version) && self.stage < Stage::Final && other.stage == Stage::Final
+            }
+            Ordering::Equal if self.stage != other.stage => self.stage < other.stage,
+            Ordering::Equal => {
+                let pairs = self.builds.iter().zip(&other.builds).take_while(|(ours, theirs)| ours.0 == theirs.0);
+                let first = pairs.map(|(ours, theirs)| ours.1.compare(&theirs.1)).find(|order| order.is_ne());
+                self.variant == other.variant && first == Some(Ordering::Less)
+            }
+            order => order.is_lt(),
+        }
+    }
+}
+
+/// Returns whether a tag is known to name an older release than another tag of its repository.
+pub(crate) fn is_older(tag: &str, other: &str) -> bool {
+    if let (Some(ours), Some(theirs)) = (PgEdgeTag::parse(tag), PgEdgeTag::parse(other)) {
+        let variant = |tag: &PgEdgeTag| tag.rest.rsplit_once('-').map(|(variant, _)| variant.to_owned());
+        let builds = ours.build().zip(theirs.build()).filter(|_| variant(&ours) == variant(&theirs));
+        let by_build = builds.map_or(Ordering::Equal, |(ours, theirs)| ours.cmp(&theirs));
+        return ours.postgres.compare(&theirs.postgres).then(ours.spock.compare(&theirs.spock)).then(by_build).is_lt();
+    }
+    Release::parse(tag).zip(Release::parse(other)).is_some_and(|(ours, theirs)| ours.is_before(&theirs))
+}
+
+/// Compiles a pattern that has to match a whole tag.
+///
+/// # Errors
+/// What is wrong with it.
+pub(crate) fn whole_tag(pattern: &str) -> Result<regex::Regex, String> {
+    let why = |error: regex::Error| error.to_string().lines().last().unwrap_or_default().replace("error: ", "");
+    let regex = regex::Regex::new(pattern).and_then(|_| regex::Regex::new(&format!("^(?:{pattern})$"))).map_err(why)?;
+    if regex.captures_len() > 1 { Ok(regex) } else { Err("it has no group in parentheses for a number".to_owned()) }
+}
+
+/// Returns the numbers that the groups of a pattern find in a tag.
+pub(crate) fn numbers_by(pattern: &regex::Regex, tag: &str) -> Option<Vec<u64>> {
+    pattern
+        .captures(tag)?
+        .iter()
+        .skip(1)
+        .map(|group| group.map_or(Some(0), |group| group.as_str().parse().ok()))
+        .collect()
+}
+
+fn is_commit(word: &str) -> bool {
+    let has = |kind: fn(&u8) -> bool| word.as_bytes().iter().any(kind);
+    word.len() >= 7
+        && word.bytes().all(|b| b.is_ascii_hexdigit())
+        && has(u8::is_ascii_digit)
+        && has(u8::is_ascii_alphabetic)
+}
+
+/// Splits a word into letters and the number behind them, if any: `rc2`, `beta.3`, `rc`. `None` if more follows.
+fn counted(word: &str) -> Option<(&str, Option<u64>)> {
+    let (letters, rest) = word.split_at(word.find(|c: char| !c.is_ascii_alphabetic()).unwrap_or(word.len()));
+    if rest.is_empty() {
+        return Some((letters, None));
+    }
+    Some((letters, Some(rest.trim_start_matches('.').parse().ok()?)))
+}
+
+fn stage(word: &str) -> Option<Stage> {
+    Some(match counted(word)? {
+        // Without a number, `dev` names a variant with tools.
+        ("dev", Some(number)) => Stage::Development(number),
+        // Without the dot, `b08` counts builds.
+        ("a", Some(number)) if word.contains('.') => Stage::Alpha(number),
+        ("b", Some(number)) if word.contains('.') => Stage::Beta(number),
+        ("alpha", number) => Stage::Alpha(number.unwrap_or(0)),
+        ("beta", number) => Stage::Beta(number.unwrap_or(0)),
+        ("m" | "milestone", Some(number)) => Stage::Milestone(number),
+        ("pre" | "preview" | "snapshot", number) => Stage::Development(number.unwrap_or(0)),
+        ("rc", number) => Stage::Candidate(number.unwrap_or(0)),
+        _ => return None,
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn older_releases() {
+        for (older, newer) in [
+            ("1.9.0", "v1.10.0"),
+            ("18rc1", "18"),
+            ("18rc1-bookworm", "18.1-bookworm"),
+            ("18beta3", "18rc1"),
+            ("3.14.0a7", "3.14.0b1"),
+            ("8.0-M04", "8.0"),
+            ("3.3-dev7", "3.3-dev10"),
+            ("4.2.0-beta.3-management", "4.2.0-management"),
+            ("12.1.1-noble-rc", "12.1.1-noble"),
+            ("8u422-b05-jre", "8u462-b08-jre"),
+            ("21.0.8_7-jre", "21.0.8_9-jre"),
+            ("1.2.2-ls99", "1.2.2-ls290"),
+            ("7.4.0-debian-12-r9", "7.4.0-debian-12-r10"),
+            ("2019-CU9-ubuntu-20.04", "2019-CU27-ubuntu-20.04"),
+            ("16-alpine-20260101", "16-alpine-20260206"),
+            ("15.1.0.99", "15.1.0.147"),
+            ("version-1.2.3", "version-1.3.0"),
+            ("RELEASE.2025-04-08T15-41-24Z", "RELEASE.2025-04-22T02-12-26Z"),
+            ("17.9-spock5.0.6-standard-1", "17.9-spock5.0.6-standard-2"),
+        ] {
+            assert_eq!((is_older(older, newer), is_older(newer, older)), (true, false), "{older} {newer}");
+        }
+    }
+
+    #[test]
+    fn tags_without_an_order() {
+        for (one, other) in [
+            ("17", "17.9"),
+            ("3.5", "3.5.1-rc1"),
+            ("1.2", "1.2-dev"),
+            ("1.2-alpine3.19", "1.2-alpine3.20"),
+            ("1.2-jdk17", "1.2-jdk21"),
+            ("1.2-debian-11-r28", "1.2-debian-12-r2"),
+            ("1.2-1234567", "1.2-7654321"),
+            ("1.2-b123456", "1.2-b654321"),
+            ("pr-11", "pr-12"),
+            ("1a23456", "8b12345"),
+            ("sha-1234567", "sha-7654321"),
+            ("2021.12.16", "10.11.4"),
+            ("latest", "1.0"),
+            ("17.9-spock5.0.6-custom-1", "17.9-spock5.0.6-standard-2"),
+        ] {
+            assert_eq!((is_older(one, other), is_older(other, one)), (false, false), "{one} {other}");
+        }
+    }
+}

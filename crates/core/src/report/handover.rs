@@ -1,0 +1,354 @@
+//! The handover: what is wrong now, what happened in the last hours, and what is still open, as Markdown for a chat.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fmt::Write as _;
+use std::time::Duration;
+
+use serde::Serialize;
+
+use crate::change::ChangeState;
+use crate::diagnosis::cause::{diagnose, diagnose_node};
+use crate::history::{Episode, TimelineEntry, episodes, incident_timeline, node_conditions, returned, unread};
+use crate::image::registry::{FactQuery, Facts};
+use crate::journal::{ChangeEntry, ExternalEventKind, operator_name};
+use crate::pinning::export;
+use crate::plan::Scope;
+use crate::swarm::{GroupKey, Node, NodeState, Service, ServiceMode};
+use crate::text::name_list::join_names;
+use crate::text::sanitize::{clean, cut};
+use crate::time::{Time, age};
+use crate::world::{ConnectionState, World};
+
+/// The time that a handover covers unless told otherwise: a shift.
+const SHIFT: Duration = Duration::from_secs(12 * 3600);
+/// The most items of a section in Markdown, and the most characters of one.
+const ITEMS: usize = 20;
+const LENGTH: usize = 640;
+
+/// The time that a handover covers.
+#[derive(Clone, Copy, Debug)]
+pub struct Period {
+    since: Time,
+    now: Time,
+    /// The offset of the clock, in seconds east of UTC.
+    offset: i32,
+}
+
+impl Period {
+    pub fn until(now: Time, since: Option<Time>, offset: i32) -> Self {
+        let shift = i64::try_from(SHIFT.as_millis()).unwrap_or(0);
+        Self { since: since.unwrap_or(Time(now.0.saturating_sub(shift))), now, offset }
+    }
+
+    /// Formats a time, with its date unless that is today's.
+    fn clock(self, at: Time) -> String {
+        let (date, clock) = (at.date(self.offset), at.clock(self.offset));
+        if date == self.now.date(self.offset) { clock[..5].to_owned() } else { format!("{date} {}", &clock[..5]) }
+    }
+}
+
+/// A handover. Each item is a sentence of plain text.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+pub struct Handover {
+    pub cluster: String,
+    pub since: Time,
+    pub until: Time,
+    pub wrong: Vec<String>,
+    /// What changed or happened, the oldest first.
+    pub changed: Vec<String>,
+    /// The weight of each item of `changed`; `None` for one that `rolled_back` has too.
+    #[serde(skip)]
+    weights: Vec<Option<Weight>>,
+    pub rolled_back: Vec<String>,
+    /// What is held, drained or not yet permanent.
+    pub open: Vec<String>,
+    pub unwatched: Vec<String>,
+    /// The last lines of services by name, if they were asked for.
+    pub logs: BTreeMap<String, Vec<String>>,
+}
+
+/// The order in which items are left out when too much has happened.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+enum Weight {
+    /// A service or a registry was in trouble.
+    Trouble,
+    /// A node or a service changed without pinnace.
+    Event,
+    /// It has an operator and a reason.
+    Change,
+}
+
+/// A group, or a part of it; `None` for the whole cluster.
+type Only<'a> = Option<(&'a GroupKey, &'a Scope)>;
+
+fn services<'a>(world: &'a World, only: Only<'a>) -> impl Iterator<Item = &'a Service> {
+    let is_meant = move |service: &&Service| {
+        only.is_none_or(|(group, scope)| GroupKey::of(service) == *group && scope.holds(service))
+    };
+    world.services.values().filter(is_meant)
+}
+
+/// Returns the queries for the records of the changes in a period; without its record, a change is only known by a summary.
+pub fn queries(world: &World, period: Period) -> BTreeSet<FactQuery> {
+    let is_recent = |entry: &&ChangeEntry| TimelineEntry::Change(entry).at() >= Some(period.since);
+    world.histories().flat_map(|history| unread(history, history.newest_first().filter(is_recent))).collect()
+}
+
+/// Lists the services that need attention, the worst first.
+pub fn troubled<'a>(world: &'a World, only: Only<'a>) -> Vec<&'a Service> {
+    let mut all: Vec<_> = services(world, only).filter(|service| world.state(&service.id).is_trouble()).collect();
+    all.sort_by_key(|service| (world.state(&service.id), &service.name));
+    all
+}
+
+impl Handover {
+    pub fn new(cluster: &str, world: &World, facts: &Facts, only: Only<'_>, period: Period) -> Self {
+        let subject = match only {
+            None => cluster.to_owned(),
+            Some((_, Scope::Service(name))) => format!("{name} in {cluster}"),
+            Some((group, Scope::Member(name))) => format!("{name} of {} in {cluster}", group.name),
+            Some((group, _)) => format!("{} in {cluster}", group.name),
+        };
+        let mut all = Self {
+            cluster: clean(&subject),
+            since: period.since,
+            until: period.now,
+            wrong: wrong(world, facts, only, period),
+            changed: Vec::new(),
+            weights: Vec::new(),
+            rolled_back: Vec::new(),
+            open: open(world, only, period),
+            unwatched: Vec::new(),
+            logs: BTreeMap::new(),
+        };
+        let mut entries = incident_timeline(world, only);
+        entries.retain(|entry| entry.until() >= Some(period.since));
+        // Each service of a deploy gets its line: a reader cannot unfold anything.
+        let mut unfolded = Vec::new();
+        for mut episode in episodes(&entries) {
+            if matches!(episode.entry, TimelineEntry::Event(event) if event.service().is_some()) {
+                unfolded.extend(episode.parts.drain(..).map(|entry| Episode { entry, parts: Vec::new() }));
+            }
+            unfolded.push(episode);
+        }
+        for episode in unfolded.iter().rev() {
+            match episode.entry {
+                TimelineEntry::Gap(gap) => {
+                    let from = gap.from.unwrap_or(period.since).max(period.since);
+                    all.unwatched.push(format!("{} to {}", period.clock(from), period.clock(gap.until)));
+                }
+                entry => {
+                    let line = happened(episode, period);
+                    if went_back(&entry) {
+                        all.rolled_back.push(format!("{line}{}", steps_back(&entry)));
+                    }
+                    all.changed.push(line);
+                    all.weights.push(match entry {
+                        _ if went_back(&entry) => None,
+                        TimelineEntry::Change(_) => Some(Weight::Change),
+                        TimelineEntry::Event(event) if !event.is_incident() => Some(Weight::Event),
+                        _ => Some(Weight::Trouble),
+                    });
+                }
+            }
+        }
+        all
+    }
+
+    /// Returns the items of `changed` that have room, in their order: the heaviest, and of equal ones the newest.
+    fn weightiest(&self) -> Vec<String> {
+        let mut ranked: Vec<(Weight, usize)> =
+            self.weights.iter().zip(0..).filter_map(|(weight, at)| Some(((*weight)?, at))).collect();
+        ranked.sort_unstable();
+        let kept: BTreeSet<usize> = ranked.into_iter().rev().take(ITEMS).map(|(_, at)| at).collect();
+        kept.into_iter().filter_map(|at| self.changed.get(at).cloned()).collect()
+    }
+
+    /// Writes it as Markdown; `offset` is that of the clock.
+    pub fn markdown(&self, offset: i32) -> String {
+        let time = |at: Time| format!("{} {}", at.date(offset), &at.clock(offset)[..5]);
+        let zone = match offset / 60 {
+            0 => String::new(),
+            minutes => {
+                format!("{}{:02}:{:02}", if minutes < 0 { '-' } else { '+' }, minutes.abs() / 60, minutes.abs() % 60)
+            }
+        };
+        let mut text =
+            format!("# Handover: {}\n\n{} to {} UTC{zone}\n", plain(&self.cluster), time(self.since), time(self.until));
+        let newest = |items: &[String]| items[items.len().saturating_sub(ITEMS)..].to_vec();
+        let first = |items: &[String]| items[..items.len().min(ITEMS)].to_vec();
+        let quiet = if self.rolled_back.is_empty() { "Nothing that is known." } else { "" };
+        let sections = [
+            ("Wrong now", self.wrong.len(), first(&self.wrong), "Nothing."),
+            ("What happened", self.weights.iter().flatten().count(), self.weightiest(), quiet),
+            ("Rolled back", self.rolled_back.len(), newest(&self.rolled_back), ""),
+            ("Still open", self.open.len(), first(&self.open), ""),
+            ("Not watched from this machine", self.unwatched.len(), newest(&self.unwatched), ""),
+        ];
+        for (title, count, shown, none) in sections {
+            if count == 0 && none.is_empty() {
+                continue;
+            }
+            let _ = writeln!(text, "\n## {title}\n");
+            let more = count - shown.len();
+            for (_, item) in shown.iter().enumerate().filter(|(at, item)| !shown[..*at].contains(item)) {
+                let times = match shown.iter().filter(|other| *other == item).count() {
+                    1 => String::new(),
+                    times => format!(" ({times} times)"),
+                };
+                let _ = writeln!(text, "- {}{times}", plain(&cut(item.clone(), LENGTH)));
+            }
+            let _ = match more {
+                _ if count == 0 => writeln!(text, "{none}"),
+                0 => Ok(()),
+                _ => writeln!(text, "- and {more} more; `pinnace report --json` has all"),
+            };
+        }
+        for (service, lines) in &self.logs {
+            let _ = writeln!(text, "\n## Log of {}\n", plain(service));
+            text.extend(lines.iter().map(|line| format!("    {}\n", cut(line.clone(), LENGTH))));
+        }
+        text
+    }
+}
+
+/// Puts each word into backquotes that Markdown or a chat would take for markup, a link or a mention.
+fn plain(text: &str) -> String {
+    let word = |word: &str| {
+        let has_markup = word.contains(['*', '[', ']', '<', '>', '`', '\\', '~', '|', '&', '$']);
+        let is_address = word.split_once('@').is_some_and(|(_, host)| host.trim_end_matches('.').contains('.'));
+        let is_link = is_address || word.contains("://") || word.to_lowercase().contains("www.");
+        let is_edge = |at: usize| !word[..at].ends_with(char::is_alphanumeric);
+        let has_sign = word.match_indices(['_', '@', '#']).any(|(at, _)| is_edge(at));
+        if has_markup || is_link || has_sign { format!("`{}`", word.replace('`', "'")) } else { word.to_owned() }
+    };
+    clean(text).split(' ').map(word).collect::<Vec<_>>().join(" ")
+}
+
+fn nodes(world: &World) -> Vec<&Node> {
+    let mut nodes: Vec<&Node> = world.nodes.values().filter(|node| !node.takes_tasks()).collect();
+    nodes.sort_by_key(|node| &node.hostname);
+    nodes
+}
+
+fn conditions(world: &World, node: &Node, now: Time) -> String {
+    let all: Vec<String> = node_conditions(world, node).iter().map(|condition| condition.describe(now)).collect();
+    format!("node {}: {}", node.hostname, all.join("; "))
+}
+
+fn wrong(world: &World, facts: &Facts, only: Only<'_>, period: Period) -> Vec<String> {
+    let mut all = Vec::new();
+    if let ConnectionState::Lost { why, .. } = &world.link {
+        all.push(format!("the cluster does not answer, so all of this may be old: {why}"));
+    }
+    if !world.knows_journal() {
+        all.push("the journal is not read: the changes of pinnace are missing here".to_owned());
+    }
+    all.extend(world.degradation().map(|limit| limit.describe(period.offset)));
+    let lost = nodes(world).into_iter().filter(|node| node.state != NodeState::Ready);
+    all.extend(lost.map(|node| conditions(world, node, period.now)));
+    for node in world.nodes.values() {
+        all.extend(diagnose_node(world, facts, node).map(|found| format!("node {}: {}", node.hostname, found.symptom)));
+    }
+    for service in troubled(world, only) {
+        let Some(health) = world.health(&service.id) else { continue };
+        let since = health.since.map(|at| format!(" for at least {}", age(period.now.since(at)))).unwrap_or_default();
+        // The last words are a line of a log, which a handover has only on request.
+        let diagnosis = diagnose(world, facts, service).unwrap_or_default();
+        let cause = diagnosis.suspects.first().map(|first| format!("; {}", first.headline())).unwrap_or_default();
+        let why = format!(": {}{cause}", diagnosis.symptom);
+        let (state, running, desired) = (health.state.label(), health.running, health.desired);
+        all.push(format!("{}: {state}{since}, {running}/{desired} tasks run{why}", service.name));
+    }
+    for service in services(world, only) {
+        let back = returned::of(world, &GroupKey::of(service), service);
+        all.extend(
+            back.map(|back| format!("{}: {}", service.name, back.describe(|at| format!("at {}", period.clock(at))))),
+        );
+    }
+    all.iter().map(|item| clean(item)).collect()
+}
+
+fn open(world: &World, only: Only<'_>, period: Period) -> Vec<String> {
+    let mut all = Vec::new();
+    for entry in world.unfinished() {
+        let (labels, id) = (&entry.slot.labels, entry.slot.name());
+        if only.is_none_or(|(group, _)| labels.group == group.to_string()) {
+            let (state, by) = (entry.outcome(), operator_name(&labels.by));
+            all.push(format!(
+                "a change of {} by {by} is {state}: {} (pinnace resume {id})",
+                labels.group, labels.summary
+            ));
+        }
+    }
+    let idle = nodes(world).into_iter().filter(|node| node.state == NodeState::Ready);
+    all.extend(idle.map(|node| conditions(world, node, period.now)));
+    let stopped = services(world, only).filter(|service| service.mode == ServiceMode::Replicated(0));
+    let mut stopped: Vec<&str> = stopped.map(|service| service.name.as_str()).collect();
+    stopped.sort_unstable();
+    all.extend(stopped.chunks(8).map(|names| format!("scaled to 0: {}", names.join(", "))));
+    for (group, _) in world.groups().filter(|(group, _)| only.is_none_or(|(only, _)| only == *group)) {
+        let temporary = export::temporary(group, world).into_iter();
+        let meant = temporary.filter(|(service, _)| only.is_none_or(|(_, scope)| scope.holds(service)));
+        all.extend(meant.map(|(service, what)| format!("{}: {what}", service.name)));
+    }
+    all.iter().map(|item| clean(item)).collect()
+}
+
+/// Returns whether an entry is a rollback, or a change of which something was rolled back.
+fn went_back(entry: &TimelineEntry<'_>) -> bool {
+    match entry {
+        TimelineEntry::Change(change) => {
+            let labels = &change.slot.labels;
+            let is_rollback = change.record.as_ref().map_or(change.slot.may_be_rollback(), |it| it.plan.is_rollback());
+            is_rollback
+                || labels.state == ChangeState::RolledBackByUser
+                || (0..labels.units.len()).any(|at| change.went_back(at))
+        }
+        TimelineEntry::Event(event) => matches!(event.what, ExternalEventKind::EngineRolledBack { .. }),
+        TimelineEntry::Gap(_) => false,
+    }
+}
+
+/// Names what a change took back itself: it may not have reached the rest.
+fn steps_back(entry: &TimelineEntry<'_>) -> String {
+    let Some((change, record)) = entry.change().and_then(|change| Some((change, change.record.as_ref()?))) else {
+        return String::new();
+    };
+    let steps = record.plan.steps.iter().enumerate();
+    let back: Vec<&str> = steps.filter(|(at, _)| change.went_back(*at)).map(|(_, step)| step.name.as_str()).collect();
+    if back.is_empty() { String::new() } else { clean(&format!("; went back: {}", join_names(&back, ITEMS))) }
+}
+
+fn happened(episode: &Episode<'_>, period: Period) -> String {
+    let entry = &episode.entry;
+    let when = entry.at().map(|at| format!("{} ", period.clock(at))).unwrap_or_default();
+    let by = if entry.change().is_some() { operator_name(&entry.by()) } else { entry.by() };
+    let by = match by.as_str() {
+        "" => String::new(),
+        crate::history::MAYBE_CONTROL_PLANE => ", maybe by control plane".to_owned(),
+        by => format!(", by {by}"),
+    };
+    let why = entry.change().map(|change| &change.slot.labels.why).filter(|why| !why.is_empty());
+    let why = why.map(|why| format!(": “{why}”")).unwrap_or_default();
+    let what = entry.describe_beside_group(period.offset) + &episode.summary();
+    let cause = entry.change().and_then(|change| change.slot.labels.cause());
+    let cause = cause.map(|cause| format!("; cause: {cause}")).unwrap_or_default();
+    clean(&format!("{when}{} ({}) {what}{by}{why}{cause}", entry.group_name(), entry.outcome()))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn text_from_outside_is_no_markup() {
+        assert_eq!(plain("see (WWW.example.com) or a@b.org"), "see `(WWW.example.com)` or `a@b.org`");
+        assert_eq!(plain("shop_web 1.2@ab12 is pending"), "shop_web 1.2@ab12 is pending");
+        let hostile = "@all [x](http://y) <img> _a_ ``` “#1” a\nb";
+        assert!(
+            plain(hostile).starts_with("`@all` `[x](http://y)` `<img>` `_a_` `'''` `“#1”` a")
+                && !plain(hostile).contains('\n')
+        );
+    }
+}

@@ -1,0 +1,201 @@
+//! The comparison of one image with the subject of a search. An image that is known by its tag only may be any build of it,
+//! so it is never ruled out.
+
+use std::collections::BTreeSet;
+
+use crate::image::registry::{
+    BaseStatus, Fact, FactQuery, FactSource, Facts, ImageInfo, PlatformPackages, ResolvedImage, Undecided,
+    base_verdict, is_layered_on, names_base,
+};
+use crate::reference::{Digest, ImageRef};
+use crate::report::image_search::SearchSubject;
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) enum ImageMatch {
+    /// The image is a searched one; the text says why, if its name does not.
+    Yes(String),
+    /// The image is none of the searched ones.
+    No,
+    /// Nobody knows; holds the reason.
+    Unknown(String),
+    /// The comparison needs these answers first.
+    Needs(BTreeSet<FactQuery>),
+}
+
+/// Compares an image reference with the subject.
+pub(super) fn match_image(subject: &SearchSubject, text: &str, facts: &Facts) -> ImageMatch {
+    let Ok(image) = ImageRef::parse(text) else {
+        return ImageMatch::Unknown("its image reference is malformed".to_owned());
+    };
+    let done = match subject {
+        SearchSubject::DigestStart(start) => has_digest_start(start, &image, facts),
+        SearchSubject::Digest(wanted) => has_digest(wanted, &image, facts),
+        SearchSubject::Image(wanted) => is_named(wanted, &image, facts),
+        SearchSubject::Base(base) => is_built_on(base, &image, facts),
+        SearchSubject::Package { name, version } => has_package((name, version.as_deref()), &image, facts),
+    };
+    done.unwrap_or_else(|open| open)
+}
+
+/// A comparison that ends early carries its result as the error.
+type MatchResult = Result<ImageMatch, ImageMatch>;
+
+fn decided(is_match: bool, detail: &str) -> ImageMatch {
+    if is_match { ImageMatch::Yes(detail.to_owned()) } else { ImageMatch::No }
+}
+
+/// Returns the digest of an image, or that it is known by its tag only.
+fn digest_of(image: &ImageRef) -> Result<&Digest, ImageMatch> {
+    let unknown =
+        || ImageMatch::Unknown("the service names a tag without a digest, so it may run any build".to_owned());
+    image.digest.as_ref().ok_or_else(unknown)
+}
+
+/// Returns the answer to a query about an image.
+fn answer<'a, T>(
+    fact: &'a Fact<T>,
+    image: &ImageRef,
+    want: impl FnOnce() -> FactQuery,
+) -> Result<(&'a T, FactSource), ImageMatch> {
+    match fact {
+        Fact::Known { value, via, .. } => Ok((value, *via)),
+        Fact::Unknown | Fact::Pending => Err(ImageMatch::Needs(BTreeSet::from([want()]))),
+        Fact::Failed { why, .. } => Err(ImageMatch::Unknown(why.sentence(&image.host, "such image any more"))),
+    }
+}
+
+fn resolved<'a>(text: &str, image: &ImageRef, facts: &'a Facts) -> Result<&'a ResolvedImage, ImageMatch> {
+    let (found, via) = answer(facts.image(text), image, || FactQuery::Image(text.to_owned()))?;
+    // The engine does not say which images an index lists.
+    let is_partial = via == FactSource::Engine && found.platforms.as_ref().is_none_or(|all| all.len() != 1);
+    if is_partial {
+        let reason = format!("{} could not be asked directly, and the engine knows no parts of an index", image.host);
+        return Err(ImageMatch::Unknown(reason));
+    }
+    Ok(found)
+}
+
+fn described<'a>(image: &ImageRef, digest: &Digest, facts: &'a Facts) -> Result<&'a ImageInfo, ImageMatch> {
+    let text = image.by_digest(digest);
+    answer(facts.image_info(&text), image, || FactQuery::ImageInfo(text.clone())).map(|(about, _)| &**about)
+}
+
+/// Compares by digest: an index and the images that it lists are the same image.
+fn has_digest(wanted: &Digest, image: &ImageRef, facts: &Facts) -> MatchResult {
+    let digest = digest_of(image)?;
+    if digest == wanted {
+        return Ok(ImageMatch::Yes(String::new()));
+    }
+    let runs = resolved(&image.by_digest(digest), image, facts)?;
+    if !runs.children.is_empty() {
+        return Ok(decided(runs.children.contains(wanted), "its index lists this digest"));
+    }
+    // It may itself be listed by the wanted index. A registry without that index does not list it anywhere.
+    match resolved(&image.by_digest(wanted), image, facts) {
+        Ok(index) => Ok(decided(index.children.contains(digest), "the index lists its image")),
+        Err(ImageMatch::Unknown(_)) if facts.is_gone(&image.by_digest(wanted)) => Ok(ImageMatch::No),
+        Err(open) => Err(open),
+    }
+}
+
+/// Compares by the beginning of a digest. No registry can be asked for that, so an index above the image is not found.
+fn has_digest_start(start: &str, image: &ImageRef, facts: &Facts) -> MatchResult {
+    let digest = digest_of(image)?;
+    if digest.begins_with(start) {
+        return Ok(ImageMatch::Yes(String::new()));
+    }
+    let runs = resolved(&image.by_digest(digest), image, facts)?;
+    Ok(decided(runs.children.iter().any(|child| child.begins_with(start)), "its index lists this digest"))
+}
+
+/// Compares by name. Other tags of the repository, and other repositories, match if they have the image that the tag names now.
+fn is_named(wanted: &ImageRef, image: &ImageRef, facts: &Facts) -> MatchResult {
+    let is_same_repository = wanted.same_repository(image);
+    let Some(tag) = &wanted.tag else { return Ok(decided(is_same_repository, "")) };
+    let own_tag = if image.digest.is_none() { Some(image.tag_or_latest()) } else { image.tag.as_deref() };
+    if is_same_repository && own_tag == Some(tag) {
+        return Ok(ImageMatch::Yes(String::new()));
+    }
+    if !is_same_repository && image.digest.is_none() {
+        return Ok(ImageMatch::No);
+    }
+    let digest = digest_of(image)?;
+    let detail = format!("{} names this image now", wanted.short(true));
+    match resolved(&wanted.text, wanted, facts) {
+        Ok(now) if now.digest == *digest || now.children.contains(digest) => Ok(ImageMatch::Yes(detail)),
+        Ok(now) if is_same_repository => match has_digest(&now.digest, image, facts)? {
+            ImageMatch::Yes(_) => Ok(ImageMatch::Yes(detail)),
+            other => Ok(other),
+        },
+        // Whether the tag ever existed is not known, only that it does not exist now.
+        Err(ImageMatch::Unknown(_)) if is_same_repository && facts.is_gone(&wanted.text) => {
+            let reason = format!("the registry has no tag {tag} now, so nobody knows which builds had it");
+            Err(ImageMatch::Unknown(reason))
+        }
+        Err(open) if is_same_repository || matches!(open, ImageMatch::Needs(_)) => Err(open),
+        _ => Ok(ImageMatch::No),
+    }
+}
+
+/// Compares by base image: by the name or the digest that the builder wrote, else by layers.
+fn is_built_on(base: &ImageRef, image: &ImageRef, facts: &Facts) -> MatchResult {
+    let about = described(image, digest_of(image)?, facts)?;
+    let configured = facts.base_of(image);
+    if names_base(about, configured, base) {
+        let (status, wants) = base_verdict(about, configured, facts);
+        return match status {
+            BaseStatus::Pending => Err(ImageMatch::Needs(wants)),
+            BaseStatus::UpToDate { name, .. } => Ok(ImageMatch::Yes(format!("on the present build of {name}"))),
+            BaseStatus::Outdated { name, .. } => Ok(ImageMatch::Yes(format!("on an older build of {name}"))),
+            BaseStatus::Unknown { .. } => Ok(ImageMatch::Yes(String::new())),
+        };
+    }
+    match is_layered_on(about, base, facts) {
+        Ok(true) => Ok(ImageMatch::Yes(format!("begins with the layers of {}", base.short(true)))),
+        // Another build of the base has other layers; a digest means exactly one build.
+        Ok(false) if base.digest.is_some() => Ok(ImageMatch::No),
+        Ok(false) => Err(ImageMatch::Unknown(match about.note(crate::image::registry::BASE_NAME) {
+            Some("scratch") => return Ok(ImageMatch::No),
+            Some(other) => format!("it is built on {other}, whose own base is not known"),
+            None => "it does not name its base image, and has not the layers of the present build".to_owned(),
+        })),
+        Err(Undecided::Want(want)) => Err(ImageMatch::Needs(BTreeSet::from([want]))),
+        Err(Undecided::Why(why)) => Err(ImageMatch::Unknown(why)),
+    }
+}
+
+/// Searches the lists of packages that the builder attached to the image. A package of any platform counts: nobody knows on
+/// which nodes a task will run.
+fn has_package((name, version): (&str, Option<&str>), image: &ImageRef, facts: &Facts) -> MatchResult {
+    let text = image.by_digest(digest_of(image)?);
+    let (list, _) = answer(facts.packages(&text), image, || FactQuery::Packages(text.clone()))?;
+    let (mut versions, mut with, mut unlisted) = (BTreeSet::new(), BTreeSet::new(), Vec::new());
+    for PlatformPackages { platform, packages } in &list.0 {
+        unlisted.extend(packages.is_none().then_some(platform.as_str()));
+        let named = packages.iter().flatten().filter(|package| package.name.eq_ignore_ascii_case(name));
+        for package in named.filter(|package| version.is_none_or(|wanted| is_version(&package.version, wanted))) {
+            versions.insert(package.version.as_str());
+            with.insert(platform.as_str());
+        }
+    }
+    let joined = |texts: &BTreeSet<&str>| texts.iter().copied().collect::<Vec<_>>().join(", ");
+    if !with.is_empty() {
+        let found = format!("{name} {}", joined(&versions)).trim_end().to_owned();
+        let is_everywhere = list.0.iter().all(|one| with.contains(one.platform.as_str()));
+        return Ok(ImageMatch::Yes(if is_everywhere { found } else { format!("{found} on {}", joined(&with)) }));
+    }
+    let reason = "it has no list of its packages (SBOM)";
+    match unlisted.len() {
+        count if count == list.0.len() => Err(ImageMatch::Unknown(reason.to_owned())),
+        0 => Ok(ImageMatch::No),
+        _ => Err(ImageMatch::Unknown(format!("{reason} for {}", unlisted.join(", ")))),
+    }
+}
+
+/// Returns whether a package has a version, or one that continues it: distributions add an epoch and their own revision, as in
+/// `1:3.0.16-1~deb12u1` (Debian Policy 5.6.12).
+fn is_version(has: &str, wanted: &str) -> bool {
+    let has = has.split_once(':').filter(|_| !wanted.contains(':')).map_or(has, |(_, upstream)| upstream);
+    let rest = has.trim_start_matches('v').strip_prefix(wanted.trim_start_matches('v').trim_end_matches('.'));
+    rest.is_some_and(|rest| !rest.starts_with(|c: char| c.is_ascii_digit()))
+}

@@ -1,0 +1,7 @@
+//! Reports for people that draw on several subjects. No plan depends on them.
+
+pub mod handover;
+pub mod image_search;
+pub mod inspect;
+pub mod node_report;
+pub mod updates;

@@ -1,0 +1,417 @@
+//! Descriptions of what each order would do to a change that waits or was left unfinished. They name
+//! images and parts, not directions.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use crate::change::{ChangeState, OperatorCommand, Progress};
+use crate::journal::GroupHistory;
+use crate::plan::{
+    Direction, ImageStep, Inverse, NodeAction, PlacedImageStep, Plan, PlanKind, Step, StepState, Values,
+};
+use crate::reference::image_at;
+use crate::swarm::id::ServiceId;
+use crate::text::sanitize::clean;
+use crate::time::{Time, age};
+
+/// What the order to keep everything does.
+const KEEP: &str = "keep every service as is, and end the change";
+
+/// The context in which an order is described.
+#[derive(Clone, Copy, Debug)]
+pub struct CommandContext<'a> {
+    pub plan: &'a Plan,
+    /// The change's current progress.
+    pub progress: &'a Progress,
+    /// The group's changes, from which the past of each image is described.
+    pub history: &'a GroupHistory,
+    /// The steps whose services another client changed since: a rollback leaves them as they are.
+    pub edited: &'a BTreeSet<usize>,
+    /// The steps whose services have the other value than the journal says, if nobody carries the change out.
+    pub contradicted: &'a BTreeSet<usize>,
+    /// The index of a stuck step that the change would stop waiting for if it continues.
+    pub past: Option<usize>,
+    /// Set if the order's run can ask the operator; a verb cannot.
+    pub asks: bool,
+    /// The UTC offset of displayed times, in seconds east.
+    pub offset: i32,
+}
+
+/// Says which value a step's service or node has, where the journal says otherwise and nobody carries the change out.
+pub fn contradiction_note(step: &Step, state: StepState) -> String {
+    let (name, Values { from, to }) = (step.short_name(), step.values(image_at));
+    match state {
+        StepState::Untouched => format!("{name} has {to} already: another client set it"),
+        StepState::RolledBack => format!("{name} has {to}, although the change left it at {from}"),
+        // Of several edits of a node, the last can be reversed to the value before the first.
+        StepState::Done | StepState::Failed if step.node().is_some() => {
+            format!("{name} is no longer at {to}: its update was reversed")
+        }
+        _ if step.node().is_some() => {
+            format!("{name} is not at {to}: its update was not carried out, or was reversed")
+        }
+        StepState::Done | StepState::Failed => format!("{name} has {from} again: its update was reversed"),
+        _ => format!("{name} has {from}: its update was not carried out, or was reversed"),
+    }
+}
+
+/// Returns whether an order does more than end the change.
+pub fn has_effect(order: OperatorCommand, offered: CommandContext<'_>) -> bool {
+    match order {
+        OperatorCommand::Continue => {
+            let (steps, stop) = to_continue(offered);
+            !steps.is_empty() || (stop.is_some() && offered.asks)
+        }
+        OperatorCommand::RollBack => !offered.plan.is_irreversible() && !to_roll_back(offered).is_empty(),
+        _ => false,
+    }
+}
+
+fn to_roll_back(CommandContext { plan, progress, edited, contradicted, .. }: CommandContext<'_>) -> Vec<&Step> {
+    let carrying =
+        plan.active().filter(|(at, _)| progress.carries(*at) && !edited.contains(at) && !contradicted.contains(at));
+    once(carrying.map(|(_, step)| step).filter(|step| step.inverse() != Inverse::Stays).collect())
+}
+
+/// Describes what an order would do.
+pub fn offer(order: OperatorCommand, offered: CommandContext<'_>) -> String {
+    let CommandContext { plan, progress, edited, contradicted, past, .. } = offered;
+    match order {
+        OperatorCommand::KeepAsIs if progress.held().is_some() && edited.is_empty() => "leave it held".to_owned(),
+        OperatorCommand::Continue if plan.deploys_file() => {
+            let first = if progress.held().is_some() { "release the canary" } else { "watch what was posted" };
+            format!("{first}; to post the rest, run the same `pinnace deploy` again")
+        }
+        OperatorCommand::Continue => {
+            let (mut steps, stop) = to_continue(offered);
+            // Of several edits of a node, the last one stays.
+            steps.reverse();
+            let mut steps = once(steps);
+            steps.reverse();
+            let bring = (!steps.is_empty()).then(|| listed(Direction::Forward, &steps, offered));
+            let parts: Vec<String> = bring.into_iter().chain(stop).collect();
+            let rest = if parts.is_empty() {
+                "end the change: nothing is left to do".to_owned()
+            } else {
+                parts.join(", then ")
+            };
+            match past.and_then(|at| plan.steps.get(at)) {
+                Some(step) => format!("keep {} as is, and {rest}", step.short_name()),
+                None => rest,
+            }
+        }
+        OperatorCommand::RollBack => {
+            let back = to_roll_back(offered);
+            let has_new_value = contradicted.iter().any(|at| !progress.carries(*at));
+            if back.is_empty() && has_new_value {
+                KEEP.to_owned()
+            } else if back.is_empty() && plan.kind == PlanKind::Nodes {
+                "end the change: no node was changed".to_owned()
+            } else if back.is_empty() {
+                let is_image = plan.active().all(|(_, step)| step.image().is_some_and(|image| !image.edits_parts()));
+                format!("end the change: nothing has the new {}", if is_image { "image" } else { "value" })
+            } else if back.iter().any(|step| step.labels_node() && !step.forecast().is_empty()) {
+                format!(
+                    "{}; what started there stops, and what moved away stays",
+                    listed(Direction::Back, &back, offered)
+                )
+            } else if plan.active().any(|(_, step)| step.node_action() == Some(NodeAction::Drain)) {
+                format!("{}; what moved away stays there", listed(Direction::Back, &back, offered))
+            } else {
+                listed(Direction::Back, &back, offered)
+            }
+        }
+        _ if plan.kind == PlanKind::Nodes => "keep every node as is, and end the change".to_owned(),
+        _ => KEEP.to_owned(),
+    }
+}
+
+/// Returns the steps that a change would bring to their targets, and what it does at a service that another client changed.
+fn to_continue(offered: CommandContext<'_>) -> (Vec<&Step>, Option<String>) {
+    let CommandContext { plan, progress, edited, contradicted, past, .. } = offered;
+    let stops = |at: usize| edited.contains(&at) && !contradicted.contains(&at);
+    let mut left: Vec<(usize, &Step)> =
+        plan.active().filter(|(at, _)| progress.state(*at).is_open() && past != Some(*at)).collect();
+    let mut stop = None;
+    if let Some(first) = left.iter().position(|(at, _)| stops(*at)) {
+        let name = left[first].1.short_name();
+        let mut later = String::new();
+        if plan.is_rollback() {
+            // A rollback passes that service, and comes back to it at its end.
+            left.retain(|(at, _)| !stops(*at));
+        } else {
+            let names: Vec<String> = left.drain(first..).skip(1).map(|(_, step)| step.short_name()).collect();
+            later = if names.is_empty() { later } else { format!(", and {} would be left as is", names.join(", ")) };
+        }
+        stop = Some(if offered.asks {
+            format!("ask about {name}, which another client changed")
+        } else {
+            format!("end the change: another client changed {name}{later}")
+        });
+    }
+    (left.into_iter().map(|(_, step)| step).collect(), stop)
+}
+
+/// Keeps the first step of each service or node.
+fn once(mut steps: Vec<&Step>) -> Vec<&Step> {
+    let mut seen = BTreeSet::new();
+    steps.retain(|step| step.object().is_some() || seen.insert(step.target()));
+    steps
+}
+
+/// Describes steps that move, grouped by image or other value: `bring n2, n3 to 1.6@ab12 (ran at least 9d)`.
+fn listed(direction: Direction, steps: &[&Step], offered: CommandContext<'_>) -> String {
+    let is_forward = direction == Direction::Forward;
+    if steps.iter().any(|unit| unit.inverse() == Inverse::Impossible) {
+        let names = steps.iter().map(|unit| unit.short_name()).collect::<Vec<_>>().join(", ");
+        return if is_forward { format!("remove {names}") } else { format!("end the change: {names} cannot return") };
+    }
+    let verb = if is_forward { "bring" } else { "return" };
+    // A redeploy keeps the image, and its way back restarts the tasks once more.
+    let is_restart = |unit: &&&Step| unit.image().is_some_and(ImageStep::only_restarts);
+    let restarts = steps.iter().filter(is_restart).map(|unit| unit.short_name()).collect::<Vec<_>>().join(", ");
+    let again = if is_forward { "" } else { " again, with the same image" };
+    let restarts = (!restarts.is_empty()).then(|| format!("restart the tasks of {restarts}{again}"));
+    let mut parts: Vec<(String, Vec<String>)> = Vec::new();
+    for unit in steps.iter().filter(|unit| !is_restart(unit)) {
+        let target = if let Some(revision) = unit.image().and_then(|step| revision(step, direction)) {
+            revision
+        } else if let Some(step) = unit.image() {
+            let image = step.toward(direction);
+            let has_run = || offered.progress.with_changed_data(offered.plan).contains(unit);
+            let fared = if !is_forward && has_run() {
+                Some("may not read the data that the newer server wrote".to_owned())
+            } else if !is_forward && step.fared.failed {
+                Some("was failing".to_owned())
+            } else {
+                fared(offered.history, offered.progress.seq, &step.service, image, offered.offset)
+            };
+            format!("{}{}", image_at(image), fared.map(|fared| format!(" ({fared})")).unwrap_or_default())
+        } else {
+            let Values { from, to } = unit.values(image_at);
+            if is_forward { to } else { from }
+        };
+        let name = unit.short_name();
+        match parts.iter_mut().find(|(known, _)| *known == target) {
+            Some((_, names)) => names.push(name),
+            None => parts.push((target, vec![name])),
+        }
+    }
+    let targets = parts.into_iter().map(|(value, names)| format!("{} to {value}", names.join(", ")));
+    let targets = targets.collect::<Vec<_>>().join("; ");
+    let moves = (!targets.is_empty()).then(|| format!("{verb} {targets}"));
+    moves.into_iter().chain(restarts).collect::<Vec<_>>().join(", and ")
+}
+
+/// Describes what a step that restores parts gives its service: `the earlier environment DB_URL`. `None` for any other step.
+fn revision(step: &ImageStep, direction: Direction) -> Option<String> {
+    if step.rewrite.is_some() {
+        return Some(if direction == Direction::Forward { "the new spec" } else { "the spec from before" }.to_owned());
+    }
+    let parts = clean(&step.restored_parts()?);
+    let image = if step.keeps_image() { String::new() } else { format!("{} with ", image_at(step.toward(direction))) };
+    Some(match direction {
+        Direction::Forward => format!("{image}the earlier {parts}"),
+        Direction::Back if step.restore()?.origin_failed => format!("{image}the replaced {parts} (was failing)"),
+        Direction::Back => format!("{image}the replaced {parts}"),
+    })
+}
+
+/// Describes how an image fared in a service, by the changes before number `before` that deployed it: `ran at least 9d`,
+/// `failed 03:12`. The newest of them decides. Returns `None` if that is not known.
+fn fared(history: &GroupHistory, before: u64, service: &ServiceId, image: &str, offset: i32) -> Option<String> {
+    let (mut until, mut ran): (Option<Time>, Option<Duration>) = (None, None);
+    for entry in history.newest_first() {
+        let Some(plan) = entry.record.as_ref().map(|record| &record.plan) else { continue };
+        let Some(PlacedImageStep { at, image: other, .. }) = plan.image_update(service) else { continue };
+        if entry.slot.seq < before && other.to.image == image {
+            let came = entry.slot.created?;
+            match (entry.step_state(at), entry.slot.labels.state) {
+                (StepState::Done, _) => ran = Some(ran.unwrap_or_default() + until?.since(came)),
+                _ if ran.is_some() => {}
+                (StepState::Failed, _) | (StepState::RolledBack, ChangeState::Failed) => {
+                    return Some(format!("failed {}", &came.clock(offset)[..5]));
+                }
+                _ => return None,
+            }
+        }
+        // A change that rolled its step back did not end the run of the earlier image.
+        if entry.slot.seq <= before && !matches!(entry.step_state(at), StepState::RolledBack) {
+            until = entry.slot.created.or(until);
+        }
+    }
+    // It may have run before the first change that the journal still has, or by the hand of another client.
+    ran.map(|ran| format!("ran at least {}", age(ran)))
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeMap;
+
+    use serde_json::json;
+
+    use super::*;
+    use crate::change::ChangeRecord;
+    use crate::journal::{ChangeSlot, slot_name};
+    use crate::swarm::GroupKey;
+
+    const HOUR: i64 = 3_600_000;
+
+    /// A change of two services: number, hour of the claim, state, unit letters, tag before, tag after.
+    type Told = (u64, i64, &'static str, &'static str, &'static str, &'static str);
+
+    fn plan((seq, _, _, _, from, to): &Told) -> Plan {
+        let unit = |name: &str| {
+            json!({"service": name, "service_id": name, "member": name, "node": "", "action": "new",
+                "from": {"image": format!("r/pg:{from}"), "digest": null}, "to": {"image": format!("r/pg:{to}"),
+                "digest": null}, "reasons": [], "rest": ""})
+        };
+        let plan = json!({"v": 1, "id": "", "created": "", "group": "stack/s", "parent": seq - 1, "kind": "pin",
+            "units": [unit("n1"), unit("n2")], "findings": []});
+        serde_json::from_value(plan).unwrap()
+    }
+
+    fn offers(changes: &[Told]) -> [String; 2] {
+        let mut history = GroupHistory::default();
+        for change in changes {
+            let (seq, hour, state, letters, ..) = change;
+            let labels = [("pinnace.v", "1".to_owned()), ("pinnace.change", format!("c{seq}"))];
+            let labels = labels.into_iter().chain([("pinnace.state", (*state).to_owned())]);
+            let labels = labels.chain([("pinnace.units", (*letters).to_owned())]);
+            let labels: BTreeMap<String, String> = labels.map(|(key, value)| (key.to_owned(), value)).collect();
+            let at = Some(Time(hour * HOUR));
+            let name = slot_name(&GroupKey::parse("stack/s").unwrap(), *seq);
+            history.learn_slot(ChangeSlot::read("id", 1, at, &name, &labels).unwrap(), None);
+            let (v, change, plan) = (1, format!("c{seq}"), plan(change));
+            history.learn_record(
+                &change.as_str().into(),
+                Some(ChangeRecord { v, change: change.into(), plan, extra: serde_json::Map::new() }),
+            );
+        }
+        let newest = history.newest().unwrap().clone();
+        let plan = &newest.record.as_ref().unwrap().plan;
+        let progress = Progress::of_slot(&newest.slot, 2);
+        offers_when(plan, &progress, &history, &[], &[])
+    }
+
+    fn offers_when(
+        plan: &Plan,
+        progress: &Progress,
+        history: &GroupHistory,
+        edited: &[usize],
+        contradicted: &[usize],
+    ) -> [String; 2] {
+        let [edited, contradicted] = &[edited, contradicted].map(|units| units.iter().copied().collect());
+        let offered =
+            CommandContext { plan, progress, history, edited, contradicted, past: None, asks: true, offset: 0 };
+        [OperatorCommand::Continue, OperatorCommand::RollBack].map(|order| offer(order, offered))
+    }
+
+    #[test]
+    fn services_that_another_client_changed_are_promised_nothing() {
+        let plan = plan(&(1, 0, "running", "", "5", "6"));
+        for (units, edited, contradicted, wanted) in [
+            (
+                "p-",
+                &[0][..],
+                &[][..],
+                ["ask about n1, which another client changed", "end the change: nothing has the new image"],
+            ),
+            ("p-", &[1], &[], ["bring n1 to 6, then ask about n2, which another client changed", "return n1 to 5"]),
+            ("p-", &[], &[0], ["bring n1, n2 to 6", "end the change: nothing has the new image"]),
+            ("dp", &[], &[1], ["bring n2 to 6", "return n1 to 5 (was failing)"]),
+            ("d-", &[], &[0], ["bring n2 to 6", "end the change: nothing has the new image"]),
+            ("U-", &[], &[0], ["bring n2 to 6", "keep every service as is, and end the change"]),
+            // Another client made the update: the change passes that service.
+            ("--", &[0], &[0], ["bring n1, n2 to 6", "keep every service as is, and end the change"]),
+        ] {
+            let mut progress = Progress::new(2);
+            let mut plan = plan.clone();
+            plan.steps[0].image_mut().unwrap().fared.failed = units == "dp";
+            for (unit, letter) in progress.steps.iter_mut().zip(units.chars()) {
+                unit.state = StepState::from_letter(letter).unwrap();
+            }
+            let offers = offers_when(&plan, &progress, &GroupHistory::default(), edited, contradicted);
+            assert_eq!(offers, wanted, "{units} {edited:?} {contradicted:?}");
+        }
+    }
+
+    #[test]
+    fn a_verb_ends_the_change_where_a_console_asks() {
+        let mut plan = plan(&(1, 0, "running", "", "5", "6"));
+        let (progress, history) = (Progress::new(2), GroupHistory::default());
+        let mut offers = |edited: usize, kind: PlanKind| {
+            plan.kind = kind;
+            let (edited, contradicted) = (&[edited].into(), &BTreeSet::new());
+            let (plan, progress, history) = (&plan, &progress, &history);
+            let offered =
+                CommandContext { plan, progress, history, edited, contradicted, past: None, asks: false, offset: 0 };
+            offer(OperatorCommand::Continue, offered)
+        };
+        let end = "end the change: another client changed";
+        assert_eq!(offers(0, PlanKind::Pin), format!("{end} n1, and n2 would be left as is"));
+        assert_eq!(offers(1, PlanKind::Pin), format!("bring n1 to 6, then {end} n2"));
+        assert_eq!(offers(0, PlanKind::Rollback), format!("bring n2 to 6, then {end} n1"));
+    }
+
+    #[test]
+    fn nodes_go_to_the_availability_that_remains_and_tasks_do_not_return() {
+        let unit = |name: &str, from: &str, to: &str| {
+            json!({"object": "node", "service": name, "service_id": name, "member": name, "node": "", "action": "new",
+                "from": {"image": "", "digest": null}, "to": {"image": "", "digest": null}, "reasons": [], "rest": "",
+                "edits": [{"path": "/Availability", "before": from, "after": to}]})
+        };
+        let units = [
+            unit("a", "active", "pause"),
+            unit("b", "active", "pause"),
+            unit("a", "pause", "drain"),
+            unit("b", "pause", "drain"),
+        ];
+        let plan = json!({"v": 2, "id": "", "created": "", "group": "swarm/nodes", "parent": 0, "kind": "node",
+            "units": units, "findings": []});
+        let plan: Plan = serde_json::from_value(plan).unwrap();
+        let (mut progress, history) = (Progress::new(4), GroupHistory::default());
+        let offers = |progress: &Progress| offers_when(&plan, progress, &history, &[], &[]);
+        assert_eq!(offers(&progress), ["bring a, b to drain", "end the change: no node was changed"]);
+        for unit in [0, 1, 2] {
+            progress.steps[unit].state = StepState::Done;
+        }
+        let back = "return a, b to active; what moved away stays there";
+        assert_eq!(offers(&progress), ["bring b to drain", back]);
+    }
+
+    #[test]
+    fn a_host_is_named_only_where_it_tells_instances_apart() {
+        for (service, member, wanted) in [("shop_api", "api", "api"), ("storefront-n1-host-2", "n1", "n1 on host-2")] {
+            let unit = json!({"service": service, "service_id": "", "member": member, "node": "host-2", "action": "new",
+                "from": {"image": "", "digest": null}, "to": {"image": "", "digest": null}, "reasons": [], "rest": ""});
+            assert_eq!(serde_json::from_value::<Step>(unit).unwrap().short_name(), wanted);
+        }
+    }
+
+    #[test]
+    fn choices_tell_how_the_images_fared() {
+        let there = (1, 0, "done", "dd", "5", "6");
+        for (changes, wanted) in [
+            (vec![(1, 0, "running", "d-", "5", "6")], ["bring n2 to 6", "return n1 to 5"]),
+            (
+                vec![there, (2, 48, "failed", "fU", "6", "7"), (3, 51, "running", "p-", "7", "6")],
+                ["bring n1, n2 to 6 (ran at least 2d)", "return n1 to 7 (failed 00:00)"],
+            ),
+            (
+                vec![there, (2, 5, "failed", "UU", "6", "7"), (3, 51, "detached", "d-", "6", "8")],
+                ["bring n2 to 8", "return n1 to 6 (ran at least 2d)"],
+            ),
+            (
+                vec![there, (2, 48, "running", "dd", "6", "7")],
+                ["end the change: nothing is left to do", "return n1, n2 to 6 (ran at least 2d)"],
+            ),
+            (
+                vec![(1, 0, "running", "--", "5", "6")],
+                ["bring n1, n2 to 6", "end the change: nothing has the new image"],
+            ),
+        ] {
+            assert_eq!(offers(&changes), wanted, "{changes:?}");
+        }
+    }
+}

@@ -1,0 +1,24 @@
+//! What the swarm shows of a running change: whether a step is done, why it failed, and what other clients did meanwhile.
+
+pub mod awaited;
+mod choice_descriptions;
+mod conflict_descriptions;
+mod external_edits;
+pub mod image;
+pub mod node;
+mod pull_diagnosis;
+pub mod scale;
+mod service_observation;
+mod start;
+mod verdict;
+
+pub use choice_descriptions::{CommandContext, contradiction_note, has_effect, offer};
+pub use conflict_descriptions::{OTHER_REVISION, meddled, node_overtaken, overtaken, replicas_set};
+pub use external_edits::{contradicted, edited_by_others, has_target};
+pub use image::{assess_canary, assess_image};
+pub use node::{NodeObservation, assess_node};
+pub use pull_diagnosis::{AssignedNode, ImageLookups, cause};
+pub use scale::assess_scale;
+pub use service_observation::{EditedFieldsState, ReplicaChange, ServiceObservation};
+pub use start::assess_start;
+pub use verdict::Verdict;

@@ -1,0 +1,383 @@
+//! The judgement of a step that changes a node, by the node and by the tasks that have to leave it.
+//!
+//! A drain is over when nothing that has to leave is left on the node, and every task that the plan expected elsewhere
+//! runs there. What the plan called lost or stranded is not waited for. An edit of labels waits likewise, and also for the tasks
+//! that are to start on the node.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use crate::change::{NAMED, NextTask, Successor, TaskLine, Wait};
+use crate::plan::{Direction, NodeAction, NodeStep, TaskFate, TaskForecast};
+use crate::rollout::{EditedFieldsState, Verdict, node_overtaken};
+use crate::swarm::id::{NodeId, ServiceId};
+use crate::swarm::{Node, NodeState, Service, ServiceMode, Task, TaskState};
+use crate::text::name_list::join_names;
+
+/// One observation of a step's node, with the context to judge it.
+#[derive(Clone, Copy, Debug)]
+pub struct NodeObservation<'a> {
+    /// The node as last read.
+    pub node: &'a Node,
+    /// The step, with the predicted fates of the node's tasks.
+    pub step: &'a NodeStep,
+    pub direction: Direction,
+    pub spot: EditedFieldsState,
+    pub nodes: &'a BTreeMap<NodeId, Node>,
+    /// All stored tasks of the node.
+    pub on_it: &'a [Task],
+    /// The names of the services of these tasks, by id.
+    pub names: &'a BTreeMap<ServiceId, String>,
+    /// The services whose tasks have to move, by id, as far as they still exist.
+    pub services: &'a BTreeMap<ServiceId, Service>,
+    /// The tasks of these services that should run, and the past ones of those that do not run yet.
+    pub moved: &'a [Task],
+}
+
+/// Judges a step that changes a node from one observation.
+pub fn assess_node(look: &NodeObservation<'_>) -> Verdict {
+    if look.spot != EditedFieldsState::Target {
+        return Verdict::Superseded { what: node_overtaken(look.node, look.step) };
+    }
+    match look.action() {
+        Some(NodeAction::Promote) if !look.node.is_reachable_manager() => return Verdict::Pending(Wait::Promotion),
+        Some(NodeAction::Demote) if look.node.reachability.is_some() => return Verdict::Pending(Wait::Demotion),
+        _ if !look.moves_tasks() => return Verdict::Converged,
+        _ => {}
+    }
+    let leaving = look.leaving();
+    if !leaving.is_empty() {
+        let grace = leaving.iter().filter_map(|task| Some(look.services.get(task.service.as_str())?.stop_grace)).max();
+        return Verdict::Pending(Wait::Leaving { tasks: leaving.len(), services: look.services_of(&leaving), grace });
+    }
+    let missing = look.missing();
+    let Some((forecast, successor)) = missing.first() else { return Verdict::Converged };
+    let mut others: BTreeSet<String> = missing.iter().map(|(other, _)| other.service.clone()).collect();
+    others.remove(&forecast.service);
+    let wanted = look.expected().count();
+    if forecast.fate == TaskFate::Starts {
+        return Verdict::Pending(match successor {
+            Some(task) if !task.error.is_empty() => Wait::Scheduler(format!("{}: {}", forecast.service, task.error)),
+            _ => Wait::Tasks {
+                up: (wanted - missing.len()) as u64,
+                wanted: wanted as u64,
+                next: successor
+                    .map(|task| NextTask::In { state: task.state.clone(), host: look.node.hostname.clone() }),
+            },
+        });
+    }
+    Verdict::Pending(Wait::Moved {
+        is_empty: look.is_drain()
+            && look.node.state == NodeState::Ready
+            && !look.on_it.iter().any(Task::is_on_its_node),
+        up: wanted - missing.len(),
+        wanted,
+        service: forecast.service.clone(),
+        successor: match successor {
+            None => Successor::NotCreated,
+            Some(task) if task.failed() => {
+                Successor::Fails { state: task.state.clone(), error: task.error.to_string() }
+            }
+            Some(task) if !task.error.is_empty() => Successor::Unplaced { error: task.error.to_string() },
+            Some(task) => {
+                Successor::In { state: task.state.clone(), host: look.host(task).unwrap_or("no node").into() }
+            }
+        },
+        others: others.into_iter().collect(),
+    })
+}
+
+/// Returns whether a task is expected on the step's own node, or on another one. A pending replica may find any node.
+fn is_destination(forecast: &TaskForecast, is_own: bool) -> bool {
+    if forecast.fate == TaskFate::Starts { is_own || forecast.slot.is_some() } else { !is_own }
+}
+
+impl<'a> NodeObservation<'a> {
+    /// Returns what is done with the node in this direction; `None` if it is not known.
+    fn action(&self) -> Option<NodeAction> {
+        self.step.sets(self.direction)
+    }
+
+    /// Returns whether any tasks have to leave the node, or to start on it.
+    pub fn moves_tasks(&self) -> bool {
+        self.is_drain()
+            || (self.direction == Direction::Forward && self.step.edits_labels() && !self.step.tasks.is_empty())
+    }
+
+    /// Returns whether all tasks have to leave the node.
+    pub fn is_drain(&self) -> bool {
+        self.direction == Direction::Forward && self.action() == Some(NodeAction::Drain)
+    }
+
+    /// Returns the tasks that still have to stop on the node. On a node that does not respond, nobody knows.
+    fn leaving(&self) -> Vec<&'a Task> {
+        // A task that still waits for its start (desired `ready`) runs nothing.
+        let stays = |task: &&Task| matches!(task.desired, TaskState::Complete | TaskState::Ready);
+        if self.node.state != NodeState::Ready {
+            return Vec::new();
+        }
+        let is_evicted =
+            |task: &Task| self.step.tasks.iter().any(|one| one.fate.stops() && one.service_id == task.service);
+        self.on_it
+            .iter()
+            .filter(|task| task.is_on_its_node() && !stays(task) && (self.is_drain() || is_evicted(task)))
+            .collect()
+    }
+
+    /// Returns the forecasts of tasks that have to run elsewhere; not of services that were removed meanwhile.
+    fn expected(&self) -> impl Iterator<Item = &'a TaskForecast> {
+        let services = self.services;
+        self.step.tasks.iter().filter(|task| task.has_to_move() && services.contains_key(&task.service_id))
+    }
+
+    /// Returns the tasks of a forecast's service that run where it expects them, on nodes that respond.
+    fn arrived(&self, forecast: &TaskForecast) -> impl Iterator<Item = &'a Task> {
+        let (own, nodes) = (&self.node.id, self.nodes);
+        let responds = move |task: &&Task| {
+            let node =
+                task.node.as_ref().filter(|id| is_destination(forecast, *id == own)).and_then(|id| nodes.get(id));
+            node.is_some_and(|node| node.state == NodeState::Ready)
+        };
+        let runs = |task: &&Task| task.state == TaskState::Running && task.desired == TaskState::Running;
+        self.moved.iter().filter(move |task| task.service == forecast.service_id).filter(runs).filter(responds)
+    }
+
+    /// Returns the tasks that have to run elsewhere and do not, each with the newest task of its slot.
+    fn missing(&self) -> Vec<(&'a TaskForecast, Option<&'a Task>)> {
+        let is_missing = |forecast: &&TaskForecast| {
+            // After another client scaled the service down, the slot may not exist any more.
+            let wanted = match self.services.get(&forecast.service_id).map(|service| &service.mode) {
+                Some(ServiceMode::Replicated(replicas)) => *replicas,
+                _ => u64::MAX,
+            };
+            let running: Vec<&Task> = self.arrived(forecast).collect();
+            !running.iter().any(|task| task.slot == forecast.slot) && (running.len() as u64) < wanted
+        };
+        let newest = |forecast: &'a TaskForecast| {
+            let of_slot = self.moved.iter().filter(|task| {
+                task.service == forecast.service_id && task.slot == forecast.slot && task.id != forecast.task
+            });
+            // What other labels evicted earlier says nothing about these.
+            let of_slot = of_slot.filter(|task| {
+                let is_meant = task.node.as_ref().is_none_or(|id| is_destination(forecast, *id == self.node.id));
+                self.is_drain() || (is_meant && (!task.state.is_over() || task.since >= self.node.written))
+            });
+            (
+                forecast,
+                // One that failed says more than the next try.
+                of_slot.max_by_key(|task| {
+                    (task.failed(), task.desired <= TaskState::Running && !task.error.is_empty(), task.created)
+                }),
+            )
+        };
+        let is_planned = |(forecast, successor): &(&TaskForecast, Option<&Task>)| {
+            // Nodes reject tasks whose image they cannot get.
+            let strands = |task: &Task| {
+                task.state == TaskState::Rejected || (task.state == TaskState::Pending && !task.error.is_empty())
+            };
+            forecast.fate == TaskFate::MayStrand && successor.is_some_and(strands)
+        };
+        self.expected().filter(is_missing).map(newest).filter(|missing| !is_planned(missing)).collect()
+    }
+
+    /// Returns the ids of the successors that run.
+    pub fn up(&self) -> Vec<&'a str> {
+        let successor = |forecast: &TaskForecast| {
+            let mut running = self.arrived(forecast);
+            running.find(|task| task.slot == forecast.slot).map(|task| task.id.as_str())
+        };
+        self.expected().filter_map(successor).collect()
+    }
+
+    /// Returns the ids of the services of which tasks do not run elsewhere yet.
+    pub fn missing_services(&self) -> Vec<ServiceId> {
+        let ids: BTreeSet<&ServiceId> = self.missing().iter().map(|(forecast, _)| &forecast.service_id).collect();
+        ids.into_iter().cloned().collect()
+    }
+
+    fn host(&self, task: &Task) -> Option<&str> {
+        Some(&self.nodes.get(task.node.as_ref()?)?.hostname)
+    }
+
+    fn services_of(&self, tasks: &[&Task]) -> Vec<String> {
+        let names: BTreeSet<&str> = tasks.iter().map(|task| self.service_name(task)).collect();
+        names.into_iter().map(str::to_owned).collect()
+    }
+
+    fn service_name(&self, task: &'a Task) -> &'a str {
+        let planned = self.step.tasks.iter().find(|forecast| forecast.service_id == task.service);
+        let known = planned.map(|forecast| &forecast.service).or_else(|| self.names.get(task.service.as_str()));
+        known.map_or(task.service.as_str(), String::as_str)
+    }
+
+    /// Describes what is left on a drained node, as far as the swarm knows.
+    pub fn describe_rest(&self) -> String {
+        const OUTSIDE: &str = "containers outside of the swarm are not seen";
+        if self.node.state != NodeState::Ready {
+            let state = &self.node.state;
+            return format!("the node is {state}: its containers may still run, and {OUTSIDE}");
+        }
+        let runs_on = |task: &&Task| task.is_on_its_node() && task.desired == TaskState::Complete;
+        let jobs: Vec<&Task> = self.on_it.iter().filter(runs_on).collect();
+        let but = match jobs.len() {
+            0 => String::new(),
+            count => format!(" but {count} of jobs, which run on: {}", join_names(&self.services_of(&jobs), NAMED)),
+        };
+        format!("no task of the swarm is left on it{but}; {OUTSIDE}")
+    }
+
+    /// Returns the tasks to show: those that still stop on the node, then the successors that do not run yet.
+    pub fn lines(&self) -> Vec<TaskLine> {
+        let successors = self.missing().into_iter().filter_map(|(_, successor)| successor);
+        let tasks = self.leaving().into_iter().map(|task| (task, false)).chain(successors.map(|task| (task, true)));
+        let line = |(task, fresh): (&'a Task, bool)| TaskLine {
+            id: task.id.clone(),
+            service: self.service_name(task).to_owned(),
+            slot: task.slot,
+            node: self.host(task).unwrap_or_default().to_owned(),
+            state: task.state.to_string(),
+            error: task.error.to_string(),
+            since: task.state_since(),
+            fresh,
+        };
+        tasks.map(line).collect()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+    use crate::plan::Step;
+    use crate::sample;
+
+    /// A task in the state that a case describes: service, slot, node, state, desired state, error.
+    type Given = (&'static str, u64, &'static str, TaskState, TaskState, &'static str);
+
+    fn unit(after: &str) -> Step {
+        let task = |service: &str, slot: u64, fate: &str| {
+            json!({"task": format!("old-{service}-{slot}"), "service": service, "service_id": format!("{service}-id"),
+            "group": "stack/s", "slot": slot, "fate": fate})
+        };
+        let tasks = [
+            task("api", 1, "moves"),
+            task("api", 2, "moves"),
+            task("pg", 1, "stranded"),
+            task("cron", 1, "lost"),
+            task("mq", 1, "may-strand"),
+        ];
+        serde_json::from_value(
+            json!({"object": "node", "service": "a", "service_id": "a-id", "member": "a", "node": "",
+        "action": "new", "from": {"image": "", "digest": null}, "to": {"image": "", "digest": null}, "reasons": [],
+        "rest": "", "edits": [{"path": "/Availability", "before": "active", "after": after}], "tasks": tasks}),
+        )
+        .unwrap()
+    }
+
+    fn observed<T>(after: &str, tasks: &[Given], read: impl FnOnce(&NodeObservation<'_>) -> T) -> T {
+        let nodes = ["a", "b"].map(|name| (format!("{name}-id").into(), sample::node(name))).into();
+        let services: BTreeMap<ServiceId, Service> = ["api", "pg", "cron", "mq"]
+            .map(|name| {
+                let replicas = if name == "api" { 3 } else { 1 };
+                let service = sample::service(name, "r/a:1");
+                (service.id.clone(), Service { mode: ServiceMode::Replicated(replicas), ..service })
+            })
+            .into();
+        let task = |(service, slot, node, state, desired, error): &Given| {
+            let service = &services[format!("{service}-id").as_str()];
+            let mut task = sample::task(&format!("{}-{slot}-{node}", service.name), service, node, state.clone(), 5);
+            (task.slot, task.desired, task.error) = (Some(*slot), desired.clone(), (*error).into());
+            task.node = task.node.filter(|_| !node.is_empty());
+            task
+        };
+        let (on_it, moved): (Vec<Task>, Vec<Task>) =
+            tasks.iter().map(task).partition(|task| task.node.as_deref() == Some("a-id"));
+        let node = sample::node("a");
+        let unit = unit(after);
+        let (spot, direction) = (EditedFieldsState::Target, Direction::Forward);
+        let names = BTreeMap::new();
+        let look = NodeObservation {
+            names: &names,
+            node: &node,
+            step: unit.node().unwrap(),
+            direction,
+            spot,
+            nodes: &nodes,
+            on_it: &on_it,
+            services: &services,
+            moved: &moved,
+        };
+        read(&look)
+    }
+
+    fn judged(after: &str, tasks: &[Given]) -> Verdict {
+        observed(after, tasks, assess_node)
+    }
+
+    #[test]
+    #[expect(clippy::redundant_closure_for_method_calls, reason = "the method has one lifetime, not any")]
+    fn only_jobs_run_on() {
+        use TaskState::{Complete, Pending, Ready, Running, Shutdown};
+        let rest = |tasks: &[Given]| observed("drain", tasks, |look| look.describe_rest());
+        let job = rest(&[("api", 1, "a", Running, Complete, "")]);
+        assert!(job.starts_with("no task of the swarm is left on it but 1 of jobs"), "{job}");
+        // One waits for the delay of its restart policy, the other never found room.
+        let none = rest(&[("api", 1, "a", Ready, Ready, ""), ("pg", 1, "a", Pending, Shutdown, "")]);
+        assert!(none.starts_with("no task of the swarm is left on it;"), "{none}");
+    }
+
+    #[test]
+    fn a_drain_is_over_when_all_that_moves_runs_elsewhere() {
+        use TaskState::{Complete, Failed, Pending, Rejected, Running, Shutdown};
+        let both = [
+            ("api", 1, "b", Running, Running, ""),
+            ("api", 2, "b", Running, Running, ""),
+            ("mq", 1, "", Pending, Running, "no suitable node"),
+        ];
+        let with = |more: &[Given]| both.iter().chain(more).cloned().collect::<Vec<_>>();
+        let no_room = "no suitable node (insufficient resources on 2 nodes)";
+        for (tasks, wanted) in [
+            (with(&[]), None),
+            (
+                both[..2].to_vec(),
+                Some(("the node is empty; 2 of 3 moved tasks run; mq: its successor is not created yet", false)),
+            ),
+            // The plan said that its image may be missing.
+            ([&both[..2], &[("mq", 1, "b", Rejected, Shutdown, "No such image")]].concat(), None),
+            // What the plan called stranded or lost is not waited for; a job runs on.
+            (
+                with(&[("pg", 1, "", Pending, Running, "no suitable node"), ("api", 9, "a", Running, Complete, "")]),
+                None,
+            ),
+            // A global task that found no room on its node: the engine keeps it in this state.
+            (with(&[("pg", 1, "a", Pending, Shutdown, "1 node not available for new tasks")]), None),
+            (with(&[("pg", 1, "a", Running, Shutdown, "")]), Some(("1 task still stops on it: pg, within 10s", false))),
+            (
+                vec![both[0].clone(), both[2].clone()],
+                Some(("the node is empty; 2 of 3 moved tasks run; api: its successor is not created yet", false)),
+            ),
+            (
+                vec![both[0].clone(), both[2].clone(), ("api", 2, "", Pending, Running, no_room)],
+                Some((
+                    "the node is empty; 2 of 3 moved tasks run; api: not planned: no suitable node (insufficient resources on 2 nodes)",
+                    true,
+                )),
+            ),
+            (
+                vec![both[0].clone(), both[2].clone(), ("api", 2, "b", Failed, Shutdown, "task: non-zero exit (1)")],
+                Some((
+                    "the node is empty; 2 of 3 moved tasks run; api: its successors end as failed: task: non-zero exit (1)",
+                    true,
+                )),
+            ),
+        ] {
+            match (judged("drain", &tasks), wanted) {
+                (Verdict::Pending(wait), Some(wanted)) => {
+                    assert_eq!((wait.to_string().as_str(), wait.is_stuck()), wanted);
+                }
+                other => assert_eq!(other, (Verdict::Converged, None)),
+            }
+        }
+        assert_eq!(judged("pause", &[("api", 1, "a", Running, Running, "")]), Verdict::Converged);
+    }
+}

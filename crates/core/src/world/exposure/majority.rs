@@ -1,0 +1,58 @@
+//! Clusters that work only while most of their members run.
+
+use crate::swarm::members::cluster_members;
+use crate::swarm::{Clustering, Database, GroupKey, GroupKind, Service};
+use crate::world::World;
+
+/// What a service votes in.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Ballot {
+    Etcd,
+    Sentinel,
+    /// The MongoDB replica set of this name.
+    ReplicaSet(String),
+}
+
+impl Ballot {
+    pub(crate) fn of(service: &Service) -> Option<Self> {
+        let command = &service.names.command;
+        let is_etcd = || Database::of(service).is_some_and(|one| one.is("etcd") && one.serves_data());
+        match &command.clustering {
+            _ if service.mode.is_job() => None,
+            Some(Clustering::Sentinel) => Some(Self::Sentinel),
+            Some(Clustering::ReplicaSet(name)) => Some(Self::ReplicaSet(name.clone())),
+            _ => (command.program == "etcd" || is_etcd()).then_some(Self::Etcd),
+        }
+    }
+}
+
+/// The services that vote together: one cluster among those of a stack, or among those without any.
+pub(crate) struct Voters<'a> {
+    pub ballot: Ballot,
+    pub services: Vec<&'a Service>,
+    /// A service at 0 replicas is still a member to the others.
+    pub members: u64,
+    pub running: u64,
+}
+
+impl<'a> Voters<'a> {
+    pub(crate) fn of(world: &'a World, service: &Service) -> Option<Self> {
+        let ballot = Ballot::of(service)?;
+        let stack = |service: &Service| Some(GroupKey::of(service)).filter(|group| group.kind != GroupKind::Service);
+        let own = stack(service);
+        let votes = |other: &&Service| Ballot::of(other).as_ref() == Some(&ballot) && stack(other) == own;
+        let services = cluster_members(service, world.services.values().filter(votes));
+        let healths = || services.iter().filter_map(|service| world.health(&service.id));
+        let (members, running) =
+            (healths().map(|one| one.desired.max(1)).sum(), healths().map(|one| one.running).sum());
+        Some(Self { ballot, services, members, running })
+    }
+
+    pub(crate) fn has_majority(&self, running: u64) -> bool {
+        running > self.members / 2
+    }
+
+    pub(crate) fn includes(&self, service: &Service) -> bool {
+        self.services.iter().any(|one| one.id == service.id)
+    }
+}

@@ -1,0 +1,169 @@
+//! The one answer to "what does it cost to stop or start a task of this service?": data that ends with the task, data that stays on
+//! its node, a majority, a primary. Plans, `check` and advice word it; none of them decides it again.
+
+mod majority;
+
+use std::collections::BTreeSet;
+
+pub(crate) use majority::{Ballot, Voters};
+
+use super::World;
+use crate::swarm::databases::control_plane::ManagedDatabase;
+use crate::swarm::members::cluster_members;
+use crate::swarm::safety_labels::{READY_LABEL, STEP_DOWN_LABEL};
+use crate::swarm::{Database, GroupKey, MemberRole, Node, Service, ServiceMode, admits, member_of, tasks_by_slot};
+
+/// Variables of images that make a Redis a part of a cluster.
+const REPLICATION_VARIABLES: [&str; 4] =
+    ["REDIS_REPLICATION_MODE", "REDIS_NODES", "VALKEY_REPLICATION_MODE", "VALKEY_NODES"];
+
+#[derive(Clone, Copy)]
+pub(crate) struct Exposure<'a> {
+    world: &'a World,
+    service: &'a Service,
+}
+
+impl<'a> Exposure<'a> {
+    pub(crate) fn of(world: &'a World, service: &'a Service) -> Self {
+        Self { world, service }
+    }
+
+    /// Returns whether a task runs, or may. One that keeps crashing has nothing to lose.
+    pub(crate) fn runs(self) -> bool {
+        self.world
+            .health(&self.service.id)
+            .is_none_or(|health| health.running > 0 && !(health.desired == 1 && health.state.is_loop()))
+    }
+
+    /// Returns whether it is a database without a mount for its data. pgEdge's control plane gives each instance one.
+    pub(crate) fn data_ends(self) -> bool {
+        let service = self.service;
+        Database::of(service).is_some_and(|database| {
+            database.serves_data()
+                && !database.is_certain()
+                && !service.mode.is_job()
+                && !service.is_disposable()
+                && (database.data_mounts().next().is_none() || service.names.is_pgdata_unmounted)
+                && service.needs.cluster_volumes.is_empty()
+                && !self.is_lone_cache(database)
+        })
+    }
+
+    /// Returns the other services of its group that may be members of its database.
+    fn peers(self) -> impl Iterator<Item = &'a Service> {
+        let own = Database::of(self.service);
+        let is_peer = move |other: &&Service| {
+            other.id != self.service.id
+                && own.zip(Database::of(other)).is_some_and(|(own, other)| own.is_peer_of(&other))
+        };
+        cluster_members(self.service, self.world.members(&GroupKey::of(self.service)).filter(is_peer)).into_iter()
+    }
+
+    /// A stack may have several caches that know nothing of each other. A config may hide their replication, and so may names
+    /// that differ only by a number.
+    fn is_lone_cache(self, database: Database<'_>) -> bool {
+        let is_clustered = |service: &Service| {
+            service.names.command.clustering.is_some()
+                || service.names.environment.iter().any(|name| REPLICATION_VARIABLES.contains(&name))
+                || MemberRole::of(service) != MemberRole::Unknown
+                || [READY_LABEL, STEP_DOWN_LABEL].iter().any(|label| service.safety_label(label).is_some())
+        };
+        let stem = |service: &Service| member_of(service).trim_end_matches(|c: char| !c.is_alphabetic()).to_owned();
+        let has_config = |service: &Service| !service.names.configs.is_empty();
+        let is_tied = |peer: &Service| {
+            is_clustered(peer) || has_config(peer) || has_config(self.service) || stem(peer) == stem(self.service)
+        };
+        database.may_be_cache() && !is_clustered(self.service) && !self.peers().any(is_tied)
+    }
+
+    /// Returns the binds and local volumes that a task leaves behind on its node.
+    pub(crate) fn local_data(self) -> &'a [String] {
+        if self.service.is_disposable() { &[] } else { &self.service.needs.local_data }
+    }
+
+    /// Returns the host names of the nodes on which its tasks run, or were last. The engine forgets them when it is scaled to 0.
+    pub(crate) fn hosts(self) -> BTreeSet<&'a str> {
+        let slots = tasks_by_slot(self.service, self.world.tasks(&self.service.id));
+        let nodes = slots.into_iter().filter_map(|tasks| tasks.into_iter().find_map(|task| task.node.as_ref()));
+        nodes.filter_map(|id| Some(self.world.nodes.get(id)?.hostname.as_str())).collect()
+    }
+
+    /// Returns the host names of the nodes that the scheduler may choose for a new task. A global task has no choice.
+    pub(crate) fn choices(self) -> BTreeSet<&'a str> {
+        if !matches!(self.service.mode, ServiceMode::Replicated(_)) {
+            return BTreeSet::new();
+        }
+        let takes_it = |node: &&Node| node.takes_tasks() && admits(&self.service.places, node);
+        self.world.candidates(self.service).into_iter().filter(takes_it).map(|node| node.hostname.as_str()).collect()
+    }
+
+    /// Returns whether more than one node could have had its tasks, whatever their states are now.
+    pub(crate) fn may_roam(self) -> bool {
+        self.world.candidates(self.service).len() > 1
+    }
+
+    /// Returns its role by the control plane, else by its label. Patroni's roles are read at each step instead.
+    pub(crate) fn role(self, managed: Option<&ManagedDatabase>) -> MemberRole {
+        let instance = managed.and_then(|managed| managed.instance(self.service));
+        let role = MemberRole::named(instance.map(|instance| instance.role.as_str()));
+        if role == MemberRole::Unknown { MemberRole::of(self.service) } else { role }
+    }
+
+    /// Returns the replicas of a primary; none of any other service.
+    pub(crate) fn followers(self, managed: Option<&ManagedDatabase>) -> Vec<&'a Service> {
+        if self.role(managed) != MemberRole::Primary {
+            return Vec::new();
+        }
+        let is_same_db_node =
+            |peer: &Service| !crate::swarm::is_postgres(peer) || member_of(peer) == member_of(self.service);
+        let follows = |peer: &&Service| {
+            is_same_db_node(peer) && Exposure::of(self.world, peer).role(managed) != MemberRole::Primary
+        };
+        self.peers().filter(follows).collect()
+    }
+
+    /// Returns whether its tasks can be moved unasked: nothing is at stake, and nothing is mounted that might be.
+    pub(crate) fn is_free_to_move(self) -> bool {
+        let service = self.service;
+        service.storage.is_empty()
+            && service.needs.local_data.is_empty()
+            && service.needs.cluster_volumes.is_empty()
+            && Database::of(service).is_none()
+            && Ballot::of(service).is_none()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::sample;
+    use crate::swarm::Clustering;
+    use crate::world::Observation;
+
+    #[test]
+    fn nothing_with_a_stake_is_spread() {
+        let is_free = |image: &str, edit: fn(&mut Service)| {
+            let mut service = sample::service("it", image);
+            edit(&mut service);
+            Exposure::of(&World::default(), &service).is_free_to_move()
+        };
+        assert!(is_free("r/app:1", |_| ()));
+        assert!(!is_free("r/postgres:1", |_| ()));
+        assert!(!is_free("r/app:1", |service| service.needs.local_data = vec!["data".to_owned()]));
+        assert!(!is_free("r/app:1", |service| service.names.command.clustering = Some(Clustering::Sentinel)));
+    }
+
+    #[test]
+    fn caches_of_one_stack_are_lone_unless_their_names_tie_them() {
+        for (names, ends) in [(["cache", "sessions"], false), (["redis-1", "redis-2"], true)] {
+            let services = names.map(|name| {
+                let mut service = sample::service(&format!("x_{name}"), "redis:7");
+                service.labels.insert(crate::swarm::STACK.into(), "x".into());
+                service
+            });
+            let mut world = World::default();
+            world.apply(Observation::Services(services.to_vec()), sample::NOW);
+            assert_eq!(Exposure::of(&world, &services[0]).data_ends(), ends, "{names:?}");
+        }
+    }
+}

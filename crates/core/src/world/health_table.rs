@@ -1,0 +1,320 @@
+//! The health of all services, with the totals that a console asks for with each frame.
+
+use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
+use std::ops::{Bound, RangeInclusive};
+use std::time::Duration;
+
+use super::World;
+use crate::swarm::id::ServiceId;
+use crate::swarm::reason::Reason;
+use crate::swarm::{GroupKey, Health, HealthState, SETTLED, STUCK, Service, Task, assess};
+use crate::time::Time;
+
+/// The health of each service, by its id.
+#[derive(Clone, Debug, Default)]
+pub(super) struct HealthTable {
+    by_service: HashMap<ServiceId, Health>,
+    /// The number of services in each state; a state without any may be left out.
+    counts: BTreeMap<HealthState, usize>,
+    /// The images that tasks cannot get, each with the number of services that have this error.
+    failed_images: BTreeMap<String, u64>,
+    /// The ids of the services whose tasks fail or keep ending, or whose rollout is paused for that.
+    failing: BTreeSet<ServiceId>,
+    /// The ids of the services in trouble, and after them of those whose tasks failed lately.
+    afflicted: BTreeSet<(bool, ServiceId)>,
+    /// The number of missing services of each group; one without any is left out.
+    missing: BTreeMap<GroupKey, usize>,
+    /// The time after which a wait needs attention; `None` for the default.
+    pub(super) stuck: Option<Duration>,
+}
+
+fn failed_image(health: &Health) -> Option<&str> {
+    health.error.as_ref().filter(|error| Reason::of(&error.text) == Reason::Pull).map(|error| error.image.as_str())
+}
+
+impl HealthTable {
+    pub fn insert(&mut self, id: ServiceId, health: Health) {
+        self.remove(&id);
+        *self.counts.entry(health.state).or_default() += 1;
+        if let Some(image) = failed_image(&health) {
+            *self.failed_images.entry(image.to_owned()).or_default() += 1;
+        }
+        if health.state.is_loop() || matches!(health.state, HealthState::Failing | HealthState::Paused) {
+            self.failing.insert(id.clone());
+        }
+        if health.state.is_trouble() || health.restarted.is_some() || health.error.is_some() {
+            self.afflicted.insert((!health.state.is_trouble(), id.clone()));
+        }
+        self.by_service.insert(id, health);
+    }
+
+    pub fn remove(&mut self, id: &ServiceId) {
+        let Some(old) = self.by_service.remove(id) else { return };
+        if let Some(count) = self.counts.get_mut(&old.state) {
+            *count -= 1;
+        }
+        if let Some((image, count @ 2..)) = failed_image(&old).and_then(|image| self.failed_images.remove_entry(image))
+        {
+            self.failed_images.insert(image, count - 1);
+        }
+        self.failing.remove(id);
+        self.afflicted.remove(&(!old.state.is_trouble(), id.clone()));
+    }
+
+    pub(super) fn set_missing(&mut self, group: &GroupKey, count: usize) {
+        let before = if count == 0 { self.missing.remove(group) } else { self.missing.insert(group.clone(), count) };
+        let all = self.counts.entry(HealthState::Missing).or_default();
+        *all = *all + count - before.unwrap_or(0);
+    }
+
+    pub(super) fn clear_missing(&mut self) {
+        self.missing.clear();
+        self.counts.remove(&HealthState::Missing);
+    }
+
+    pub fn get(&self, id: &ServiceId) -> Option<&Health> {
+        self.by_service.get(id)
+    }
+}
+
+impl World {
+    /// Counts the services in a state; with [`HealthState::Missing`], those that no longer exist.
+    pub fn count(&self, state: HealthState) -> usize {
+        self.health.counts.get(&state).copied().unwrap_or(0)
+    }
+
+    /// Returns the states that services are in, the worst first, each with their number.
+    pub fn states(&self) -> impl DoubleEndedIterator<Item = (HealthState, usize)> {
+        self.health.counts.iter().map(|(state, count)| (*state, *count)).filter(|(_, count)| *count > 0)
+    }
+
+    /// Returns whether a service has the delay of a hold that no change will end. Docker's rollback can bring it back.
+    pub fn has_leftover_hold(&self, service: &Service) -> bool {
+        if !service.is_held() || !self.knows_journal() {
+            return false;
+        }
+        let open = self.history(&GroupKey::of(service)).unfinished();
+        open.is_none_or(|entry| entry.slot.labels.policies().iter().all(|policy| policy.service != service.id))
+    }
+
+    /// Counts the services whose state needs attention, missing ones included.
+    pub fn troubled(&self) -> usize {
+        self.states().filter(|(state, _)| state.is_trouble()).map(|(_, count)| count).sum()
+    }
+
+    /// Iterates over the images that tasks cannot get at present, each once.
+    pub fn failed_images(&self) -> impl Iterator<Item = &String> {
+        self.health.failed_images.keys()
+    }
+
+    /// Iterates over the services in trouble, and then over those whose tasks failed lately.
+    pub fn afflicted(&self) -> impl Iterator<Item = &Service> {
+        self.health.afflicted.iter().filter_map(|(_, id)| self.services.get(id))
+    }
+
+    /// Returns the services whose tasks fail or keep ending, or whose rollout is paused for that.
+    pub(crate) fn failing(&self) -> impl Iterator<Item = &Service> {
+        self.health.failing.iter().filter_map(|id| self.services.get(id))
+    }
+}
+
+// When the health of a service is assessed anew: once it was read, and as time passes.
+
+/// The number of services that are assessed in a second only because it passes.
+const PER_SECOND: usize = 500;
+/// The least and the greatest number of them that are assessed with one observation.
+const AT_ONCE: RangeInclusive<usize> = 50..=150;
+
+impl World {
+    /// Returns the world with another time after which a service that waits needs attention.
+    #[must_use]
+    pub fn with_stuck_time(mut self, stuck: Duration) -> Self {
+        self.health.stuck = Some(stuck);
+        if let Some(now) = self.heard {
+            let all: Vec<ServiceId> = self.services.keys().cloned().collect();
+            self.judge_all(&all, now);
+        }
+        self
+    }
+
+    /// Assesses services that were read anew, and those whose health changes as time passes; returns the groups of the former, and
+    /// of the latter where it did.
+    pub(super) fn judge_all(&mut self, touched: &[ServiceId], now: Time) -> BTreeSet<GroupKey> {
+        for id in touched {
+            self.judge(id, now);
+        }
+        let mut groups: BTreeSet<_> = touched.iter().filter_map(|id| self.services.get(id)).map(GroupKey::of).collect();
+        let due = self.due_for_time(now);
+        groups.extend(due.iter().filter_map(|id| self.judge(id, now)));
+        if std::mem::take(&mut self.groups_are_old) {
+            self.regroup();
+        }
+        groups
+    }
+
+    /// Assesses a service anew; returns its group if the assessment differs from the last one.
+    fn judge(&mut self, id: &ServiceId, now: Time) -> Option<GroupKey> {
+        let service = self.services.get(id)?;
+        let tasks = self.tasks.get(id).map_or(&[][..], |known| &known.tasks);
+        let stuck = self.health.stuck.unwrap_or(STUCK);
+        let mut health = assess(service, tasks, &self.nodes, now, stuck);
+        // Only a new list shows that a task has outlived the crashes before it: an idle console reads one a minute.
+        if self.health.failing.contains(id)
+            && health.state == HealthState::Ok
+            && let Some(known) = self.tasks.get(id)
+        {
+            health = assess(service, tasks, &self.nodes, known.listed_at, stuck);
+        }
+        if let (Some(crashes), Some(count)) = (&mut health.crashes, self.crashes.last_hour(id, now)) {
+            crashes.last_hour = count;
+        }
+        if let (Some(crashes), Some((found, _))) = (&mut health.crashes, self.postmortem(id)) {
+            let is_current = tasks.iter().any(|task| task.id == found.task && service.is_revision_of(task));
+            crashes.is_out_of_memory |=
+                is_current && found.was_out_of_memory == Some(true) && crashes.exits == [137].into();
+        }
+        // A console may read a new hold before the slot that names it.
+        let is_old = || service.updated.is_none_or(|at| now.since(at) >= SETTLED);
+        if (health.state == HealthState::HeldLong || (health.state == HealthState::Held && is_old()))
+            && self.has_leftover_hold(service)
+        {
+            health.state = HealthState::HeldLong;
+            health.waits = Some("an earlier hold left its endless delay".to_owned());
+        }
+        let last = self.health.get(id);
+        if health.state == HealthState::Ok && self.membership(service).is_some_and(|member| member.trouble.is_some()) {
+            // Nothing shows when it began.
+            let since = last.filter(|last| last.state == HealthState::Degraded).map_or(Some(now), |last| last.since);
+            health = Health { state: HealthState::Degraded, since, since_is_least: true, ..health };
+        }
+        let began = last.filter(|last| last.state.is_trouble() && health.state.is_trouble() && health.since_is_least);
+        if let Some(last) = began.filter(|last| last.since.is_some() && last.since <= health.since) {
+            // The engine has forgotten what began the trouble.
+            (health.since, health.since_is_least) = (last.since, last.since_is_least);
+        }
+        if last == Some(&health) {
+            return None;
+        }
+        self.health.insert(id.to_owned(), health);
+        Some(GroupKey::of(service))
+    }
+
+    /// Returns whether a task history follows the one that was read before. The engine removes the oldest tasks first: if an
+    /// ended one was known, nothing after it is missing.
+    pub(super) fn is_continued(&self, service: &ServiceId, tasks: &[Task]) -> bool {
+        let known: HashSet<&str> = self.tasks(service).iter().map(|task| task.id.as_str()).collect();
+        tasks.iter().any(|task| task.state.is_over() && known.contains(task.id.as_str()))
+    }
+
+    /// Returns the services whose health changes as time passes, [`PER_SECOND`] at a time: with thousands, no key waits for all
+    /// of them. A crash loop can end without an event, when its newest task has outlived those before it, a rollout can last too
+    /// long, and an error or a restart is news for a while only.
+    fn due_for_time(&mut self, now: Time) -> Vec<ServiceId> {
+        let Some((since, last)) = &self.assessed_for_time else {
+            self.assessed_for_time = Some((now, ServiceId::default()));
+            return Vec::new();
+        };
+        let elapsed = usize::try_from(now.since(*since).as_millis()).unwrap_or(usize::MAX);
+        let share = (elapsed.saturating_mul(PER_SECOND) / 1000).min(*AT_ONCE.end()).min(self.services.len());
+        if share < self.services.len().min(*AT_ONCE.start()) {
+            return Vec::new();
+        }
+        let is_timed = |health: &Health| {
+            health.state.is_loop()
+                || health.waits.is_some()
+                || matches!(health.state, HealthState::Updating | HealthState::Starting)
+                || health.error.is_some()
+                || health.restarted.is_some()
+                || health.crashes.is_some()
+        };
+        let after = self.services.range::<ServiceId, _>((Bound::Excluded(last), Bound::Unbounded));
+        let ids: Vec<&ServiceId> = after.chain(&self.services).map(|(id, _)| id).take(share).collect();
+        let due = ids.iter().filter(|id| self.health(id).is_some_and(is_timed)).map(|id| (*id).clone()).collect();
+        let last = ids.last().map(|id| (*id).clone()).unwrap_or_default();
+        self.assessed_for_time = Some((now, last));
+        due
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::sample;
+    use crate::swarm::{HealthState, Task, TaskState};
+    use crate::time::Time;
+    use crate::world::{Observation, World};
+
+    #[test]
+    fn the_totals_follow_each_service() {
+        let mut world = World::default();
+        let web = sample::service("web", "reg/web:1");
+        let observe = |world: &mut World, seen| drop(world.apply(seen, sample::NOW));
+        observe(&mut world, Observation::Nodes(vec![sample::node("a")]));
+        observe(&mut world, Observation::Services(vec![web.clone()]));
+        for (state, error, troubled, about_images) in [
+            (TaskState::Rejected, "No such image: reg/web:1", 1, 1),
+            (TaskState::Rejected, "task: non-zero exit (1)", 1, 0),
+            (TaskState::Running, "", 0, 0),
+        ] {
+            let mut task = sample::task("t", &web, "a", state, 60);
+            task.error = error.into();
+            observe(&mut world, Observation::Tasks { service: web.id.clone(), tasks: vec![task] });
+            assert_eq!((world.troubled(), world.failed_images().count()), (troubled, about_images), "{error}");
+        }
+        assert_eq!(world.states().collect::<Vec<_>>(), [(HealthState::Ok, 1)]);
+        observe(&mut world, Observation::GoneServices(vec![web.id]));
+        assert_eq!((world.states().count(), world.count(HealthState::Ok)), (0, 0));
+    }
+
+    /// Returns since when a service is in trouble after the histories at these crashes were read, in seconds, and whether that
+    /// is only the latest time. It ran well until second 0, and crashes each 30 s since; the engine knows five tasks.
+    fn since(read: &[i64]) -> (i64, bool) {
+        let service = sample::service("web", "r/web:1");
+        let mut world = World::default();
+        world.apply(Observation::Services(vec![service.clone()]), sample::NOW);
+        for newest in read {
+            let at = |crash: i64| Time(sample::NOW.0 + crash * 30_000);
+            let tasks = (0.max(newest - 4)..=*newest).map(|crash| Task {
+                desired: TaskState::Shutdown,
+                created: Some(if crash == 0 { at(-1000) } else { at(crash - 1) }),
+                since: Some(at(crash)),
+                ..sample::task(&crash.to_string(), &service, "a", TaskState::Failed, 0)
+            });
+            world.apply(Observation::Tasks { service: service.id.clone(), tasks: tasks.collect() }, at(*newest));
+        }
+        let health = world.health(&service.id).unwrap();
+        ((health.since.unwrap().0 - sample::NOW.0) / 1000, health.since_is_least)
+    }
+
+    #[test]
+    fn the_beginning_stays_known_when_a_slot_that_failed_later_forgets_first() {
+        let service = crate::swarm::Service {
+            mode: crate::swarm::ServiceMode::Replicated(2),
+            ..sample::service("web", "r/web:1")
+        };
+        let mut world = World::default();
+        world.apply(Observation::Services(vec![service.clone()]), sample::NOW);
+        let at = |slot: u8, crash: i64| Time(sample::NOW.0 + crash * 30_000 + i64::from(slot));
+        for oldest in [0, 1] {
+            let listed = (0..4).map(|crash| (1, crash)).chain((oldest..4).map(|crash| (2, crash)));
+            let tasks = listed.map(|(slot, crash): (u8, i64)| Task {
+                slot: Some(slot.into()),
+                desired: TaskState::Shutdown,
+                created: Some(at(slot, if crash == 0 { -1000 } else { crash - 1 })),
+                since: Some(at(slot, crash)),
+                ..sample::task(&format!("{slot}.{crash}"), &service, "a", TaskState::Failed, 0)
+            });
+            world.apply(Observation::Tasks { service: service.id.clone(), tasks: tasks.collect() }, at(2, 3));
+            let health = world.health(&service.id).unwrap();
+            assert_eq!((health.since, health.since_is_least), (Some(at(1, 0)), false));
+        }
+    }
+
+    #[test]
+    fn the_beginning_of_trouble_that_was_seen_is_kept() {
+        assert_eq!(since(&[3]), (0, false));
+        assert_eq!(since(&[100]), (96 * 30, true), "what was before is not known");
+        assert_eq!(since(&[3, 6, 9, 12]), (0, false), "it was watched");
+        assert_eq!(since(&[100, 103, 106]), (96 * 30, true));
+        assert_eq!(since(&[3, 100]), (96 * 30, true), "it may have been well in between");
+    }
+}

@@ -1,0 +1,555 @@
+//! The state of one cluster as last observed.
+
+mod call_health;
+mod causes;
+mod connection;
+mod databases;
+mod degradation;
+pub(crate) mod exposure;
+mod former_services;
+mod health_table;
+mod histories;
+mod observation;
+mod other_edits;
+mod seen_crashes;
+pub mod selector;
+mod service_events;
+mod services;
+mod task_memory;
+mod vanished_groups;
+
+use std::collections::{BTreeMap, BTreeSet, HashMap};
+
+pub use call_health::{AnswerTimes, CallHealth, FailedWrite, SlowAnswers};
+pub use causes::{Causes, Root, RootRemedy};
+pub use connection::{ConnectionState, EngineInfo};
+pub use databases::Membership;
+pub use degradation::{CutOff, Degradation};
+use former_services::FormerServices;
+pub(crate) use former_services::{FormerService, NodeEdit, Removal};
+use health_table::HealthTable;
+use histories::Histories;
+pub use observation::Observation;
+pub use other_edits::OtherEdit;
+use seen_crashes::SeenCrashes;
+pub use service_events::{ServiceEvent, ServiceEventKind};
+use services::ServiceTasks;
+pub(crate) use task_memory::TaskMemory;
+pub use vanished_groups::{VanishedGroup, vanished_groups};
+
+use crate::journal::{ChangeEntry, ChangeSlot, ExternalEvent, GroupHistory, UnwatchedTime, add_events};
+use crate::plan::{EditedObject, Step, Target};
+use crate::reference::Platform;
+use crate::swarm::id::{ChangeId, NodeId, ServiceId};
+use crate::swarm::{
+    GroupKey, GroupKind, Health, HealthState, Node, NodeLoads, Service, ServiceMode, Task, TaskState, candidates,
+    member_of, nodes_by_id,
+};
+use crate::text::name_list::plural;
+use crate::text::problem::Problem;
+use crate::time::Time;
+
+/// The state of one cluster as last observed. Its only writer is [`World::apply`].
+#[derive(Clone, Debug, Default)]
+pub struct World {
+    pub link: ConnectionState,
+    /// What the calls show while it answers.
+    calls: CallHealth,
+    /// Facts about the connected engine.
+    pub engine: EngineInfo,
+    /// The ids of other swarms that addresses of the cluster were found to lead to.
+    pub refused_swarms: BTreeSet<String>,
+    /// The time of the newest observation of nodes, services or tasks; `None` before the first.
+    pub heard: Option<Time>,
+    pub nodes: BTreeMap<NodeId, Node>,
+    pub services: BTreeMap<ServiceId, Service>,
+    tasks: BTreeMap<ServiceId, ServiceTasks>,
+    /// The node whose tasks were read last, with all of them and the time.
+    on_node: Option<(NodeId, Vec<Task>, Time)>,
+    /// What was seen of tasks that the engine may have forgotten.
+    memory: TaskMemory,
+    crashes: SeenCrashes,
+    /// What the present state does not show any more.
+    former: FormerServices,
+    node_edits: Vec<NodeEdit>,
+    health: HealthTable,
+    causes: causes::CauseTable,
+    databases: databases::Databases,
+    groups: BTreeMap<GroupKey, Vec<ServiceId>>,
+    histories: Histories,
+    /// What happened without pinnace, the oldest first; `None` until this machine's log was read.
+    events: Option<Vec<ExternalEvent>>,
+    /// The times of which events may be missing, the oldest first.
+    unwatched: Vec<UnwatchedTime>,
+    /// The hashes that name the groups in the journal, cached because they are needed for every lookup.
+    hashes: BTreeMap<GroupKey, String>,
+    slots_read: bool,
+    /// The entries that could not be understood, by list.
+    unreadable: BTreeMap<ApiList, usize>,
+    journal_fault: Option<Problem>,
+    services_read: bool,
+    /// The names of networks by id, as far as they were asked for; `None` for one that is gone.
+    networks: BTreeMap<String, Option<String>>,
+    service_events: service_events::ServiceEvents,
+    /// Set while a service came, went or moved to another group since the groups were made.
+    groups_are_old: bool,
+    /// The time up to which services were assessed only because it passes, and the last of them.
+    assessed_for_time: Option<(Time, ServiceId)>,
+}
+
+impl World {
+    /// Applies an observation made at `now`, and returns the groups it affects.
+    pub fn apply(&mut self, seen: Observation, now: Time) -> BTreeSet<GroupKey> {
+        let knew_manager = self.nodes.contains_key(&self.engine.node);
+        if seen.renews_picture() {
+            self.heard = Some(now);
+        }
+        self.outdate_causes(matches!(seen, Observation::Postmortem(..)), now);
+        let has_specs = matches!(seen, Observation::Services(_) | Observation::SomeServices(_));
+        let mut groups = BTreeSet::new();
+        // The services to assess anew. With an empty list, those that are due by time still are.
+        let mut touched = None;
+        match seen {
+            Observation::Database(group, report) => touched = Some(self.take_report(group, report)),
+            Observation::Postmortem(service, found) => {
+                touched = Some(vec![service.clone()]);
+                self.causes.postmortems.insert(service, (found, now));
+            }
+            Observation::Link(link) => self.link = link,
+            Observation::Calls(health) => self.calls = health,
+            Observation::Engine(engine) => self.engine = engine,
+            Observation::RefusedSwarm(id) => drop(self.refused_swarms.insert(id)),
+            Observation::Refreshed => self.histories.edit_each(|_| true, GroupHistory::forget_missing),
+            Observation::Events(fresh) => add_events(self.events.get_or_insert_default(), fresh),
+            Observation::Unwatched(times) => self.unwatched = times,
+            Observation::Network { id, name } => drop(self.networks.insert(id, name)),
+            Observation::ServiceEvents(events) => self.service_events.learn(events),
+            seen @ Observation::Nodes(_) if self.knows(&seen) => {}
+            Observation::Nodes(nodes) => {
+                self.note_node_edits(&nodes, now);
+                self.nodes = nodes_by_id(nodes);
+                touched = Some(self.services.keys().cloned().collect());
+            }
+            Observation::Unreadable(list, count) => drop(self.unreadable.insert(list, count)),
+            Observation::Services(services) => {
+                let ids = services.iter().map(|service| service.id.clone()).collect();
+                touched = Some(self.put_all(services, &mut groups, now));
+                self.keep_only(&ids, &mut groups, now);
+            }
+            Observation::SomeServices(services) => touched = Some(self.put_all(services, &mut groups, now)),
+            Observation::ServiceIds(ids) => {
+                self.keep_only(&ids, &mut groups, now);
+                touched = Some(Vec::new());
+            }
+            Observation::GoneServices(ids) => groups = self.drop_removed(&ids, now),
+            Observation::Running { of, mut tasks } => {
+                self.correct_times(&mut tasks);
+                self.memory.remember(&tasks, now);
+                touched = Some(self.apply_running(of.as_deref(), tasks, now));
+            }
+            Observation::Tasks { service, tasks } => {
+                touched = Some(Vec::from_iter(self.apply_history(service, tasks, now)));
+            }
+            Observation::OnNode { node, mut tasks } => {
+                self.correct_times(&mut tasks);
+                self.on_node = Some((node, tasks, now));
+            }
+            Observation::Slots(_)
+            | Observation::UnreadableJournal(_)
+            | Observation::ChangeSlot(_)
+            | Observation::Silent(_)
+            | Observation::Overdue(_)
+            | Observation::Record { .. }
+            | Observation::UnreadableRecord { .. }
+            | Observation::Sightings { .. } => groups = self.apply_journal(seen, now),
+        }
+        if let Some(touched) = touched {
+            groups.append(&mut self.judge_all(&touched, now));
+            if has_specs {
+                self.note_databases(&touched, &groups);
+            }
+        }
+        // The first answers arrive in any order, so the slots may have been read before their dates could be trusted.
+        if !knew_manager && self.is_at_leader() {
+            let slots = self.histories.open().filter_map(GroupHistory::unfinished).map(|entry| &entry.slot);
+            let overdue: Vec<ChangeSlot> = slots.filter(|slot| slot.is_overdue(now)).cloned().collect();
+            for slot in overdue {
+                groups.extend(self.apply_journal(Observation::Overdue(Box::new(slot)), now));
+            }
+        }
+        groups
+    }
+
+    /// Our clock is corrected by that of the manager that answers, but it is the leader that dates heartbeats.
+    fn is_at_leader(&self) -> bool {
+        self.nodes.get(&self.engine.node).is_some_and(|node| node.leader)
+    }
+
+    fn apply_journal(&mut self, seen: Observation, now: Time) -> BTreeSet<GroupKey> {
+        let leader_now = self.is_at_leader().then_some(now);
+        let touched = match seen {
+            Observation::Slots(slots) => {
+                self.slots_read = true;
+                self.journal_fault = None;
+                let mut by_group: BTreeMap<String, Vec<ChangeSlot>> = BTreeMap::new();
+                for slot in slots {
+                    by_group.entry(slot.group_hash.clone()).or_default().push(slot);
+                }
+                for (hash, _) in self.histories.iter() {
+                    by_group.entry(hash.clone()).or_default();
+                }
+                let touched = by_group.values().flatten().filter_map(ChangeSlot::group).collect();
+                for (hash, slots) in by_group {
+                    self.histories.edit(hash, |history| history.learn_all(slots, leader_now));
+                }
+                // Also of groups whose changes are all gone.
+                self.count_all_missing();
+                return touched;
+            }
+            Observation::UnreadableJournal(fault) => {
+                self.journal_fault = Some(fault);
+                BTreeSet::new()
+            }
+            Observation::ChangeSlot(slot) => {
+                let touched = slot.group().into_iter().collect();
+                self.histories.edit(slot.group_hash.clone(), |history| history.learn_slot(*slot, leader_now));
+                touched
+            }
+            Observation::Overdue(slot) => {
+                let touched = slot.group().into_iter().collect();
+                self.histories.edit(slot.group_hash.clone(), |history| history.learn_overdue(*slot));
+                touched
+            }
+            Observation::Silent(slot) => {
+                let touched = slot.group().into_iter().collect();
+                self.histories.edit(slot.group_hash.clone(), |history| history.learn_silence(*slot, leader_now));
+                touched
+            }
+            Observation::Record { change, record } => {
+                let touched = record.iter().map(|record| record.plan.group.clone()).collect();
+                self.histories.edit_each(
+                    |history| history.has(&change),
+                    |history| history.learn_record(&change, record.as_deref().cloned()),
+                );
+                touched
+            }
+            Observation::UnreadableRecord { change, record } => {
+                self.histories.edit_each(
+                    |history| history.has(&change),
+                    |history| history.learn_unreadable(&change, record.clone()),
+                );
+                BTreeSet::new()
+            }
+            Observation::Sightings { group, sightings, known_here } => {
+                self.histories.edit(group.hash(), |history| history.learn_sightings(sightings, known_here));
+                [group].into()
+            }
+            _ => BTreeSet::new(),
+        };
+        self.count_missing(&touched);
+        touched
+    }
+
+    fn regroup(&mut self) {
+        self.causes.directory.take();
+        let mut groups: HashMap<GroupKey, Vec<&Service>> = HashMap::new();
+        for service in self.services.values() {
+            groups.entry(GroupKey::of(service)).or_default().push(service);
+        }
+        self.groups.clear();
+        for (group, mut members) in groups {
+            if !self.hashes.contains_key(&group) {
+                self.hashes.insert(group.clone(), group.hash());
+            }
+            members.sort_by_cached_key(|service| (member_of(service), &service.name));
+            self.groups.insert(group, members.iter().map(|service| service.id.clone()).collect());
+        }
+        self.find_databases(&self.database_groups().cloned().collect());
+        self.count_all_missing();
+    }
+
+    /// Returns whether nodes and services have been read, which is enough to draw the first screen.
+    pub fn is_painted(&self) -> bool {
+        !self.nodes.is_empty() && self.services_read
+    }
+
+    /// Returns whether the journal's slots have been read.
+    pub fn knows_journal(&self) -> bool {
+        self.slots_read
+    }
+
+    /// Iterates over the groups with the ids of their services, sorted by member and name.
+    pub fn groups(&self) -> impl Iterator<Item = (&GroupKey, &[ServiceId])> {
+        self.groups.iter().map(|(key, ids)| (key, ids.as_slice()))
+    }
+
+    /// Iterates over a group's services, sorted by member and name; empty for an unknown group.
+    pub fn members(&self, group: &GroupKey) -> impl Iterator<Item = &Service> {
+        self.member_ids(group).iter().filter_map(|id| self.services.get(id))
+    }
+
+    /// Iterates over the services of a group that have this name, as a service or as a member.
+    pub(crate) fn members_named(&self, group: &GroupKey, name: &str) -> impl Iterator<Item = &Service> + use<'_> {
+        let ids = self.member_ids(group);
+        let mut found: Vec<&Service> = Vec::new();
+        if group.kind == GroupKind::Stack {
+            // A stack can have thousands of services, and each pin looks for its own.
+            let short = name.strip_prefix(&group.name).and_then(|rest| rest.strip_prefix('_'));
+            for member in short.into_iter().chain([name]).collect::<BTreeSet<_>>() {
+                let first = ids.partition_point(|id| self.services.get(id).is_some_and(|it| *member_of(it) < *member));
+                let rest = ids[first..].iter().filter_map(|id| self.services.get(id));
+                found.extend(rest.take_while(|service| member_of(service) == member));
+            }
+        } else {
+            found.extend(self.members(group));
+        }
+        found.retain(|service| service.name == name || member_of(service) == name);
+        found.into_iter()
+    }
+
+    /// Returns the ids of a group's services, in the order of [`World::members`].
+    pub fn member_ids(&self, group: &GroupKey) -> &[ServiceId] {
+        self.groups.get(group).map_or(&[], Vec::as_slice)
+    }
+
+    /// Returns the health of a service, by its id; `None` for an unknown service.
+    pub fn health(&self, service: &ServiceId) -> Option<&Health> {
+        self.health.get(service)
+    }
+
+    /// Returns the state of a service, by its id; `Unknown` for an unknown service.
+    pub fn state(&self, service: &ServiceId) -> HealthState {
+        self.health(service).map_or(HealthState::Unknown, |health| health.state)
+    }
+
+    /// Returns the known tasks of a service, by its id: the running ones, or all once its history was read.
+    pub fn tasks(&self, service: &ServiceId) -> &[Task] {
+        self.tasks.get(service).map_or(&[], |known| &known.tasks)
+    }
+
+    /// Returns what was seen of tasks, also of those that the engine may have forgotten.
+    pub(crate) fn memory(&self) -> &TaskMemory {
+        &self.memory
+    }
+
+    /// Returns the nodes on which a container of an image with this digest was seen, with the last time.
+    pub(crate) fn nodes_with_image(&self, digest: &str) -> impl Iterator<Item = (&Node, Time)> {
+        self.memory.nodes_with_image(digest).filter_map(|(id, at)| Some((self.nodes.get(id)?, at)))
+    }
+
+    /// Returns whether the task history of a service was read.
+    pub fn knows_history(&self, service: &ServiceId) -> bool {
+        self.tasks.get(service).is_some_and(|known| known.history_at.is_some())
+    }
+
+    /// Returns the changes of a group; empty if there are none, or the journal was not read.
+    pub fn history(&self, group: &GroupKey) -> &GroupHistory {
+        static NONE: std::sync::OnceLock<GroupHistory> = std::sync::OnceLock::new();
+        let found = match self.hashes.get(group) {
+            Some(hash) => self.histories.get(hash),
+            None => self.histories.get(&group.hash()),
+        };
+        found.unwrap_or_else(|| NONE.get_or_init(GroupHistory::default))
+    }
+
+    /// Iterates over the changes of all groups, also of groups whose services were removed.
+    pub fn histories(&self) -> impl Iterator<Item = &GroupHistory> {
+        self.histories.iter().map(|(_, history)| history)
+    }
+
+    /// Returns whether a group is known to have no service left. A service that could not be read may belong to any group.
+    pub fn has_vanished(&self, group: &GroupKey) -> bool {
+        let knows_all = self.services_read && self.unreadable.get(&ApiList::Services).is_none_or(|count| *count == 0);
+        knows_all && *group != GroupKey::nodes() && self.members(group).next().is_none()
+    }
+
+    /// Iterates over the unfinished changes of the groups that still exist, without visiting the other groups.
+    pub fn unfinished(&self) -> impl Iterator<Item = &ChangeEntry> {
+        let open = self.histories.open().filter_map(GroupHistory::unfinished);
+        open.filter(|entry| !entry.slot.group().is_some_and(|group| self.has_vanished(&group)))
+    }
+
+    /// Iterates over the changes whose records the rows of existing groups still need.
+    pub fn unread_records(&self) -> impl Iterator<Item = &ChangeId> {
+        let exists =
+            |entry: &&ChangeEntry| entry.slot.group().is_some_and(|group| self.members(&group).next().is_some());
+        self.histories.open().filter_map(GroupHistory::unread_record).filter(exists).map(|entry| &entry.slot.change)
+    }
+
+    /// Returns the name of a task's service; its id if the service is gone.
+    pub fn service_name<'a>(&'a self, task: &'a Task) -> &'a str {
+        self.services.get(task.service.as_str()).map_or(&task.service, |service| &service.name)
+    }
+
+    /// Returns the service or node that a step acts on, if it exists.
+    pub(crate) fn object(&self, target: Target<'_>) -> Option<EditedObject<'_>> {
+        match target {
+            Target::Service(id) => self.services.get(id).map(EditedObject::Service),
+            Target::Node(id) => self.nodes.get(id).map(EditedObject::Node),
+            Target::Nothing => None,
+        }
+    }
+
+    pub fn service_named(&self, name: &str) -> Option<&Service> {
+        self.services.values().find(|service| service.name == name)
+    }
+
+    /// Returns the worst state among a group's services; `Unknown` for a group without assessed services.
+    pub fn worst(&self, group: &GroupKey) -> HealthState {
+        self.members(group)
+            .filter_map(|service| self.health(&service.id))
+            .map(|health| health.state)
+            .min()
+            .unwrap_or(HealthState::Unknown)
+    }
+
+    /// Returns the name of a network, by its id; `None` until it was read, and an inner `None` if the network is gone.
+    pub fn network_name(&self, id: &str) -> Option<Option<&str>> {
+        self.networks.get(id).map(Option::as_deref)
+    }
+
+    /// Returns what happened without pinnace as far as it was seen, the oldest first.
+    pub fn events(&self) -> &[ExternalEvent] {
+        self.events.as_deref().unwrap_or_default()
+    }
+
+    /// Returns whether the events that this machine saw earlier were read.
+    pub fn knows_events(&self) -> bool {
+        self.events.is_some()
+    }
+
+    /// Returns the times at which nobody watched the cluster from this machine, the oldest first: events may be missing.
+    pub fn unwatched(&self) -> &[UnwatchedTime] {
+        &self.unwatched
+    }
+
+    /// Returns the steps of the newest change with a known record whose services no longer exist; empty for a group without
+    /// services.
+    pub fn missing(&self, group: &GroupKey) -> Vec<(&ChangeEntry, &Step)> {
+        let newest = self.history(group).newest_first().find_map(|entry| Some((entry, entry.record.as_ref()?)));
+        let Some((entry, record)) = newest else { return Vec::new() };
+        let names: BTreeSet<&str> = self.members(group).map(|service| service.name.as_str()).collect();
+        let of_services = record.plan.steps.iter().filter(|step| step.service().is_some());
+        let gone = of_services.filter(|step| !names.is_empty() && !names.contains(step.name.as_str()));
+        gone.map(|step| (entry, step)).collect()
+    }
+
+    /// Counts the missing services of these groups again.
+    fn count_missing<'a>(&mut self, groups: impl IntoIterator<Item = &'a GroupKey>) {
+        for group in groups {
+            let count = self.missing(group).len();
+            self.health.set_missing(group, count);
+        }
+    }
+
+    /// Counts the missing services of all groups again.
+    fn count_all_missing(&mut self) {
+        self.health.clear_missing();
+        let groups: Vec<GroupKey> = self.groups.keys().cloned().collect();
+        self.count_missing(&groups);
+    }
+}
+
+// What is missing in a world because it could not be read. It is unknown, which is not the same as absent.
+
+/// A list of the engine.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum ApiList {
+    Nodes,
+    Services,
+    /// That of the tasks that should run.
+    Tasks,
+}
+
+impl ApiList {
+    /// Returns the noun for one entry.
+    fn noun(self) -> &'static str {
+        match self {
+            Self::Nodes => "node",
+            Self::Services => "service",
+            Self::Tasks => "task",
+        }
+    }
+
+    /// Describes a number of entries that could not be understood: `2 services could not be read`.
+    fn describe(self, count: usize) -> String {
+        format!("{count} {} could not be read", plural(count, self.noun()))
+    }
+}
+
+impl World {
+    /// Returns the reason why the journal is not known, if it could not be read.
+    pub fn journal_fault(&self) -> Option<&Problem> {
+        self.journal_fault.as_ref().filter(|_| !self.slots_read)
+    }
+
+    /// Describes the entries of the engine's lists that could not be understood, and are therefore missing here.
+    pub fn unreadable(&self) -> impl Iterator<Item = String> {
+        self.unreadable.iter().filter(|(_, count)| **count > 0).map(|(list, count)| list.describe(*count))
+    }
+}
+
+// The nodes of services: where they run, and where they may.
+
+impl World {
+    /// Returns the candidate nodes of a service: all nodes that satisfy its constraints, ready or not.
+    pub fn candidates(&self, service: &Service) -> Vec<&Node> {
+        candidates(service, self.nodes.values())
+    }
+
+    /// Returns what the known tasks take of each node.
+    pub fn loads(&self) -> NodeLoads<'_> {
+        NodeLoads::new(self.services.values().map(|service| (service, self.tasks(&service.id))))
+    }
+
+    /// Returns whether the running tasks of all services have been read.
+    pub fn knows_running(&self) -> bool {
+        self.services.keys().all(|id| self.tasks.contains_key(id))
+    }
+
+    /// Returns all tasks that the swarm keeps of a node, if they were read at this time or later.
+    pub fn tasks_on_node(&self, node: &NodeId, from: Time) -> Option<&[Task]> {
+        let (_, tasks, _) = self.on_node.as_ref().filter(|(id, _, at)| id == node && *at >= from)?;
+        Some(tasks)
+    }
+
+    /// Returns the host names that a service runs on, sorted. If it runs nowhere and has placement constraints,
+    /// these are the hosts that satisfy them.
+    pub fn hosts(&self, service: &Service) -> Vec<String> {
+        let mut hosts: Vec<String> = self
+            .tasks(&service.id)
+            .iter()
+            .filter(|task| task.desired == TaskState::Running)
+            .filter_map(|task| self.nodes.get(task.node.as_ref()?))
+            .map(|node| node.hostname.clone())
+            .collect();
+        if hosts.is_empty() && !service.constraints.is_empty() {
+            hosts = self.candidates(service).into_iter().map(|node| node.hostname.clone()).collect();
+        }
+        hosts.sort();
+        hosts.dedup();
+        hosts
+    }
+
+    /// Returns the host names of the nodes that a service had tasks on, as far as they are known, and that take none now.
+    pub fn hosts_left(&self, service: &Service) -> BTreeSet<&str> {
+        let nodes = self.tasks(&service.id).iter().filter_map(|task| self.nodes.get(task.node.as_ref()?));
+        nodes.filter(|node| !node.takes_tasks()).map(|node| node.hostname.as_str()).collect()
+    }
+
+    /// Returns the host names of a service as [`World::hosts`] does, but none while some of its tasks have no node: the
+    /// known part would read as the whole.
+    pub(crate) fn all_hosts(&self, service: &Service) -> Vec<String> {
+        let placed = |task: &&Task| task.desired == TaskState::Running && task.node.is_some();
+        let placed = self.tasks(&service.id).iter().filter(placed).count() as u64;
+        match service.mode {
+            ServiceMode::Replicated(wanted) if (1..wanted).contains(&placed) => Vec::new(),
+            _ => self.hosts(service),
+        }
+    }
+
+    /// Returns the platforms of a service's candidate nodes.
+    pub fn platforms(&self, service: &Service) -> BTreeSet<Platform> {
+        self.candidates(service).into_iter().map(|node| node.platform.clone()).collect()
+    }
+}

@@ -1,0 +1,242 @@
+//! Selectors: resolves the names that a person types to groups, members and services.
+
+use std::collections::BTreeSet;
+
+use crate::plan::Scope;
+use crate::swarm::id::NodeId;
+use crate::swarm::{GroupKey, GroupKind, Node, Service, member_of};
+use crate::world::World;
+
+/// The error for a name that does not identify exactly one thing.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum NameMatchError {
+    /// No group, member or service has this name.
+    #[error("no group or service `{name}`")]
+    Unknown {
+        /// The name as it was typed.
+        name: String,
+        /// Groups to choose from, those with similar names first, at most 12.
+        known: Vec<String>,
+    },
+    /// No node has this name.
+    #[error("no node `{name}`")]
+    UnknownNode {
+        /// The name as it was typed.
+        name: String,
+        /// The names of the nodes, at most 12.
+        known: Vec<String>,
+    },
+    /// Several groups, members or services have this name.
+    #[error("`{name}` is ambiguous: {}", found.join(", "))]
+    Ambiguous {
+        /// The name as it was typed.
+        name: String,
+        /// The possible meanings, each as a name that identifies exactly one of them.
+        found: Vec<String>,
+    },
+}
+
+impl NameMatchError {
+    pub fn hint(&self) -> String {
+        match self {
+            Self::Unknown { known, .. } | Self::UnknownNode { known, .. } => {
+                format!("choose one of: {}", known.join(", "))
+            }
+            Self::Ambiguous { .. } => "use one of the full names".into(),
+        }
+    }
+}
+
+/// Resolves a group from its exact name, or from `kind/name`. A group that exists only in the journal is found too.
+fn group(world: &World, name: &str) -> Result<GroupKey, NameMatchError> {
+    if let Some(key) = GroupKey::parse(name) {
+        let there = world.groups().any(|(group, _)| *group == key) || world.history(&key).newest().is_some();
+        return if there { Ok(key) } else { Err(unknown(world, name)) };
+    }
+    let mut found: Vec<GroupKey> =
+        world.groups().map(|(group, _)| group).filter(|group| group.name == name).cloned().collect();
+    if found.is_empty() {
+        let gone = [GroupKind::Database, GroupKind::Stack, GroupKind::Service]
+            .map(|kind| GroupKey { kind, name: name.to_owned() });
+        found.extend(gone.into_iter().filter(|key| world.history(key).newest().is_some()));
+    }
+    one(name, found, ToString::to_string).unwrap_or_else(|| Err(unknown(world, name)))
+}
+
+/// Resolves a group, `group/member`, or the name of a member or a service. If nothing has exactly this name: one in other letter
+/// case, or a service's id or its first six characters or more.
+///
+/// # Errors
+/// If nothing or several things have the name.
+pub fn target(world: &World, name: &str) -> Result<(GroupKey, Scope), NameMatchError> {
+    let exact = exact_target(world, name);
+    if !matches!(exact, Err(NameMatchError::Unknown { .. })) {
+        return exact;
+    }
+    let mut names = BTreeSet::new();
+    for (key, _) in world.groups() {
+        let mut add = |known: String| names.extend(Some(known).filter(|known| is_alike(known, name)));
+        for prefix in [key.name.clone(), key.to_string()] {
+            for own in world.members(key).flat_map(|service| [service.name.clone(), member_of(service)]) {
+                add(format!("{prefix}/{own}"));
+                add(own);
+            }
+            add(prefix);
+        }
+    }
+    if let Some(spelled) = one(name, names.into_iter().collect(), String::clone) {
+        return exact_target(world, &spelled?);
+    }
+    let found =
+        one(name, world.services.values().filter(|service| has_id(service, name)).collect(), |it| it.name.clone());
+    found.map_or(exact, |service| service.map(|it| (GroupKey::of(it), Scope::Service(it.name.clone()))))
+}
+
+fn is_alike(known: &str, typed: &str) -> bool {
+    known.to_lowercase() == typed.to_lowercase()
+}
+
+/// A shorter beginning would match a mistyped name now and then.
+fn has_id(service: &Service, typed: &str) -> bool {
+    typed.len() >= 6 && service.id.starts_with(&typed.to_lowercase())
+}
+
+fn exact_target(world: &World, name: &str) -> Result<(GroupKey, Scope), NameMatchError> {
+    match group(world, name) {
+        Ok(key) => return Ok((key, Scope::Group)),
+        Err(NameMatchError::Unknown { .. }) => {}
+        Err(error) => return Err(error),
+    }
+    if let Some(service) =
+        name.strip_prefix("service/").and_then(|name| world.services.values().find(|one| one.name == name))
+    {
+        return Ok((GroupKey::of(service), Scope::Service(service.name.clone())));
+    }
+    if let Some((left, member)) = name.rsplit_once('/')
+        && let Ok(key) = group(world, left)
+    {
+        return scope(world, &key, member).map(|scope| (key, scope)).ok_or_else(|| unknown(world, name));
+    }
+    let groups: Vec<GroupKey> = world.groups().map(|(key, _)| key.clone()).collect();
+    let found = groups.into_iter().filter_map(|key| exact_scope(world, &key, name).map(|scope| (key, scope)));
+    one(name, found.collect(), |(key, _)| format!("{key}/{name}")).unwrap_or_else(|| Err(unknown(world, name)))
+}
+
+/// Resolves a node from its host name, or from its id or the beginning of it; returns the id.
+///
+/// # Errors
+/// If no node or several nodes have the name.
+pub fn node(world: &World, name: &str) -> Result<NodeId, NameMatchError> {
+    let ids = |fits: &dyn Fn(&Node) -> bool| -> Vec<NodeId> {
+        world.nodes.values().filter(|node| fits(node)).map(|node| node.id.clone()).collect()
+    };
+    let mut found = ids(&|node| node.hostname == name || node.id == name);
+    if found.is_empty() {
+        found = ids(&|node| is_alike(&node.hostname, name));
+    }
+    if found.is_empty() && !name.is_empty() {
+        found = ids(&|node| node.id.starts_with(name));
+    }
+    one(name, found, NodeId::to_string).unwrap_or_else(|| {
+        let mut known: Vec<String> = world.nodes.values().map(|node| node.hostname.clone()).collect();
+        known.sort();
+        known.truncate(12);
+        Err(NameMatchError::UnknownNode { name: name.to_owned(), known })
+    })
+}
+
+/// Resolves a member or service within a group; `None` if the group has neither, or if it is ambiguous. A service name wins.
+pub fn scope(world: &World, group: &GroupKey, name: &str) -> Option<Scope> {
+    exact_scope(world, group, name).or_else(|| {
+        let names = world.members(group).flat_map(|service| [service.name.clone(), member_of(service)]);
+        let mut alike: BTreeSet<String> = names.filter(|known| is_alike(known, name)).collect();
+        if alike.is_empty() {
+            alike = world.members(group).filter(|service| has_id(service, name)).map(|it| it.name.clone()).collect();
+        }
+        exact_scope(world, group, alike.first().filter(|_| alike.len() == 1)?)
+    })
+}
+
+fn exact_scope(world: &World, group: &GroupKey, name: &str) -> Option<Scope> {
+    if world.members_named(group, name).any(|service| service.name == name) {
+        return Some(Scope::Service(name.to_owned()));
+    }
+    world.members_named(group, name).next().map(|_| Scope::Member(name.to_owned()))
+}
+
+fn one<T>(name: &str, mut found: Vec<T>, text: impl Fn(&T) -> String) -> Option<Result<T, NameMatchError>> {
+    match found.len() {
+        0 => None,
+        1 => found.pop().map(Ok),
+        _ => Some(Err(NameMatchError::Ambiguous { name: name.to_owned(), found: found.iter().map(text).collect() })),
+    }
+}
+
+fn unknown(world: &World, name: &str) -> NameMatchError {
+    let mut known: Vec<String> = world.groups().map(|(key, _)| key.to_string()).collect();
+    let near = name.rsplit('/').next().unwrap_or(name);
+    if known.iter().any(|key| key.contains(near)) {
+        known.retain(|key| key.contains(near));
+    }
+    known.truncate(12);
+    NameMatchError::Unknown { name: name.to_owned(), known }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{node as node_id, *};
+    use crate::sample;
+    use crate::world::Observation;
+
+    fn world() -> World {
+        let mut world = World::default();
+        let mut services = Vec::new();
+        for (name, database, stack) in
+            [("pg-a", "shop", ""), ("shop_web", "", "shop"), ("other_web", "", "other"), ("cron", "", "")]
+        {
+            let mut service = sample::service(name, "r/a:1");
+            for (key, value) in [("pgedge.database.id", database), ("com.docker.stack.namespace", stack)] {
+                if !value.is_empty() {
+                    service.labels.insert(key.into(), value.into());
+                }
+            }
+            services.push(service);
+        }
+        world.apply(Observation::Services(services), sample::NOW);
+        world
+    }
+
+    #[test]
+    fn nodes_by_name_and_by_id() {
+        let mut world = World::default();
+        let node = |id: &str, hostname: &str| Node { id: id.into(), hostname: hostname.into(), ..sample::node("x") };
+        let nodes = vec![node("abc1", "one"), node("abd2", "two"), node("xyz3", "two")];
+        world.apply(Observation::Nodes(nodes), sample::NOW);
+        for (name, wanted) in [("one", "abc1"), ("abd2", "abd2"), ("xy", "xyz3")] {
+            assert_eq!(node_id(&world, name).unwrap(), wanted);
+        }
+        assert!(
+            matches!(node_id(&world, "two"), Err(NameMatchError::Ambiguous { found, .. }) if found == ["abd2", "xyz3"])
+        );
+        assert!(matches!(node_id(&world, "ab"), Err(NameMatchError::Ambiguous { .. })));
+        assert!(matches!(node_id(&world, ""), Err(NameMatchError::UnknownNode { known, .. }) if known.len() == 3));
+    }
+
+    #[test]
+    fn names() {
+        let world = world();
+        assert_eq!(group(&world, "stack/shop").unwrap().to_string(), "stack/shop");
+        assert_eq!(group(&world, "cron").unwrap().to_string(), "service/cron");
+        assert!(
+            matches!(group(&world, "shop"), Err(NameMatchError::Ambiguous { found, .. }) if found == ["database/shop", "stack/shop"])
+        );
+        assert!(
+            matches!(group(&world, "sho"), Err(NameMatchError::Unknown { known, .. }) if known == ["database/shop", "stack/shop"])
+        );
+        assert_eq!(target(&world, "shop_web").unwrap().1, Scope::Service("shop_web".into()));
+        assert_eq!(target(&world, "stack/shop/web").unwrap().1, Scope::Member("web".into()));
+        assert!(
+            matches!(target(&world, "web"), Err(NameMatchError::Ambiguous { found, .. }) if found == ["stack/other/web", "stack/shop/web"])
+        );
+    }
+}

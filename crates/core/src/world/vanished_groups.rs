@@ -1,0 +1,92 @@
+//! The entries of groups that have no service left. They are no fault, and are never pruned: a stack that is deployed again
+//! gets its history and its pins back. Only an operator knows that it will not be.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use crate::journal::{AuditedConfig, AuditedContent, ChangeSlot, FaultyEntry, JournalRepair, LOG, RECORD};
+use crate::swarm::GroupKey;
+use crate::world::World;
+
+#[derive(Clone, Debug)]
+pub struct VanishedGroup {
+    pub group: GroupKey,
+    /// The caller must keep the whole group if one of these has a live owner.
+    pub unfinished: Vec<ChangeSlot>,
+    /// In the order of their removal: slots first, from the oldest. If that is interrupted, no slot lacks its record, and no
+    /// older pins come into force.
+    pub entries: Vec<FaultyEntry>,
+}
+
+/// Leaves out every group in which a newer pinnace made a change.
+pub fn vanished_groups(stored: &[AuditedConfig], world: &World) -> Vec<VanishedGroup> {
+    let mut groups = BTreeSet::new();
+    let mut by_change: BTreeMap<&str, Vec<&AuditedConfig>> = BTreeMap::new();
+    for config in stored {
+        match &config.content {
+            AuditedContent::Slot(slot) => groups.extend(slot.group()),
+            AuditedContent::Record(record) => _ = groups.insert(record.plan.group.clone()),
+            _ => {}
+        }
+        let of_log = config.name.strip_prefix(LOG).and_then(|name| Some(name.rsplit_once('.')?.0));
+        if let Some(change) = of_log.or(config.name.strip_prefix(RECORD)) {
+            by_change.entry(change).or_default().push(config);
+        }
+    }
+    groups.retain(|group| world.has_vanished(group));
+    groups.into_iter().filter_map(|group| entries_of(group, stored, &by_change)).collect()
+}
+
+fn entries_of(
+    group: GroupKey,
+    stored: &[AuditedConfig],
+    by_change: &BTreeMap<&str, Vec<&AuditedConfig>>,
+) -> Option<VanishedGroup> {
+    let hash = group.hash();
+    let (mut slots, mut unfinished, mut changes) = (BTreeMap::new(), Vec::new(), Vec::new());
+    for config in stored {
+        match &config.content {
+            AuditedContent::Newer(_) if config.name.contains(&hash) => return None,
+            AuditedContent::Slot(slot) if slot.group_hash == hash => {
+                let mut parts = by_change.get(slot.change.as_str()).into_iter().flatten();
+                if parts.any(|part| matches!(part.content, AuditedContent::Newer(_))) {
+                    return None;
+                }
+                if !slot.labels.state.is_terminal() {
+                    unfinished.push((**slot).clone());
+                }
+                slots.insert(slot.seq, config);
+            }
+            // A record goes by its own group: a damaged slot may name the record of another.
+            AuditedContent::Record(record) if record.plan.group == group => {
+                changes.extend(config.name.strip_prefix(RECORD));
+            }
+            _ => {}
+        }
+    }
+    let records_and_logs = changes.into_iter().filter_map(|change| by_change.get(change)).flatten().copied();
+    let entries = slots.into_values().chain(records_and_logs).map(|config| FaultyEntry {
+        config: config.name.clone(),
+        stored: Some((config.id.clone(), config.index)),
+        why: format!("{group} no longer exists"),
+        harm: "nothing but the room that it takes".to_owned(),
+        repair: JournalRepair::Remove,
+    });
+    Some(VanishedGroup { entries: entries.collect(), group, unfinished })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::sample::NOW;
+    use crate::world::{ApiList, Observation};
+
+    #[test]
+    fn only_a_complete_list_of_services_shows_that_a_group_has_vanished() {
+        let (mut world, group) = (World::default(), GroupKey::parse("stack/shop").unwrap());
+        assert!(!world.has_vanished(&group));
+        world.apply(Observation::Services(Vec::new()), NOW);
+        assert!(world.has_vanished(&group));
+        world.apply(Observation::Unreadable(ApiList::Services, 1), NOW);
+        assert!(!world.has_vanished(&group));
+    }
+}
