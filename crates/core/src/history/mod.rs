@@ -24,7 +24,7 @@ mod revision_list;
 mod revisions;
 mod rewrites;
 mod rollback_target;
-mod service_steps;
+pub(crate) mod service_steps;
 mod service_update;
 mod target;
 mod timeline;

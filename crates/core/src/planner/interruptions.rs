@@ -1,7 +1,7 @@
 //! The tasks that a plan stops or starts, whatever its verb. Stakes and the gates of clusters are all found from this one list.
 
-use super::Planner;
 use crate::plan::{Replicas, Rewrite, Stage, Step, TaskFate};
+use crate::planner::{Draft, Inputs};
 use crate::swarm::Service;
 
 /// What a step does to the tasks of one service.
@@ -36,51 +36,38 @@ impl Interruption<'_> {
     }
 }
 
-impl<'a> Planner<'a> {
-    pub(super) fn interruptions(&self) -> Vec<Interruption<'a>> {
-        let active = self.steps.iter().enumerate().filter(|(_, step)| step.action.is_active());
-        active.flat_map(|(at, step)| self.interrupted_by(at, step)).collect()
-    }
+pub(crate) fn interruptions<'a>(input: &Inputs<'a>, draft: &Draft<'_>) -> Vec<Interruption<'a>> {
+    let active = draft.steps.iter().enumerate().filter(|(_, step)| step.action.is_active());
+    active.flat_map(|(at, step)| interrupted_by(input, draft, at, step)).collect()
+}
 
-    fn interrupted_by(&self, at: usize, step: &Step) -> Vec<Interruption<'a>> {
-        let mut ids = step.touched();
-        ids.sort();
-        ids.dedup();
-        let one = |service: &'a Service| {
-            // Of a service that also gets a new spec, the restart weighs more than another number.
-            let resized = step.rewrite().and_then(Rewrite::replicas).filter(|_| step.effect.restarts == 0);
-            let (how, at_once) = match step.replicas().or(resized) {
-                _ if step.stage() == Stage::Removals => (How::Stop, step.effect.ends),
-                Some(Replicas { from: 0, .. }) => (How::Start, 0),
-                Some(Replicas { from, to }) if to < from => {
-                    (if to == 0 { How::Stop } else { How::Shrink }, step.effect.ends)
-                }
-                None if step.node().is_some() => {
-                    let tasks =
-                        || step.forecast().iter().filter(|task| task.service_id == service.id && task.fate.stops());
-                    tasks().next()?;
-                    let moves = tasks().any(|task| matches!(task.fate, TaskFate::Moves | TaskFate::MayStrand));
-                    (How::Drain { moves }, tasks().count() as u64)
-                }
-                None if step.effect.restarts > 0 => {
-                    let batch = step
-                        .image()?
-                        .pace
-                        .map_or(self.subject(&service.id)?.policy.parallelism, |pace| pace.parallelism);
-                    (How::Restart, if batch == 0 { step.effect.restarts } else { batch.min(step.effect.restarts) })
-                }
-                _ => return None,
-            };
-            Some(Interruption { at, service, how, at_once })
+fn interrupted_by<'a>(input: &Inputs<'a>, draft: &Draft<'_>, at: usize, step: &Step) -> Vec<Interruption<'a>> {
+    let mut ids = step.touched();
+    ids.sort();
+    ids.dedup();
+    let one = |service: &'a Service| {
+        // Of a service that also gets a new spec, the restart weighs more than another number.
+        let resized = step.rewrite().and_then(Rewrite::replicas).filter(|_| step.effect.restarts == 0);
+        let (how, at_once) = match step.replicas().or(resized) {
+            _ if step.stage() == Stage::Removals => (How::Stop, step.effect.ends),
+            Some(Replicas { from: 0, .. }) => (How::Start, 0),
+            Some(Replicas { from, to }) if to < from => {
+                (if to == 0 { How::Stop } else { How::Shrink }, step.effect.ends)
+            }
+            None if step.node().is_some() => {
+                let tasks = || step.forecast().iter().filter(|task| task.service_id == service.id && task.fate.stops());
+                tasks().next()?;
+                let moves = tasks().any(|task| matches!(task.fate, TaskFate::Moves | TaskFate::MayStrand));
+                (How::Drain { moves }, tasks().count() as u64)
+            }
+            None if step.effect.restarts > 0 => {
+                let batch =
+                    step.image()?.pace.map_or(draft.subject(service).policy.parallelism, |pace| pace.parallelism);
+                (How::Restart, if batch == 0 { step.effect.restarts } else { batch.min(step.effect.restarts) })
+            }
+            _ => return None,
         };
-        ids.into_iter().filter_map(|id| one(self.world.services.get(id)?)).collect()
-    }
-
-    /// Lets the chosen steps change places with each other; all others keep theirs.
-    pub(super) fn sort_among<K: Ord>(&mut self, key: impl Fn(&Step) -> Option<K>) {
-        let places: Vec<usize> = (0..self.steps.len()).filter(|at| key(&self.steps[*at]).is_some()).collect();
-        let mut chosen: Vec<Step> = places.iter().map(|at| self.steps[*at].clone()).collect();
-        chosen.sort_by_key(key);
-        places.into_iter().zip(chosen).for_each(|(at, step)| self.steps[at] = step);
-    }
+        Some(Interruption { at, service, how, at_once })
+    };
+    ids.into_iter().filter_map(|id| one(input.world.services.get(id)?)).collect()
 }

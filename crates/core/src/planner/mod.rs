@@ -1,51 +1,46 @@
-//! The planner's entry point: from a goal to a draft of a plan.
+//! The planner decides everything that a change will do, and does nothing itself.
+//!
+//! A goal becomes steps (`goal`), the steps get their order and gates (`order`), and checks read the finished draft (`check`).
+//! The first two stages report what they chose or could not do. Only the conclusion acts on findings.
 
-mod blocking;
 pub mod check;
+mod conclusion;
+mod draft;
 pub(crate) mod drain_forecast;
-mod duration;
 mod freshness;
 mod goal;
+mod inputs;
 mod interruptions;
 mod order;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
-pub use blocking::GUESSES;
+pub use check::nodes::{REJOIN, removal_obstacle};
 pub use check::stakes::data_at_stake;
+pub use conclusion::overrides::GUESSES;
 pub(crate) use drain_forecast::{DrainForecast, queries as drain_queries, tasks_on};
 pub use freshness::moved;
-pub use goal::node::{REJOIN, removal_obstacle};
 pub use goal::scale::forbids_scaling;
 pub use order::precautions::{forbids_canary, ignored_labels};
 
+use self::draft::Draft;
+use self::inputs::Inputs;
 use crate::change::ChangeRecord;
 use crate::finding::{Code, Finding, Severity, gathered};
-use crate::history::{evidence, failed_here};
-use crate::image::registry;
 use crate::image::registry::{FactQuery, Facts};
-use crate::journal::{Interference, RECORD_LIMIT, may_touch, touched_services};
-use crate::pins;
-use crate::pins::PinDoc;
-use crate::plan::{
-    Acceptance, DeploySource, DriftResolution, Goal, ImageRecord, Plan, PlanKind, PlanOptions, Proposal, Step,
-    StepAction, identity,
-};
-use crate::planner::check::image_check_input::{ImageCheckInput, ImageCheckReason};
-use crate::planner::duration::{estimate, monitor_period};
-use crate::reference::ImageRef;
-use crate::swarm::databases::control_plane::ManagedDatabase;
-use crate::swarm::id::{ChangeId, ServiceId};
-use crate::swarm::{EditableFields, GroupKey, GroupKind, Port, Service, member_of};
-use crate::text::hint::{Control, Hint};
-use crate::text::sanitize::clean;
+use crate::journal::RECORD_LIMIT;
+use crate::plan::{Goal, Plan, PlanOptions, identity};
+use crate::swarm::{Service, member_of};
 use crate::time::Time;
 use crate::world::World;
 
 /// The length of a change's id in its record, a `UUIDv7` in text form.
 const CHANGE_ID: usize = 36;
 
-/// A plan in the making, with the look-ups that are still missing.
+/// The most members, nodes or services that a finding names.
+const NAMED: usize = 4;
+
+/// A plan, with the look-ups that are still missing.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct PlanDraft {
     /// The plan as far as it is known.
@@ -57,351 +52,49 @@ pub struct PlanDraft {
 /// Makes a plan from its arguments alone. `now` is the plan's creation time, and the reference for
 /// displayed ages.
 pub fn plan(goal: &Goal, options: &PlanOptions, world: &World, facts: &Facts, now: Time) -> PlanDraft {
-    let mut planner = Planner::new(goal, options, world, facts, now);
-    planner.end_hold(matches!(goal, Goal::Back { .. }));
-    match goal {
-        Goal::Back { group, scope, to: None }
-            if planner.ends_hold.as_ref().is_some_and(|hold| hold.is_all_of(world, group, scope)) => {}
-        Goal::Pins { text, set, .. } => planner.pins(&planner.pins_without_left_out(text), set),
-        Goal::Back { group, to, .. } if group.kind == GroupKind::Nodes => planner.nodes_back(to.as_ref()),
-        Goal::Back { scope, to, .. } => planner.back(scope, to.as_ref()),
-        Goal::Redeploy { scope, by, .. } => planner.redeploy(scope, *by),
-        Goal::Drift { scope, how, .. } => planner.resolve_drift(scope, *how),
-        Goal::Nodes { nodes, action, .. } => planner.nodes(nodes, *action),
-        Goal::Labels { node, labels, .. } => planner.label_node(node, labels),
-        Goal::Scale { replicas, .. } => {
-            let mut replicas = replicas.clone();
-            replicas.retain(|name, _| !world.service_named(name).is_some_and(|service| planner.leave_out(service)));
-            planner.scale(&replicas);
-        }
-        Goal::Deploy { proposal, .. } => planner.deploy(proposal),
-        Goal::Permanent { .. } => {}
+    let input = &Inputs::new(goal, options, world, facts, now);
+    let mut draft = goal::draft_steps(input);
+    order::arrange(input, &mut draft);
+    let mut concurrent = Vec::new();
+    // Set aside, so that no check can depend on them.
+    let mut findings = std::mem::take(&mut draft.findings);
+    for checked in check::CHECKS.map(|check| check(input, &draft)) {
+        findings.extend(checked.findings);
+        draft.want_all(input, checked.wants);
+        concurrent.extend(checked.concurrent);
     }
-    if let Err(problem) = planner.ask_control_plane(goal) {
-        planner.raise(Severity::Error, Code::ControlPlaneRefuses, problem.why, problem.hint);
-    }
-    planner.finish()
-}
+    draft.findings = findings;
+    conclusion::conclude(input, &mut draft);
 
-/// The planner's state while it makes a plan.
-pub(super) struct Planner<'a> {
-    pub(super) group: &'a GroupKey,
-    pub(super) options: &'a PlanOptions,
-    pub(super) world: &'a World,
-    pub(super) facts: &'a Facts,
-    /// The current time, for displayed ages only.
-    pub(super) now: Time,
-    pub(super) kind: PlanKind,
-    pub(super) steps: Vec<Step>,
-    pub(super) accepts: Vec<Acceptance>,
-    pub(super) findings: Vec<Finding>,
-    pub(super) wants: BTreeSet<FactQuery>,
-    pub(super) pins_before: Option<String>,
-    pub(super) pins_after: Option<String>,
-    /// The services that a rollback gives another template or pace, as they are then.
-    pub(super) projected: BTreeMap<ServiceId, Service>,
-    /// The image, platforms and force counter that each service gets from its step.
-    pub(super) targets: BTreeMap<ServiceId, EditableFields>,
-    /// The services whose step only adds the digest of the build that runs.
-    pub(super) kept_builds: BTreeSet<ServiceId>,
-    /// The names in the operator's choice of parts that were found.
-    pub(super) used_choices: BTreeSet<String>,
-    /// What the control plane says of the group.
-    pub(super) managed: Option<&'a ManagedDatabase>,
-    pub(super) ends_hold: Option<crate::plan::EndedHold>,
-    pub(super) proposal: Option<&'a Proposal>,
-    pub(super) source: Option<DeploySource>,
-    /// Set if independent services go together.
-    pub(super) is_parallel: bool,
-    /// The ports of the routing mesh that services have afterwards, by their names, if a deploy or its rollback sets them.
-    pub(super) claimed_ports: BTreeMap<String, BTreeSet<Port>>,
-    pub(super) image_places: std::cell::OnceCell<crate::history::ImagePlaces>,
-}
-
-impl<'a> Planner<'a> {
-    fn new(goal: &'a Goal, options: &'a PlanOptions, world: &'a World, facts: &'a Facts, now: Time) -> Self {
-        let kind = match goal {
-            _ if goal.group().kind == GroupKind::Nodes => PlanKind::Nodes,
-            Goal::Pins { .. }
-            | Goal::Permanent { .. }
-            | Goal::Deploy { .. }
-            | Goal::Drift { how: DriftResolution::Accept, .. } => PlanKind::Pin,
-            Goal::Back { .. } | Goal::Drift { how: DriftResolution::Back, .. } => PlanKind::Rollback,
-            Goal::Redeploy { .. } => PlanKind::Redeploy,
-            Goal::Nodes { .. } | Goal::Labels { .. } => PlanKind::Nodes,
-            Goal::Scale { .. } => PlanKind::Scale,
-        };
-        let group = goal.group();
-        let mut planner = Self {
-            group,
-            options,
-            world,
-            facts,
-            now,
-            kind,
-            steps: Vec::new(),
-            accepts: Vec::new(),
-            findings: Vec::new(),
-            wants: BTreeSet::new(),
-            pins_before: None,
-            pins_after: None,
-            projected: BTreeMap::new(),
-            targets: BTreeMap::new(),
-            kept_builds: BTreeSet::new(),
-            used_choices: BTreeSet::new(),
-            managed: None,
-            ends_hold: None,
-            proposal: if let Goal::Deploy { proposal, .. } = goal { Some(proposal) } else { None },
-            source: None,
-            claimed_ports: BTreeMap::new(),
-            is_parallel: options.parallel || matches!(goal, Goal::Deploy { .. }),
-            image_places: std::cell::OnceCell::new(),
-        };
-        match world.journal_fault() {
-            Some(fault) => {
-                let message = format!("changes and pins are not known: {}", clean(&fault.why));
-                planner.raise(Severity::Error, Code::JournalUnreadable, message, clean(&fault.hint));
-            }
-            None if !world.knows_journal() => planner.want(FactQuery::Journal),
-            None => {}
-        }
-        if kind == PlanKind::Nodes {
-            return planner;
-        }
-        match world.history(group).pins() {
-            Ok(text) => planner.pins_before = text.map(str::to_owned),
-            Err(change) => planner.want(FactQuery::Record(change.to_owned())),
-        }
-        planner.pins_after.clone_from(&planner.pins_before);
-        planner.note_unreadable_pins();
-        planner
+    let mut plan = Plan {
+        v: 0,
+        id: String::new(),
+        created: now,
+        swarm: world.engine.swarm.clone(),
+        group: input.group.clone(),
+        parent: input.history.parent(),
+        kind: input.kind,
+        api: world.engine.api.clone(),
+        pins_before: input.pins_before.clone(),
+        pins_after: draft.pins_after,
+        steps: draft.steps,
+        accepts: draft.accepts,
+        ends_hold: input.ends_hold.clone(),
+        deploy: draft.source,
+        concurrent,
+        findings: gathered(draft.findings),
+        extra: serde_json::Map::new(),
+    };
+    plan.use_oldest_format();
+    plan.id = identity(&plan);
+    let mut record =
+        ChangeRecord { v: plan.v, change: "0".repeat(CHANGE_ID).into(), plan, extra: serde_json::Map::new() };
+    if record.size() > RECORD_LIMIT {
+        let message = "its record would exceed the swarm's limit of 1,023,999 bytes";
+        let finding = input.finding(Severity::Error, Code::PlanTooLarge, message);
+        record.plan.findings.insert(0, finding.hint("change fewer services at once"));
     }
-
-    /// Warns if the pins in force cannot be read: the plan then starts from none.
-    fn note_unreadable_pins(&mut self) {
-        let history = self.world.history(self.group);
-        let Some(entry) = history.in_force().filter(|entry| entry.record.is_none() && history.is_gone(entry)) else {
-            return;
-        };
-        let unreadable = history.unreadable(entry);
-        let problem = match unreadable {
-            Some(record) => format!("cannot be read (config {}: {})", clean(&record.config), clean(&record.why)),
-            None => "does not exist".to_owned(),
-        };
-        let repair = "the plan starts without pins; `pinnace journal repair`";
-        let hint = match unreadable {
-            Some(record) if record.is_newer => {
-                "update this pinnace: it does not touch the entries of a newer one".to_owned()
-            }
-            Some(record) => format!(
-                "{repair} shows what can be done; `docker config rm {}` removes the record",
-                clean(&record.config)
-            ),
-            None => format!("{repair} writes the record again if this machine has it"),
-        };
-        // Edited pins would replace pins that nobody could read; a way back must not wait for that.
-        let severity =
-            if unreadable.is_some() && self.kind == PlanKind::Pin { Severity::Error } else { Severity::Warning };
-        let change = entry.slot.name();
-        let message = format!("the pins in force are not known: the record of change {change} {problem}");
-        let finding = Finding::new(severity, Code::RecordUnreadable, self.group.to_string(), message).hint(hint);
-        self.findings.push(finding.on(self.world.members(self.group).map(|service| service.name.clone())));
-    }
-
-    pub(super) fn deploys_file(&self) -> bool {
-        self.proposal.is_some_and(|proposal| !proposal.files.is_empty())
-    }
-
-    pub(super) fn doc(text: Option<&String>) -> PinDoc {
-        text.map(|text| pins::read(text)).unwrap_or_default()
-    }
-
-    /// Makes the plan wait for a fact, unless it is answered.
-    pub(super) fn want(&mut self, query: FactQuery) {
-        if !registry::is_answered(&query, self.facts) {
-            self.wants.insert(query);
-        }
-    }
-
-    pub(super) fn want_all(&mut self, queries: impl IntoIterator<Item = FactQuery>) {
-        self.wants.extend(queries.into_iter().filter(|query| !registry::is_answered(query, self.facts)));
-    }
-
-    pub(super) fn check_input<'b>(
-        &self,
-        service: &'b Service,
-        image: &'b ImageRef,
-        by: ImageCheckReason<'b>,
-    ) -> ImageCheckInput<'b>
-    where
-        'a: 'b,
-    {
-        ImageCheckInput { group: self.group, services: vec![service], world: self.world, facts: self.facts, image, by }
-    }
-
-    /// Adds a finding about the group as a whole.
-    pub(super) fn raise(&mut self, severity: Severity, code: Code, message: impl Into<String>, hint: impl Into<Hint>) {
-        self.findings.push(Finding::new(severity, code, self.group.to_string(), message).hint(hint));
-    }
-
-    /// Makes the plan wait for the task history of a service, unless it is known.
-    pub(super) fn want_history(&mut self, service: &Service) {
-        if !self.world.knows_history(&service.id) {
-            self.wants.insert(FactQuery::Tasks(service.id.clone()));
-        }
-    }
-
-    /// Returns whether the registry no longer has a service's image; until it answered, the plan waits for it.
-    pub(super) fn is_image_gone(&mut self, service: &Service) -> bool {
-        self.want(FactQuery::Image(service.image().to_owned()));
-        self.facts.is_gone(service.image())
-    }
-
-    /// Returns how the present image of a service has fared in it.
-    pub(super) fn fared(&self, service: &Service) -> ImageRecord {
-        let past = evidence(self.world, self.group, service, service.image());
-        let failed = failed_here(self.world, self.group, service, service.image());
-        ImageRecord { ran: past.is_good() && !past.in_sibling, failed }
-    }
-
-    /// Returns a service with the template and the policy that its step goes by.
-    pub(super) fn subject(&self, id: &ServiceId) -> Option<&Service> {
-        self.projected.get(id).or_else(|| self.world.services.get(id))
-    }
-
-    fn estimate_steps(&mut self) {
-        for at in 0..self.steps.len() {
-            let step = &self.steps[at];
-            if step.action.is_active() {
-                let service = step.service().and_then(|of| self.subject(of.id));
-                let (all, monitor) = (estimate(step, service, self.world), monitor_period(step, service, self.world));
-                (self.steps[at].seconds, self.steps[at].monitor_seconds) =
-                    (Some(all.as_secs()), monitor.map(|time| time.as_secs()));
-            }
-        }
-    }
-
-    fn finish(mut self) -> PlanDraft {
-        self.order();
-        self.leave_held_service();
-        self.mark_unverified();
-        self.offer_login();
-        self.mark_one_way_updates();
-        self.take_care();
-        self.guard_members();
-        self.start_members();
-        self.guard_labelled_members();
-        self.form_waves();
-        self.weigh_stakes();
-        self.busy();
-        let concurrent = self.concurrent_changes();
-        self.check_steps();
-        if self.deploys_file() {
-            self.fit_findings_to_file();
-        }
-        // A step that an error blocks still says what it would do.
-        let planned: Vec<usize> = (0..self.steps.len()).filter(|at| self.steps[*at].action.is_active()).collect();
-        self.block();
-        self.annotate(&planned);
-        self.note_delays();
-        self.note_builds();
-        self.note_members();
-        self.say_if_idle();
-        self.findings = gathered(std::mem::take(&mut self.findings));
-        self.estimate_steps();
-        let mut plan = Plan {
-            v: 0,
-            id: String::new(),
-            created: self.now,
-            swarm: self.world.engine.swarm.clone(),
-            group: self.group.clone(),
-            parent: self.world.history(self.group).parent(),
-            kind: self.kind,
-            api: self.world.engine.api.clone(),
-            pins_before: self.pins_before,
-            pins_after: self.pins_after,
-            steps: self.steps,
-            accepts: self.accepts,
-            ends_hold: self.ends_hold,
-            deploy: self.source,
-            concurrent,
-            findings: self.findings,
-            extra: serde_json::Map::new(),
-        };
-        plan.use_oldest_format();
-        plan.id = identity(&plan);
-        let mut record =
-            ChangeRecord { v: plan.v, change: "0".repeat(CHANGE_ID).into(), plan, extra: serde_json::Map::new() };
-        if record.size() > RECORD_LIMIT {
-            let message = "its record would exceed the swarm's limit of 1,023,999 bytes";
-            let finding = Finding::new(Severity::Error, Code::PlanTooLarge, self.group.to_string(), message);
-            record.plan.findings.insert(0, finding.hint("change fewer services at once"));
-        }
-        PlanDraft { plan: record.plan, wants: self.wants }
-    }
-
-    /// Adds a finding if the plan would otherwise be empty.
-    fn say_if_idle(&mut self) {
-        if self.wants.is_empty()
-            && self.steps.iter().all(|step| step.action == StepAction::None)
-            && self.pins_after == self.pins_before
-            && self.findings.iter().all(|finding| self.proposal.is_some() && finding.severity == Severity::Info)
-            && self.ends_hold.is_none()
-        {
-            let message = match self.kind {
-                _ if self.proposal.is_some_and(|proposal| !proposal.kept_secrets.is_empty()) => {
-                    "nothing to do, as far as the swarm can be read"
-                }
-                _ if !self.options.left_out.is_empty() => "nothing to do: every step is left out",
-                _ if self.deploys_file() => "nothing to do: the swarm has what the file says",
-                _ if self.proposal.is_some() => "nothing to do: the service has that already",
-                PlanKind::Redeploy => "no task to restart: every service of the plan is stopped",
-                PlanKind::Rollback => "nothing to do: the services have the images from before it",
-                _ => "nothing to do: no pin differs from the pins in force",
-            };
-            self.raise(Severity::Info, Code::NothingToDo, message, "");
-        }
-    }
-
-    /// Adds an error if the group has an unfinished change.
-    fn busy(&mut self) {
-        let Some(entry) = self.world.history(self.group).unfinished() else { return };
-        // An unfinished change that has not begun is closed by the next claim if its owner shows no sign of
-        // life; the claim checks that.
-        if self.ends_hold.is_some() || (entry.slot.is_unbegun() && !entry.slot.is_foreign()) {
-            return;
-        }
-        let (change, labels) = (entry.slot.name(), &entry.slot.labels);
-        let message = format!("change {change} by {} is not finished ({})", labels.by, labels.state.label());
-        let hint =
-            "wait for its end, or end it: " + Control::History.or(format!("pinnace resume {change}")) + " opens it";
-        let finding = Finding::new(Severity::Error, Code::ChangeUnfinished, self.group.to_string(), message);
-        self.findings.push(finding.hint(hint).on(self.steps.iter().map(|step| step.name.clone())));
-    }
-
-    /// Warns of unfinished changes of other groups that touch the same tasks, and returns them.
-    fn concurrent_changes(&mut self) -> Vec<ChangeId> {
-        let mut changes = Vec::new();
-        if touched_services(&self.steps).is_empty() {
-            return changes;
-        }
-        for history in self.world.histories() {
-            let Some(entry) = history.unfinished().filter(|entry| may_touch(self.group, &entry.slot)) else { continue };
-            if entry.record.is_none() && !history.is_gone(entry) {
-                self.wants.insert(FactQuery::Record(entry.slot.change.clone()));
-                continue;
-            }
-            if let Some(found) = Interference::of_change(self.group, &self.steps, &entry.slot, entry.record.as_ref()) {
-                let resume = Control::History.or(format!("pinnace resume {}", entry.slot.name()));
-                let hint = "wait for its end, or end it first: " + resume + " opens it";
-                let subject = self.group.to_string();
-                self.findings
-                    .push(Finding::new(Severity::Warning, Code::ConcurrentChange, subject, found.text).hint(hint));
-                changes.push(entry.slot.change.clone());
-            }
-        }
-        changes
-    }
+    PlanDraft { plan: record.plan, wants: draft.wants }
 }
 
 /// Creates a finding about one service; as an error, it blocks only that service's step.

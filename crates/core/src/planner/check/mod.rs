@@ -1,16 +1,23 @@
-//! Checks: findings about a pin document and the images it names, each with its position in the text.
+//! The third stage: checks read the finished draft and return findings. None changes anything, or sees what another one found.
+//!
+//! The checks of a pin document and of an image need no draft, so the editor and the choice of a target use them too.
 
 pub(crate) mod data_step;
 pub(crate) mod database_order;
+mod decisions;
 mod failures;
+mod file_images;
 pub mod image_check_input;
 mod image_content;
 mod images_by_pin;
 pub(crate) mod local_images;
 mod newer_release;
+pub(super) mod nodes;
 pub(crate) mod other_causes;
+pub(super) mod other_changes;
 mod pin_text;
 pub mod planned_update;
+pub(super) mod ports;
 mod registry;
 pub(crate) mod removed_secrets;
 pub mod replicas;
@@ -22,6 +29,7 @@ pub mod similar_stack;
 pub mod stack_file;
 pub(crate) mod stakes;
 mod step_checks;
+mod stored_login;
 mod tags;
 pub(crate) mod versions;
 
@@ -35,13 +43,36 @@ pub(crate) use room::ReplacementOrder;
 
 use crate::finding::{Code, Finding, Severity};
 use crate::history::in_force;
+use crate::history::service_steps::unread;
 use crate::image::failure;
 use crate::image::registry::{Fact, FactQuery, FactSource, Facts, is_answered};
 use crate::pinning::ImageOrigin;
 use crate::pins::{MANIFEST, PinDoc, PinScope};
+use crate::planner::{Draft, Inputs};
 use crate::reference::ImageRef;
+use crate::swarm::id::ChangeId;
 use crate::swarm::{GroupKey, Service, is_postgres};
 use crate::world::World;
+
+/// What a check found, and what it has to know to be complete.
+#[derive(Default)]
+pub(super) struct Checked {
+    pub findings: Vec<Finding>,
+    pub wants: Vec<FactQuery>,
+    /// The changes that it warns of. The executor asks only about others.
+    pub concurrent: Vec<ChangeId>,
+}
+
+pub(super) const CHECKS: [fn(&Inputs<'_>, &Draft<'_>) -> Checked; 8] = [
+    decisions::check,
+    file_images::check,
+    nodes::check,
+    other_changes::check,
+    ports::check,
+    stakes::check,
+    step_checks::check,
+    stored_login::check,
+];
 
 /// The number of newest changes whose records are read to judge an image.
 const CHANGES: usize = 20;
@@ -132,17 +163,11 @@ pub fn queries(group: &GroupKey, doc: &PinDoc, world: &World, facts: &Facts) -> 
     }
     wants.retain(|want| !is_answered(want, facts));
     if !images.is_empty() {
-        wants.extend(records(group, world));
+        // Records show which images ran or failed here before.
+        let history = world.history(group);
+        wants.extend(unread(history, history.newest_first().take(CHANGES)));
     }
     wants
-}
-
-/// Returns queries for the records of the newest changes that were not read yet. Records show which images
-/// ran or failed here before.
-fn records(group: &GroupKey, world: &World) -> BTreeSet<FactQuery> {
-    let history = world.history(group);
-    let newest = history.newest_first().take(CHANGES).filter(|entry| entry.record.is_none() && !history.is_gone(entry));
-    newest.map(|entry| FactQuery::Record(entry.slot.change.clone())).collect()
 }
 
 /// Returns the images that a document sets, as texts, each with the services that would run it. Malformed

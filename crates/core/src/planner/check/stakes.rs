@@ -5,17 +5,15 @@ use std::collections::BTreeSet;
 use crate::finding::{Code, Finding, Severity};
 use crate::image::registry::FactQuery;
 use crate::plan::{Step, StepState};
-use crate::planner::interruptions::{How, Interruption};
-use crate::planner::{Planner, about};
+use crate::planner::check::Checked;
+use crate::planner::interruptions::{How, Interruption, interruptions};
+use crate::planner::{Draft, Inputs, NAMED, about};
 use crate::swarm::safety_labels::{DATA_LABEL, DISPOSABLE, STEP_DOWN_LABEL};
 use crate::swarm::{Database, Service, ServiceMode, is_postgres};
 use crate::text::name_list::join_names;
 use crate::text::sanitize::{clean, quoted};
 use crate::world::World;
 use crate::world::exposure::{Ballot, Exposure, Voters};
-
-/// The most nodes or services that a finding names.
-const NAMED: usize = 4;
 
 /// Returns what a running service would lose at its next restart.
 pub fn data_at_stake(world: &World, service: &Service) -> Vec<Finding> {
@@ -66,157 +64,154 @@ fn data_stays(service: &Service, exposure: Exposure<'_>, hosts: &BTreeSet<&str>,
     })
 }
 
-impl<'a> Planner<'a> {
-    /// Adds the findings about what the steps put at stake. Their order and their gates are known by now.
-    pub(crate) fn weigh_stakes(&mut self) {
-        let all = self.interruptions();
-        let mut weighed: Vec<Voters<'a>> = Vec::new();
-        for one in &all {
-            let exposure = Exposure::of(self.world, one.service);
-            let is_waived = self
-                .projected
-                .get(&one.service.id)
-                .is_some_and(|after| after.safety_label(DATA_LABEL) == Some(DISPOSABLE));
-            let ends = (one.at_once > 0 && exposure.runs() && exposure.data_ends() && !is_waived)
-                .then(|| data_ends(one.service));
-            let found = [ends, self.left_data(one), self.unguarded_primary(one, &all)];
-            let step = &self.steps[one.at];
-            for mut finding in found.into_iter().flatten() {
-                if step.node().is_some() {
-                    finding.subject = clean(&one.service.name);
-                }
-                self.findings.push(finding.on([step.name.clone()]));
+/// Reports what the steps put at stake.
+pub(super) fn check(input: &Inputs<'_>, draft: &Draft<'_>) -> Checked {
+    let mut checked = Checked::default();
+    let all = interruptions(input, draft);
+    let mut weighed: Vec<Voters<'_>> = Vec::new();
+    for one in &all {
+        let exposure = Exposure::of(input.world, one.service);
+        let is_waived = draft.subject(one.service).safety_label(DATA_LABEL) == Some(DISPOSABLE);
+        let ends =
+            (one.at_once > 0 && exposure.runs() && exposure.data_ends() && !is_waived).then(|| data_ends(one.service));
+        let found =
+            [ends, left_data(input, draft, one, &mut checked.wants), unguarded_primary(input, draft, one, &all)];
+        let step = &draft.steps[one.at];
+        for mut finding in found.into_iter().flatten() {
+            if step.node().is_some() {
+                finding.subject = clean(&one.service.name);
             }
-            if !weighed.iter().any(|voters| voters.includes(one.service)) {
-                weighed.extend(Voters::of(self.world, one.service));
-            }
+            checked.findings.push(finding.on([step.name.clone()]));
         }
-        let lost: Vec<Finding> = weighed.iter().filter_map(|voters| self.lost_majority(voters, &all)).collect();
-        self.findings.extend(lost);
+        if !weighed.iter().any(|voters| voters.includes(one.service)) {
+            weighed.extend(Voters::of(input.world, one.service));
+        }
     }
+    checked.findings.extend(weighed.iter().filter_map(|voters| lost_majority(input, voters, &all)));
+    checked
+}
 
-    /// Reports local data that a task may leave behind.
-    fn left_data(&mut self, one: &Interruption<'a>) -> Option<Finding> {
-        let world = self.world;
-        let before = Exposure::of(world, one.service);
-        let data = Some(before.local_data()).filter(|data| !data.is_empty()).map(|data| clean(&data.join(", ")))?;
+/// Reports local data that a task may leave behind.
+fn left_data(
+    input: &Inputs<'_>,
+    draft: &Draft<'_>,
+    one: &Interruption<'_>,
+    wants: &mut Vec<FactQuery>,
+) -> Option<Finding> {
+    let world = input.world;
+    let before = Exposure::of(world, one.service);
+    let data = Some(before.local_data()).filter(|data| !data.is_empty()).map(|data| clean(&data.join(", ")))?;
+    match one.how {
+        How::Restart => {
+            let subject = draft.subject(one.service);
+            let hosts = Some(before.hosts()).filter(|hosts| !hosts.is_empty())?;
+            let mut finding = data_stays(subject, Exposure::of(world, subject), &hosts, "restart")?;
+            // During an incident a rollback needs no acknowledgement, unless it risks a database that works.
+            if input.is_rollback() && !(before.runs() && Database::of(subject).is_some()) {
+                finding.severity = Severity::Info;
+            }
+            Some(finding)
+        }
+        How::Drain { moves } => {
+            let message = format!("it writes to {data}: that stays on {}", clean(&draft.steps[one.at].name));
+            let hint = "make sure that it is shared storage, or that the service can do without it elsewhere";
+            moves.then(|| about(one.service, Severity::Warning, Code::DataStays, message).hint(hint))
+        }
+        How::Stop | How::Shrink => {
+            let hosts = Some(before.hosts()).filter(|hosts| !hosts.is_empty() && before.may_roam())?;
+            let message =
+                format!("it writes to {data}, which stays on {}; a later start may choose another node", named(&hosts));
+            Some(about(one.service, Severity::Info, Code::DataStays, message))
+        }
+        // A service that was made without replicas, and never edited, has no data yet.
+        How::Start if one.service.previous.is_none() => None,
+        How::Start => data_stays(one.service, before, &hosts_at_stop(input, one.service, wants), "start"),
+    }
+}
+
+/// Returns the nodes on which a stopped service ran, if the journal has its last stop.
+fn hosts_at_stop<'a>(input: &Inputs<'a>, service: &Service, wants: &mut Vec<FactQuery>) -> BTreeSet<&'a str> {
+    let history = input.history;
+    for entry in history.newest_first().filter(|entry| !history.is_gone(entry)) {
+        let Some(record) = &entry.record else {
+            wants.push(FactQuery::Record(entry.slot.change.clone()));
+            break;
+        };
+        let is_it = |(at, step): &(usize, &Step)| {
+            step.is_on(&service.id) && step.replicas().is_some() && entry.step_state(*at) == StepState::Done
+        };
+        if let Some((_, step)) = record.plan.active().find(is_it) {
+            let is_stop = step.replicas().is_some_and(|replicas| replicas.to == 0) && step.effect.ends > 0;
+            return step.hosts.split(',').filter(|host| is_stop && !host.is_empty()).collect();
+        }
+    }
+    BTreeSet::new()
+}
+
+/// Reports the stop of a primary whose role nothing hands over.
+fn unguarded_primary(
+    input: &Inputs<'_>,
+    draft: &Draft<'_>,
+    one: &Interruption<'_>,
+    all: &[Interruption<'_>],
+) -> Option<Finding> {
+    let (exposure, step) = (Exposure::of(input.world, one.service), &draft.steps[one.at]);
+    if !one.stops_member() || step.via().is_some() || step.guards(&one.service.id) || !exposure.runs() {
+        return None;
+    }
+    let followers = exposure.followers(draft.managed);
+    let goes_too =
+        |follower: &&Service| all.iter().any(|other| other.service.id == follower.id && other.how == one.how);
+    // `roles-unknown` speaks of an update of several members, and who stops all of them expects no writes.
+    let is_told = if one.how == How::Restart { followers.iter().any(goes_too) } else { followers.iter().all(goes_too) };
+    if followers.is_empty() || is_told {
+        return None;
+    }
+    let message =
+        "it is the primary, and nothing hands that role over: writes stop until it is back or a replica takes over";
+    // An instance of pgEdge fails over by itself.
+    if is_postgres(one.service) || input.is_rollback() {
+        return Some(about(one.service, Severity::Info, Code::WritesStop, message));
+    }
+    let hint = format!("switch over first, or give it the label `{STEP_DOWN_LABEL}`");
+    Some(about(one.service, Severity::Warning, Code::WritesStop, message).hint(hint))
+}
+
+/// Warns if so many voters are away at one time that the rest has no majority.
+fn lost_majority(input: &Inputs<'_>, voters: &Voters<'_>, all: &[Interruption<'_>]) -> Option<Finding> {
+    let (mut running, mut least) = (voters.running, voters.running);
+    for one in all.iter().filter(|one| voters.includes(one.service)) {
+        let health = input.world.health(&one.service.id)?;
+        let left = running.saturating_sub(one.at_once.min(health.running));
         match one.how {
+            // The only member is down for as long as any other single task is.
+            How::Restart if voters.members == 1 => {}
+            // The next step begins only once this one's tasks run.
             How::Restart => {
-                let subject = self.subject(&one.service.id)?;
-                let hosts = Some(before.hosts()).filter(|hosts| !hosts.is_empty())?;
-                let mut finding = data_stays(subject, Exposure::of(world, subject), &hosts, "restart")?;
-                // During an incident a rollback needs no acknowledgement, unless it risks a database that works.
-                if self.kind == crate::plan::PlanKind::Rollback && !(before.runs() && Database::of(subject).is_some()) {
-                    finding.severity = Severity::Info;
+                if health.running > 0 {
+                    least = least.min(left);
                 }
-                Some(finding)
+                running += health.desired.saturating_sub(health.running);
             }
-            How::Drain { moves } => {
-                let message = format!("it writes to {data}: that stays on {}", clean(&self.steps[one.at].name));
-                let hint = "make sure that it is shared storage, or that the service can do without it elsewhere";
-                moves.then(|| about(one.service, Severity::Warning, Code::DataStays, message).hint(hint))
-            }
-            How::Stop | How::Shrink => {
-                let hosts = Some(before.hosts()).filter(|hosts| !hosts.is_empty() && before.may_roam())?;
-                let message = format!(
-                    "it writes to {data}, which stays on {}; a later start may choose another node",
-                    named(&hosts)
-                );
-                Some(about(one.service, Severity::Info, Code::DataStays, message))
-            }
-            // A service that was made without replicas, and never edited, has no data yet.
-            How::Start if one.service.previous.is_none() => None,
-            How::Start => {
-                let hosts = self.hosts_at_stop(one.service);
-                data_stays(one.service, before, &hosts, "start")
-            }
+            How::Start => running += 1,
+            How::Drain { .. } | How::Shrink | How::Stop => (running, least) = (left, least.min(left)),
         }
     }
-
-    /// Returns the nodes on which a stopped service ran, if the journal has its last stop.
-    fn hosts_at_stop(&mut self, service: &Service) -> BTreeSet<&'a str> {
-        let history = self.world.history(self.group);
-        for entry in history.newest_first().filter(|entry| !history.is_gone(entry)) {
-            let Some(record) = &entry.record else {
-                self.wants.insert(FactQuery::Record(entry.slot.change.clone()));
-                break;
-            };
-            let is_it = |(at, step): &(usize, &Step)| {
-                step.is_on(&service.id) && step.replicas().is_some() && entry.step_state(*at) == StepState::Done
-            };
-            if let Some((_, step)) = record.plan.active().find(is_it) {
-                let is_stop = step.replicas().is_some_and(|replicas| replicas.to == 0) && step.effect.ends > 0;
-                return step.hosts.split(',').filter(|host| is_stop && !host.is_empty()).collect();
-            }
-        }
-        BTreeSet::new()
+    if !voters.has_majority(voters.running) || voters.has_majority(least) {
+        return None;
     }
-
-    /// Reports the stop of a primary whose role nothing hands over.
-    fn unguarded_primary(&self, one: &Interruption<'a>, all: &[Interruption<'a>]) -> Option<Finding> {
-        let (exposure, step) = (Exposure::of(self.world, one.service), &self.steps[one.at]);
-        if !one.stops_member() || step.via().is_some() || step.guards(&one.service.id) || !exposure.runs() {
-            return None;
-        }
-        let followers = exposure.followers(self.managed);
-        let goes_too =
-            |follower: &&Service| all.iter().any(|other| other.service.id == follower.id && other.how == one.how);
-        // `roles-unknown` speaks of an update of several members, and who stops all of them expects no writes.
-        let is_told =
-            if one.how == How::Restart { followers.iter().any(goes_too) } else { followers.iter().all(goes_too) };
-        if followers.is_empty() || is_told {
-            return None;
-        }
-        let message =
-            "it is the primary, and nothing hands that role over: writes stop until it is back or a replica takes over";
-        // An instance of pgEdge fails over by itself.
-        let is_expected = is_postgres(one.service) || self.kind == crate::plan::PlanKind::Rollback;
-        let finding =
-            about(one.service, if is_expected { Severity::Info } else { Severity::Warning }, Code::WritesStop, message);
-        Some(if is_expected {
-            finding
-        } else {
-            finding.hint(format!("switch over first, or give it the label `{STEP_DOWN_LABEL}`"))
-        })
-    }
-
-    /// Warns if so many voters are away at one time that the rest has no majority.
-    fn lost_majority(&self, voters: &Voters<'a>, all: &[Interruption<'a>]) -> Option<Finding> {
-        let (mut running, mut least) = (voters.running, voters.running);
-        for one in all.iter().filter(|one| voters.includes(one.service)) {
-            let health = self.world.health(&one.service.id)?;
-            let left = running.saturating_sub(one.at_once.min(health.running));
-            match one.how {
-                // The only member is down for as long as any other single task is.
-                How::Restart if voters.members == 1 => {}
-                // The next step begins only once this one's tasks run.
-                How::Restart => {
-                    if health.running > 0 {
-                        least = least.min(left);
-                    }
-                    running += health.desired.saturating_sub(health.running);
-                }
-                How::Start => running += 1,
-                How::Drain { .. } | How::Shrink | How::Stop => (running, least) = (left, least.min(left)),
-            }
-        }
-        if !voters.has_majority(voters.running) || voters.has_majority(least) {
-            return None;
-        }
-        let (code, cluster, harm) = match voters.ballot {
-            Ballot::Etcd => (Code::EtcdMajority, "etcd", "Patroni demotes a primary without it"),
-            Ballot::Sentinel => (Code::MajorityLost, "Sentinel", "no failover is possible without it"),
-            Ballot::ReplicaSet(_) => (Code::MajorityLost, "replica set", "it takes no writes without one"),
-        };
-        let mut names: Vec<&str> = voters.services.iter().map(|service| service.name.as_str()).collect();
-        names.sort_unstable();
-        let message =
-            format!("{least} of {} members of this {cluster} would run: no majority, and {harm}", voters.members);
-        let hint = if least == 0 && voters.running == voters.members {
-            "make sure that nothing needs it meanwhile"
-        } else {
-            "bring its other members back first, or stop fewer of them"
-        };
-        Some(Finding::new(Severity::Warning, code, join_names(&names, NAMED + 1), message).hint(hint))
-    }
+    let (code, cluster, harm) = match voters.ballot {
+        Ballot::Etcd => (Code::EtcdMajority, "etcd", "Patroni demotes a primary without it"),
+        Ballot::Sentinel => (Code::MajorityLost, "Sentinel", "no failover is possible without it"),
+        Ballot::ReplicaSet(_) => (Code::MajorityLost, "replica set", "it takes no writes without one"),
+    };
+    let mut names: Vec<&str> = voters.services.iter().map(|service| service.name.as_str()).collect();
+    names.sort_unstable();
+    let message = format!("{least} of {} members of this {cluster} would run: no majority, and {harm}", voters.members);
+    let hint = if least == 0 && voters.running == voters.members {
+        "make sure that nothing needs it meanwhile"
+    } else {
+        "bring its other members back first, or stop fewer of them"
+    };
+    Some(Finding::new(Severity::Warning, code, join_names(&names, NAMED + 1), message).hint(hint))
 }

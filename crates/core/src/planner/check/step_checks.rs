@@ -9,125 +9,121 @@ use crate::finding::{Code, Finding, FindingWithoutSubject, Severity};
 use crate::history::redone;
 use crate::image::registry::{FactQuery, Facts};
 use crate::plan::{ImageStep, PaceMeans, PlanKind, Step, StepAction, has_start_first};
-use crate::planner::Planner;
+use crate::planner::check::Checked;
+use crate::planner::{Draft, Inputs};
 use crate::reference::{ImageRef, same};
 use crate::swarm::{GroupKind, HealthState, NodeLoads, STACK_IMAGE, Service};
 use crate::text::hint::Hint;
 use crate::text::sanitize::quoted;
 
-impl Planner<'_> {
-    pub(crate) fn check_steps(&mut self) {
-        let Self { world, facts, .. } = *self;
-        let loads = world.loads();
-        let pins = Self::doc(self.pins_after.as_ref());
-        let is_rollback = self.kind == PlanKind::Rollback;
-        let has_several = self.steps.iter().filter(|step| step.action.is_active()).count() > 1;
-        let mut queries = Vec::new();
-        for step in self.steps.iter().filter(|step| step.action != StepAction::None) {
-            let Some(service) = step.service().and_then(|of| world.services.get(of.id)) else { continue };
-            let result = self.projected.get(&service.id).unwrap_or(service);
-            queries.extend(removed_secrets::queries(result));
-            // While the engine refuses every update, no plan does anything to a rollout.
-            self.findings.extend(removed_secrets::check(result, world, facts).or_else(|| self.rollout(step, result)));
-            if !world.knows_history(&service.id) && (is_rollback || world.state(&service.id).is_trouble()) {
-                queries.push(FactQuery::Tasks(service.id.clone()));
-            }
-            self.findings.extend(other_causes::check(world, service, step, is_rollback));
-            let Some(image) = step.image() else { continue };
-            self.findings.extend(self.circumstances(step, image, result, &loads));
-            if self.kind == PlanKind::Pin
-                && has_several
-                && self.group.kind == GroupKind::Stack
-                && image.rewrite.is_none()
-            {
-                self.findings.extend(other_causes::already_failing(world, service));
-            }
-            // The images of edited pins are checked with their document.
-            if self.kind != PlanKind::Pin
-                && !same(&image.to.image, service.image())
-                && let Ok(target) = ImageRef::parse(&image.to.image)
-                && !self.kept_builds.contains(&service.id)
-            {
-                let target = as_looked_up(target, facts);
-                let goes_back = is_rollback && step.action == StepAction::Rollback;
-                let by = if goes_back { ImageCheckReason::Back } else { ImageCheckReason::Pin(&pins) };
-                let case = self.check_input(service, &target, by);
-                self.findings.extend(case.each(|service| data_step::check(&case, service)));
-                queries.extend(data_step::queries_beyond_tags(&case, service));
-                if !goes_back {
-                    queries.extend(facts.signature_query(&target).map(FactQuery::Signature));
-                    queries.extend(versions::queries(&case, service));
-                }
-            }
-        }
-        self.want_all(queries);
-    }
+pub(super) fn check(input: &Inputs<'_>, draft: &Draft<'_>) -> Checked {
+    let mut checked = Checked::default();
+    let Inputs { world, facts, .. } = *input;
+    let loads = world.loads();
+    let pins = draft.pins_afterwards();
+    let is_rollback = input.is_rollback();
+    let has_several = draft.steps.iter().filter(|step| step.action.is_active()).count() > 1;
 
-    /// Says what a step does to a rollout that has not ended.
-    fn rollout(&self, step: &Step, service: &Service) -> Option<Finding> {
-        let world = self.world;
-        let tasks = world.tasks(&service.id);
-        let found = if let Some(count) = step.replicas() {
-            let found = replicas::rollout(service, tasks, count.to, self.now)?;
-            FindingWithoutSubject {
-                hint: other_causes::way_out_of_pause(world, service).unwrap_or(found.hint),
-                ..found
-            }
-        } else {
-            // Another template is the usual way out of a pause.
-            let mends = service.is_rollout_paused()
-                && step.rewrite().is_some_and(|rewrite| rewrite.replaces == crate::plan::Replaced::ForTemplate);
-            planned_update::rollout(
-                service,
-                tasks,
-                mends || self.kind == PlanKind::Rollback,
-                world.heard.unwrap_or_default(),
-            )?
-        };
-        Some(found.about(&[service], world))
-    }
-
-    /// Checks the nodes of a step, its update policy, and the tool that owns its service.
-    fn circumstances(&self, step: &Step, image: &ImageStep, service: &Service, loads: &NodeLoads<'_>) -> Vec<Finding> {
-        let target = redone(&service.places, &image.edits, &image.to.image);
-        let by_policy =
-            has_start_first(&target).unwrap_or(service.policy.start_first && target.update == service.places.update);
-        let starts_first = image.pace.map_or(by_policy, |pace| pace.start_first);
-        let restarts = step.effect.restarts > 0;
-        let order = match self.world.state(&service.id) {
-            // A task that fails makes room by itself. One that stays needs none beside it, as on the way back from an update
-            // that never found any.
-            HealthState::Failing | HealthState::Paused => ReplacementOrder::StopFirst,
-            state if state.is_loop() || !restarts => ReplacementOrder::StopFirst,
-            _ if service.policy.start_first && starts_first => ReplacementOrder::StartFirst,
-            _ if image.starts_first() => ReplacementOrder::StartFirstChosen,
-            _ => ReplacementOrder::StopFirst,
-        };
-        let has_own_pace = image.pace.is_some_and(|pace| pace.by != PaceMeans::UpdatePolicy || pace.all_at_once);
-        let back = self.kind == PlanKind::Rollback;
-        let update = PlannedUpdate { service, target: &target, order, back, restarts, has_own_pace };
-        let mut found = planned_update::check(&update, self.world, loads);
-        if restarts {
-            found.extend(database_order::check(service, starts_first, self.world));
+    for step in draft.steps.iter().filter(|step| step.action != StepAction::None) {
+        let Some(service) = input.service(step) else { continue };
+        let result = draft.subject(service);
+        checked.wants.extend(removed_secrets::queries(result));
+        // While the engine refuses every update, no plan does anything to a rollout.
+        checked.findings.extend(removed_secrets::check(result, world, facts).or_else(|| rollout(input, step, result)));
+        if !world.knows_history(&service.id) && (is_rollback || world.state(&service.id).is_trouble()) {
+            checked.wants.push(FactQuery::Tasks(service.id.clone()));
         }
-        // A hotfix has no option for the order.
-        for finding in
-            found.iter_mut().filter(|one| image.rewrite.is_some() && starts_first && one.is(Code::DatabaseStartFirst))
+        checked.findings.extend(other_causes::check(world, service, step, is_rollback));
+        let Some(image) = step.image() else { continue };
+        checked.findings.extend(circumstances(input, step, image, result, &loads));
+        if input.kind == PlanKind::Pin && has_several && input.group.kind == GroupKind::Stack && image.rewrite.is_none()
         {
-            finding.hint =
-                format!("first run `docker service update --update-order stop-first {}`", quoted(&service.name)).into();
+            checked.findings.extend(other_causes::already_failing(world, service));
         }
-        // The control plane does not overwrite what it was asked for.
-        if step.via().is_none() {
-            found.extend(planned_update::owner(self.group, service, &target));
+        // The images of edited pins are checked with their document.
+        if input.kind != PlanKind::Pin
+            && !same(&image.to.image, service.image())
+            && let Ok(target) = ImageRef::parse(&image.to.image)
+            && !draft.kept_builds.contains(&service.id)
+        {
+            let target = as_looked_up(target, facts);
+            let goes_back = is_rollback && step.action == StepAction::Rollback;
+            let by = if goes_back { ImageCheckReason::Back } else { ImageCheckReason::Pin(&pins) };
+            let case = input.image_case(service, &target, by);
+            checked.findings.extend(case.each(|service| data_step::check(&case, service)));
+            checked.wants.extend(data_step::queries_beyond_tags(&case, service));
+            if !goes_back {
+                checked.wants.extend(facts.signature_query(&target).map(FactQuery::Signature));
+                checked.wants.extend(versions::queries(&case, service));
+            }
         }
-        if image.restored_parts().is_some() && service.label(STACK_IMAGE).is_some() {
-            let message = "the next `docker stack deploy` brings back what this plan undoes, if the stack file has it";
-            let finding = Finding::new(Severity::Info, Code::WillBeOverwritten, self.group.to_string(), message);
-            found.push(finding.hint(Hint::permanent_fix(&quoted(&self.group.name)) + " what to change there"));
-        }
-        found
     }
+
+    checked
+}
+
+/// Says what a step does to a rollout that has not ended.
+fn rollout(input: &Inputs<'_>, step: &Step, service: &Service) -> Option<Finding> {
+    let world = input.world;
+    let tasks = world.tasks(&service.id);
+    let found = if let Some(count) = step.replicas() {
+        let found = replicas::rollout(service, tasks, count.to, input.now)?;
+        FindingWithoutSubject { hint: other_causes::way_out_of_pause(world, service).unwrap_or(found.hint), ..found }
+    } else {
+        // Another template is the usual way out of a pause.
+        let mends = service.is_rollout_paused()
+            && step.rewrite().is_some_and(|rewrite| rewrite.replaces == crate::plan::Replaced::ForTemplate);
+        planned_update::rollout(service, tasks, mends || input.is_rollback(), world.heard.unwrap_or_default())?
+    };
+    Some(found.about(&[service], world))
+}
+
+/// Checks the nodes of a step, its update policy, and the tool that owns its service.
+fn circumstances(
+    input: &Inputs<'_>,
+    step: &Step,
+    image: &ImageStep,
+    service: &Service,
+    loads: &NodeLoads<'_>,
+) -> Vec<Finding> {
+    let target = redone(&service.places, &image.edits, &image.to.image);
+    let by_policy =
+        has_start_first(&target).unwrap_or(service.policy.start_first && target.update == service.places.update);
+    let starts_first = image.pace.map_or(by_policy, |pace| pace.start_first);
+    let restarts = step.effect.restarts > 0;
+    let order = match input.world.state(&service.id) {
+        // A task that fails makes room by itself. One that stays needs none beside it, as on the way back from an update
+        // that never found any.
+        HealthState::Failing | HealthState::Paused => ReplacementOrder::StopFirst,
+        state if state.is_loop() || !restarts => ReplacementOrder::StopFirst,
+        _ if service.policy.start_first && starts_first => ReplacementOrder::StartFirst,
+        _ if image.starts_first() => ReplacementOrder::StartFirstChosen,
+        _ => ReplacementOrder::StopFirst,
+    };
+    let has_own_pace = image.pace.is_some_and(|pace| pace.by != PaceMeans::UpdatePolicy || pace.all_at_once);
+    let back = input.is_rollback();
+    let update = PlannedUpdate { service, target: &target, order, back, restarts, has_own_pace };
+    let mut found = planned_update::check(&update, input.world, loads);
+    if restarts {
+        found.extend(database_order::check(service, starts_first, input.world));
+    }
+    // A hotfix has no option for the order.
+    for finding in
+        found.iter_mut().filter(|one| image.rewrite.is_some() && starts_first && one.is(Code::DatabaseStartFirst))
+    {
+        finding.hint =
+            format!("first run `docker service update --update-order stop-first {}`", quoted(&service.name)).into();
+    }
+    // The control plane does not overwrite what it was asked for.
+    if step.via().is_none() {
+        found.extend(planned_update::owner(input.group, service, &target));
+    }
+    if image.restored_parts().is_some() && service.label(STACK_IMAGE).is_some() {
+        let message = "the next `docker stack deploy` brings back what this plan undoes, if the stack file has it";
+        let finding = input.finding(Severity::Info, Code::WillBeOverwritten, message);
+        found.push(finding.hint(Hint::permanent_fix(&quoted(&input.group.name)) + " what to change there"));
+    }
+    found
 }
 
 /// Returns a target in the form that its registry was asked about: a redeploy asks for the tag, and posts tag and digest.

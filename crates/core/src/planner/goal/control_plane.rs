@@ -8,10 +8,10 @@ use crate::finding::{Code, Finding, Severity};
 use crate::image::registry::FactQuery;
 use crate::pinning::image_of_manifest;
 use crate::pins::{self, MANIFEST, PinDoc, PinScope};
-use crate::plan::{Goal, ImageStep, SpecImage, Step, StepAction, StepKind, TaskImpact, Via, edits};
-use crate::planner::Planner;
+use crate::plan::{DelegatedStep, Goal, Step, StepAction, StepKind, TaskImpact, Via};
+use crate::planner::{Draft, Inputs};
 use crate::reference::tag::PgEdgeTag;
-use crate::reference::{ImageRef, digest_of};
+use crate::reference::{ImageRef, digest_of, without_digest};
 use crate::swarm::databases::control_plane::{Delegation, ImageLayout, ManagedDatabase};
 use crate::swarm::databases::{DatabaseReport, Effort, Respondent};
 use crate::swarm::{EditableFields, GroupKind, SERVICE_ID, Service, is_postgres, member_of};
@@ -42,7 +42,7 @@ struct PartTarget {
 
 /// The pins before and after the plan, and those that the operator named.
 struct PinEdit<'a> {
-    before: PinDoc,
+    before: &'a PinDoc,
     after: PinDoc,
     named: &'a BTreeSet<PinScope>,
 }
@@ -57,275 +57,262 @@ fn tag(image: &str) -> Option<PgEdgeTag> {
     PgEdgeTag::parse(ImageRef::parse(image).ok()?.tag.as_deref()?)
 }
 
-fn bare(image: &str) -> &str {
-    image.split('@').next().unwrap_or(image)
+/// Asks the control plane about the plan's database, and hands the steps to it if the operator wants that.
+pub(crate) fn ask_control_plane<'a>(input: &Inputs<'a>, draft: &mut Draft<'a>) -> Result<(), Problem> {
+    let none = BTreeSet::new();
+    let is_database = input.group.kind == GroupKind::Database;
+    let by_setting = is_database && input.facts.control_plane().is_some_and(|setting| setting.is_default);
+    let is_chosen = input.options.via.map_or(by_setting, |via| via == Via::ControlPlane);
+    let named = match input.goal {
+        Goal::Permanent { .. } => Some(&none),
+        Goal::Pins { set, .. } if is_chosen => Some(set),
+        _ if input.options.via == Some(Via::ControlPlane) => {
+            let hint = "leave out `--via`; afterwards `pinnace apply GROUP --via control-plane` makes it last";
+            return Err(Problem::new("only an edit of the pins goes through the control plane", hint));
+        }
+        _ if input.options.spec_file.is_some() => {
+            let hint = "leave it out, or edit the pins of a pgEdge database with `--via control-plane`";
+            return Err(Problem::new("`--spec` is only for a change through the control plane", hint));
+        }
+        _ => None,
+    };
+    let mut query = match input.world.database_query(input.group, Effort::Plan, input.facts) {
+        Some(query) if is_database => query,
+        _ if named.is_none() => return Ok(()),
+        _ => {
+            let why = if is_database { "no control plane is known" } else { "it is no database of pgEdge" };
+            let hint = "name its control plane in `[[control_plane]]` of the configuration; " + direct();
+            return Err(Problem::new(why, hint));
+        }
+    };
+    let Respondent::ControlPlane { service, spec_file } = &mut query.to else { return Ok(()) };
+    let of_setting = input.facts.control_plane().and_then(|setting| setting.spec_file(&input.group.name));
+    *spec_file = if named.is_some() { input.options.spec_file.clone().or(of_setting) } else { None };
+    let (service, spec_file) = (service.clone(), spec_file.clone());
+    let managed = match draft.report(input, query) {
+        Some(DatabaseReport::Managed(managed)) => managed,
+        Some(DatabaseReport::Silent(why)) if named.is_some() => return Err(Problem::new(why, direct())),
+        _ => return Ok(()),
+    };
+    draft.managed = Some(managed);
+    if let Some(activity) = managed.activity() {
+        let severity = if named.is_some() { Severity::Error } else { Severity::Warning };
+        let hint = "wait for its end: it replaces the specs of the services, and undoes what differs";
+        draft.findings.push(input.finding(severity, Code::ControlPlaneBusy, activity).hint(hint));
+    }
+    let Some(named) = named else { return Ok(()) };
+    let (before, after) = (managed.layout.clone(), managed.layout.clone());
+    let database = input.group.name.clone();
+    let mut request =
+        Delegation { database, service, before, after, rest: managed.rest.clone(), upgrade: None, spec_file };
+    let edit = PinEdit { before: &input.pins, after: draft.pins_afterwards(), named };
+
+    // The steps become those that the control plane takes: one request for each db node, unless it upgrades.
+    if !managed.takes_images() {
+        let why = format!("control plane {} ignores images in a spec: that needs 0.10", managed.version);
+        return Err(Problem::new(why, direct()));
+    }
+    draft.want(input, FactQuery::Versions);
+    if !draft.wants.is_empty() {
+        return Ok(());
+    }
+    if draft.steps.iter().any(|step| step.action == StepAction::Blocked) {
+        return Err(Problem::new("the spec is not changed in part", "mend the other errors first"));
+    }
+    let shared = shared_pin(input, draft, &managed.layout, &edit);
+    let targets = part_targets(input, draft, &managed.layout, &edit, shared.as_deref())?;
+    let order: Vec<Part> = input.options.order.iter().filter_map(|id| part_of(input.world.services.get(id)?)).collect();
+    let mut requests = requests(&managed.layout, &targets, &order, shared, &edit.after);
+    if let Some((_, last)) = requests.last().cloned() {
+        check_versions(managed, &last)?;
+        request.upgrade = completes(input, draft, managed, &targets)?;
+        if request.upgrade.is_some() {
+            let mut after = managed.layout.clone();
+            after.postgres_version = last.postgres_version;
+            requests = vec![(targets.keys().filter(|part| matches!(part, Part::Node(_))).cloned().collect(), after)];
+        }
+    }
+    let planned = std::mem::take(&mut draft.steps);
+    for (parts, after) in requests {
+        request.before = std::mem::replace(&mut request.after, after);
+        for part in &parts {
+            let image = request.upgrade.as_ref().unwrap_or(&targets[part].runs);
+            for service in input.members().filter(|service| part_of(service).as_ref() == Some(part)) {
+                let reasons = planned.iter().find(|step| step.is_on(&service.id)).map(|step| step.reasons.clone());
+                push_delegated(input, draft, service, image, &request, reasons.unwrap_or_default());
+            }
+        }
+    }
+    note_others(input, draft, &targets);
+    if draft.steps.is_empty() {
+        let message = "the control plane's spec has these images already";
+        draft.findings.push(input.finding(Severity::Info, Code::NothingToDo, message));
+    }
+    Ok(())
 }
 
-impl<'a> Planner<'a> {
-    /// Asks the control plane about the plan's database, and hands the steps to it if the operator wants that.
-    pub(crate) fn ask_control_plane(&mut self, goal: &Goal) -> Result<(), Problem> {
-        let none = BTreeSet::new();
-        let is_database = self.group.kind == GroupKind::Database;
-        let by_setting = is_database && self.facts.control_plane().is_some_and(|setting| setting.is_default);
-        let is_chosen = self.options.via.map_or(by_setting, |via| via == Via::ControlPlane);
-        let named = match goal {
-            Goal::Permanent { .. } => Some(&none),
-            Goal::Pins { set, .. } if is_chosen => Some(set),
-            _ if self.options.via == Some(Via::ControlPlane) => {
-                let hint = "leave out `--via`; afterwards `pinnace apply GROUP --via control-plane` makes it last";
-                return Err(Problem::new("only an edit of the pins goes through the control plane", hint));
-            }
-            _ if self.options.spec_file.is_some() => {
-                let hint = "leave it out, or edit the pins of a pgEdge database with `--via control-plane`";
-                return Err(Problem::new("`--spec` is only for a change through the control plane", hint));
-            }
-            _ => None,
-        };
-        let mut query = match self.world.database_query(self.group, Effort::Plan, self.facts) {
-            Some(query) if is_database => query,
-            _ if named.is_none() => return Ok(()),
-            _ => {
-                let why = if is_database { "no control plane is known" } else { "it is no database of pgEdge" };
-                let hint = "name its control plane in `[[control_plane]]` of the configuration; " + direct();
-                return Err(Problem::new(why, hint));
-            }
-        };
-        let Respondent::ControlPlane { service, spec_file } = &mut query.to else { return Ok(()) };
-        let of_setting = self.facts.control_plane().and_then(|setting| setting.spec_file(&self.group.name));
-        *spec_file = if named.is_some() { self.options.spec_file.clone().or(of_setting) } else { None };
-        let (service, spec_file) = (service.clone(), spec_file.clone());
-        let managed = match self.report(query) {
-            Some(DatabaseReport::Managed(managed)) => managed,
-            Some(DatabaseReport::Silent(why)) if named.is_some() => return Err(Problem::new(why, direct())),
-            _ => return Ok(()),
-        };
-        self.managed = Some(managed);
-        if let Some(activity) = managed.activity() {
-            let severity = if named.is_some() { Severity::Error } else { Severity::Warning };
-            let hint = "wait for its end: it replaces the specs of the services, and undoes what differs";
-            self.raise(severity, Code::ControlPlaneBusy, activity, hint);
-        }
-        let Some(named) = named else { return Ok(()) };
-        let (before, after) = (managed.layout.clone(), managed.layout.clone());
-        let database = self.group.name.clone();
-        let mut request =
-            Delegation { database, service, before, after, rest: managed.rest.clone(), upgrade: None, spec_file };
-        let edit =
-            PinEdit { before: Self::doc(self.pins_before.as_ref()), after: Self::doc(self.pins_after.as_ref()), named };
-
-        // The steps become those that the control plane takes: one request for each db node, unless it upgrades.
-        if !managed.takes_images() {
-            let why = format!("control plane {} ignores images in a spec: that needs 0.10", managed.version);
-            return Err(Problem::new(why, direct()));
-        }
-        self.want(FactQuery::Versions);
-        if !self.wants.is_empty() {
-            return Ok(());
-        }
-        if self.steps.iter().any(|step| step.action == StepAction::Blocked) {
-            return Err(Problem::new("the spec is not changed in part", "mend the other errors first"));
-        }
-        let shared = self.shared_pin(&managed.layout, &edit);
-        let targets = self.part_targets(&managed.layout, &edit, shared.as_deref())?;
-        let order: Vec<Part> =
-            self.options.order.iter().filter_map(|id| part_of(self.world.services.get(id)?)).collect();
-        let mut requests = requests(&managed.layout, &targets, &order, shared, &edit.after);
-        if let Some((_, last)) = requests.last().cloned() {
-            check_versions(managed, &last)?;
-            request.upgrade = self.completes(managed, &targets)?;
-            if request.upgrade.is_some() {
-                let mut after = managed.layout.clone();
-                after.postgres_version = last.postgres_version;
-                requests =
-                    vec![(targets.keys().filter(|part| matches!(part, Part::Node(_))).cloned().collect(), after)];
-            }
-        }
-        let planned = std::mem::take(&mut self.steps);
-        for (parts, after) in requests {
-            request.before = std::mem::replace(&mut request.after, after);
-            for part in &parts {
-                let image = request.upgrade.as_ref().unwrap_or(&targets[part].runs);
-                for service in self.world.members(self.group).filter(|service| part_of(service).as_ref() == Some(part))
-                {
-                    let reasons = planned.iter().find(|step| step.is_on(&service.id)).map(|step| step.reasons.clone());
-                    self.push_delegated(service, image, &request, reasons.unwrap_or_default());
-                }
-            }
-        }
-        self.note_others(&targets);
-        if self.steps.is_empty() {
-            self.raise(Severity::Info, Code::NothingToDo, "the control plane's spec has these images already", "");
-        }
-        Ok(())
-    }
-
-    /// Warns of the services without a step that have something of a direct update: any task of the control plane takes that away.
-    fn note_others(&mut self, targets: &BTreeMap<Part, PartTarget>) {
-        let mut names = BTreeSet::new();
-        for service in self.world.members(self.group) {
-            let Some(part) = part_of(service) else { continue };
-            let is_unpinned = targets.get(&part).is_some_and(|target| target.pin.is_none());
-            let differs = service.places.platforms.value.is_some()
-                || service.places.force_count() > 0
-                || (is_unpinned && digest_of(service.image()).is_some());
-            if differs && !self.steps.iter().any(|step| step.is_on(&service.id)) {
-                names.insert(member_of(service));
-            }
-        }
-        if !names.is_empty() && !self.steps.is_empty() {
-            let message = "it may restart these too: their services have a digest, platforms or a force counter that its spec lacks";
-            let finding =
-                Finding::new(Severity::Warning, Code::ControlPlaneRestarts, Vec::from_iter(names).join(", "), message);
-            self.findings.push(finding.hint("choose a quiet time; " + direct()));
+/// Warns of the services without a step that have something of a direct update: any task of the control plane takes that away.
+fn note_others(input: &Inputs<'_>, draft: &mut Draft<'_>, targets: &BTreeMap<Part, PartTarget>) {
+    let mut names = BTreeSet::new();
+    for service in input.members() {
+        let Some(part) = part_of(service) else { continue };
+        let is_unpinned = targets.get(&part).is_some_and(|target| target.pin.is_none());
+        let differs = service.places.platforms.value.is_some()
+            || service.places.force_count() > 0
+            || (is_unpinned && digest_of(service.image()).is_some());
+        if differs && !draft.steps.iter().any(|step| step.is_on(&service.id)) {
+            names.insert(member_of(service));
         }
     }
-
-    /// Returns the image that a service has after the steps so far.
-    fn planned_image(&self, service: &'a Service) -> &str {
-        let step = self.steps.iter().filter_map(Step::image).find(|step| step.service == service.id);
-        step.map_or(service.image(), |step| &step.to.image)
+    if !names.is_empty() && !draft.steps.is_empty() {
+        let message =
+            "it may restart these too: their services have a digest, platforms or a force counter that its spec lacks";
+        let finding =
+            Finding::new(Severity::Warning, Code::ControlPlaneRestarts, Vec::from_iter(names).join(", "), message);
+        draft.findings.push(finding.hint("choose a quiet time; " + direct()));
     }
+}
 
-    /// Returns the pin that the spec's database is to have.
-    fn shared_pin(&self, layout: &ImageLayout, edit: &PinEdit<'_>) -> Option<String> {
-        let Some(pin) = edit.after.pins.get(&PinScope::Group) else {
-            return if edit.clears(&PinScope::Group) { None } else { layout.image.clone() };
+/// Returns the image that a service has after the steps so far.
+fn planned_image<'s>(draft: &'s Draft<'_>, service: &'s Service) -> &'s str {
+    let step = draft.steps.iter().filter_map(Step::image).find(|step| step.service == service.id);
+    step.map_or(service.image(), |step| &step.to.image)
+}
+
+/// Returns the pin that the spec's database is to have.
+fn shared_pin(input: &Inputs<'_>, draft: &Draft<'_>, layout: &ImageLayout, edit: &PinEdit<'_>) -> Option<String> {
+    let Some(pin) = edit.after.pins.get(&PinScope::Group) else {
+        return if edit.clears(&PinScope::Group) { None } else { layout.image.clone() };
+    };
+    let mut images = input.members().map(|service| planned_image(draft, service));
+    (pin != MANIFEST).then(|| images.find(|image| pins::means(pin, image)).unwrap_or(pin).to_owned())
+}
+
+fn part_targets(
+    input: &Inputs<'_>,
+    draft: &Draft<'_>,
+    layout: &ImageLayout,
+    edit: &PinEdit<'_>,
+    shared: Option<&str>,
+) -> Result<BTreeMap<Part, PartTarget>, Problem> {
+    let mut targets = BTreeMap::new();
+    for service in input.members() {
+        let is_planned = draft.steps.iter().any(|step| step.is_on(&service.id) && step.action.is_active());
+        let is_in_spec = |part: &Part| match part {
+            Part::Node(name) => layout.nodes.contains_key(name),
+            Part::Service(id) => layout.services.contains_key(id),
         };
-        let mut images = self.world.members(self.group).map(|service| self.planned_image(service));
-        (pin != MANIFEST).then(|| images.find(|image| pins::means(pin, image)).unwrap_or(pin).to_owned())
+        let Some(part) = part_of(service).filter(is_in_spec) else {
+            if is_planned {
+                return Err(Problem::new(format!("{} is not in the control plane's spec", service.name), direct()));
+            }
+            continue;
+        };
+        let target = target_of(input, draft, service, layout, edit, if is_postgres(service) { shared } else { None })?;
+        if targets.insert(part, target.clone()).is_some_and(|other: PartTarget| other.pin != target.pin) {
+            let why =
+                format!("the instances of {} would have different images, and the spec has one", member_of(service));
+            return Err(Problem::new(why, "pin the db node instead of its services"));
+        }
     }
+    Ok(targets)
+}
 
-    fn part_targets(
-        &self,
-        layout: &ImageLayout,
-        edit: &PinEdit<'_>,
-        shared: Option<&str>,
-    ) -> Result<BTreeMap<Part, PartTarget>, Problem> {
-        let mut targets = BTreeMap::new();
-        for service in self.world.members(self.group) {
-            let is_planned = self.steps.iter().any(|step| step.is_on(&service.id) && step.action.is_active());
-            let is_in_spec = |part: &Part| match part {
-                Part::Node(name) => layout.nodes.contains_key(name),
-                Part::Service(id) => layout.services.contains_key(id),
+fn target_of(
+    input: &Inputs<'_>,
+    draft: &Draft<'_>,
+    service: &Service,
+    layout: &ImageLayout,
+    edit: &PinEdit<'_>,
+    shared: Option<&str>,
+) -> Result<PartTarget, Problem> {
+    let (planned, stored) = (planned_image(draft, service), layout.pin(service));
+    let manifest = image_of_manifest(input.group, &edit.after, service, input.world, input.facts);
+    let keys = pins::keys_of(input.group, service);
+    // A pin that only the spec has stays when a weaker one is cleared.
+    let has_own = layout.nodes.get(&member_of(service)).is_some_and(|node| node.has_options);
+    let is_cleared = keys.iter().any(|key| edit.clears(key) && !(has_own && *key == PinScope::Group));
+    let is_default = |image: &str| {
+        let is_plain = digest_of(image).is_none() && (tag(image).is_some() || !is_postgres(service));
+        is_plain || manifest.as_deref() == Some(without_digest(image))
+    };
+    let pin = match edit.after.effective(input.group, service) {
+        Some((_, MANIFEST)) => None,
+        Some(_) => Some(planned),
+        None if is_cleared => shared,
+        None if stored.is_some_and(|pin| pins::means(pin, service.image())) => stored,
+        None => Some(service.image()).filter(|image| stored.is_some() || !is_default(image)),
+    };
+    let follows_manifest = pin.is_none() && (is_cleared || planned != service.image() || stored.is_some());
+    let runs = match pin {
+        Some(pin) => pin.to_owned(),
+        None if follows_manifest => manifest.ok_or_else(|| {
+            let why = format!("the manifest's image for {} is not known", member_of(service));
+            Problem::new(why, "set `postgres_version` and `spock_version` in the pins")
+        })?,
+        None => service.image().to_owned(),
+    };
+    let is_changed = !pins::means(&runs, service.image());
+    Ok(PartTarget { pin: pin.map(str::to_owned), runs, is_changed })
+}
+
+/// Checks that posting the spec loses nothing; otherwise returns the image with which `/upgrade` does the same.
+fn completes(
+    input: &Inputs<'_>,
+    draft: &mut Draft<'_>,
+    managed: &ManagedDatabase,
+    targets: &BTreeMap<Part, PartTarget>,
+) -> Result<Option<String>, Problem> {
+    let layout = &managed.layout;
+    let is_plain = layout.nodes.keys().all(|name| layout.of_node(name) == (None, layout.postgres_version.as_str()));
+    let fits = |image: &&String| {
+        targets.iter().all(|(part, target)| match part {
+            Part::Node(_) => without_digest(&target.runs) == *image,
+            Part::Service(id) => target.pin == layout.services[id],
+        })
+    };
+    let hint = "give the complete spec, as it was posted last, with `--spec FILE` or the setting `specs`; " + direct();
+    match &managed.completion {
+        _ if managed.losses.is_empty() => Ok(None),
+        Some(Ok(completion)) => {
+            let (severity, hint) = if completion.lacks_secrets {
+                (Severity::Warning, "a secret that the file lacks is lost: make sure that there is none")
+            } else {
+                (Severity::Info, "")
             };
-            let Some(part) = part_of(service).filter(is_in_spec) else {
-                if is_planned {
-                    return Err(Problem::new(format!("{} is not in the control plane's spec", service.name), direct()));
-                }
-                continue;
-            };
-            let target = self.target_of(service, layout, edit, if is_postgres(service) { shared } else { None })?;
-            if targets.insert(part, target.clone()).is_some_and(|other: PartTarget| other.pin != target.pin) {
-                let why = format!(
-                    "the instances of {} would have different images, and the spec has one",
-                    member_of(service)
-                );
-                return Err(Problem::new(why, "pin the db node instead of its services"));
-            }
+            let message = format!("takes from the file: {}", completion.taken.join("; "));
+            draft.findings.push(input.finding(severity, Code::SpecFromFile, message).hint(hint));
+            Ok(None)
         }
-        Ok(targets)
-    }
-
-    fn target_of(
-        &self,
-        service: &'a Service,
-        layout: &ImageLayout,
-        edit: &PinEdit<'_>,
-        shared: Option<&str>,
-    ) -> Result<PartTarget, Problem> {
-        let (planned, stored) = (self.planned_image(service), layout.pin(service));
-        let manifest = image_of_manifest(self.group, &edit.after, service, self.world, self.facts);
-        let keys = pins::keys_of(self.group, service);
-        // A pin that only the spec has stays when a weaker one is cleared.
-        let has_own = layout.nodes.get(&member_of(service)).is_some_and(|node| node.has_options);
-        let is_cleared = keys.iter().any(|key| edit.clears(key) && !(has_own && *key == PinScope::Group));
-        let is_default = |image: &str| {
-            let is_plain = digest_of(image).is_none() && (tag(image).is_some() || !is_postgres(service));
-            is_plain || manifest.as_deref() == Some(bare(image))
-        };
-        let pin = match edit.after.effective(self.group, service) {
-            Some((_, MANIFEST)) => None,
-            Some(_) => Some(planned),
-            None if is_cleared => shared,
-            None if stored.is_some_and(|pin| pins::means(pin, service.image())) => stored,
-            None => Some(service.image()).filter(|image| stored.is_some() || !is_default(image)),
-        };
-        let follows_manifest = pin.is_none() && (is_cleared || planned != service.image() || stored.is_some());
-        let runs = match pin {
-            Some(pin) => pin.to_owned(),
-            None if follows_manifest => manifest.ok_or_else(|| {
-                let why = format!("the manifest's image for {} is not known", member_of(service));
-                Problem::new(why, "set `postgres_version` and `spock_version` in the pins")
-            })?,
-            None => service.image().to_owned(),
-        };
-        let is_changed = !pins::means(&runs, service.image());
-        Ok(PartTarget { pin: pin.map(str::to_owned), runs, is_changed })
-    }
-
-    /// Checks that posting the spec loses nothing; otherwise returns the image with which `/upgrade` does the same.
-    fn completes(
-        &mut self,
-        managed: &ManagedDatabase,
-        targets: &BTreeMap<Part, PartTarget>,
-    ) -> Result<Option<String>, Problem> {
-        let layout = &managed.layout;
-        let is_plain = layout.nodes.keys().all(|name| layout.of_node(name) == (None, layout.postgres_version.as_str()));
-        let fits = |image: &&String| {
-            targets.iter().all(|(part, target)| match part {
-                Part::Node(_) => bare(&target.runs) == *image,
-                Part::Service(id) => target.pin == layout.services[id],
-            })
-        };
-        let hint =
-            "give the complete spec, as it was posted last, with `--spec FILE` or the setting `specs`; " + direct();
-        match &managed.completion {
-            _ if managed.losses.is_empty() => Ok(None),
-            Some(Ok(completion)) => {
-                let (severity, hint) = if completion.lacks_secrets {
-                    (Severity::Warning, "a secret that the file lacks is lost: make sure that there is none")
-                } else {
-                    (Severity::Info, "")
-                };
-                let message = format!("takes from the file: {}", completion.taken.join("; "));
-                self.raise(severity, Code::SpecFromFile, message, hint);
-                Ok(None)
+        Some(Err(why)) => Err(Problem::new(format!("the spec file does not serve: {why}"), hint)),
+        None => {
+            if is_plain && let Some(image) = managed.upgrades.iter().find(fits) {
+                return Ok(Some(image.clone()));
             }
-            Some(Err(why)) => Err(Problem::new(format!("the spec file does not serve: {why}"), hint)),
-            None => {
-                if is_plain && let Some(image) = managed.upgrades.iter().find(fits) {
-                    return Ok(Some(image.clone()));
-                }
-                let why = "an update replaces the whole spec, and the control plane does not give back";
-                Err(Problem::new(format!("{why} {}", managed.losses.join(", ")), hint))
-            }
+            let why = "an update replaces the whole spec, and the control plane does not give back";
+            Err(Problem::new(format!("{why} {}", managed.losses.join(", ")), hint))
         }
     }
+}
 
-    fn push_delegated(&mut self, service: &Service, image: &str, request: &Delegation, mut reasons: Vec<String>) {
-        let target = EditableFields { image: image.to_owned(), ..service.places.clone() };
-        let (from, to) = (SpecImage::new(service.image()), SpecImage::new(image));
-        if from == to {
-            reasons =
-                vec!["has this image; the control plane restarts it if anything else differs from its spec".to_owned()];
-        }
-        let effect = TaskImpact { restarts: 1, may_keep: from == to, ..TaskImpact::default() };
-        let edits = edits(&service.places, &target);
-        let step = ImageStep {
-            edits,
-            fared: self.fared(service),
-            ..ImageStep::new(service.id.clone(), from, to, service.rest.clone())
-        };
-        let kind =
-            StepKind::ControlPlane(crate::plan::DelegatedStep { request: Box::new(request.clone()), image: step });
-        self.steps.push(Step {
-            member: member_of(service),
-            hosts: self.world.all_hosts(service).join(","),
-            reasons,
-            effect,
-            ..Step::new(&service.name, StepAction::Update, kind)
-        });
+fn push_delegated(
+    input: &Inputs<'_>,
+    draft: &mut Draft<'_>,
+    service: &Service,
+    image: &str,
+    request: &Delegation,
+    mut reasons: Vec<String>,
+) {
+    let target = EditableFields { image: image.to_owned(), ..service.places.clone() };
+    let may_keep = service.image() == image;
+    if may_keep {
+        reasons =
+            vec!["has this image; the control plane restarts it if anything else differs from its spec".to_owned()];
     }
+    let effect = TaskImpact { restarts: 1, may_keep, ..TaskImpact::default() };
+    let image = super::image_step(input, service, &target);
+    let kind = StepKind::ControlPlane(DelegatedStep { request: Box::new(request.clone()), image });
+    draft.steps.push(Step { reasons, effect, ..super::service_step(input.world, service, StepAction::Update, kind) });
 }
 
 fn part_of(service: &Service) -> Option<Part> {

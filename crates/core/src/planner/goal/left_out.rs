@@ -2,7 +2,8 @@
 
 use crate::pins::{self, PinDoc};
 use crate::plan::{Goal, PlanKind, Step, StepAction};
-use crate::planner::Planner;
+use crate::planner::goal::image::keep;
+use crate::planner::{Draft, Inputs};
 use crate::swarm::Service;
 
 impl Goal {
@@ -18,28 +19,26 @@ impl Goal {
     }
 }
 
-impl Planner<'_> {
-    /// Returns whether the service is left out, and gives it an idle step if so.
-    pub(crate) fn leave_out(&mut self, service: &Service) -> bool {
-        let is_left_out = self.options.left_out.contains(&service.name);
-        if is_left_out {
-            self.push(service, &service.places, StepAction::None, vec!["left out".to_owned()]);
-        }
-        is_left_out
+/// Returns whether the service is left out, and gives it an idle step if so.
+pub(crate) fn leave_out(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service) -> bool {
+    let is_left_out = input.options.left_out.contains(&service.name);
+    if is_left_out {
+        keep(input, draft, service, StepAction::None, vec!["left out".to_owned()]);
     }
+    is_left_out
+}
 
-    /// Takes the edits back that would make such a service drift.
-    pub(crate) fn pins_without_left_out(&self, edited: &str) -> String {
-        let mut text = edited.to_owned();
-        for service in self.options.left_out.iter().filter_map(|name| self.world.service_named(name)) {
-            let pin = |doc: &PinDoc| doc.effective(self.group, service).map(|(_, image)| image.to_owned());
-            let before = Self::doc(self.pins_before.as_ref());
-            let key = self.own_key(&pins::read(&text), service);
-            text = pins::clear(&text, &key);
-            if pin(&pins::read(&text)) != pin(&before) {
-                text = pins::set(&text, &key, pin(&before).as_deref().unwrap_or(service.image()));
-            }
+/// Takes the edits back that would make such a service drift.
+pub(crate) fn pins_without_left_out(input: &Inputs<'_>, edited: &str) -> String {
+    let mut text = edited.to_owned();
+    for service in input.options.left_out.iter().filter_map(|name| input.world.service_named(name)) {
+        let pin = |doc: &PinDoc| doc.effective(input.group, service).map(|(_, image)| image.to_owned());
+
+        let key = input.own_key(&pins::read(&text), service);
+        text = pins::clear(&text, &key);
+        if pin(&pins::read(&text)) != pin(&input.pins) {
+            text = pins::set(&text, &key, pin(&input.pins).as_deref().unwrap_or(service.image()));
         }
-        text
     }
+    text
 }

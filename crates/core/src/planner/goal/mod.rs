@@ -2,8 +2,78 @@
 
 mod control_plane;
 mod deploy;
+mod drift;
 pub(crate) mod image;
+mod journal;
 mod left_out;
 pub(crate) mod node;
+mod pins;
+mod redeploy;
 mod rollback;
 pub(crate) mod scale;
+
+use crate::finding::{Code, Severity};
+use crate::history::{evidence, failed_here};
+use crate::plan::{
+    Goal, ImageRecord, ImageStep, PlanKind, RollbackChoice, SpecImage, Step, StepAction, StepKind, edits,
+};
+use crate::planner::goal::left_out::leave_out;
+use crate::planner::{Draft, Inputs};
+use crate::swarm::{EditableFields, Service, member_of};
+use crate::world::World;
+
+pub(super) fn draft_steps<'a>(input: &Inputs<'a>) -> Draft<'a> {
+    let mut draft = Draft { pins_after: input.pins_before.clone(), ..Draft::default() };
+    journal::require_journal(input, &mut draft);
+    add_steps(input, &mut draft);
+    if let Err(problem) = control_plane::ask_control_plane(input, &mut draft) {
+        draft.findings.push(input.finding(Severity::Error, Code::ControlPlaneRefuses, problem.why).hint(problem.hint));
+    }
+    draft
+}
+
+fn add_steps(input: &Inputs<'_>, draft: &mut Draft<'_>) {
+    match input.goal {
+        Goal::Back { group, scope, to: None }
+            if input.ends_hold.as_ref().is_some_and(|hold| hold.is_all_of(input.world, group, scope)) => {}
+        Goal::Back { scope, to, .. } => match (input.kind, to) {
+            (PlanKind::Nodes, _) => node::nodes_back(input, draft, to.as_ref()),
+            (PlanKind::Scale, Some(RollbackChoice::Change(change))) => scale::unscale(input, draft, scope, change),
+            _ => rollback::back(input, draft, scope, to.as_ref()),
+        },
+        Goal::Pins { text, set, .. } => {
+            pins::edit_pins(input, draft, &left_out::pins_without_left_out(input, text), set)
+        }
+        Goal::Redeploy { scope, by, .. } => redeploy::redeploy(input, draft, scope, *by),
+        Goal::Drift { scope, how, .. } => drift::resolve_drift(input, draft, scope, *how),
+        Goal::Nodes { nodes, action, .. } => node::nodes(input, draft, nodes, *action),
+        Goal::Labels { node, labels, .. } => node::labels::label_node(input, draft, node, labels),
+        Goal::Scale { replicas, .. } => {
+            let mut replicas = replicas.clone();
+            replicas.retain(|name, _| {
+                !input.world.service_named(name).is_some_and(|service| leave_out(input, draft, service))
+            });
+            scale::scale(input, draft, &replicas);
+        }
+        Goal::Deploy { proposal, .. } => deploy::deploy(input, draft, proposal),
+        Goal::Permanent { .. } => {}
+    }
+}
+
+/// Creates the step of a service that exists.
+fn service_step(world: &World, service: &Service, action: StepAction, kind: StepKind) -> Step {
+    let hosts = world.all_hosts(service).join(",");
+    Step { member: member_of(service), hosts, ..Step::new(&service.name, action, kind) }
+}
+
+/// Describes the edit from a service's present fields to those of a target.
+fn image_step(input: &Inputs<'_>, service: &Service, target: &EditableFields) -> ImageStep {
+    let past = evidence(input.world, input.group, service, service.image());
+    let failed = failed_here(input.world, input.group, service, service.image());
+    let from = SpecImage::new(service.image());
+    ImageStep {
+        edits: edits(&service.places, target),
+        fared: ImageRecord { ran: past.is_good() && !past.in_sibling, failed },
+        ..ImageStep::new(service.id.clone(), from, SpecImage::new(&target.image), service.rest.clone())
+    }
+}

@@ -9,11 +9,11 @@ use crate::history::landings;
 use crate::image::registry::FactQuery;
 use crate::journal::ChangeEntry;
 use crate::plan::{
-    CandidateNode, Direction, ImageStep, PlanKind, ReplicaTarget, Replicas, ScaleStep, Scope, SpecEdit, SpecImage,
-    Step, StepAction, StepKind, StepState, TaskImpact, counted_replicas,
+    CandidateNode, Direction, ImageStep, Plan, ReplicaTarget, Replicas, ScaleStep, Scope, SpecEdit, Step, StepAction,
+    StepKind, StepState, TaskImpact, counted_replicas,
 };
-use crate::planner::Planner;
 use crate::planner::check::replicas::{self, PlannedReplicas};
+use crate::planner::{Draft, Inputs};
 use crate::swarm::id::ChangeId;
 use crate::swarm::{NodeLoads, REPLICAS, Service, ServiceMode, Task, member_of, scale_down};
 use crate::text::hint::Control;
@@ -34,180 +34,173 @@ struct NewNumber {
     reason: String,
 }
 
-impl<'a> Planner<'a> {
-    /// Plans the numbers of replicas of services, by their names.
-    pub(crate) fn scale(&mut self, wanted: &BTreeMap<String, ReplicaTarget>) {
-        let mut loads = self.world.loads();
-        for (name, target) in wanted {
-            let world = self.world;
-            let Some(service) = world.members(self.group).find(|service| service.name == *name) else {
-                let message = format!("nothing to do: {} has no service `{}`", self.group, clean(name));
-                self.findings.push(Finding::new(Severity::Info, Code::NothingToDo, clean(name), message));
-                continue;
-            };
-            let Some(now) = self.scalable(service) else { continue };
-            let (count, reason) = match target {
-                ReplicaTarget::Count(count) => (*count, reason(now, *count)),
-                ReplicaTarget::Start => self.before_stop(service, now),
-            };
-            let to = NewNumber { value: Some(count.into()), count, action: StepAction::Update, reason };
-            self.set_replicas(service, now, to, &mut loads);
-        }
-    }
-
-    /// Returns whether a change set numbers of replicas; adds a look-up if its record is not read yet.
-    pub(crate) fn is_scale(&mut self, change: &ChangeId) -> bool {
-        let Some(entry) = self.world.history(self.group).find(change) else { return false };
-        if entry.record.is_none() && !self.world.history(self.group).is_gone(entry) {
-            self.wants.insert(FactQuery::Record(entry.slot.change.clone()));
-        }
-        entry.record.as_ref().is_some_and(|record| record.plan.kind == PlanKind::Scale)
-    }
-
-    /// Plans the numbers of replicas from before a change, for the services that still have the number that it set.
-    pub(crate) fn unscale(&mut self, scope: &Scope, change: &ChangeId) {
-        let world = self.world;
-        let record = world.history(self.group).find(change).and_then(|entry| entry.record.as_ref());
-        let mut loads = world.loads();
-        for (_, step) in record.into_iter().flat_map(|record| record.plan.active()) {
-            let StepKind::Scale(scale) = &step.kind else { continue };
-            let Replicas { from: before, to: after } = scale.replicas(Direction::Forward);
-            let Some(service) = world.services.get(&scale.service).filter(|service| scope.holds(service)) else {
-                continue;
-            };
-            let Some(now) = self.scalable(service) else { continue };
-            if now != before && now != after {
-                let message = format!(
-                    "it has {} now, not the {after} that this change set: another client or a later change set them",
-                    counted_replicas(now)
-                );
-                let hint = Control::SetReplicas.or(format!("pinnace scale {}={before}", clean(&service.name)))
-                    + " sets the number all the same";
-                let found = FindingWithoutSubject::new(Severity::Error, Code::NoWayBack, message, hint);
-                self.findings.push(found.about(&[service], world));
-            }
-            let to = NewNumber {
-                value: scale.edit.before.clone(),
-                count: before,
-                action: StepAction::Rollback,
-                reason: "goes back to the number before the change".to_owned(),
-            };
-            self.set_replicas(service, now, to, &mut loads);
-        }
-    }
-
-    /// Returns the present number of replicas; adds an error if the service has none.
-    fn scalable(&mut self, service: &Service) -> Option<u64> {
-        let ServiceMode::Replicated(now) = service.mode else {
-            let why = forbids_scaling(service).unwrap_or("it has no number of replicas");
-            let message = format!("{} cannot be scaled: {why}", clean(&service.name));
-            let hint = "leave it out";
-            self.findings
-                .push(Finding::new(Severity::Error, Code::NotScalable, member_of(service), message).hint(hint));
-            return None;
+/// Plans the numbers of replicas of services, by their names.
+pub(crate) fn scale(input: &Inputs<'_>, draft: &mut Draft<'_>, wanted: &BTreeMap<String, ReplicaTarget>) {
+    let mut loads = input.world.loads();
+    for (name, target) in wanted {
+        let Some(service) = input.members().find(|service| service.name == *name) else {
+            let message = format!("nothing to do: {} has no service `{}`", input.group, clean(name));
+            draft.findings.push(Finding::new(Severity::Info, Code::NothingToDo, clean(name), message));
+            continue;
         };
-        Some(now)
+        let Some(now) = scalable(draft, service) else { continue };
+        let (count, reason) = match target {
+            ReplicaTarget::Count(count) => (*count, reason(now, *count)),
+            ReplicaTarget::Start => before_stop(input, draft, service, now),
+        };
+        let to = NewNumber { value: Some(count.into()), count, action: StepAction::Update, reason };
+        set_replicas(input, draft, service, now, to, &mut loads);
     }
+}
 
-    /// Returns the number that a stopped service had, and where it is known from. Records are read one at a time.
-    fn before_stop(&mut self, service: &Service, now: u64) -> (u64, String) {
-        if now > 0 {
-            return (now, "it is not stopped".to_owned());
+/// Plans the numbers of replicas from before a change, for the services that still have the number that it set.
+pub(crate) fn unscale(input: &Inputs<'_>, draft: &mut Draft<'_>, scope: &Scope, change: &ChangeId) {
+    let world = input.world;
+
+    let mut loads = world.loads();
+    for (_, step) in input.plan_of(change).into_iter().flat_map(Plan::active) {
+        let StepKind::Scale(scale) = &step.kind else { continue };
+        let Replicas { from: before, to: after } = scale.replicas(Direction::Forward);
+        let Some(service) = world.services.get(&scale.service).filter(|service| scope.holds(service)) else {
+            continue;
+        };
+        let Some(now) = scalable(draft, service) else { continue };
+        if now != before && now != after {
+            let message = format!(
+                "it has {} now, not the {after} that this change set: another client or a later change set them",
+                counted_replicas(now)
+            );
+            let hint = Control::SetReplicas.or(format!("pinnace scale {}={before}", clean(&service.name)))
+                + " sets the number all the same";
+            let found = FindingWithoutSubject::new(Severity::Error, Code::NoWayBack, message, hint);
+            draft.findings.push(found.about(&[service], world));
         }
-        let history = self.world.history(self.group);
-        for entry in history.newest_first().filter(|entry| !history.is_gone(entry)) {
-            if entry.record.is_none() {
-                self.wants.insert(FactQuery::Record(entry.slot.change.clone()));
-                return (1, String::new());
-            }
-            if let Some(count) = last_number(entry, service) {
-                return (count, "starts again with its last number in the journal".to_owned());
-            }
-        }
-        (1, "starts with 1: no change says which number it had before".to_owned())
+        let to = NewNumber {
+            value: scale.edit.before.clone(),
+            count: before,
+            action: StepAction::Rollback,
+            reason: "goes back to the number before the change".to_owned(),
+        };
+        set_replicas(input, draft, service, now, to, &mut loads);
     }
+}
 
-    /// Adds the step that sets the number of replicas of a service, with its findings.
-    fn set_replicas(&mut self, service: &'a Service, now: u64, to: NewNumber, loads: &mut NodeLoads<'a>) {
-        let NewNumber { value, count, action, reason } = to;
-        if count == now {
-            let message = format!("nothing to do: it has {} already", counted_replicas(now));
-            self.findings.push(Finding::new(Severity::Info, Code::NothingToDo, member_of(service), message));
+/// Returns the present number of replicas; adds an error if the service has none.
+fn scalable(draft: &mut Draft<'_>, service: &Service) -> Option<u64> {
+    let ServiceMode::Replicated(now) = service.mode else {
+        let why = forbids_scaling(service).unwrap_or("it has no number of replicas");
+        let message = format!("{} cannot be scaled: {why}", clean(&service.name));
+        let hint = "leave it out";
+        draft.findings.push(Finding::new(Severity::Error, Code::NotScalable, member_of(service), message).hint(hint));
+        return None;
+    };
+    Some(now)
+}
+
+/// Returns the number that a stopped service had, and where it is known from. Records are read one at a time.
+fn before_stop(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service, now: u64) -> (u64, String) {
+    if now > 0 {
+        return (now, "it is not stopped".to_owned());
+    }
+    let history = input.history;
+    for entry in history.newest_first().filter(|entry| !history.is_gone(entry)) {
+        if entry.record.is_none() {
+            draft.wants.insert(FactQuery::Record(entry.slot.change.clone()));
+            return (1, String::new());
         }
-        self.want_history(service);
-        let is_change = count != now;
-        let action = if is_change { action } else { StepAction::None };
-        let running = self.world.health(&service.id).map_or(now, |health| health.running.min(now));
-        let edit = SpecEdit::new(REPLICAS, service.replicas.clone(), value);
-        let (mut notes, mut lands) = (Vec::new(), Vec::new());
-        if is_change {
-            let planned = PlannedReplicas { service, from: now, to: count };
-            self.findings.extend(replicas::check(self.group, planned, self.world));
-            if count > now {
-                (notes, lands) = self.growth(service, now, count, loads);
-            } else {
-                notes = shrinkage(self.world.tasks(&service.id), service, running, now, count);
-            }
-            if action == StepAction::Rollback {
-                notes.push("if it fails, the change stops and asks you; nothing is put back automatically".to_owned());
-            } else if count > now {
-                notes.push(format!("if a new task fails, pinnace returns it to {}", counted_replicas(now)));
-            }
+        if let Some(count) = last_number(entry, service) {
+            return (count, "starts again with its last number in the journal".to_owned());
         }
-        let Service { id, rest, .. } = service;
-        let image = SpecImage::new(service.image());
-        let fared = self.fared(service);
-        let kind = if is_change {
-            StepKind::Scale(ScaleStep { service: id.clone(), edit, rest: rest.clone(), image, fared, lands })
+    }
+    (1, "starts with 1: no change says which number it had before".to_owned())
+}
+
+/// Adds the step that sets the number of replicas of a service, with its findings.
+fn set_replicas<'a>(
+    input: &Inputs<'a>,
+    draft: &mut Draft<'_>,
+    service: &'a Service,
+    now: u64,
+    to: NewNumber,
+    loads: &mut NodeLoads<'a>,
+) {
+    let NewNumber { value, count, action, reason } = to;
+    if count == now {
+        let message = format!("nothing to do: it has {} already", counted_replicas(now));
+        draft.findings.push(Finding::new(Severity::Info, Code::NothingToDo, member_of(service), message));
+    }
+    draft.want_history(input, service);
+    let is_change = count != now;
+    let action = if is_change { action } else { StepAction::None };
+    let running = input.world.health(&service.id).map_or(now, |health| health.running.min(now));
+    let edit = SpecEdit::new(REPLICAS, service.replicas.clone(), value);
+    let (mut notes, mut lands) = (Vec::new(), Vec::new());
+    if is_change {
+        let planned = PlannedReplicas { service, from: now, to: count };
+        draft.findings.extend(replicas::check(input.group, planned, input.world));
+        if count > now {
+            (notes, lands) = growth(input, draft, service, now, count, loads);
         } else {
-            StepKind::Image(ImageStep { fared, ..ImageStep::new(id.clone(), image.clone(), image, rest.clone()) })
-        };
-        self.steps.push(Step {
-            member: member_of(service),
-            hosts: self.world.hosts(service).join(","),
-            reasons: vec![reason],
-            notes,
-            effect: impact(running, now, count),
-            ..Step::new(&service.name, action, kind)
-        });
+            notes = shrinkage(input.world.tasks(&service.id), service, running, now, count);
+        }
+        if action == StepAction::Rollback {
+            notes.push("if it fails, the change stops and asks you; nothing is put back automatically".to_owned());
+        } else if count > now {
+            notes.push(format!("if a new task fails, pinnace returns it to {}", counted_replicas(now)));
+        }
     }
+    let kind = match super::image_step(input, service, &service.places) {
+        ImageStep { service, rest, from: image, fared, .. } if is_change => {
+            StepKind::Scale(ScaleStep { service, edit, rest, image, fared, lands })
+        }
+        idle => StepKind::Image(idle),
+    };
+    draft.steps.push(Step {
+        member: member_of(service),
+        hosts: input.world.hosts(service).join(","),
+        reasons: vec![reason],
+        notes,
+        effect: impact(running, now, count),
+        ..Step::new(&service.name, action, kind)
+    });
+}
 
-    /// Describes the new tasks, with the nodes that have room for them, and warns if some fit nowhere.
-    fn growth(
-        &mut self,
-        service: &'a Service,
-        now: u64,
-        to: u64,
-        loads: &mut NodeLoads<'a>,
-    ) -> (Vec<String>, Vec<CandidateNode>) {
-        let added = to - now;
-        let world = self.world;
-        let (nodes, warning) = replicas::place(service, added, world, loads);
-        self.findings.extend(warning.map(|warning| warning.about(&[service], world)));
-        if self.is_image_gone(service) {
-            let message = "the registry does not have its image: a new task starts only where it is cached";
-            let hint = "push the image again, or change to one that exists";
-            let subject = member_of(service);
-            self.findings.push(Finding::new(Severity::Warning, Code::DigestGone, subject, message).hint(hint));
-        }
-        let mut lands = landings(world, self.group, service, service.image());
-        lands.retain(|land| nodes.contains(&land.node));
-        let starts = if added == 1 { "1 task starts".to_owned() } else { format!("{added} tasks start") };
-        let stay = match now {
-            0 => "none was running",
-            _ if world.health(&service.id).is_some_and(|health| health.running == 0) => "none runs now",
-            1 => "the present one stays",
-            _ => "the present ones stay",
-        };
-        let mut notes = vec![format!("{starts}, {stay}")];
-        if nodes.is_empty() {
-            notes.push("no node has room now".to_owned());
-        } else if lands.is_empty() {
-            let names: Vec<String> = nodes.iter().map(|name| clean(name)).collect();
-            notes.push(format!("room on {}", join_names(&names, NAMED)));
-        }
-        (notes, lands)
+/// Describes the new tasks, with the nodes that have room for them, and warns if some fit nowhere.
+fn growth<'a>(
+    input: &Inputs<'a>,
+    draft: &mut Draft<'_>,
+    service: &'a Service,
+    now: u64,
+    to: u64,
+    loads: &mut NodeLoads<'a>,
+) -> (Vec<String>, Vec<CandidateNode>) {
+    let added = to - now;
+    let world = input.world;
+    let (nodes, warning) = replicas::place(service, added, world, loads);
+    draft.findings.extend(warning.map(|warning| warning.about(&[service], world)));
+    if draft.is_image_gone(input, service) {
+        let message = "the registry does not have its image: a new task starts only where it is cached";
+        let hint = "push the image again, or change to one that exists";
+        let subject = member_of(service);
+        draft.findings.push(Finding::new(Severity::Warning, Code::DigestGone, subject, message).hint(hint));
     }
+    let mut lands = landings(world, input.group, service, service.image());
+    lands.retain(|land| nodes.contains(&land.node));
+    let starts = if added == 1 { "1 task starts".to_owned() } else { format!("{added} tasks start") };
+    let stay = match now {
+        0 => "none was running",
+        _ if world.health(&service.id).is_some_and(|health| health.running == 0) => "none runs now",
+        1 => "the present one stays",
+        _ => "the present ones stay",
+    };
+    let mut notes = vec![format!("{starts}, {stay}")];
+    if nodes.is_empty() {
+        notes.push("no node has room now".to_owned());
+    } else if lands.is_empty() {
+        let names: Vec<String> = nodes.iter().map(|name| clean(name)).collect();
+        notes.push(format!("room on {}", join_names(&names, NAMED)));
+    }
+    (notes, lands)
 }
 
 /// Returns the reason why a service cannot be scaled; `None` if it can.
@@ -290,7 +283,7 @@ mod tests {
     use crate::history::{TargetSearch, way_back};
     use crate::image::registry::Facts;
     use crate::journal::{ChangeSlot, SlotContent};
-    use crate::plan::{Goal, PlanOptions, RollbackChoice};
+    use crate::plan::{Goal, PlanKind, PlanOptions, RollbackChoice};
     use crate::planner::{PlanDraft, plan};
     use crate::sample;
     use crate::swarm::{GroupKey, TaskState};

@@ -1,9 +1,9 @@
 //! The members of clusters with the labels `pinnace.ready` and `pinnace.step-down` in a plan: their gates, and what stands in their way.
 
 use crate::finding::{Code, Finding, Severity};
-use crate::plan::{PlanKind, PlannedGate, Step, StepAction};
-use crate::planner::interruptions::{How, Interruption};
-use crate::planner::{Planner, ignored_labels};
+use crate::plan::{PlannedGate, Step, StepAction};
+use crate::planner::interruptions::{How, Interruption, interruptions};
+use crate::planner::{Draft, Inputs, NAMED, ignored_labels};
 use crate::swarm::databases::labelled::{LabelledMember, NamedMember};
 use crate::swarm::members::cluster_members;
 use crate::swarm::safety_labels::{READY_LABEL, STEP_DOWN_LABEL};
@@ -11,9 +11,6 @@ use crate::swarm::{GroupKey, Service, member_of};
 use crate::text::name_list::join_names;
 use crate::world::World;
 use crate::world::exposure::Exposure;
-
-/// The most members that a finding names.
-const NAMED: usize = 4;
 
 /// Returns a service's cluster, among the services of its group with the same command.
 fn members<'a>(world: &'a World, service: &'a Service) -> Vec<&'a Service> {
@@ -39,86 +36,82 @@ fn rule_in_words(one: &Interruption<'_>, cluster: &[&Service], [asks, steps_down
     Finding::new(Severity::Info, Code::MemberOrder, member_of(one.service), message)
 }
 
-impl<'a> Planner<'a> {
-    /// Gives the steps that stop members their gates. Members that are down go first, unless the operator chose the order.
-    pub(crate) fn guard_labelled_members(&mut self) {
-        let world = self.world;
-        if self.options.order.is_empty() && self.steps.iter().all(|step| step.via().is_none()) {
-            self.sort_among(|step: &Step| {
-                let service = world.services.get(step.service()?.id)?;
-                service.member_command(READY_LABEL).map(|_| Exposure::of(world, service).runs())
-            });
-        }
-        let mut all = self.interruptions();
-        all.retain(|one| one.stops_member() && self.steps[one.at].via().is_none());
-        for one in &all {
-            // An update has said so already.
-            if one.how != How::Restart {
-                let name = &self.steps[one.at].name;
-                self.findings.extend(ignored_labels(one.service, Severity::Info).map(|found| found.on([name.clone()])));
-            }
-            let [asks, steps_down] =
-                [READY_LABEL, STEP_DOWN_LABEL].map(|label| one.service.member_command(label).is_some());
-            if !asks && !steps_down {
-                continue;
-            }
-            let cluster = members(world, one.service);
-            let stays = |member: &&Service| {
-                Exposure::of(world, member).runs() && !all.iter().any(|other| other.service.id == member.id)
-            };
-            // Who stops all members does not expect the cluster to go on.
-            if one.how != How::Restart && asks && !cluster.iter().any(stays) {
-                continue;
-            }
-            self.findings.extend(self.absent_members(one, &cluster, &all));
-            self.findings.push(rule_in_words(one, &cluster, [asks, steps_down]));
-            let named = |member: &&Service| NamedMember { id: member.id.clone(), member: member_of(member) };
-            let rule = LabelledMember {
-                service: one.service.id.clone(),
-                cluster: cluster.iter().map(named).collect(),
-                allows_not_whole: self.options.allow.contains(Code::ClusterNotWhole.name()),
-            };
-            let step = &mut self.steps[one.at];
-            if let Some(pace) = step.image_mut().and_then(|image| image.pace.as_mut()) {
-                pace.together = false;
-            }
-            step.add_gates(asks.then(|| PlannedGate::Ready(rule.clone())));
-            step.add_gates(steps_down.then_some(PlannedGate::StepDown(rule)));
-        }
+/// Gives the steps that stop members their gates. Members that are down go first, unless the operator chose the order.
+pub(crate) fn guard_labelled_members(input: &Inputs<'_>, draft: &mut Draft<'_>) {
+    let world = input.world;
+    if input.options.order.is_empty() && !draft.is_delegated() {
+        draft.sort_among(|step: &Step| {
+            let service = input.service(step)?;
+            service.member_command(READY_LABEL).map(|_| Exposure::of(world, service).runs())
+        });
     }
-
-    /// Reports the stop of a member that runs while others are known to be down then. Whether those that run are ready shows later.
-    fn absent_members(
-        &self,
-        one: &Interruption<'a>,
-        cluster: &[&Service],
-        all: &[Interruption<'a>],
-    ) -> Option<Finding> {
-        let step = &self.steps[one.at];
-        let goes_back = self.kind == PlanKind::Rollback || step.action == StepAction::Rollback;
-        if goes_back || !Exposure::of(self.world, one.service).runs() {
-            return None;
+    let mut all = interruptions(input, draft);
+    all.retain(|one| one.stops_member() && draft.steps[one.at].via().is_none());
+    for one in &all {
+        // An update has said so already.
+        if one.how != How::Restart {
+            let name = &draft.steps[one.at].name;
+            draft.findings.extend(ignored_labels(one.service, Severity::Info).map(|found| found.on([name.clone()])));
         }
-        let is_absent = |member: &&&Service| {
-            let runs = Exposure::of(self.world, member).runs();
-            match all.iter().find(|other| other.service.id == member.id) {
-                Some(other) if other.how == How::Restart => false,
-                Some(other) if other.at < one.at => other.how != How::Drain { moves: true },
-                Some(other) => other.at == one.at || !runs,
-                None => !runs,
-            }
+        let [asks, steps_down] =
+            [READY_LABEL, STEP_DOWN_LABEL].map(|label| one.service.member_command(label).is_some());
+        if !asks && !steps_down {
+            continue;
+        }
+        let cluster = members(world, one.service);
+        let stays = |member: &&Service| {
+            Exposure::of(world, member).runs() && !all.iter().any(|other| other.service.id == member.id)
         };
-        let others = cluster.iter().filter(|member| member.id != one.service.id);
-        let absent: Vec<String> = others.filter(is_absent).map(|member| member_of(member)).collect();
-        absent.first()?;
-        // It may fail too, and then its restart is a repair. Only its command can tell.
-        if one.how == How::Restart && !self.options.allow.contains(Code::ClusterNotWhole.name()) {
-            let message =
-                format!("without {}, it restarts only if it fails `{READY_LABEL}` itself", join_names(&absent, NAMED));
-            return Some(Finding::new(Severity::Info, Code::ClusterNotWhole, member_of(one.service), message));
+        // Who stops all members does not expect the cluster to go on.
+        if one.how != How::Restart && asks && !cluster.iter().any(stays) {
+            continue;
         }
-        let message = format!("the cluster would not be whole: {} would be down too", join_names(&absent, NAMED));
-        let finding = Finding::new(Severity::Error, Code::ClusterNotWhole, member_of(one.service), message);
-        Some(finding.hint("bring the others back first, or stop one at a time").on([step.name.clone()]))
+        draft.findings.extend(absent_members(input, draft, one, &cluster, &all));
+        draft.findings.push(rule_in_words(one, &cluster, [asks, steps_down]));
+        let named = |member: &&Service| NamedMember { id: member.id.clone(), member: member_of(member) };
+        let rule = LabelledMember {
+            service: one.service.id.clone(),
+            cluster: cluster.iter().map(named).collect(),
+            allows_not_whole: input.allows(Code::ClusterNotWhole),
+        };
+
+        super::add_member_gate(&mut draft.steps[one.at], asks.then(|| PlannedGate::Ready(rule.clone())));
+        super::add_member_gate(&mut draft.steps[one.at], steps_down.then_some(PlannedGate::StepDown(rule)));
     }
+}
+
+/// Reports the stop of a member that runs while others are known to be down then. Whether those that run are ready shows later.
+fn absent_members(
+    input: &Inputs<'_>,
+    draft: &Draft<'_>,
+    one: &Interruption<'_>,
+    cluster: &[&Service],
+    all: &[Interruption<'_>],
+) -> Option<Finding> {
+    let step = &draft.steps[one.at];
+    let goes_back = input.is_rollback() || step.action == StepAction::Rollback;
+    if goes_back || !Exposure::of(input.world, one.service).runs() {
+        return None;
+    }
+    let is_absent = |member: &&&Service| {
+        let runs = Exposure::of(input.world, member).runs();
+        match all.iter().find(|other| other.service.id == member.id) {
+            Some(other) if other.how == How::Restart => false,
+            Some(other) if other.at < one.at => other.how != How::Drain { moves: true },
+            Some(other) => other.at == one.at || !runs,
+            None => !runs,
+        }
+    };
+    let others = cluster.iter().filter(|member| member.id != one.service.id);
+    let absent: Vec<String> = others.filter(is_absent).map(|member| member_of(member)).collect();
+    absent.first()?;
+    // It may fail too, and then its restart is a repair. Only its command can tell.
+    if one.how == How::Restart && !input.allows(Code::ClusterNotWhole) {
+        let message =
+            format!("without {}, it restarts only if it fails `{READY_LABEL}` itself", join_names(&absent, NAMED));
+        return Some(Finding::new(Severity::Info, Code::ClusterNotWhole, member_of(one.service), message));
+    }
+    let message = format!("the cluster would not be whole: {} would be down too", join_names(&absent, NAMED));
+    let finding = Finding::new(Severity::Error, Code::ClusterNotWhole, member_of(one.service), message);
+    Some(finding.hint("bring the others back first, or stop one at a time").on([step.name.clone()]))
 }

@@ -3,21 +3,18 @@
 use std::collections::BTreeSet;
 
 use crate::finding::{Code, Finding, Severity};
-use crate::image::registry::FactQuery;
-use crate::plan::{PlanKind, Step};
-use crate::planner::Planner;
+use crate::plan::{PlanKind, PlannedGate, Step};
+use crate::planner::interruptions::interruptions;
+use crate::planner::{Draft, Inputs, NAMED};
 use crate::swarm::databases::patroni::{
     Doubt, Member, MemberRule, MemberService, PatroniCluster, PlannedRole, Source, Survey, Way, doubts,
     members_at_any_scale,
 };
-use crate::swarm::databases::{DatabaseQuery, DatabaseReport, Effort, Respondent, Situation};
+use crate::swarm::databases::{DatabaseReport, Effort, Respondent, Situation};
 use crate::swarm::id::ServiceId;
 use crate::swarm::safety_labels::PATRONI_LABEL;
 use crate::swarm::{GroupKey, Service, ServiceMode, member_of};
 use crate::text::name_list::join_names;
-
-/// The most members that a finding names.
-const NAMED: usize = 4;
 
 /// A member that a step stops.
 struct Stopped<'a> {
@@ -27,218 +24,204 @@ struct Stopped<'a> {
     member: &'a Member,
 }
 
-impl<'a> Planner<'a> {
-    /// Returns the answer to a query about a database; until it is there, the plan waits for it.
-    pub(crate) fn report(&mut self, query: DatabaseQuery) -> Option<&'a DatabaseReport> {
-        let report = self.facts.database(&query);
-        if report.is_none() {
-            self.wants.insert(FactQuery::Database(query));
+/// Returns what Patroni says in a group, if one of the chosen services may be a member.
+pub(crate) fn survey<'a>(
+    input: &Inputs<'a>,
+    draft: &mut Draft<'_>,
+    group: &GroupKey,
+    is_chosen: impl Fn(&MemberService) -> bool,
+) -> Option<(&'a Survey, Vec<MemberService>)> {
+    let query = input.world.database_query(group, Effort::Plan, input.facts)?;
+    let Respondent::Patroni(services) = query.to.clone() else { return None };
+    services.iter().find(|service| is_chosen(service))?;
+    match draft.report(input, query)? {
+        DatabaseReport::Silent(why) => {
+            let message = format!("the roles of its database are not known: {why}");
+            draft.findings.push(input.finding(Severity::Error, Code::PatroniUnreachable, message).hint("plan again"));
+            None
         }
-        report
+        report => Some((report.survey()?, services)),
     }
+}
 
-    /// Returns what Patroni says in a group, if one of the chosen services may be a member.
-    pub(crate) fn survey(
-        &mut self,
-        group: &GroupKey,
-        is_chosen: impl Fn(&MemberService) -> bool,
-    ) -> Option<(&'a Survey, Vec<MemberService>)> {
-        let query = self.world.database_query(group, Effort::Plan, self.facts)?;
-        let Respondent::Patroni(services) = query.to.clone() else { return None };
-        services.iter().find(|service| is_chosen(service))?;
-        match self.report(query)? {
-            DatabaseReport::Silent(why) => {
-                let message = format!("the roles of its database are not known: {why}");
-                self.raise(Severity::Error, Code::PatroniUnreachable, message, "plan again");
-                None
-            }
-            report => Some((report.survey()?, services)),
-        }
+/// Gives the steps that stop members their rules, and puts them in order.
+pub(crate) fn guard_members(input: &Inputs<'_>, draft: &mut Draft<'_>) {
+    let all = interruptions(input, draft).into_iter();
+    let stopped = all.filter(|one| one.stops_member() && one.at_once > 0 && draft.steps[one.at].via().is_none());
+    let stopped: Vec<(usize, &Service)> = stopped.map(|one| (one.at, one.service)).collect();
+    let groups: BTreeSet<GroupKey> = stopped.iter().map(|(_, service)| GroupKey::of(service)).collect();
+    for (at, service) in &stopped {
+        draft.findings.extend(doubt(service).map(|finding| finding.on([draft.steps[*at].name.clone()])));
     }
-
-    /// Gives the steps that stop members their rules, and puts them in order.
-    pub(crate) fn guard_members(&mut self) {
-        let all = self.interruptions().into_iter();
-        let stopped = all.filter(|one| one.stops_member() && one.at_once > 0 && self.steps[one.at].via().is_none());
-        let stopped: Vec<(usize, &'a Service)> = stopped.map(|one| (one.at, one.service)).collect();
-        let groups: BTreeSet<GroupKey> = stopped.iter().map(|(_, service)| GroupKey::of(service)).collect();
-        for (at, service) in &stopped {
-            self.findings.extend(doubt(service).map(|finding| finding.on([self.steps[*at].name.clone()])));
-        }
-        for group in groups {
-            let is_stopped = |one: &MemberService| stopped.iter().any(|(_, service)| service.id == one.id);
-            let Some((survey, services)) = self.survey(&group, is_stopped) else { continue };
-            for cluster in &survey.clusters {
-                let find = |(at, service): &(usize, &Service)| {
-                    Some(Stopped { at: *at, service: service.id.clone(), member: cluster.member(&service.id)? })
-                };
-                let members: Vec<Stopped<'_>> = stopped.iter().filter_map(find).collect();
-                if cluster.is_citus {
-                    let names = members.iter().map(|one| (one.member.title.clone(), self.steps[one.at].name.clone()));
-                    self.findings.extend(names.map(|(member, step)| citus(member).on([step])).collect::<Vec<_>>());
-                    continue;
-                }
-                let services: Vec<_> =
-                    services.iter().filter(|one| cluster.member(&one.id).is_some()).cloned().collect();
-                self.guard_cluster(survey, cluster, &services, members);
-            }
-        }
-        self.order_members();
-    }
-
-    /// Returns whether the members that the plan stops do not start again.
-    fn stops_for_good(&self) -> bool {
-        matches!(self.kind, PlanKind::Nodes | PlanKind::Scale)
-    }
-
-    fn guard_cluster(
-        &mut self,
-        survey: &Survey,
-        cluster: &PatroniCluster,
-        services: &[MemberService],
-        mut members: Vec<Stopped<'_>>,
-    ) {
-        let is_down = services
-            .iter()
-            .all(|one| self.world.health(&one.id).is_some_and(|health| health.running == 0 || health.state.is_loop()));
-        let silence = if cluster.has_answered || is_down { None } else { survey.silence.as_ref() };
-        let is_drain = self.stops_for_good();
-        let is_stopped = |one: &MemberService| {
-            one.is_certain && self.world.services.get(&one.id).is_some_and(|one| one.mode == ServiceMode::Replicated(0))
-        };
-        let at_zero = members_at_any_scale(self.world.members(self.group)).into_iter().filter(is_stopped).count();
-        members.sort_by_key(|one| place(self.kind, PlannedRole::of(cluster, one.member)));
-        for (nth, one) in members.iter().enumerate() {
-            let role = PlannedRole::of(cluster, one.member);
-            // A member without replicas is none any more.
-            let is_gone = |id: Option<&ServiceId>| {
-                self.kind == PlanKind::Scale && members[..nth].iter().any(|earlier| Some(&earlier.service) == id)
+    for group in groups {
+        let is_stopped = |one: &MemberService| stopped.iter().any(|(_, service)| service.id == one.id);
+        let Some((survey, services)) = survey(input, draft, &group, is_stopped) else { continue };
+        for cluster in &survey.clusters {
+            let find = |(at, service): &(usize, &Service)| {
+                Some(Stopped { at: *at, service: service.id.clone(), member: cluster.member(&service.id)? })
             };
-            let services: Vec<MemberService> = services.iter().filter(|one| !is_gone(Some(&one.id))).cloned().collect();
-            let mut cluster = cluster.clone();
-            cluster.members.retain(|member| !is_gone(member.service.as_ref()));
-            let stopped = if self.kind == PlanKind::Scale { at_zero + nth } else { 0 };
-            cluster.forget_stopped(stopped);
-            let mut rule = MemberRule {
-                service: one.service.clone(),
-                role,
-                cluster: services.iter().map(|one| MemberService { is_certain: true, ..one.clone() }).collect(),
-                switches_over: role == PlannedRole::Primary && services.len() > 1 && silence.is_none(),
-                was_reached: cluster.has_answered,
-                is_blind: silence.is_some(),
-                allows_not_whole: false,
-                allows_no_replica: false,
-                allows_no_dcs: false,
-                stopped,
-            };
-            if cluster.has_answered || cluster.is_paused || cluster.is_failsafe || services.len() == 1 {
-                let before: Vec<ServiceId> = members[..nth].iter().map(|earlier| earlier.service.clone()).collect();
-                self.foresee(&cluster, one, &mut rule, &before);
+            let members: Vec<Stopped<'_>> = stopped.iter().filter_map(find).collect();
+            if cluster.is_citus {
+                let names = members.iter().map(|one| (one.member.title.clone(), draft.steps[one.at].name.clone()));
+                draft.findings.extend(names.map(|(member, step)| citus(member).on([step])).collect::<Vec<_>>());
+                continue;
             }
-            rule.allows_no_replica = self.options.allow.contains(Code::NoReplicaStreams.name());
-            rule.allows_not_whole = self.options.allow.contains(Code::ClusterNotWhole.name());
-            rule.allows_no_dcs = self.options.allow.contains(Code::DcsDown.name());
-            let step = &mut self.steps[one.at];
-            if let Some(pace) = step.image_mut().and_then(|image| image.pace.as_mut()) {
-                pace.together = false;
-            }
-            step.add_gates([crate::plan::PlannedGate::Patroni(rule)]);
-        }
-        let has_primary = members.iter().any(|one| PlannedRole::of(cluster, one.member) >= PlannedRole::Unknown);
-        if !members.is_empty() && (!is_drain || has_primary) {
-            let names: Vec<&str> = members.iter().map(|one| one.member.title.as_str()).collect();
-            self.findings.push(self.rule_in_words(
-                survey,
-                silence,
-                join_names(&names, NAMED),
-                members.len() == services.len(),
-            ));
+            let services: Vec<_> = services.iter().filter(|one| cluster.member(&one.id).is_some()).cloned().collect();
+            guard_cluster(input, draft, survey, cluster, &services, members);
         }
     }
+    // The members change places with each other, whatever order the operator chose.
+    draft.sort_among(|step| Some(place(input.kind, step.members().next().filter(|_| step.node().is_none())?.role)));
+}
 
-    /// Adds the findings about a member as the executor would meet it, after the steps of the members `before` it.
-    fn foresee(&mut self, cluster: &PatroniCluster, one: &Stopped<'_>, rule: &mut MemberRule, before: &[ServiceId]) {
-        let is_drain = self.stops_for_good();
-        let goes_back = self.kind == PlanKind::Rollback;
-        let is_tolerant = goes_back || self.options.allow.contains(Code::ClusterNotWhole.name());
-        let mut then = cluster.clone();
-        for member in &mut then.members {
-            if is_tolerant && !is_drain && before.iter().any(|service| member.is(service)) {
-                member.streams = Some(true);
-                // Patroni chooses another synchronous replica by itself.
-                member.is_synchronous |= cluster.is_synchronous;
-            }
-        }
-        let waiting = if is_drain { before.to_vec() } else { Vec::new() };
-        let situation = Situation { waiting, goes_back, is_drain, ..Situation::default() };
-        let name = self.steps[one.at].name.clone();
-        let about = |severity, code, message: &str| {
-            Finding::new(severity, code, one.member.title.clone(), message).on([name.clone()])
-        };
-        let mut way = then.way(rule, &situation);
-        if is_tolerant && !goes_back && !is_drain {
-            // What was allowed is on the record as the finding that it overrides.
-            if let Way::Blocked(code @ Code::ClusterNotWhole, problem) = cluster.way(rule, &situation) {
-                self.findings.push(about(Severity::Error, code, &problem.why));
-            }
-            way = then.way(&MemberRule { allows_not_whole: true, ..rule.clone() }, &situation);
-        }
-        rule.switches_over = matches!(way, Way::SwitchOver { .. });
-        self.findings.extend(match way {
-            Way::Blocked(code, problem) => Some(about(Severity::Error, code, &problem.why).hint(problem.hint)),
-            Way::Clear(Some(cost)) => {
-                Some(about(Severity::Warning, Code::WritesStop, cost).hint("choose a quiet time"))
-            }
-            _ if cluster.is_strict && cluster.members.len() == 2 => {
-                let cost = "synchronous mode is strict, and there is one replica: writes stop while either restarts";
-                Some(about(Severity::Warning, Code::WritesStop, cost).hint("choose a quiet time"))
-            }
-            _ => None,
-        });
-    }
+/// Returns whether the members that the plan stops do not start again.
+fn stops_for_good(input: &Inputs<'_>) -> bool {
+    matches!(input.kind, PlanKind::Nodes | PlanKind::Scale)
+}
 
-    fn rule_in_words(&self, survey: &Survey, silence: Option<&String>, subject: String, is_all: bool) -> Finding {
-        if let Some(why) = silence {
-            let instead = if self.stops_for_good() {
-                "no switchover can be made"
-            } else {
-                "replication cannot be checked, so the change pauses after each member"
-            };
-            let message = format!("Patroni cannot be reached ({why}): {instead}");
-            let hint = format!(
-                "set the label `{PATRONI_LABEL}` (`port=N,tls`), or look at `patronictl list` before each member"
-            );
-            return Finding::new(Severity::Warning, Code::PatroniUnreachable, subject, message).hint(hint);
+fn guard_cluster(
+    input: &Inputs<'_>,
+    draft: &mut Draft<'_>,
+    survey: &Survey,
+    cluster: &PatroniCluster,
+    services: &[MemberService],
+    mut members: Vec<Stopped<'_>>,
+) {
+    let is_down = services
+        .iter()
+        .all(|one| input.world.health(&one.id).is_some_and(|health| health.running == 0 || health.state.is_loop()));
+    let silence = if cluster.has_answered || is_down { None } else { survey.silence.as_ref() };
+    let is_drain = stops_for_good(input);
+    let is_stopped = |one: &MemberService| {
+        one.is_certain && input.world.services.get(&one.id).is_some_and(|one| one.mode == ServiceMode::Replicated(0))
+    };
+    let at_zero = members_at_any_scale(input.members()).into_iter().filter(is_stopped).count();
+    members.sort_by_key(|one| place(input.kind, PlannedRole::of(cluster, one.member)));
+    for (nth, one) in members.iter().enumerate() {
+        let role = PlannedRole::of(cluster, one.member);
+        // A member without replicas is none any more.
+        let is_gone = |id: Option<&ServiceId>| {
+            input.kind == PlanKind::Scale && members[..nth].iter().any(|earlier| Some(&earlier.service) == id)
+        };
+        let services: Vec<MemberService> = services.iter().filter(|one| !is_gone(Some(&one.id))).cloned().collect();
+        let mut cluster = cluster.clone();
+        cluster.members.retain(|member| !is_gone(member.service.as_ref()));
+        let stopped = if input.kind == PlanKind::Scale { at_zero + nth } else { 0 };
+        cluster.forget_stopped(stopped);
+        let mut rule = MemberRule {
+            service: one.service.clone(),
+            role,
+            cluster: services.iter().map(|one| MemberService { is_certain: true, ..one.clone() }).collect(),
+            switches_over: role == PlannedRole::Primary && services.len() > 1 && silence.is_none(),
+            was_reached: cluster.has_answered,
+            is_blind: silence.is_some(),
+            allows_not_whole: false,
+            allows_no_replica: false,
+            allows_no_dcs: false,
+            stopped,
+        };
+        if cluster.has_answered || cluster.is_paused || cluster.is_failsafe || services.len() == 1 {
+            let before: Vec<ServiceId> = members[..nth].iter().map(|earlier| earlier.service.clone()).collect();
+            foresee(input, draft, &cluster, one, &mut rule, &before);
         }
-        let rule = match self.kind {
-            PlanKind::Nodes if self.steps.iter().any(Step::labels_node) => {
-                "the primary is switched over to a replica that streams; if that fails, the labels stay"
-            }
-            PlanKind::Nodes => {
-                "the primary is switched over to a replica that streams; if that fails, nothing is drained"
-            }
-            PlanKind::Scale if is_all => "the primary stops last, and the journal keeps which member that is",
-            PlanKind::Scale => "replicas stop first, and the primary is switched over to one that stays and streams",
-            PlanKind::Rollback => {
-                "a primary that fails goes first, one that works last; each must stream before the next, or the change asks"
-            }
-            _ => {
-                "each must stream before the next, the primary last; one that does not is rolled back, and the change ends"
-            }
-        };
-        let reach = match survey.source {
-            Source::Port => "at its port, and switched over by exec or a short job",
-            Source::Exec => "by exec or a short job",
-            Source::Job | Source::Log => "by short jobs once the change runs; these roles are from the logs",
-        };
-        Finding::new(Severity::Info, Code::MemberOrder, subject, format!("{rule}. Patroni is asked {reach}"))
+        rule.allows_no_replica = input.allows(Code::NoReplicaStreams);
+        rule.allows_not_whole = input.allows(Code::ClusterNotWhole);
+        rule.allows_no_dcs = input.allows(Code::DcsDown);
+        super::add_member_gate(&mut draft.steps[one.at], [PlannedGate::Patroni(rule)]);
     }
+    let has_primary = members.iter().any(|one| PlannedRole::of(cluster, one.member) >= PlannedRole::Unknown);
+    if !members.is_empty() && (!is_drain || has_primary) {
+        let names: Vec<&str> = members.iter().map(|one| one.member.title.as_str()).collect();
+        let is_all = members.len() == services.len();
+        draft.findings.push(rule_in_words(input, draft, survey, silence, join_names(&names, NAMED), is_all));
+    }
+}
 
-    /// Lets the members change places with each other, whatever order the operator chose; all other steps keep theirs.
-    fn order_members(&mut self) {
-        let kind = self.kind;
-        self.sort_among(|step: &Step| Some(place(kind, step.members().next().filter(|_| step.node().is_none())?.role)));
+/// Adds the findings about a member as the executor would meet it, after the steps of the members `before` it.
+fn foresee(
+    input: &Inputs<'_>,
+    draft: &mut Draft<'_>,
+    cluster: &PatroniCluster,
+    one: &Stopped<'_>,
+    rule: &mut MemberRule,
+    before: &[ServiceId],
+) {
+    let is_drain = stops_for_good(input);
+    let goes_back = input.is_rollback();
+    let is_tolerant = goes_back || input.allows(Code::ClusterNotWhole);
+    let mut then = cluster.clone();
+    for member in &mut then.members {
+        if is_tolerant && !is_drain && before.iter().any(|service| member.is(service)) {
+            member.streams = Some(true);
+            // Patroni chooses another synchronous replica by itself.
+            member.is_synchronous |= cluster.is_synchronous;
+        }
     }
+    let waiting = if is_drain { before.to_vec() } else { Vec::new() };
+    let situation = Situation { waiting, goes_back, is_drain, ..Situation::default() };
+    let name = draft.steps[one.at].name.clone();
+    let about = |severity, code, message: &str| {
+        Finding::new(severity, code, one.member.title.clone(), message).on([name.clone()])
+    };
+    let mut way = then.way(rule, &situation);
+    if is_tolerant && !goes_back && !is_drain {
+        // What was allowed is on the record as the finding that it overrides.
+        if let Way::Blocked(code @ Code::ClusterNotWhole, problem) = cluster.way(rule, &situation) {
+            draft.findings.push(about(Severity::Error, code, &problem.why));
+        }
+        way = then.way(&MemberRule { allows_not_whole: true, ..rule.clone() }, &situation);
+    }
+    rule.switches_over = matches!(way, Way::SwitchOver { .. });
+    draft.findings.extend(match way {
+        Way::Blocked(code, problem) => Some(about(Severity::Error, code, &problem.why).hint(problem.hint)),
+        Way::Clear(Some(cost)) => Some(about(Severity::Warning, Code::WritesStop, cost).hint("choose a quiet time")),
+        _ if cluster.is_strict && cluster.members.len() == 2 => {
+            let cost = "synchronous mode is strict, and there is one replica: writes stop while either restarts";
+            Some(about(Severity::Warning, Code::WritesStop, cost).hint("choose a quiet time"))
+        }
+        _ => None,
+    });
+}
+
+fn rule_in_words(
+    input: &Inputs<'_>,
+    draft: &Draft<'_>,
+    survey: &Survey,
+    silence: Option<&String>,
+    subject: String,
+    is_all: bool,
+) -> Finding {
+    if let Some(why) = silence {
+        let instead = if stops_for_good(input) {
+            "no switchover can be made"
+        } else {
+            "replication cannot be checked, so the change pauses after each member"
+        };
+        let message = format!("Patroni cannot be reached ({why}): {instead}");
+        let hint =
+            format!("set the label `{PATRONI_LABEL}` (`port=N,tls`), or look at `patronictl list` before each member");
+        return Finding::new(Severity::Warning, Code::PatroniUnreachable, subject, message).hint(hint);
+    }
+    let rule = match input.kind {
+        PlanKind::Nodes if draft.steps.iter().any(Step::labels_node) => {
+            "the primary is switched over to a replica that streams; if that fails, the labels stay"
+        }
+        PlanKind::Nodes => "the primary is switched over to a replica that streams; if that fails, nothing is drained",
+        PlanKind::Scale if is_all => "the primary stops last, and the journal keeps which member that is",
+        PlanKind::Scale => "replicas stop first, and the primary is switched over to one that stays and streams",
+        PlanKind::Rollback => {
+            "a primary that fails goes first, one that works last; each must stream before the next, or the change asks"
+        }
+        _ => {
+            "each must stream before the next, the primary last; one that does not is rolled back, and the change ends"
+        }
+    };
+    let reach = match survey.source {
+        Source::Port => "at its port, and switched over by exec or a short job",
+        Source::Exec => "by exec or a short job",
+        Source::Job | Source::Log => "by short jobs once the change runs; these roles are from the logs",
+    };
+    Finding::new(Severity::Info, Code::MemberOrder, subject, format!("{rule}. Patroni is asked {reach}"))
 }
 
 /// Returns the place of a member in the order of a plan. The one with the newest rows stops last, also if it takes no writes.

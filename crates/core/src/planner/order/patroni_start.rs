@@ -7,16 +7,13 @@ use crate::finding::{Code, Finding, Severity};
 use crate::image::registry::FactQuery;
 use crate::journal::ChangeEntry;
 use crate::plan::{PlanKind, PlannedGate, Remark, Step, StepState};
-use crate::planner::Planner;
-use crate::planner::interruptions::How;
+use crate::planner::interruptions::{How, interruptions};
+use crate::planner::{Draft, Inputs, NAMED};
 use crate::swarm::databases::patroni::{MemberService, PlannedRole, members_at_any_scale};
 use crate::swarm::id::ServiceId;
 use crate::text::name_list::join_names;
 use crate::text::sanitize::{clean, quoted};
 use crate::world::exposure::{Ballot, Exposure};
-
-/// The most members that a finding names.
-const NAMED: usize = 4;
 
 /// A step that a change has begun.
 #[derive(Clone, Copy)]
@@ -32,116 +29,112 @@ struct LastLeader {
     doubt: Option<&'static str>,
 }
 
-impl<'a> Planner<'a> {
-    /// Lets the member that led last start first, and warns if another one may be promoted.
-    pub(crate) fn start_members(&mut self) {
-        if self.kind != PlanKind::Scale {
-            return;
-        }
-        let world = self.world;
-        let candidates = members_at_any_scale(world.members(self.group));
-        let starts = self.interruptions().into_iter().filter(|one| one.how == How::Start);
-        let mut started: BTreeSet<ServiceId> = starts.map(|one| one.service.id.clone()).collect();
-        started.retain(|id| candidates.len() > 1 && candidates.iter().any(|one| one.id == *id));
-        let taken = if started.is_empty() { Vec::new() } else { self.taken_steps() };
-        while let Some(id) = started.pop_first() {
-            let cluster = cluster_of(&id, &candidates, &taken);
-            started.retain(|id| cluster.iter().all(|one| one.id != *id));
-            let runs =
-                |one: &&MemberService| world.services.get(&one.id).is_some_and(|one| Exposure::of(world, one).runs());
-            if cluster.len() > 1 && !cluster.iter().any(runs) {
-                self.start_cluster(&cluster, self.last_leader(&cluster, &taken));
-            }
-        }
-        self.order_around_members();
+/// Lets the member that led last start first, and warns if another one may be promoted.
+pub(crate) fn start_members(input: &Inputs<'_>, draft: &mut Draft<'_>) {
+    if input.kind != PlanKind::Scale {
+        return;
     }
-
-    /// Returns the steps in the group's journal that were begun, the newest first.
-    fn taken_steps(&mut self) -> Vec<Taken<'a>> {
-        let history = self.world.history(self.group);
-        let mut taken = Vec::new();
-        for entry in history.newest_first().take_while(|entry| entry.record.is_some() || !history.is_gone(entry)) {
-            let Some(record) = &entry.record else {
-                self.wants.insert(FactQuery::Record(entry.slot.change.clone()));
-                continue;
-            };
-            let begun = record.plan.active().filter(|(at, _)| entry.step_state(*at) != StepState::Untouched);
-            let steps = begun.map(|(at, step)| Taken { entry, step, is_done: entry.step_state(at) == StepState::Done });
-            taken.extend(steps.collect::<Vec<_>>().into_iter().rev());
+    let world = input.world;
+    let candidates = members_at_any_scale(input.members());
+    let starts = interruptions(input, draft).into_iter().filter(|one| one.how == How::Start);
+    let mut started: BTreeSet<ServiceId> = starts.map(|one| one.service.id.clone()).collect();
+    started.retain(|id| candidates.len() > 1 && candidates.iter().any(|one| one.id == *id));
+    let taken = if started.is_empty() { Vec::new() } else { taken_steps(input, draft) };
+    while let Some(id) = started.pop_first() {
+        let cluster = cluster_of(&id, &candidates, &taken);
+        started.retain(|id| cluster.iter().all(|one| one.id != *id));
+        let runs =
+            |one: &&MemberService| world.services.get(&one.id).is_some_and(|one| Exposure::of(world, one).runs());
+        if cluster.len() > 1 && !cluster.iter().any(runs) {
+            start_cluster(draft, &cluster, last_leader(input, &cluster, &taken));
         }
-        taken
     }
+    order_around_members(input, draft);
+}
 
-    /// Returns the member that was stopped as the last one of its cluster, if nothing has started since.
-    fn last_leader(&self, cluster: &[&MemberService], taken: &[Taken<'_>]) -> Option<LastLeader> {
-        let is_member = |one: &&Taken<'_>| cluster.iter().any(|member| one.step.is_on(&member.id));
-        let stop = taken.iter().filter(is_member).find(|one| one.is_done && one.step.replicas().is_some())?;
-        let rule = stop.step.members().next().filter(|rule| rule.cluster.len() == 1)?;
-        // The versions of services and of the journal's configs come from one sequence.
-        let is_touched = |member: &&MemberService| {
-            let last = taken.iter().find(|one| one.step.is_on(&member.id)).unwrap_or(stop);
-            self.world.services.get(&member.id).is_some_and(|service| service.index > last.entry.slot.index)
+/// Returns the steps in the group's journal that were begun, the newest first.
+fn taken_steps<'a>(input: &Inputs<'a>, draft: &mut Draft<'_>) -> Vec<Taken<'a>> {
+    let history = input.history;
+    let mut taken = Vec::new();
+    for entry in history.newest_first().take_while(|entry| entry.record.is_some() || !history.is_gone(entry)) {
+        let Some(record) = &entry.record else {
+            draft.wants.insert(FactQuery::Record(entry.slot.change.clone()));
+            continue;
         };
-        let doubt = match rule.role {
-            PlannedRole::Broken | PlannedRole::Replica | PlannedRole::Synchronous => return None,
-            PlannedRole::Unknown if rule.is_blind => return None,
-            _ if cluster.iter().any(is_touched) => {
-                Some("another client has edited the members since, and may have started them")
-            }
-            PlannedRole::Unknown => Some("its role was not known when the stop was planned"),
-            PlannedRole::Primary | PlannedRole::LastPrimary => None,
-        };
-        Some(LastLeader { service: rule.service.clone(), doubt })
+        let begun = record.plan.active().filter(|(at, _)| entry.step_state(*at) != StepState::Untouched);
+        let steps = begun.map(|(at, step)| Taken { entry, step, is_done: entry.step_state(at) == StepState::Done });
+        taken.extend(steps.collect::<Vec<_>>().into_iter().rev());
     }
+    taken
+}
 
-    fn start_cluster(&mut self, cluster: &[&MemberService], last: Option<LastLeader>) {
-        let is_started = |step: &Step, id: &ServiceId| step.action.is_active() && step.is_on(id);
-        let has_step = |one: &&MemberService| self.steps.iter().any(|step| is_started(step, &one.id));
-        let started: Vec<&MemberService> = cluster.iter().copied().filter(has_step).collect();
-        let last = last.and_then(|last| Some((*cluster.iter().find(|one| one.id == last.service)?, last.doubt)));
-        let harm = "the first member that starts is promoted, and the rows that it lacks are lost";
-        let find_out =
-            "`pg_controldata` on each member's data shows the latest checkpoint: start that member alone first";
-        let warning = match last {
-            None => Some((format!("which member led last is not known: {harm}"), find_out.to_owned())),
-            Some((leader, _)) if !started.contains(&leader) => {
-                let hint = format!("start it too: add `{}`", quoted(&format!("{}=start", leader.name)));
-                Some((format!("{} led last, and does not start: {harm}", clean(&leader.member)), hint))
-            }
-            Some((leader, doubt)) => {
-                let leader = MemberService { is_certain: true, ..leader.clone() };
-                for step in self.steps.iter_mut().filter(|step| started.iter().any(|one| is_started(step, &one.id))) {
-                    if step.is_on(&leader.id) {
-                        step.remark(Remark::fact("it led last, so it starts first"));
-                    } else {
-                        step.add_gates([PlannedGate::Leader { leader: leader.clone() }]);
-                    }
+/// Returns the member that was stopped as the last one of its cluster, if nothing has started since.
+fn last_leader(input: &Inputs<'_>, cluster: &[&MemberService], taken: &[Taken<'_>]) -> Option<LastLeader> {
+    let is_member = |one: &&Taken<'_>| cluster.iter().any(|member| one.step.is_on(&member.id));
+    let stop = taken.iter().filter(is_member).find(|one| one.is_done && one.step.replicas().is_some())?;
+    let rule = stop.step.members().next().filter(|rule| rule.cluster.len() == 1)?;
+    // The versions of services and of the journal's configs come from one sequence.
+    let is_touched = |member: &&MemberService| {
+        let last = taken.iter().find(|one| one.step.is_on(&member.id)).unwrap_or(stop);
+        input.world.services.get(&member.id).is_some_and(|service| service.index > last.entry.slot.index)
+    };
+    let doubt = match rule.role {
+        PlannedRole::Broken | PlannedRole::Replica | PlannedRole::Synchronous => return None,
+        PlannedRole::Unknown if rule.is_blind => return None,
+        _ if cluster.iter().any(is_touched) => {
+            Some("another client has edited the members since, and may have started them")
+        }
+        PlannedRole::Unknown => Some("its role was not known when the stop was planned"),
+        PlannedRole::Primary | PlannedRole::LastPrimary => None,
+    };
+    Some(LastLeader { service: rule.service.clone(), doubt })
+}
+
+fn start_cluster(draft: &mut Draft<'_>, cluster: &[&MemberService], last: Option<LastLeader>) {
+    let is_started = |step: &Step, id: &ServiceId| step.action.is_active() && step.is_on(id);
+    let has_step = |one: &&MemberService| draft.steps.iter().any(|step| is_started(step, &one.id));
+    let started: Vec<&MemberService> = cluster.iter().copied().filter(has_step).collect();
+    let last = last.and_then(|last| Some((*cluster.iter().find(|one| one.id == last.service)?, last.doubt)));
+    let harm = "the first member that starts is promoted, and the rows that it lacks are lost";
+    let find_out = "`pg_controldata` on each member's data shows the latest checkpoint: start that member alone first";
+    let warning = match last {
+        None => Some((format!("which member led last is not known: {harm}"), find_out.to_owned())),
+        Some((leader, _)) if !started.contains(&leader) => {
+            let hint = format!("start it too: add `{}`", quoted(&format!("{}=start", leader.name)));
+            Some((format!("{} led last, and does not start: {harm}", clean(&leader.member)), hint))
+        }
+        Some((leader, doubt)) => {
+            let leader = MemberService { is_certain: true, ..leader.clone() };
+            for step in draft.steps.iter_mut().filter(|step| started.iter().any(|one| is_started(step, &one.id))) {
+                if step.is_on(&leader.id) {
+                    step.remark(Remark::fact("it led last, so it starts first"));
+                } else {
+                    step.add_gates([PlannedGate::Leader { leader: leader.clone() }]);
                 }
-                self.sort_among(|step| started.iter().any(|one| step.is_on(&one.id)).then(|| !step.is_on(&leader.id)));
-                doubt.map(|doubt| {
-                    (format!("{} likely led last, but {doubt}; {harm}", clean(&leader.member)), find_out.to_owned())
-                })
             }
-        };
-        if let Some((message, hint)) = warning {
-            let names: Vec<&str> = started.iter().map(|one| one.member.as_str()).collect();
-            let finding = Finding::new(Severity::Warning, Code::StaleStart, join_names(&names, NAMED), message);
-            self.findings.push(finding.hint(hint).on(started.iter().map(|one| one.name.clone())));
+            draft.sort_among(|step| started.iter().any(|one| step.is_on(&one.id)).then(|| !step.is_on(&leader.id)));
+            doubt.map(|doubt| {
+                (format!("{} likely led last, but {doubt}; {harm}", clean(&leader.member)), find_out.to_owned())
+            })
         }
+    };
+    if let Some((message, hint)) = warning {
+        let names: Vec<&str> = started.iter().map(|one| one.member.as_str()).collect();
+        let finding = Finding::new(Severity::Warning, Code::StaleStart, join_names(&names, NAMED), message);
+        draft.findings.push(finding.hint(hint).on(started.iter().map(|one| one.name.clone())));
     }
+}
 
-    /// Lets an etcd start before the members and stop after them: without it nobody leads.
-    fn order_around_members(&mut self) {
-        let is_gate = |gate: &PlannedGate| matches!(gate, PlannedGate::Patroni(_) | PlannedGate::Leader { .. });
-        if !self.steps.iter().any(|step| step.gates.iter().any(is_gate)) {
-            return;
-        }
-        let world = self.world;
-        self.steps.sort_by_key(|step| {
-            let is_etcd = step.service().and_then(|of| Ballot::of(world.services.get(of.id)?)) == Some(Ballot::Etcd);
-            step.replicas().filter(|_| is_etcd).map_or(std::cmp::Ordering::Equal, |count| count.from.cmp(&count.to))
-        });
+/// Lets an etcd start before the members and stop after them: without it nobody leads.
+fn order_around_members(input: &Inputs<'_>, draft: &mut Draft<'_>) {
+    let is_gate = |gate: &PlannedGate| matches!(gate, PlannedGate::Patroni(_) | PlannedGate::Leader { .. });
+    if !draft.steps.iter().any(|step| step.gates.iter().any(is_gate)) {
+        return;
     }
+    draft.steps.sort_by_key(|step| {
+        let is_etcd = input.service(step).and_then(Ballot::of) == Some(Ballot::Etcd);
+        step.replicas().filter(|_| is_etcd).map_or(std::cmp::Ordering::Equal, |count| count.from.cmp(&count.to))
+    });
 }
 
 /// Returns the members of a service's cluster: those that a change has named with it, and those that surely run Patroni and that

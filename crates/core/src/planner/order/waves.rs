@@ -3,74 +3,65 @@
 use std::collections::BTreeSet;
 
 use crate::plan::{Stage, Step, StepAction};
-use crate::planner::Planner;
+use crate::planner::check::ports::published;
+use crate::planner::{Draft, Inputs};
 use crate::swarm::{Database, Service};
 use crate::world::exposure::Voters;
 
-impl Planner<'_> {
-    /// Sorts the steps into waves. Those that go alone keep their order.
-    pub(crate) fn form_waves(&mut self) {
-        if !self.is_parallel || !self.options.order.is_empty() || self.steps.iter().any(|step| step.via().is_some()) {
-            return;
-        }
-        let services: Vec<Option<&Service>> = self.steps.iter().map(|step| self.result_of(step)).collect();
-        let alone: Vec<bool> = self
-            .steps
-            .iter()
-            .zip(&services)
-            .map(|(step, service)| service.is_some_and(|one| self.goes_alone(step, one)))
-            .collect();
-        let follows = |at: usize, other: usize| {
-            let Some((client, used)) = services[at].zip(services[other]) else { return false };
-            let effect = self.steps[other].effect;
-            let is_interrupted = effect.restarts > 0 || (effect.starts > 0 && effect.stays == 0);
-            // New services may need each other in ways that no spec shows.
-            (self.steps[at].creates_service() && self.steps[other].creates_service())
-                || (alone[at] && alone[other])
-                || self.takes_port(&self.steps[at], &self.steps[other])
-                || (is_interrupted && used.names.aliases.iter().any(|name| client.names.hosts.contains(name)))
-        };
-        let all = 0..self.steps.len();
-        let depths = depths(
-            &all.clone().map(|at| all.clone().filter(|other| follows(at, *other)).collect()).collect::<Vec<_>>(),
-        );
-        // Within a circle too, a port is given up before it is taken.
-        let takers: Vec<bool> =
-            self.steps.iter().map(|step| self.steps.iter().any(|other| self.takes_port(step, other))).collect();
-        let mut steps: Vec<_> = std::mem::take(&mut self.steps).into_iter().enumerate().collect();
-        steps.sort_by_key(|(at, step)| (step.stage(), depths[*at], alone[*at], takers[*at] && !alone[*at]));
-        for (at, mut step) in steps {
-            step.wave =
-                (step.stage() == Stage::Services && step.action.is_active() && !alone[at]).then_some(depths[at] + 1);
-            self.steps.push(step);
-        }
+/// Sorts the steps into waves. Those that go alone keep their order.
+pub(crate) fn form_waves(input: &Inputs<'_>, draft: &mut Draft<'_>) {
+    let is_parallel = input.options.parallel || input.proposal.is_some() || draft.undoes_deploy;
+    if !is_parallel || !input.options.order.is_empty() || draft.is_delegated() {
+        return;
     }
+    let services: Vec<Option<&Service>> = draft.steps.iter().map(|step| result_of(input, draft, step)).collect();
+    let all = 0..draft.steps.len();
+    let is_alone = |at: usize| services[at].is_some_and(|service| goes_alone(input, &draft.steps[at], service));
+    let alone: Vec<bool> = all.clone().map(is_alone).collect();
+    let follows = |at: usize, other: usize| {
+        let Some((client, used)) = services[at].zip(services[other]) else { return false };
+        let effect = draft.steps[other].effect;
+        let is_interrupted = effect.restarts > 0 || (effect.starts > 0 && effect.stays == 0);
+        // New services may need each other in ways that no spec shows.
+        (draft.steps[at].creates_service() && draft.steps[other].creates_service())
+            || (alone[at] && alone[other])
+            || takes_port(input, draft, &draft.steps[at], &draft.steps[other])
+            || (is_interrupted && used.names.aliases.iter().any(|name| client.names.hosts.contains(name)))
+    };
+    let depths =
+        depths(&all.clone().map(|at| all.clone().filter(|other| follows(at, *other)).collect()).collect::<Vec<_>>());
+    // Within a circle too, a port is given up before it is taken.
+    let takers: Vec<bool> =
+        draft.steps.iter().map(|step| draft.steps.iter().any(|other| takes_port(input, draft, step, other))).collect();
+    let mut steps: Vec<_> = std::mem::take(&mut draft.steps).into_iter().enumerate().collect();
+    steps.sort_by_key(|(at, step)| (step.stage(), depths[*at], alone[*at], takers[*at] && !alone[*at]));
+    for (at, mut step) in steps {
+        step.wave =
+            (step.stage() == Stage::Services && step.action.is_active() && !alone[at]).then_some(depths[at] + 1);
+        draft.steps.push(step);
+    }
+}
 
-    /// Returns the service of a step as it is afterwards.
-    fn result_of(&self, step: &Step) -> Option<&Service> {
-        if step.creates_service() {
-            return self
-                .proposal?
-                .services
-                .iter()
-                .map(|proposed| &proposed.after)
-                .find(|after| after.name == step.name);
-        }
-        self.subject(step.service().filter(|_| step.action != StepAction::None)?.id)
+/// Returns the service of a step as it is afterwards.
+fn result_of<'s>(input: &Inputs<'s>, draft: &'s Draft<'_>, step: &Step) -> Option<&'s Service> {
+    if step.creates_service() {
+        let mut results = input.proposal?.services.iter().map(|proposed| &proposed.after);
+        return results.find(|after| after.name == step.name);
     }
+    Some(draft.subject(input.service(step).filter(|_| step.action != StepAction::None)?))
+}
 
-    fn goes_alone(&self, step: &Step, service: &Service) -> bool {
-        let has_peers = Database::of(service).is_some_and(|database| {
-            let others = self.world.members(self.group).filter(|other| other.id != service.id);
-            others.filter_map(Database::of).any(|other| database.is_peer_of(&other))
-        });
-        !step.creates_service()
-            && (has_peers
-                || step.guards(&service.id)
-                || Voters::of(self.world, service).is_some()
-                || step.image().is_some_and(|image| image.no_way_back.is_some())
-                || step.canary().is_some_and(|canary| canary.release_after != Some(0)))
-    }
+fn goes_alone(input: &Inputs<'_>, step: &Step, service: &Service) -> bool {
+    let has_peers = Database::of(service).is_some_and(|database| {
+        let others = input.members().filter(|other| other.id != service.id);
+        others.filter_map(Database::of).any(|other| database.is_peer_of(&other))
+    });
+    !step.creates_service()
+        && (has_peers
+            || step.guards(&service.id)
+            || Voters::of(input.world, service).is_some()
+            || step.image().is_some_and(|image| image.no_way_back.is_some())
+            || step.canary().is_some_and(|canary| canary.release_after != Some(0)))
 }
 
 /// Returns for each entry the length of the longest chain that it follows. Those that follow each other have the same.
@@ -91,6 +82,13 @@ fn depths(follows: &[Vec<usize>]) -> Vec<u32> {
         depths[at] = before.map(|other| depths[*other] + 1).max().unwrap_or(0);
     }
     depths
+}
+
+/// Returns whether a step gives its service a port that the service of another one has now.
+pub(crate) fn takes_port(input: &Inputs<'_>, draft: &Draft<'_>, step: &Step, other: &Step) -> bool {
+    let claimed = draft.claimed_ports.get(&step.name).filter(|claimed| !claimed.is_empty() && step.name != other.name);
+
+    claimed.is_some_and(|claimed| input.service(other).is_some_and(|holder| !published(holder).is_disjoint(claimed)))
 }
 
 #[cfg(test)]

@@ -2,7 +2,6 @@
 
 use serde_json::json;
 
-use super::ports::published_in;
 use crate::finding::{Code, Finding, Severity};
 use crate::history::{CandidateSource, RollbackTarget, field_word};
 use crate::journal::ChangeEntry;
@@ -10,106 +9,100 @@ use crate::plan::{
     ObjectStep, PartChange, Replaced, Replicas, Scope, SpecEdit, Step, StepAction, StepState, TaskImpact,
     forbids_start_first, has_start_first,
 };
-use crate::planner::{Planner, about};
+use crate::planner::check::ports::published_in;
+use crate::planner::goal::scale::unscale;
+use crate::planner::{Draft, Inputs, about};
 use crate::swarm::{
     EditableFields, MODE, PORTS, REPLICAS, ROLLBACK_POLICY, STACK_IMAGE, STACK_IMAGE_LABEL, Service, ServiceMode,
     SpecField, UPDATE_POLICY,
 };
 use crate::text::sanitize::quoted;
 
-impl Planner<'_> {
-    /// Takes back the scaling of a deploy, and names the services that it created or removed.
-    pub(crate) fn undo_beside_specs(&mut self, scope: &Scope, entry: &ChangeEntry) {
-        let Some(plan) = entry.record.as_ref().map(|record| &record.plan).filter(|plan| plan.deploy.is_some()) else {
-            return;
-        };
-        self.is_parallel = true;
-        for (at, step) in plan.active().filter(|(_, step)| scope.names(&step.member, &step.name)) {
-            if matches!(entry.step_state(at), StepState::Untouched | StepState::RolledBack) {
+/// Takes back the scaling of a deploy, and names the services that it created or removed.
+pub(crate) fn undo_beside_specs(input: &Inputs<'_>, draft: &mut Draft<'_>, scope: &Scope, entry: &ChangeEntry) {
+    let Some(plan) = entry.record.as_ref().map(|record| &record.plan).filter(|plan| plan.deploy.is_some()) else {
+        return;
+    };
+    draft.undoes_deploy = true;
+    for (at, step) in plan.active().filter(|(_, step)| scope.names(&step.member, &step.name)) {
+        if matches!(entry.step_state(at), StepState::Untouched | StepState::RolledBack) {
+            continue;
+        }
+        let (message, hint) = match (step.object(), input.world.service_named(&step.name)) {
+            (Some(ObjectStep::CreateService { .. }), Some(_)) => (
+                "that deploy created it, and it stays",
+                format!("`docker service rm {}` removes it", quoted(&step.name)),
+            ),
+            (Some(ObjectStep::RemoveService { .. }), None) => {
+                ("that deploy removed it, and it cannot come back", "deploy the earlier file".to_owned())
+            }
+            (_, Some(service)) => {
+                let stands = step.replicas().is_some_and(|count| service.mode == ServiceMode::Replicated(count.to));
+                if stands && !input.options.rollback.image_only {
+                    unscale(input, draft, &Scope::Service(service.name.clone()), &entry.slot.change);
+                }
                 continue;
             }
-            let (message, hint) = match (step.object(), self.world.service_named(&step.name)) {
-                (Some(ObjectStep::CreateService { .. }), Some(_)) => (
-                    "that deploy created it, and it stays",
-                    format!("`docker service rm {}` removes it", quoted(&step.name)),
-                ),
-                (Some(ObjectStep::RemoveService { .. }), None) => {
-                    ("that deploy removed it, and it cannot come back", "deploy the earlier file".to_owned())
-                }
-                (_, Some(service)) => {
-                    let stands = step.replicas().is_some_and(|count| service.mode == ServiceMode::Replicated(count.to));
-                    if stands && !self.options.rollback.image_only {
-                        self.unscale(&Scope::Service(service.name.clone()), &entry.slot.change);
-                    }
-                    continue;
-                }
-                _ => continue,
-            };
-            self.findings
-                .push(Finding::new(Severity::Info, Code::PartMissing, step.member.clone(), message).hint(hint));
+            _ => continue,
+        };
+        draft.findings.push(Finding::new(Severity::Info, Code::PartMissing, step.member.clone(), message).hint(hint));
+    }
+}
+
+/// Lets the last step restore the settings that a deploy changed and nobody changed since, and names what else stays.
+pub(crate) fn restore_settings(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service, way: &RollbackTarget) {
+    let undone = way.undoes.as_ref().and_then(|change| input.plan_of(change));
+    let rewrite = undone.and_then(|plan| plan.image_update(&service.id)?.step.rewrite());
+    let Some(rewrite) = rewrite.filter(|_| !input.options.rollback.image_only) else { return };
+    let Some(step) = draft.steps.last_mut() else { return };
+    for setting in &rewrite.settings {
+        if setting.path == PORTS {
+            draft
+                .claimed_ports
+                .insert(service.name.clone(), setting.before.as_ref().map(published_in).unwrap_or_default());
+        }
+        if !can_restore(service, step, setting) {
+            continue;
+        }
+        let edit = SpecEdit::new(&setting.path, setting.after.clone(), setting.before.clone());
+        step.image_mut().into_iter().for_each(|image| image.edits.push(edit.clone()));
+        if step.action == StepAction::None {
+            step.action = StepAction::Rollback;
+        }
+        match rewrite.replicas() {
+            Some(Replicas { from, to }) if setting.path == MODE => {
+                let restarts = step.effect.restarts.min(from);
+                let (starts, ends) = (from.saturating_sub(to), to.saturating_sub(from));
+                step.effect =
+                    TaskImpact { restarts, stays: from.min(to).saturating_sub(restarts), starts, ends, ..step.effect };
+                step.reasons.push(format!("replicas go back from {to} to {from}"));
+            }
+            _ if setting.path == STACK_IMAGE_LABEL => {}
+            _ => step.reasons.push(format!("the {} goes back", field_word(&setting.path))),
         }
     }
-
-    /// Lets the last step restore the settings that a deploy changed and nobody changed since, and names what else stays.
-    pub(crate) fn restore_settings(&mut self, service: &Service, way: &RollbackTarget) {
-        let record =
-            way.undoes.as_ref().and_then(|change| self.world.history(self.group).find(change)?.record.as_ref());
-        let rewrite = record.and_then(|record| record.plan.image_update(&service.id)?.step.rewrite());
-        let Some(rewrite) = rewrite.filter(|_| !self.options.rollback.image_only) else { return };
-        let Some(step) = self.steps.last_mut() else { return };
-        for setting in &rewrite.settings {
-            if setting.path == PORTS {
-                self.claimed_ports
-                    .insert(service.name.clone(), setting.before.as_ref().map(published_in).unwrap_or_default());
-            }
-            if !can_restore(service, step, setting) {
-                continue;
-            }
-            let edit = SpecEdit::new(&setting.path, setting.after.clone(), setting.before.clone());
-            step.image_mut().into_iter().for_each(|image| image.edits.push(edit.clone()));
-            if step.action == StepAction::None {
-                step.action = StepAction::Rollback;
-            }
-            match rewrite.replicas() {
-                Some(Replicas { from, to }) if setting.path == MODE => {
-                    let restarts = step.effect.restarts.min(from);
-                    let (starts, ends) = (from.saturating_sub(to), to.saturating_sub(from));
-                    step.effect = TaskImpact {
-                        restarts,
-                        stays: from.min(to).saturating_sub(restarts),
-                        starts,
-                        ends,
-                        ..step.effect
-                    };
-                    step.reasons.push(format!("replicas go back from {to} to {from}"));
-                }
-                _ if setting.path == STACK_IMAGE_LABEL => {}
-                _ => step.reasons.push(format!("the {} goes back", field_word(&setting.path))),
-            }
-        }
-        let is_back = way
-            .revision
-            .as_ref()
-            .is_some_and(|one| one.source == CandidateSource::Now && one.is(service.image(), &rewrite.from.revision));
-        if is_back && rewrite.replaces != Replaced::None {
-            return;
-        }
-        let is_lost = |change: &&PartChange| {
-            let path = if change.key.path == REPLICAS { MODE } else { &change.key.path };
-            let has_copy = way.revision.is_some() && change.key.is_in_template();
-            let is_listed =
-                step.parts().iter().any(|part| part.key == change.key || (path == PORTS && part.key.path == PORTS));
-            !has_copy && !is_listed && step.edits().iter().all(|edit| edit.path != path)
-        };
-        let lost: Vec<&PartChange> = rewrite.beside_image().filter(is_lost).collect();
-        if !lost.is_empty() {
-            let severity =
-                if lost.iter().any(|change| change.key.is_in_template()) { Severity::Warning } else { Severity::Info };
-            let message = format!("this cannot come back, and stays as it is: {}", PartChange::join(lost));
-            self.findings.push(
-                about(service, severity, Code::PartMissing, message).hint("deploy the earlier file to restore it"),
-            );
-        }
+    let is_back = way
+        .revision
+        .as_ref()
+        .is_some_and(|one| one.source == CandidateSource::Now && one.is(service.image(), &rewrite.from.revision));
+    if is_back && rewrite.replaces != Replaced::None {
+        return;
+    }
+    let is_lost = |change: &&PartChange| {
+        let path = if change.key.path == REPLICAS { MODE } else { &change.key.path };
+        let has_copy = way.revision.is_some() && change.key.is_in_template();
+        let is_listed =
+            step.parts().iter().any(|part| part.key == change.key || (path == PORTS && part.key.path == PORTS));
+        !has_copy && !is_listed && step.edits().iter().all(|edit| edit.path != path)
+    };
+    let lost: Vec<&PartChange> = rewrite.beside_image().filter(is_lost).collect();
+    if !lost.is_empty() {
+        let severity =
+            if lost.iter().any(|change| change.key.is_in_template()) { Severity::Warning } else { Severity::Info };
+        let message = format!("this cannot come back, and stays as it is: {}", PartChange::join(lost));
+        draft
+            .findings
+            .push(about(service, severity, Code::PartMissing, message).hint("deploy the earlier file to restore it"));
     }
 }
 

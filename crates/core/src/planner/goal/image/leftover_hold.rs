@@ -8,65 +8,63 @@ use super::effect;
 use crate::finding::{Code, Severity};
 use crate::history::has_own_trouble;
 use crate::plan::{Scope, StepAction, default_policy};
-use crate::planner::{Planner, about};
+use crate::planner::goal::image::keep;
+use crate::planner::{Draft, Inputs, about};
 use crate::swarm::{EditableFields, HealthState, Service, SpecField, UpdatePolicy};
 use crate::text::hint::Control;
 
-impl Planner<'_> {
-    /// Plans nothing but the end of such delays, if they are all that is wrong in a scope; returns whether they are.
-    pub(crate) fn end_leftover_holds(&mut self, scope: &Scope) -> bool {
-        let world = self.world;
-        let (held, others): (Vec<&Service>, Vec<&Service>) = world
-            .members(self.group)
-            .filter(|one| scope.holds(one))
-            .partition(|one| world.state(&one.id) == HealthState::HeldLong && world.has_leftover_hold(one));
-        if held.is_empty() || others.iter().any(|one| has_own_trouble(world, one)) {
-            return false;
-        }
-        for service in held {
-            let reason = if service.rollback().is_some() {
-                "keeps the canary that Docker rolled back to, unless you choose another image"
-            } else {
-                "keeps its image"
-            };
-            self.push(service, &service.places, StepAction::Update, vec![reason.to_owned()]);
-        }
-        true
+/// Plans nothing but the end of such delays, if they are all that is wrong in a scope; returns whether they are.
+pub(crate) fn end_leftover_holds(input: &Inputs<'_>, draft: &mut Draft<'_>, scope: &Scope) -> bool {
+    let world = input.world;
+    let (held, others): (Vec<&Service>, Vec<&Service>) = input
+        .members_in(scope)
+        .partition(|one| world.state(&one.id) == HealthState::HeldLong && world.has_leftover_hold(one));
+    if held.is_empty() || others.iter().any(|one| has_own_trouble(world, one)) {
+        return false;
     }
-
-    /// Returns a target without that delay, with the policy that its tasks then go by; `None` if the service has none.
-    pub(super) fn without_leftover_hold(
-        &mut self,
-        service: &Service,
-        target: &EditableFields,
-    ) -> Option<(EditableFields, UpdatePolicy)> {
-        if !self.world.has_leftover_hold(service) {
-            return None;
-        }
-        let mut holds =
-            self.world.history(self.group).newest_first().filter_map(|entry| entry.slot.labels.former_hold());
-        let order = if service.policy.start_first { "start-first" } else { "stop-first" };
-        let (value, which) = match holds.find(|hold| hold.service == service.id) {
-            Some(hold) => (hold.own, "the policy from before that hold"),
-            None => (Some(default_policy(order)), "Docker's default policy, because its own is not known"),
-        };
-        let message = format!("its update policy has the endless delay of an earlier hold; it gets {which}");
-        let waiting = effect(service, target, self.world.tasks(&service.id)).restarts;
-        self.findings.push(if *target == service.places && waiting > 0 {
-            let message = format!("{message}, and the rollout that stands still goes on");
-            about(service, Severity::Warning, Code::LeftoverHold, message)
-                .hint("to go back instead, choose an image with " + Control::Candidates.or("--to IMAGE"))
+    for service in held {
+        let reason = if service.rollback().is_some() {
+            "keeps the canary that Docker rolled back to, unless you choose another image"
         } else {
-            about(service, Severity::Info, Code::LeftoverHold, message)
-        });
-        let number = |key: &str| value.as_ref()?.get(key).and_then(Value::as_u64);
-        let policy = UpdatePolicy {
-            parallelism: number("Parallelism").unwrap_or(1),
-            delay: Duration::from_nanos(number("Delay").unwrap_or(0)),
-            monitor: number("Monitor").map_or(UpdatePolicy::default().monitor, Duration::from_nanos),
-            ..service.policy.clone()
+            "keeps its image"
         };
-        let update = service.places.update.clone().map(|field| SpecField { value, ..field });
-        Some((EditableFields { update, ..target.clone() }, policy))
+        keep(input, draft, service, StepAction::Update, vec![reason.to_owned()]);
     }
+    true
+}
+
+/// Returns a target without that delay, with the policy that its tasks then go by; `None` if the service has none.
+pub(crate) fn without_leftover_hold(
+    input: &Inputs<'_>,
+    draft: &mut Draft<'_>,
+    service: &Service,
+    target: &EditableFields,
+) -> Option<(EditableFields, UpdatePolicy)> {
+    if !input.world.has_leftover_hold(service) {
+        return None;
+    }
+    let mut holds = input.history.newest_first().filter_map(|entry| entry.slot.labels.former_hold());
+    let order = if service.policy.start_first { "start-first" } else { "stop-first" };
+    let (value, which) = match holds.find(|hold| hold.service == service.id) {
+        Some(hold) => (hold.own, "the policy from before that hold"),
+        None => (Some(default_policy(order)), "Docker's default policy, because its own is not known"),
+    };
+    let message = format!("its update policy has the endless delay of an earlier hold; it gets {which}");
+    let waiting = effect(service, target, input.world.tasks(&service.id)).restarts;
+    draft.findings.push(if *target == service.places && waiting > 0 {
+        let message = format!("{message}, and the rollout that stands still goes on");
+        about(service, Severity::Warning, Code::LeftoverHold, message)
+            .hint("to go back instead, choose an image with " + Control::Candidates.or("--to IMAGE"))
+    } else {
+        about(service, Severity::Info, Code::LeftoverHold, message)
+    });
+    let number = |key: &str| value.as_ref()?.get(key).and_then(Value::as_u64);
+    let policy = UpdatePolicy {
+        parallelism: number("Parallelism").unwrap_or(1),
+        delay: Duration::from_nanos(number("Delay").unwrap_or(0)),
+        monitor: number("Monitor").map_or(UpdatePolicy::default().monitor, Duration::from_nanos),
+        ..service.policy.clone()
+    };
+    let update = service.places.update.clone().map(|field| SpecField { value, ..field });
+    Some((EditableFields { update, ..target.clone() }, policy))
 }

@@ -8,8 +8,9 @@ use std::collections::BTreeSet;
 use super::NAMED;
 use crate::finding::{Code, Finding, Severity};
 use crate::plan::{NodeLabels, Remark, Step, StepAction, TaskFate, TaskForecast};
-use crate::planner::Planner;
 use crate::planner::drain_forecast::{DrainForecast, keeps_failing, queries, tasks_on};
+use crate::planner::goal::node::{edit_step, miss_image, missing_node};
+use crate::planner::{Draft, Inputs};
 use crate::swarm::id::NodeId;
 use crate::swarm::{GroupKey, Node, NodeLoads, OwnTasks, Service, ServiceMode, TaskState, satisfies};
 use crate::text::name_list::join_names;
@@ -17,64 +18,62 @@ use crate::text::sanitize::clean;
 use crate::world::World;
 use crate::world::exposure::Exposure;
 
-impl Planner<'_> {
-    pub(crate) fn label_node(&mut self, id: &NodeId, labels: &NodeLabels) {
-        let world = self.world;
-        let Some(node) = world.nodes.get(id) else { return self.missing_node(id) };
-        let mut edits = labels.edits(node);
-        if labels.are_on(node) {
-            let message = format!("it already has {}", labels.describe());
-            self.findings.push(Finding::new(Severity::Info, Code::NothingToDo, self.node_name(node), message));
-            return self.steps.push(Step { action: StepAction::None, ..self.edit_step(node, edits, Vec::new()) });
-        }
-        edits.retain(|edit| edit.before != edit.after);
-        let (labelled, leaving) = (labels.put_on(node), BTreeSet::from([id.clone()]));
-        if !node.takes_tasks() {
-            let mut step = self.edit_step(node, edits, Vec::new());
-            step.remark(Remark::fact(format!("the node is {}: no task comes or goes now", node.standing())));
-            self.findings.extend(later_evictions(world, &labelled));
-            return self.steps.push(step);
-        }
-        self.wants.extend(queries(world, &leaving));
-        let mut tasks = DrainForecast::of_evictions(world, &leaving, Some(&labelled), self.now).of_node(node);
-        for task in &mut tasks {
-            self.miss_image(task, node);
-        }
-        self.task_findings(node, &tasks, "has its labels");
-        let evicts = !tasks.is_empty();
-        for task in arrivals(world, node, &labelled) {
-            self.note_data_elsewhere(node, &task);
-            tasks.push(task);
-        }
-        let mut step = self.edit_step(node, edits, tasks);
-        if evicts {
-            step.remark(Remark::fact("tasks that no longer fit stop at once, whatever the update policies say"));
-            step.notes.push("a successor starts after its restart delay, even if the old task still stops".to_owned());
-        } else if step.forecast().is_empty() {
-            step.remark(Remark::fact("no task comes or goes"));
-        }
-        self.steps.push(step);
+pub(crate) fn label_node(input: &Inputs<'_>, draft: &mut Draft<'_>, id: &NodeId, labels: &NodeLabels) {
+    let world = input.world;
+    let Some(node) = world.nodes.get(id) else { return missing_node(draft, id) };
+    let mut edits = labels.edits(node);
+    if labels.are_on(node) {
+        let message = format!("it already has {}", labels.describe());
+        draft.findings.push(Finding::new(Severity::Info, Code::NothingToDo, input.node_name(node), message));
+        return draft.steps.push(Step { action: StepAction::None, ..edit_step(input, node, edits, Vec::new()) });
+    }
+    edits.retain(|edit| edit.before != edit.after);
+    let (labelled, leaving) = (labels.put_on(node), BTreeSet::from([id.clone()]));
+    if !node.takes_tasks() {
+        let mut step = edit_step(input, node, edits, Vec::new());
+        step.remark(Remark::fact(format!("the node is {}: no task comes or goes now", node.standing())));
+        draft.findings.extend(later_evictions(world, &labelled));
+        return draft.steps.push(step);
+    }
+    draft.wants.extend(queries(world, &leaving));
+    let mut tasks = DrainForecast::of_evictions(world, &leaving, Some(&labelled), input.now).of_node(node);
+    for task in &mut tasks {
+        miss_image(input, draft, task, node);
     }
 
-    /// Warns if a pending task would start here although its predecessor wrote to the disk of another node.
-    fn note_data_elsewhere(&mut self, node: &Node, task: &TaskForecast) {
-        let world = self.world;
-        let Some(service) = world.services.get(&task.service_id) else { return };
-        let data = Exposure::of(world, service).local_data().join(", ");
-        if data.is_empty() || task.slot.is_none() {
-            return;
-        }
-        self.want_history(service);
-        let placed = world.tasks(&service.id).iter().filter(|one| one.slot == task.slot && one.node.is_some());
-        let Some(last) = placed.max_by_key(|one| one.created).and_then(|one| one.node.as_ref()) else { return };
-        // A machine that joined again has another id, and the same disk.
-        let host = world.nodes.get(last).map_or("a node that was removed", |last| &last.hostname);
-        if host != node.hostname {
-            let message = clean(&format!("it writes to {data}, which stays on {host}; it starts on {}", node.hostname));
-            let finding = Finding::new(Severity::Warning, Code::DataStays, clean(&service.name), message);
-            let hint = "label the node that has the data, or make sure that this is shared storage";
-            self.findings.push(finding.hint(hint).on([node.hostname.clone()]));
-        }
+    let evicts = !tasks.is_empty();
+    for task in arrivals(world, node, &labelled) {
+        note_data_elsewhere(input, draft, node, &task);
+        tasks.push(task);
+    }
+    let mut step = edit_step(input, node, edits, tasks);
+    if evicts {
+        step.remark(Remark::fact("tasks that no longer fit stop at once, whatever the update policies say"));
+        step.notes.push("a successor starts after its restart delay, even if the old task still stops".to_owned());
+    } else if step.forecast().is_empty() {
+        step.remark(Remark::fact("no task comes or goes"));
+    }
+    draft.steps.push(step);
+}
+
+/// Warns if a pending task would start here although its predecessor wrote to the disk of another node.
+fn note_data_elsewhere(input: &Inputs<'_>, draft: &mut Draft<'_>, node: &Node, task: &TaskForecast) {
+    let world = input.world;
+    let Some(service) = world.services.get(&task.service_id) else { return };
+    let data = Exposure::of(world, service).local_data().join(", ");
+    if data.is_empty() || task.slot.is_none() {
+        return;
+    }
+    draft.want_history(input, service);
+    let placed = world.tasks(&service.id).iter().filter(|one| one.slot == task.slot && one.node.is_some());
+    let Some(last) = placed.max_by_key(|one| one.created).and_then(|one| one.node.as_ref()) else { return };
+    // A machine that joined again has another id, and the same disk.
+    let host = world.nodes.get(last).map_or("a node that was removed", |last| &last.hostname);
+    if host != node.hostname {
+        let message = clean(&format!("it writes to {data}, which stays on {host}; it starts on {}", node.hostname));
+        let finding = Finding::new(Severity::Warning, Code::DataStays, clean(&service.name), message);
+        let hint = "label the node that has the data, or make sure that this is shared storage";
+        draft.findings.push(finding.hint(hint).on([node.hostname.clone()]));
     }
 }
 

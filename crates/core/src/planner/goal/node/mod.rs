@@ -1,6 +1,6 @@
 //! Plans that change nodes: whether they take tasks, or their role.
 
-mod labels;
+pub(super) mod labels;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -8,498 +8,276 @@ use crate::finding::{Code, Finding, Severity};
 use crate::history::landings;
 use crate::image::registry::FactQuery;
 use crate::plan::{
-    CandidateNode, Direction, NodeAction, NodeStep, OtherInstances, Remark, RollbackChoice, SpecEdit, Step, StepAction,
-    StepKind, TaskFate, TaskForecast, TaskImpact, at_most,
+    CandidateNode, Direction, NodeAction, NodeStep, Remark, RollbackChoice, SpecEdit, Step, StepAction, StepKind,
+    TaskFate, TaskForecast, TaskImpact, at_most,
 };
-use crate::planner::Planner;
+use crate::planner::check::nodes::{REJOIN, removal_obstacle};
 use crate::planner::drain_forecast::{DrainForecast, queries, tasks_on};
-use crate::reference::short;
+use crate::planner::goal::node::labels::label_node;
+use crate::planner::goal::rollback::named_targets::refuses_as_ambiguous;
+use crate::planner::{Draft, Inputs};
 use crate::swarm::id::NodeId;
 use crate::swarm::manager_votes::ManagerVotes;
 use crate::swarm::{
-    AVAILABILITY, Availability, Database, GroupKey, Node, NodeNames, NodeState, OwnTasks, Role, Service, ServiceMode,
-    TaskState, WHOLE_NODE, admits, candidates, member_of,
+    AVAILABILITY, Availability, Node, NodeState, OwnTasks, Service, ServiceMode, TaskState, WHOLE_NODE,
 };
 use crate::text::name_list::{join_names, plural};
-use crate::text::problem::Problem;
 use crate::text::sanitize::clean;
 
 /// The planned change of one node.
 pub(crate) type NodeTarget<'a> = (&'a Node, NodeAction);
 
-impl<'a> Planner<'a> {
-    /// Plans an action on nodes, given by their ids.
-    pub(crate) fn nodes(&mut self, ids: &[NodeId], action: NodeAction) {
-        let mut targets = Vec::new();
-        for id in ids {
-            match self.world.nodes.get(id) {
-                Some(node) => targets.push((node, action)),
-                None => self.missing_node(id),
-            }
-        }
-        self.change_nodes(&targets);
-    }
-
-    /// Plans the way back from a change of nodes: each gets the availability, the role and the labels that it had before.
-    pub(crate) fn nodes_back(&mut self, to: Option<&RollbackChoice>) {
-        let history = self.world.history(self.group);
-        let entry = match to {
-            Some(RollbackChoice::Change(change)) => history.find(change),
-            Some(RollbackChoice::Image(text)) if self.refuses_as_ambiguous(text) => return,
-            Some(RollbackChoice::Image(text) | RollbackChoice::Revision(text)) => history.find(text),
-            None => history.newest_ended(),
-        };
-        let Some(entry) = entry.filter(|entry| entry.record.is_some() || !history.is_gone(entry)) else {
-            let message = "no change of nodes that can be taken back";
-            return self.raise(Severity::Info, Code::NoWayBack, message, "run `pinnace history` to list the changes");
-        };
-        let Some(record) = &entry.record else {
-            self.wants.insert(FactQuery::Record(entry.slot.change.clone()));
-            return;
-        };
-        let mut targets = Vec::new();
-        let mut seen = BTreeSet::new();
-        for (_, planned) in record.plan.active() {
-            let Some(step) = planned.node() else { continue };
-            if step.removes() {
-                let message = "it was removed from the swarm, which cannot be taken back";
-                let finding = Finding::new(Severity::Info, Code::NoWayBack, clean(&planned.member), message);
-                self.findings.push(finding.hint(REJOIN));
-                continue;
-            }
-            if let Some(labels) = step.labels(Direction::Back) {
-                self.label_node(&step.node, &labels);
-                continue;
-            }
-            // Of several edits of a node, the first has the value from before the change.
-            if !seen.insert(&step.node) {
-                continue;
-            }
-            let Some(edit) = step.edits.first() else { continue };
-            let before = edit.before.as_ref().and_then(|value| value.as_str()).unwrap_or_default();
-            match (self.world.nodes.get(&step.node), NodeAction::of_edit(&edit.path, before)) {
-                (Some(node), Some(action)) => targets.push((node, action)),
-                _ => self.missing_node(&planned.name),
-            }
-        }
-        self.change_nodes(&targets);
-    }
-
-    pub(super) fn missing_node(&mut self, name: &str) {
-        let finding = Finding::new(Severity::Error, Code::NodeUnusable, clean(name), "the swarm has no such node");
-        self.findings.push(finding.hint("run `pinnace status` to list the nodes"));
-    }
-
-    fn change_nodes(&mut self, targets: &[NodeTarget<'a>]) {
-        let (done, open): (Vec<NodeTarget<'a>>, Vec<_>) =
-            targets.iter().copied().partition(|(node, action)| action.is_done(node));
-        for (node, action) in done {
-            let (path, value) = action.edit();
-            let state =
-                if path == AVAILABILITY { format!("availability is `{value}`") } else { format!("is a {value}") };
-            let finding =
-                Finding::new(Severity::Info, Code::NothingToDo, self.node_name(node), format!("{state} already"));
-            self.findings.push(finding);
-            self.steps.push(Step { action: StepAction::None, ..self.node_step(node, action, value, Vec::new()) });
-        }
-        let leaving: BTreeSet<NodeId> =
-            open.iter().filter(|(_, action)| *action == NodeAction::Drain).map(|(node, _)| node.id.clone()).collect();
-        if !leaving.is_empty() {
-            self.wants.extend(queries(self.world, &leaving));
-        }
-        // No node may take the tasks of another one that is drained before it.
-        let pauses =
-            |node: &Node| leaving.len() > 1 && leaving.contains(&node.id) && node.availability == Availability::Active;
-        for (node, _) in open.iter().filter(|(node, _)| pauses(node)) {
-            let mut step = self.node_step(node, NodeAction::Pause, "active", Vec::new());
-            step.remark(Remark::fact("first paused, so that it takes no tasks of the other nodes"));
-            self.steps.push(step);
-        }
-        self.role_findings(&open);
-        self.removal_findings(&open);
-        let forecast = DrainForecast::new(self.world, &leaving, self.now);
-        for (node, action) in open {
-            let before = match action.edit().0 {
-                AVAILABILITY if pauses(node) => "pause",
-                AVAILABILITY | WHOLE_NODE => node.availability.as_str(),
-                _ => node.role.as_str(),
-            };
-            let mut tasks = if action == NodeAction::Drain { forecast.of_node(node) } else { Vec::new() };
-            for task in &mut tasks {
-                self.miss_image(task, node);
-            }
-            self.task_findings(node, &tasks, "is active");
-            let mut step = self.node_step(node, action, before, tasks);
-            if action == NodeAction::Drain {
-                self.note_drain(&mut step, node, &leaving);
-            }
-            for note in self.node_notes(node, action) {
-                step.remark(Remark::fact(note));
-            }
-            self.steps.push(step);
+/// Plans an action on nodes, given by their ids.
+pub(crate) fn nodes(input: &Inputs<'_>, draft: &mut Draft<'_>, ids: &[NodeId], action: NodeAction) {
+    let mut targets = Vec::new();
+    for id in ids {
+        match input.world.nodes.get(id) {
+            Some(node) => targets.push((node, action)),
+            None => missing_node(draft, id),
         }
     }
-
-    /// Corrects the fate of a task whose successor may find no image: its registry has none, and no other node is known to.
-    pub(super) fn miss_image(&mut self, task: &mut TaskForecast, node: &Node) {
-        let Some(service) = self.world.services.get(&task.service_id) else {
-            return;
-        };
-        let own = self.node_name(node);
-        let has_image = |land: &CandidateNode| land.ran && land.node != own;
-        if task.fate == TaskFate::Moves
-            && self.is_image_gone(service)
-            && !landings(self.world, &task.group, service, service.image()).iter().any(has_image)
-        {
-            let why = "the registry does not have its image any more, and no other node is known to have it".to_owned();
-            (task.fate, task.why) = (TaskFate::MayStrand, why);
-        }
-    }
-
-    /// Returns the name of a node, with its id if others have the same host name.
-    pub(crate) fn node_name(&self, node: &Node) -> String {
-        NodeNames::new(self.world.nodes.values()).of(node)
-    }
-
-    /// Builds the step of one edit of a node, whose value is `before` until then.
-    fn node_step(&self, node: &Node, action: NodeAction, before: &str, tasks: Vec<TaskForecast>) -> Step {
-        self.edit_step(node, vec![action.spec_edit(before)], tasks)
-    }
-
-    pub(super) fn edit_step(&self, node: &Node, edits: Vec<SpecEdit>, tasks: Vec<TaskForecast>) -> Step {
-        let count = |is_meant: fn(TaskFate) -> bool| tasks.iter().filter(|task| is_meant(task.fate)).count() as u64;
-        let effect = TaskImpact {
-            restarts: count(TaskFate::stops),
-            stays: count(|fate| fate == TaskFate::Stays),
-            starts: count(|fate| fate == TaskFate::Starts),
-            ..TaskImpact::default()
-        };
-        let step = NodeStep { node: node.id.clone(), edits, rest: node.rest.clone(), tasks };
-        let step = Step::new(&node.hostname, StepAction::Update, StepKind::Node(step));
-        Step { member: self.node_name(node), effect, ..step }
-    }
+    change_nodes(input, draft, &targets);
 }
 
-// What an operator has to know before a change of a node: warnings about its tasks, and the effects in notes.
-
-impl Planner<'_> {
-    /// Adds the warnings about tasks that do not just move. `as_before` says what lets the node take them again: `is active`.
-    pub(super) fn task_findings(&mut self, node: &Node, tasks: &[TaskForecast], as_before: &str) {
-        for task in tasks {
-            let member = if task.member.is_empty() { String::new() } else { format!(" ({})", task.member) };
-            let subject = format!("{}{member}", task.service);
-            let about = |code, message: String, hint: &str| {
-                Finding::new(Severity::Warning, code, subject.clone(), message).hint(hint).on([node.hostname.clone()])
-            };
-            let of_member = self.member_hint(task, as_before);
-            let is_gone =
-                |id: &str| self.world.services.get(id).is_some_and(|service| self.facts.is_gone(service.image()));
-            self.findings.extend(match task.fate {
-                TaskFate::Lost | TaskFate::MayBeLost => {
-                    let hint = "start it again afterwards: `pinnace redeploy SERVICE`";
-                    Some(about(Code::TaskLost, task.why.clone(), hint))
-                }
-                TaskFate::Stranded | TaskFate::MayStrand => {
-                    let hint = match task.fate {
-                        _ if !of_member.is_empty() => &of_member,
-                        TaskFate::Stranded if task.is_last => {
-                            &format!("the service is down until this node {as_before} again, or another one accepts it")
-                        }
-                        TaskFate::Stranded => &format!(
-                            "this task stays pending until this node {as_before} again, or another one accepts it"
-                        ),
-                        _ if is_gone(&task.service_id) => "push its image again, or load it on another node first",
-                        _ => "look after it: it may stay pending; or make room on the other nodes first",
-                    };
-                    Some(about(Code::TaskStranded, task.why.clone(), hint))
-                }
-                TaskFate::Moves | TaskFate::Ends | TaskFate::Stays | TaskFate::Starts | TaskFate::MayStart => None,
-            });
-            if let Some(image) = &task.returns_with {
-                let message = format!("its successor runs the service's present spec, {}", short(image));
-                let hint = "if its rollout is paused or failed, roll the service back first; else wait for its end";
-                self.findings.push(about(Code::ReturnsChanged, message, hint));
-            }
+/// Plans the way back from a change of nodes: each gets the availability, the role and the labels that it had before.
+pub(crate) fn nodes_back(input: &Inputs<'_>, draft: &mut Draft<'_>, to: Option<&RollbackChoice>) {
+    let history = input.history;
+    let entry = match to {
+        Some(RollbackChoice::Change(change)) => history.find(change),
+        Some(RollbackChoice::Image(text)) if refuses_as_ambiguous(input, draft, text) => return,
+        Some(RollbackChoice::Image(text) | RollbackChoice::Revision(text)) => history.find(text),
+        None => history.newest_ended(),
+    };
+    let Some(entry) = entry.filter(|entry| entry.record.is_some() || !history.is_gone(entry)) else {
+        let message = "no change of nodes that can be taken back";
+        let hint = "run `pinnace history` to list the changes";
+        return draft.findings.push(input.finding(Severity::Info, Code::NoWayBack, message).hint(hint));
+    };
+    let Some(record) = &entry.record else {
+        draft.wants.insert(FactQuery::Record(entry.slot.change.clone()));
+        return;
+    };
+    let mut targets = Vec::new();
+    let mut seen = BTreeSet::new();
+    for (_, planned) in record.plan.active() {
+        let Some(step) = planned.node() else { continue };
+        if step.removes() {
+            let message = "it was removed from the swarm, which cannot be taken back";
+            let finding = Finding::new(Severity::Info, Code::NoWayBack, clean(&planned.member), message);
+            draft.findings.push(finding.hint(REJOIN));
+            continue;
+        }
+        if let Some(labels) = step.labels(Direction::Back) {
+            label_node(input, draft, &step.node, &labels);
+            continue;
+        }
+        // Of several edits of a node, the first has the value from before the change.
+        if !seen.insert(&step.node) {
+            continue;
+        }
+        let Some(edit) = step.edits.first() else { continue };
+        let before = edit.before.as_ref().and_then(|value| value.as_str()).unwrap_or_default();
+        match (input.world.nodes.get(&step.node), NodeAction::of_edit(&edit.path, before)) {
+            (Some(node), Some(action)) => targets.push((node, action)),
+            _ => missing_node(draft, &planned.name),
         }
     }
+    change_nodes(input, draft, &targets);
+}
 
-    /// Returns what the stop of a stranded instance means for its db node; empty for a task of no database.
-    fn member_hint(&self, task: &TaskForecast, as_before: &str) -> String {
-        let service = self.world.services.get(&task.service_id);
-        let Some((service, others)) = service.zip(task.other_instances) else {
-            let Some((service, database)) = service.and_then(|one| Some((one, Database::of(one)?))) else {
-                return String::new();
-            };
-            let group = GroupKey::of(service);
-            if self.world.survey(&group).is_some_and(|survey| survey.find(&service.id).is_some()) {
-                return format!("its cluster lacks this member until the node {as_before} again");
-            }
-            let mut others = self.world.members(&group).filter(|other| other.id != service.id).filter_map(Database::of);
-            let hint = "it seems to be a member of a database: fail over first if it is the primary";
-            return if others.any(|other| database.is_peer_of(&other)) { hint.to_owned() } else { String::new() };
+pub(crate) fn missing_node(draft: &mut Draft<'_>, name: &str) {
+    let finding = Finding::new(Severity::Error, Code::NodeUnusable, clean(name), "the swarm has no such node");
+    draft.findings.push(finding.hint("run `pinnace status` to list the nodes"));
+}
+
+fn change_nodes(input: &Inputs<'_>, draft: &mut Draft<'_>, targets: &[NodeTarget<'_>]) {
+    let (done, open): (Vec<_>, Vec<_>) = targets.iter().copied().partition(|(node, action)| action.is_done(node));
+    for (node, action) in done {
+        let (path, value) = action.edit();
+        let state = if path == AVAILABILITY { format!("availability is `{value}`") } else { format!("is a {value}") };
+        let finding =
+            Finding::new(Severity::Info, Code::NothingToDo, input.node_name(node), format!("{state} already"));
+        draft.findings.push(finding);
+        draft.steps.push(Step { action: StepAction::None, ..node_step(input, node, action, value, Vec::new()) });
+    }
+    let leaving: BTreeSet<NodeId> =
+        open.iter().filter(|(_, action)| *action == NodeAction::Drain).map(|(node, _)| node.id.clone()).collect();
+    if !leaving.is_empty() {
+        draft.wants.extend(queries(input.world, &leaving));
+    }
+    // No node may take the tasks of another one that is drained before it.
+    let pauses =
+        |node: &Node| leaving.len() > 1 && leaving.contains(&node.id) && node.availability == Availability::Active;
+    for (node, _) in open.iter().filter(|(node, _)| pauses(node)) {
+        let mut step = node_step(input, node, NodeAction::Pause, "active", Vec::new());
+        step.remark(Remark::fact("first paused, so that it takes no tasks of the other nodes"));
+        draft.steps.push(step);
+    }
+
+    let forecast = DrainForecast::new(input.world, &leaving, input.now);
+    for (node, action) in open {
+        let before = match action.edit().0 {
+            AVAILABILITY if pauses(node) => "pause",
+            AVAILABILITY | WHOLE_NODE => node.availability.as_str(),
+            _ => node.role.as_str(),
         };
-        let member = member_of(service);
-        let until = match task.fate {
-            TaskFate::Stranded => &format!("until this node {as_before} again"),
-            _ => "until its task runs again",
-        };
-        match others {
-            OtherInstances::Running => {
-                format!("{member} also runs on another node: fail over first if this instance is the primary")
-            }
-            OtherInstances::None => format!("{member} runs nowhere else: it is down {until}"),
-            OtherInstances::Unknown => {
-                format!("it is not known whether {member} runs elsewhere: it may be down {until}")
-            }
+        let mut tasks = if action == NodeAction::Drain { forecast.of_node(node) } else { Vec::new() };
+        for task in &mut tasks {
+            miss_image(input, draft, task, node);
         }
-    }
 
-    /// Returns the effects of an action on a node, the most important first.
-    fn node_notes(&self, node: &Node, action: NodeAction) -> Vec<String> {
-        match action {
-            NodeAction::Drain => Vec::from_iter(self.vote_note(node)),
-            NodeAction::Pause => {
-                let count = tasks_on(self.world, &node.id).count();
-                let verb = if count == 1 { "runs" } else { "run" };
-                vec![
-                    format!("{count} {} {verb} on; the node takes no new ones", plural(count, "task")),
-                    "a global task that ends there is replaced only when the node is active".to_owned(),
-                ]
-            }
-            NodeAction::Activate => self.activation_notes(node),
-            NodeAction::Remove => self.removal_notes(node),
-            NodeAction::Promote | NodeAction::Demote => Vec::new(),
+        let mut step = node_step(input, node, action, before, tasks);
+        if action == NodeAction::Drain {
+            note_drain(input, &mut step, node, &leaving);
         }
-    }
-
-    fn note_drain(&self, step: &mut Step, node: &Node, leaving: &BTreeSet<NodeId>) {
-        if !self.world.nodes.values().any(|node| node.takes_tasks() && !leaving.contains(&node.id)) {
-            step.remark(Remark::fact("no node of the swarm takes tasks then: nothing that stops starts again"));
-        }
-        let count = step.effect.restarts;
-        if node.state != NodeState::Ready {
-            let state = &node.state;
-            let note = format!("the node is {state}: nothing is stopped there, and its containers may still run");
+        for note in node_notes(input, node, action) {
             step.remark(Remark::fact(note));
-        } else if count == 0 {
-            step.remark(Remark::fact("no task stops"));
+        }
+        draft.steps.push(step);
+    }
+}
+
+/// Corrects the fate of a task whose successor may find no image: its registry has none, and no other node is known to.
+pub(crate) fn miss_image(input: &Inputs<'_>, draft: &mut Draft<'_>, task: &mut TaskForecast, node: &Node) {
+    let Some(service) = input.world.services.get(&task.service_id) else { return };
+    let own = input.node_name(node);
+    let has_image = |land: &CandidateNode| land.ran && land.node != own;
+    if task.fate == TaskFate::Moves
+        && draft.is_image_gone(input, service)
+        && !landings(input.world, &task.group, service, service.image()).iter().any(has_image)
+    {
+        let why = "the registry does not have its image any more, and no other node is known to have it".to_owned();
+        (task.fate, task.why) = (TaskFate::MayStrand, why);
+    }
+}
+
+/// Builds the step of one edit of a node, whose value is `before` until then.
+fn node_step(input: &Inputs<'_>, node: &Node, action: NodeAction, before: &str, tasks: Vec<TaskForecast>) -> Step {
+    edit_step(input, node, vec![action.spec_edit(before)], tasks)
+}
+
+pub(crate) fn edit_step(input: &Inputs<'_>, node: &Node, edits: Vec<SpecEdit>, tasks: Vec<TaskForecast>) -> Step {
+    let count = |is_meant: fn(TaskFate) -> bool| tasks.iter().filter(|task| is_meant(task.fate)).count() as u64;
+    let effect = TaskImpact {
+        restarts: count(TaskFate::stops),
+        stays: count(|fate| fate == TaskFate::Stays),
+        starts: count(|fate| fate == TaskFate::Starts),
+        ..TaskImpact::default()
+    };
+    let step = NodeStep { node: node.id.clone(), edits, rest: node.rest.clone(), tasks };
+    let step = Step::new(&node.hostname, StepAction::Update, StepKind::Node(step));
+    Step { member: input.node_name(node), effect, ..step }
+}
+
+/// Returns the effects of an action on a node, the most important first.
+fn node_notes(input: &Inputs<'_>, node: &Node, action: NodeAction) -> Vec<String> {
+    match action {
+        NodeAction::Drain => Vec::from_iter(vote_note(input, node)),
+        NodeAction::Pause => {
+            let count = tasks_on(input.world, &node.id).count();
+            let verb = if count == 1 { "runs" } else { "run" };
+            vec![
+                format!("{count} {} {verb} on; the node takes no new ones", plural(count, "task")),
+                "a global task that ends there is replaced only when the node is active".to_owned(),
+            ]
+        }
+        NodeAction::Activate => activation_notes(input, node),
+        NodeAction::Remove => removal_notes(input, node),
+        NodeAction::Promote | NodeAction::Demote => Vec::new(),
+    }
+}
+
+fn note_drain(input: &Inputs<'_>, step: &mut Step, node: &Node, leaving: &BTreeSet<NodeId>) {
+    if !input.world.nodes.values().any(|node| node.takes_tasks() && !leaving.contains(&node.id)) {
+        step.remark(Remark::fact("no node of the swarm takes tasks then: nothing that stops starts again"));
+    }
+    let count = step.effect.restarts;
+    if node.state != NodeState::Ready {
+        let state = &node.state;
+        let note = format!("the node is {state}: nothing is stopped there, and its containers may still run");
+        step.remark(Remark::fact(note));
+    } else if count == 0 {
+        step.remark(Remark::fact("no task stops"));
+    } else {
+        let stop = if count == 1 { "task stops" } else { "tasks stop" };
+        let most = at_most(step.forecast());
+        step.remark(Remark::fact(format!("{most}{count} {stop} at once, whatever the update policies say")));
+        step.notes.push("each stops before its successor starts; the engine chooses the other node".to_owned());
+    }
+}
+
+/// Describes what a stop of the machine would mean for the managers: a drain leaves a manager its vote.
+fn vote_note(input: &Inputs<'_>, node: &Node) -> Option<String> {
+    node.reachability.as_ref()?;
+    let votes = ManagerVotes::new(input.world.nodes.values()).after_stop(node);
+    Some(format!("it stays a manager: if the machine is then stopped, {}", votes.describe()))
+}
+
+/// Describes what starts on a node once it is active. Nothing that runs elsewhere comes back.
+fn activation_notes(input: &Inputs<'_>, node: &Node) -> Vec<String> {
+    let active = Node { availability: Availability::Active, ..node.clone() };
+    let loads = input.world.loads();
+    let mut names = Vec::new();
+    for service in input.world.services.values() {
+        let starts = if service.mode == ServiceMode::Global {
+            !tasks_on(input.world, &node.id).any(|(own, _)| own.id == service.id)
         } else {
-            let stop = if count == 1 { "task stops" } else { "tasks stop" };
-            let most = at_most(step.forecast());
-            step.remark(Remark::fact(format!("{most}{count} {stop} at once, whatever the update policies say")));
-            step.notes.push("each stops before its successor starts; the engine chooses the other node".to_owned());
-        }
-    }
-
-    /// Describes what a stop of the machine would mean for the managers: a drain leaves a manager its vote.
-    fn vote_note(&self, node: &Node) -> Option<String> {
-        node.reachability.as_ref()?;
-        let votes = ManagerVotes::new(self.world.nodes.values()).after_stop(node);
-        Some(format!("it stays a manager: if the machine is then stopped, {}", votes.describe()))
-    }
-
-    /// Describes what starts on a node once it is active. Nothing that runs elsewhere comes back.
-    fn activation_notes(&self, node: &Node) -> Vec<String> {
-        let active = Node { availability: Availability::Active, ..node.clone() };
-        let loads = self.world.loads();
-        let mut names = Vec::new();
-        for service in self.world.services.values() {
-            let starts = if service.mode == ServiceMode::Global {
-                !tasks_on(self.world, &node.id).any(|(own, _)| own.id == service.id)
-            } else {
-                let mut tasks = self.world.tasks(&service.id).iter();
-                tasks.any(|task| task.desired <= TaskState::Running && task.state == TaskState::Pending)
-            };
-            if starts && loads.refusal(&active, service, &service.places, OwnTasks::Stay).is_none() {
-                names.push(clean(&service.name));
-            }
-        }
-        let mut notes = vec![match names.len() {
-            0 => "no task waits for this node".to_owned(),
-            _ => format!("pending and global tasks may start here: {}", join_names(&names, NAMED)),
-        }];
-        notes.push("tasks that moved away stay where they are".to_owned());
-        if node.state != NodeState::Ready {
-            notes.push(format!("the node is {}: it takes tasks when it is ready", node.state));
-        }
-        notes
-    }
-
-    /// Adds the findings about the managers' majority, and refuses what would lose it.
-    fn role_findings(&mut self, targets: &[(&Node, NodeAction)]) {
-        let mut votes = ManagerVotes::new(self.world.nodes.values());
-        for (node, action) in targets {
-            let after = match action {
-                NodeAction::Promote => votes.with_one_more(),
-                NodeAction::Demote => votes.without(node),
-                _ => continue,
-            };
-            let found = self.role_finding(node, *action, after);
-            if found.iter().all(|finding| finding.severity != Severity::Error) {
-                votes = after;
-            }
-            self.findings.extend(found);
-        }
-    }
-
-    fn role_finding(&self, node: &Node, action: NodeAction, after: ManagerVotes) -> Vec<Finding> {
-        let name = self.node_name(node);
-        let about = |severity, code, message: String, hint: &str| {
-            Finding::new(severity, code, name.clone(), message).hint(hint).on([node.hostname.clone()])
+            let mut tasks = input.world.tasks(&service.id).iter();
+            tasks.any(|task| task.desired <= TaskState::Running && task.state == TaskState::Pending)
         };
-        let majority = |severity, message, hint| about(severity, Code::ManagerMajority, message, hint);
-        let more = "promote another node first, or accept that the loss of one manager stops all changes";
-        if action == NodeAction::Promote {
-            if node.state != NodeState::Ready {
-                let message = format!("the node is {}: it could not vote", node.state);
-                let hint = "start it first, and promote it then";
-                return vec![about(Severity::Error, Code::NodeUnusable, message, hint)];
-            }
-            return even(after).map(|text| majority(Severity::Info, text, "")).into_iter().collect();
+        if starts && loads.refusal(&active, service, &service.places, OwnTasks::Stay).is_none() {
+            names.push(clean(&service.name));
         }
-        if self.world.engine.node == node.id {
-            let others = self.world.nodes.values().filter(|other| other.reachability.is_some() && other.id != node.id);
-            let others: Vec<String> = others.map(|other| clean(&other.hostname)).collect();
-            let message =
-                "pinnace is connected through this node, which would no longer answer for the swarm".to_owned();
-            let hint = match &others[..] {
-                [] => "promote another node first, and connect through it".to_owned(),
-                others => format!("connect through another manager: {}", others.join(", ")),
-            };
-            return vec![about(Severity::Error, Code::NodeUnusable, message, &hint)];
-        }
-        let (reachable, members) = (after.reachable, after.members);
-        if members == 0 {
-            return vec![majority(Severity::Error, "it is the last manager".into(), "promote another node first")];
-        }
-        if after.spare().is_none() {
-            let message = format!("{reachable} of {members} managers would be reachable: no majority");
-            let hint = "bring the unreachable managers back, or demote them first";
-            return vec![majority(Severity::Error, message, hint)];
-        }
-        let mut found = Vec::new();
-        if node.leader {
-            let message =
-                "it is the leader: another manager takes over, which interrupts writes for a moment".to_owned();
-            found.push(majority(Severity::Warning, message, "demote another manager, if any will do"));
-        }
-        // A manager that is lost already has no vote to lose.
-        let severity = if node.is_reachable_manager() { Severity::Warning } else { Severity::Info };
-        match members {
-            1 => found.push(majority(severity, "1 manager remains, and it may not be lost".into(), more)),
-            2 => found.push(majority(severity, "2 managers remain, and neither may be lost".into(), more)),
-            _ => found.extend(even(after).map(|text| majority(Severity::Info, text, ""))),
-        }
-        found
     }
+    let mut notes = vec![match names.len() {
+        0 => "no task waits for this node".to_owned(),
+        _ => format!("pending and global tasks may start here: {}", join_names(&names, NAMED)),
+    }];
+    notes.push("tasks that moved away stay where they are".to_owned());
+    if node.state != NodeState::Ready {
+        notes.push(format!("the node is {}: it takes tasks when it is ready", node.state));
+    }
+    notes
 }
-
-/// Describes an even number of managers, which tolerates no more losses than one manager less.
-fn even(votes: ManagerVotes) -> Option<String> {
-    let members = votes.members;
-    let is_even = members.is_multiple_of(2) && members > 2;
-    is_even.then(|| format!("{members} managers tolerate no more losses than {}", members - 1))
-}
-
-// The removal of a node that is down: what the swarm forgets with it, and why it may not be removed. The engine refuses to
-// remove a node that responds, or a manager, unless it is forced; pinnace never forces it. Observed on Docker Engine 28.5.2.
 
 /// The most services or labels that a note names.
 pub(super) const NAMED: usize = 5;
 
-/// The way of a removed node's machine back into the swarm.
-pub const REJOIN: &str =
-    "to use the machine again, run `docker swarm leave --force` on it, then `docker swarm join`: it becomes a new node";
-
-/// Returns the reason why a node cannot be removed now; `None` if it can.
-pub fn removal_obstacle(node: &Node) -> Option<Problem> {
-    let name = clean(&node.hostname);
-    if node.state != NodeState::Down {
-        let message = format!("the node is {}: only a node that is down can be removed", node.state);
-        return Some(Problem::new(message, "if it has to go, drain it and stop its machine first"));
+/// Returns what the swarm forgets with a node, the most important first.
+fn removal_notes(input: &Inputs<'_>, node: &Node) -> Vec<String> {
+    if removal_obstacle(node).is_some() {
+        return Vec::new();
     }
-    if node.role != Role::Manager && node.reachability.is_none() {
-        return None;
-    }
-    let message = "it is a manager, and counts for the majority as long as it is one";
-    Some(Problem::new(message, format!("demote it first: `pinnace node demote {name}`")))
-}
-
-impl Planner<'_> {
-    /// Adds the findings about nodes that are to be removed: why one cannot be, else what is lost with it.
-    fn removal_findings(&mut self, targets: &[(&Node, NodeAction)]) {
-        let removed = || targets.iter().filter(|(_, action)| *action == NodeAction::Remove).map(|(node, _)| *node);
-        let remaining: Vec<&Node> =
-            self.world.nodes.values().filter(|node| removed().all(|gone| gone.id != node.id)).collect();
-        for node in removed() {
-            let name = self.node_name(node);
-            let about = |severity, code, subject: String, message: String, hint: String| {
-                Finding::new(severity, code, subject, message).hint(hint).on([node.hostname.clone()])
-            };
-            if let Some(Problem { why: message, hint }) = removal_obstacle(node) {
-                self.findings.push(about(Severity::Error, Code::NodeUnusable, name, message, hint.into()));
-                continue;
-            }
-            let message = "the removal cannot be taken back".to_owned();
-            self.findings.push(about(Severity::Warning, Code::NodeRemoval, name, message, REJOIN.to_owned()));
-            for service in self.world.services.values().filter(|service| is_bound(service, node, &remaining)) {
-                let rules = service.constraints.iter().map(|rule| clean(rule)).collect::<Vec<_>>().join(", ");
-                let rules = if rules.is_empty() { "platform".to_owned() } else { rules };
-                let message = format!("no remaining node satisfies its placement ({rules})");
-                let hint = "change its constraint, or give another node the label: `pinnace node label`";
-                let subject = clean(&service.name);
-                self.findings.push(about(Severity::Warning, Code::TaskStranded, subject, message, hint.to_owned()));
-            }
+    let mut counted: BTreeMap<&str, &Service> = BTreeMap::new();
+    let mut tasks = 0;
+    for service in input.world.services.values() {
+        let on_it = |task: &&crate::swarm::Task| task.node.as_ref() == Some(&node.id) && task.is_on_its_node();
+        let count = input.world.tasks(&service.id).iter().filter(on_it).count();
+        if count > 0 {
+            tasks += count;
+            counted.insert(&service.name, service);
         }
     }
-
-    /// Returns what the swarm forgets with a node, the most important first.
-    fn removal_notes(&self, node: &Node) -> Vec<String> {
-        if removal_obstacle(node).is_some() {
-            return Vec::new();
-        }
-        let mut counted: BTreeMap<&str, &Service> = BTreeMap::new();
-        let mut tasks = 0;
-        for service in self.world.services.values() {
-            let on_it = |task: &&crate::swarm::Task| task.node.as_ref() == Some(&node.id) && task.is_on_its_node();
-            let count = self.world.tasks(&service.id).iter().filter(on_it).count();
-            if count > 0 {
-                tasks += count;
-                counted.insert(&service.name, service);
-            }
-        }
-        let mut notes = vec![if tasks == 0 {
-            "the swarm counts no task on it; if its machine runs, containers may still run there".to_owned()
-        } else {
-            let names = join_names(&counted.keys().map(|name| clean(name)).collect::<Vec<_>>(), NAMED);
-            let noun = plural(tasks, "task");
-            format!(
-                "the swarm still counts {tasks} {noun} on it ({names}): if its machine runs, their containers may too"
-            )
-        }];
-        let data = counted.values().filter(|service| !service.needs.local_data.is_empty());
-        let data: Vec<String> =
-            data.map(|one| clean(&format!("{} of {}", one.needs.local_data.join(", "), one.name))).collect();
-        if !data.is_empty() {
-            notes.push(format!("data that stays on its disk: {}", join_names(&data, NAMED)));
-        }
-        if !node.labels.is_empty() {
-            let labels: Vec<String> = node.labels.iter().map(|(key, value)| clean(&format!("{key}={value}"))).collect();
-            notes.push(format!("its labels are lost: {}", join_names(&labels, NAMED)));
-        }
-        let votes = ManagerVotes::new(self.world.nodes.values());
-        notes.push(format!("it has no vote: {} of {} managers stay reachable", votes.reachable, votes.members));
-        notes
+    let mut notes = vec![if tasks == 0 {
+        "the swarm counts no task on it; if its machine runs, containers may still run there".to_owned()
+    } else {
+        let names = join_names(&counted.keys().map(|name| clean(name)).collect::<Vec<_>>(), NAMED);
+        let noun = plural(tasks, "task");
+        format!("the swarm still counts {tasks} {noun} on it ({names}): if its machine runs, their containers may too")
+    }];
+    let data = counted.values().filter(|service| !service.needs.local_data.is_empty());
+    let data: Vec<String> =
+        data.map(|one| clean(&format!("{} of {}", one.needs.local_data.join(", "), one.name))).collect();
+    if !data.is_empty() {
+        notes.push(format!("data that stays on its disk: {}", join_names(&data, NAMED)));
     }
-}
-
-/// Returns whether a service can run on a node, and on none of the remaining ones, by its constraints and platforms alone.
-fn is_bound(service: &Service, node: &Node, remaining: &[&Node]) -> bool {
-    let fits = |nodes: &[&Node]| {
-        candidates(service, nodes.iter().copied()).into_iter().any(|node| admits(&service.places, node))
-    };
-    let wants_tasks = !matches!(service.mode, ServiceMode::Replicated(0));
-    wants_tasks && !service.mode.is_job() && fits(&[node]) && !fits(remaining)
+    if !node.labels.is_empty() {
+        let labels: Vec<String> = node.labels.iter().map(|(key, value)| clean(&format!("{key}={value}"))).collect();
+        notes.push(format!("its labels are lost: {}", join_names(&labels, NAMED)));
+    }
+    let votes = ManagerVotes::new(input.world.nodes.values());
+    notes.push(format!("it has no vote: {} of {} managers stay reachable", votes.reachable, votes.members));
+    notes
 }
 
 #[cfg(test)]

@@ -3,8 +3,9 @@
 use crate::finding::{Code, Finding, Severity};
 use crate::history::{DockerRollback, RunVerdict, is_mended_by_docker, revisions};
 use crate::plan::Scope;
-use crate::planner::Planner;
+use crate::planner::Inputs;
 use crate::planner::check::other_causes::copy_is_gone;
+use crate::planner::goal::rollback::root_causes::other_cause;
 use crate::swarm::id::ChangeId;
 use crate::swarm::{HealthState, Service};
 use crate::text::hint::Hint;
@@ -37,126 +38,118 @@ impl DeadEnd {
     }
 }
 
-impl Planner<'_> {
-    /// `others_go` is set if other services have a way back; `offer` is what could be undone instead.
-    pub(super) fn dead_end_findings(
-        &self,
-        scope: &Scope,
-        dead_ends: Vec<DeadEnd>,
-        others_go: bool,
-        offer: Option<&Hint>,
-    ) -> Vec<Finding> {
-        let world = self.world;
-        let mut findings = Vec::new();
-        // Services that were chosen one by one share a finding.
-        let is_choice = matches!(scope, Scope::Services(_));
-        let mut chosen = Vec::new();
-        let mut chosen_hint = None;
-        let outcome = if others_go { "left out" } else { "nothing to do" };
-        let none_known = |names: &[String]| match names {
-            [] => "nothing to do: no such service".to_owned(),
-            _ => format!("{outcome}: no earlier image is known to have run well in {}", names.join(", ")),
+/// `others_go` is set if other services have a way back; `offer` is what could be undone instead.
+pub(crate) fn dead_end_findings(
+    input: &Inputs<'_>,
+    scope: &Scope,
+    dead_ends: Vec<DeadEnd>,
+    others_go: bool,
+    offer: Option<&Hint>,
+) -> Vec<Finding> {
+    let world = input.world;
+    let mut findings = Vec::new();
+    // Services that were chosen one by one share a finding.
+    let is_choice = matches!(scope, Scope::Services(_));
+    let mut chosen = Vec::new();
+    let mut chosen_hint = None;
+    let outcome = if others_go { "left out" } else { "nothing to do" };
+    let none_known = |names: &[String]| match names {
+        [] => "nothing to do: no such service".to_owned(),
+        _ => format!("{outcome}: no earlier image is known to have run well in {}", names.join(", ")),
+    };
+    for DeadEnd { scope, cause, mut services } in dead_ends {
+        let before = findings.len();
+        services.retain(|name| {
+            let found = world.service_named(name).and_then(|service| other_cause(input, service, Severity::Info));
+            let Some(found) = found else { return true };
+            let finding =
+                Finding::new(Severity::Info, Code::NoWayBack, name.clone(), format!("{outcome}: {}", found.message));
+            findings.push(finding.hint(found.hint).on([name.clone()]));
+            false
+        });
+        if services.is_empty() && findings.len() > before {
+            continue;
+        }
+        let subject = match scope {
+            Scope::Member(name) | Scope::Service(name) => name,
+            Scope::Group | Scope::Services(_) => input.group.to_string(),
         };
-        for DeadEnd { scope, cause, mut services } in dead_ends {
-            let before = findings.len();
-            services.retain(|name| {
-                let found = world.service_named(name).and_then(|service| self.other_cause(service, Severity::Info));
-                let Some(found) = found else { return true };
-                let finding = Finding::new(
-                    Severity::Info,
-                    Code::NoWayBack,
-                    name.clone(),
-                    format!("{outcome}: {}", found.message),
-                );
-                findings.push(finding.hint(found.hint).on([name.clone()]));
-                false
-            });
-            if services.is_empty() && findings.len() > before {
-                continue;
+        let names = services.join(", ");
+        let mut hint = offer.cloned().unwrap_or_else(|| {
+            "choose another target with `--to CHANGE` or `--to IMAGE`; `pinnace history SERVICE` lists them".into()
+        });
+        let needless = match cause {
+            DeadEndCause::RolledBackBy(change) => {
+                let change = input.history.name_of(&change);
+                Some(format!("the newest change, {change}, already rolled back and is in force"))
             }
-            let subject = match scope {
-                Scope::Member(name) | Scope::Service(name) => name,
-                Scope::Group | Scope::Services(_) => self.group.to_string(),
-            };
-            let names = services.join(", ");
-            let mut hint = offer.cloned().unwrap_or_else(|| {
-                "choose another target with `--to CHANGE` or `--to IMAGE`; `pinnace history SERVICE` lists them".into()
-            });
-            let needless = match cause {
-                DeadEndCause::RolledBackBy(change) => {
-                    let change = self.world.history(self.group).name_of(&change);
-                    Some(format!("the newest change, {change}, already rolled back and is in force"))
-                }
-                DeadEndCause::TakenBack(Some(change)) => {
-                    let change = self.world.history(self.group).name_of(&change);
-                    Some(format!("the newest change, {change}, was already rolled back"))
-                }
-                DeadEndCause::TakenBack(None) => Some(format!("the newest deploy was already rolled back in {names}")),
-                DeadEndCause::ImageStayed => Some(format!("the newest deploy replaced no image in {names}")),
-                DeadEndCause::OneShot => {
-                    hint = format!("if that does no harm, ask for it: `pinnace rollback {}`", quoted(&names)).into();
-                    Some(format!("{names} runs once, and would run again"))
-                }
-                DeadEndCause::NoneKnown | DeadEndCause::Victim => world
-                    .service_named(&names)
-                    .filter(|service| is_mended_by_docker(world, self.group, service))
-                    .and_then(|service| Some(DockerRollback::of(world, self.group, service)?.describe())),
-            };
-            if let Some(why) = needless {
-                let finding = Finding::new(Severity::Info, Code::NothingToDo, subject, format!("{outcome}: {why}"));
-                findings.push(finding.hint(hint).on(self.down(&services)));
-                continue;
+            DeadEndCause::TakenBack(Some(change)) => {
+                let change = input.history.name_of(&change);
+                Some(format!("the newest change, {change}, was already rolled back"))
             }
-            let parts_are_lost = services.iter().filter_map(|name| self.failed_revisions_differ(name)).max();
-            let choose =
-                Hint::revisions() + " lists what it had: choose with `--to IMAGE`, or pin the image it should run";
-            let hint = match (offer, parts_are_lost) {
-                (Some(offer), _) => offer.clone(),
-                // Images are in the journal, and other parts are not.
-                (None, Some(true)) => copy_is_gone(),
-                (None, Some(false)) => choose + "; if more than the image changed, the copy of what worked is gone",
-                (None, None) => choose,
-            };
-            if is_choice && world.service_named(&subject).is_some() {
-                chosen.push(subject);
-                chosen_hint.get_or_insert(hint);
-                continue;
+            DeadEndCause::TakenBack(None) => Some(format!("the newest deploy was already rolled back in {names}")),
+            DeadEndCause::ImageStayed => Some(format!("the newest deploy replaced no image in {names}")),
+            DeadEndCause::OneShot => {
+                hint = format!("if that does no harm, ask for it: `pinnace rollback {}`", quoted(&names)).into();
+                Some(format!("{names} runs once, and would run again"))
             }
-            let (severity, message) = if parts_are_lost == Some(true) {
-                let severity = if others_go { Severity::Info } else { Severity::Error };
-                (severity, format!("{outcome}: every revision of {names} that the engine still has failed"))
-            } else {
-                (Severity::Info, none_known(&services))
-            };
-            findings
-                .push(Finding::new(severity, Code::NoWayBack, subject, message).hint(hint).on(self.down(&services)));
+            DeadEndCause::NoneKnown | DeadEndCause::Victim => world
+                .service_named(&names)
+                .filter(|service| is_mended_by_docker(world, input.group, service))
+                .and_then(|service| Some(DockerRollback::of(world, input.group, service)?.describe())),
+        };
+        if let Some(why) = needless {
+            let finding = Finding::new(Severity::Info, Code::NothingToDo, subject, format!("{outcome}: {why}"));
+            findings.push(finding.hint(hint).on(down(input, &services)));
+            continue;
         }
-        if let Some(hint) = chosen_hint {
-            let finding = Finding::new(Severity::Info, Code::NoWayBack, self.group.to_string(), none_known(&chosen));
-            findings.push(finding.hint(hint).on(self.down(&chosen)));
+        let parts_are_lost = services.iter().filter_map(|name| failed_revisions_differ(input, name)).max();
+        let choose = Hint::revisions() + " lists what it had: choose with `--to IMAGE`, or pin the image it should run";
+        let hint = match (offer, parts_are_lost) {
+            (Some(offer), _) => offer.clone(),
+            // Images are in the journal, and other parts are not.
+            (None, Some(true)) => copy_is_gone(),
+            (None, Some(false)) => choose + "; if more than the image changed, the copy of what worked is gone",
+            (None, None) => choose,
+        };
+        if is_choice && world.service_named(&subject).is_some() {
+            chosen.push(subject);
+            chosen_hint.get_or_insert(hint);
+            continue;
         }
-        findings
+        let (severity, message) = if parts_are_lost == Some(true) {
+            let severity = if others_go { Severity::Info } else { Severity::Error };
+            (severity, format!("{outcome}: every revision of {names} that the engine still has failed"))
+        } else {
+            (Severity::Info, none_known(&services))
+        };
+        findings.push(Finding::new(severity, Code::NoWayBack, subject, message).hint(hint).on(down(input, &services)));
     }
+    if let Some(hint) = chosen_hint {
+        let finding = input.finding(Severity::Info, Code::NoWayBack, none_known(&chosen));
+        findings.push(finding.hint(hint).on(down(input, &chosen)));
+    }
+    findings
+}
 
-    fn down(&self, names: &[String]) -> Vec<String> {
-        let mut down = Vec::new();
-        for service in names.iter().filter_map(|name| self.world.service_named(name)) {
-            let state = self.world.state(&service.id);
-            if state.is_trouble() && state != HealthState::HeldLong {
-                down.push(service.name.clone());
-            }
+fn down(input: &Inputs<'_>, names: &[String]) -> Vec<String> {
+    let mut down = Vec::new();
+    for service in names.iter().filter_map(|name| input.world.service_named(name)) {
+        let state = input.world.state(&service.id);
+        if state.is_trouble() && state != HealthState::HeldLong {
+            down.push(service.name.clone());
         }
-        down
     }
+    down
+}
 
-    /// Returns whether the revisions of a service differ in more than their images, if it was updated and all of them failed.
-    fn failed_revisions_differ(&self, name: &str) -> Option<bool> {
-        let service = self.world.service_named(name)?;
-        let all = revisions(self.world, self.group, service);
-        if service.previous.is_none() || all.iter().any(|revision| revision.verdict != RunVerdict::FailedHere) {
-            return None;
-        }
-        let present = all.first()?;
-        Some(all.iter().any(|revision| present.has_other_parts(revision)))
+/// Returns whether the revisions of a service differ in more than their images, if it was updated and all of them failed.
+fn failed_revisions_differ(input: &Inputs<'_>, name: &str) -> Option<bool> {
+    let service = input.world.service_named(name)?;
+    let all = revisions(input.world, input.group, service);
+    if service.previous.is_none() || all.iter().any(|revision| revision.verdict != RunVerdict::FailedHere) {
+        return None;
     }
+    let present = all.first()?;
+    Some(all.iter().any(|revision| present.has_other_parts(revision)))
 }

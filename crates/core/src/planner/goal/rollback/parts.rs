@@ -8,7 +8,7 @@ use crate::history::{
 };
 use crate::image::registry::FactQuery;
 use crate::plan::{PlannedPart, Restore, RestoreEnd, StepParts};
-use crate::planner::{Planner, about};
+use crate::planner::{Draft, Inputs, about};
 use crate::reference::{apart, same};
 use crate::swarm::{
     Database, EditableFields, IMAGE, MOUNTS, PLACEMENT, PORTS, PartDifference, PartKey, PartReference, PartsHash,
@@ -26,157 +26,161 @@ pub(crate) struct ChosenParts {
     pub result: Service,
 }
 
-impl Planner<'_> {
-    /// Chooses the parts that go back with a target; `None` if only the image differs, or nothing else is known.
-    pub(crate) fn choose_parts(&mut self, service: &Service, way: &RollbackTarget) -> Option<ChosenParts> {
-        let all = revisions(self.world, self.group, service);
-        let present = all.first()?;
-        let source = way.revision.as_deref().or_else(|| offered(&all, &way.places.image))?;
-        let is_whole = way.revision.is_some() && !self.options.rollback.image_only;
-        let differences = present.differences(source);
-        // The same parts in another order are another template for the engine, which would replace the tasks that have it.
-        let keeps_tasks = is_whole && source.running > 0 && source.text != present.text;
-        if differences.is_empty() && !keeps_tasks {
-            return None;
-        }
-        let mut list = Vec::new();
-        if service.image() != way.places.image {
-            let (from, to) = apart(service.image(), &way.places.image);
-            let key = PartKey { path: IMAGE.to_owned(), name: String::new() };
-            let detail = clean(&format!("{from} → {to}"));
-            let part = PlannedPart { key, word: "image".to_owned(), detail, is_taken: true, obstacle: None };
-            list.push(PlannedPart { is_taken: self.chosen_for(service, &part, &[]).unwrap_or(true), ..part });
-        }
-        let takes_image = list.iter().all(|image| image.is_taken);
-        let mut lost = Vec::new();
-        for difference in &differences {
-            let (word, detail) = part_words(difference);
-            let mut part = PlannedPart { key: difference.key.clone(), word, detail, is_taken: false, obstacle: None };
-            for reference in difference.to.iter().flat_map(|part| &part.references) {
-                part.obstacle = part.obstacle.or(self.missing(service, reference));
-            }
-            let names: Vec<&str> =
-                [difference.from, difference.to].into_iter().flatten().filter_map(SpecPart::referred_name).collect();
-            if self.chosen_for(service, &part, &names).unwrap_or(is_whole) {
-                match &part.obstacle {
-                    Some(why) => lost.push(format!("{} cannot be restored: {why}", part.name())),
-                    None => part.is_taken = true,
-                }
-            }
-            list.push(part);
-        }
-        let is_taken = |key: &PartKey| list.iter().any(|part| part.key == *key && part.is_taken);
-        let taken: Vec<PartDifference<'_>> = differences.iter().copied().filter(|one| is_taken(one.key)).collect();
-        let image = if takes_image { &way.places.image } else { service.image() };
-        let has_template = differences.iter().all(|one| !one.key.is_in_template() || is_taken(one.key));
-        let restores = !taken.is_empty() || (keeps_tasks && has_template && takes_image);
-        let places = match (restores && has_template && same(image, &source.places.image), takes_image) {
-            (true, _) => EditableFields { update: way.places.update.clone(), ..source.places.clone() },
-            (false, true) => way.places.clone(),
-            (false, false) => service.places.clone(),
-        };
-        let with_outer = taken.iter().any(|one| !one.key.is_in_template());
-        let to = mixed(present, &taken, has_template.then_some(&source.text), with_outer);
-        let restore = restores.then(|| Restore {
-            from: end(present.copy(with_outer), &service.places),
-            to: end(to.clone(), &places),
-            origin_failed: present.verdict != RunVerdict::Ran && is_failing(self.world, service, present),
-        });
-        let is_source = taken.len() == differences.len() && same(image, &source.places.image);
-        let keeps_ports = differences.iter().any(|one| one.key.path == PORTS && !is_taken(one.key));
-        let has_run = !keeps_ports && all.iter().any(|one| one.verdict == RunVerdict::Ran && one.is(image, &to));
-        let found_in = source.source.label().to_owned();
-        let parts = StepParts { list, source: source.copy(with_outer), found_in, restore };
-        self.check_parts(service, &parts, &lost, is_source || has_run);
-        let result = if restores { projected(service, source, &taken, to.text) } else { service.clone() };
-        Some(ChosenParts { parts, places, result })
+/// Chooses the parts that go back with a target; `None` if only the image differs, or nothing else is known.
+pub(crate) fn choose_parts(
+    input: &Inputs<'_>,
+    draft: &mut Draft<'_>,
+    service: &Service,
+    way: &RollbackTarget,
+) -> Option<ChosenParts> {
+    let all = revisions(input.world, input.group, service);
+    let present = all.first()?;
+    let source = way.revision.as_deref().or_else(|| offered(&all, &way.places.image))?;
+    let is_whole = way.revision.is_some() && !input.options.rollback.image_only;
+    let differences = present.differences(source);
+    // The same parts in another order are another template for the engine, which would replace the tasks that have it.
+    let keeps_tasks = is_whole && source.running > 0 && source.text != present.text;
+    if differences.is_empty() && !keeps_tasks {
+        return None;
     }
-
-    /// Returns whether the operator took a part or left it out; the last word counts. `referred` are further names for it.
-    fn chosen_for(&mut self, service: &Service, part: &PlannedPart, referred: &[&str]) -> Option<bool> {
-        let words = [part.word.replace(' ', "-"), field_word(&part.key.path).replace(' ', "-")];
-        let name = part.name();
-        let names = || [name.as_str(), "all", &part.key.name].into_iter().chain(words.iter().map(String::as_str));
-        let mut chosen = None;
-        for choice in &self.options.rollback.parts {
-            let of_service = |prefix: String| choice.name.strip_prefix(&format!("{prefix}:"));
-            let own = of_service(service.name.clone()).or_else(|| of_service(member_of(service)));
-            if names().chain(referred.iter().copied()).any(|name| name == own.unwrap_or(&choice.name)) {
-                self.used_choices.insert(choice.name.clone());
-                chosen = Some(choice.is_taken);
+    let mut list = Vec::new();
+    if service.image() != way.places.image {
+        let (from, to) = apart(service.image(), &way.places.image);
+        let key = PartKey { path: IMAGE.to_owned(), name: String::new() };
+        let detail = clean(&format!("{from} → {to}"));
+        let part = PlannedPart { key, word: "image".to_owned(), detail, is_taken: true, obstacle: None };
+        list.push(PlannedPart { is_taken: chosen_for(input, draft, service, &part, &[]).unwrap_or(true), ..part });
+    }
+    let takes_image = list.iter().all(|image| image.is_taken);
+    let mut lost = Vec::new();
+    for difference in &differences {
+        let (word, detail) = part_words(difference);
+        let mut part = PlannedPart { key: difference.key.clone(), word, detail, is_taken: false, obstacle: None };
+        for reference in difference.to.iter().flat_map(|part| &part.references) {
+            part.obstacle = part.obstacle.or(missing(input, draft, service, reference));
+        }
+        let names: Vec<&str> =
+            [difference.from, difference.to].into_iter().flatten().filter_map(SpecPart::referred_name).collect();
+        if chosen_for(input, draft, service, &part, &names).unwrap_or(is_whole) {
+            match &part.obstacle {
+                Some(why) => lost.push(format!("{} cannot be restored: {why}", part.name())),
+                None => part.is_taken = true,
             }
         }
-        chosen
+        list.push(part);
     }
+    let is_taken = |key: &PartKey| list.iter().any(|part| part.key == *key && part.is_taken);
+    let taken: Vec<PartDifference<'_>> = differences.iter().copied().filter(|one| is_taken(one.key)).collect();
+    let image = if takes_image { &way.places.image } else { service.image() };
+    let has_template = differences.iter().all(|one| !one.key.is_in_template() || is_taken(one.key));
+    let restores = !taken.is_empty() || (keeps_tasks && has_template && takes_image);
+    let places = match (restores && has_template && same(image, &source.places.image), takes_image) {
+        (true, _) => EditableFields { update: way.places.update.clone(), ..source.places.clone() },
+        (false, true) => way.places.clone(),
+        (false, false) => service.places.clone(),
+    };
+    let with_outer = taken.iter().any(|one| !one.key.is_in_template());
+    let to = mixed(present, &taken, has_template.then_some(&source.text), with_outer);
+    let restore = restores.then(|| Restore {
+        from: end(present.copy(with_outer), &service.places),
+        to: end(to.clone(), &places),
+        origin_failed: present.verdict != RunVerdict::Ran && is_failing(input.world, service, present),
+    });
+    let is_source = taken.len() == differences.len() && same(image, &source.places.image);
+    let keeps_ports = differences.iter().any(|one| one.key.path == PORTS && !is_taken(one.key));
+    let has_run = !keeps_ports && all.iter().any(|one| one.verdict == RunVerdict::Ran && one.is(image, &to));
+    let found_in = source.source.label().to_owned();
+    let parts = StepParts { list, source: source.copy(with_outer), found_in, restore };
+    check_parts(draft, service, &parts, &lost, is_source || has_run);
+    let result = if restores { projected(service, source, &taken, to.text) } else { service.clone() };
+    Some(ChosenParts { parts, places, result })
+}
 
-    /// Says that something which a part names is gone; adds the query if that is not known yet.
-    fn missing(&mut self, service: &Service, reference: &PartReference) -> Option<String> {
-        match reference {
-            PartReference::File { kind, id, name } => {
-                let query = FactQuery::Secret { kind: *kind, id: id.clone(), since: service.last_update() };
-                let fact = self.facts.exists(&query);
-                self.want(query);
-                (fact.known() == Some(&false))
-                    .then(|| format!("the {} {name} was removed (a new one of that name is another one)", kind.word()))
-            }
-            PartReference::Network(id) => {
-                let name = self.world.network_name(id);
-                if name.is_none() {
-                    self.wants.insert(FactQuery::Network(id.clone()));
-                }
-                (name == Some(None)).then(|| format!("the network {id} was removed"))
-            }
-            PartReference::Source(_) => None,
+/// Returns whether the operator took a part or left it out; the last word counts. `referred` are further names for it.
+fn chosen_for(
+    input: &Inputs<'_>,
+    draft: &mut Draft<'_>,
+    service: &Service,
+    part: &PlannedPart,
+    referred: &[&str],
+) -> Option<bool> {
+    let words = [part.word.replace(' ', "-"), field_word(&part.key.path).replace(' ', "-")];
+    let name = part.name();
+    let names = || [name.as_str(), "all", &part.key.name].into_iter().chain(words.iter().map(String::as_str));
+    let mut chosen = None;
+    for choice in &input.options.rollback.parts {
+        let of_service = |prefix: String| choice.name.strip_prefix(&format!("{prefix}:"));
+        let own = of_service(service.name.clone()).or_else(|| of_service(member_of(service)));
+        if names().chain(referred.iter().copied()).any(|name| name == own.unwrap_or(&choice.name)) {
+            draft.used_choices.insert(choice.name.clone());
+            chosen = Some(choice.is_taken);
         }
     }
+    chosen
+}
 
-    /// Adds the warnings about the choice. `lost` has a message for each chosen part that cannot be restored; `is_known` is
-    /// set if the choice gives a revision that the service had.
-    fn check_parts(&mut self, service: &Service, parts: &StepParts, lost: &[String], is_known: bool) {
-        let (severity, hint) = if parts.list.iter().any(|part| part.is_taken) {
-            (Severity::Warning, "this plan leaves that part as it is; deploy it again if the service needs it")
-        } else {
-            (Severity::Error, "nothing else is left to restore: deploy that part again")
-        };
-        self.findings.extend(lost.iter().map(|why| about(service, severity, Code::PartMissing, why).hint(hint)));
-        if parts.restore.is_some() && !is_known && lost.is_empty() {
-            let message =
-                "this combination is not known to have run, and the engine may drop its copy of the earlier revision";
-            let hint = "take every part to go back to what ran (" + Control::MarkAll.or("--with all") + ")";
-            self.findings.push(about(service, Severity::Warning, Code::NewCombination, message).hint(hint));
+/// Says that something which a part names is gone; adds the query if that is not known yet.
+fn missing(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service, reference: &PartReference) -> Option<String> {
+    match reference {
+        PartReference::File { kind, id, name } => {
+            let query = FactQuery::Secret { kind: *kind, id: id.clone(), since: service.last_update() };
+            let fact = input.facts.exists(&query);
+            draft.want(input, query);
+            (fact.known() == Some(&false))
+                .then(|| format!("the {} {name} was removed (a new one of that name is another one)", kind.word()))
         }
-        let mounts: Vec<&str> =
-            parts.others(true).filter(|part| part.key.path == MOUNTS).map(|part| part.detail.as_str()).collect();
-        if !mounts.is_empty() && Database::of(service).is_some() {
-            let message = format!(
-                "it is a database, and this restores the mount {}: it may start on other data",
-                mounts.join(", ")
-            );
-            let hint = "make sure where the newest data is, or leave the mount out ("
-                + Control::ToggleFold.or("--without mounts")
-                + ")";
-            self.findings.push(about(service, Severity::Warning, Code::DatabaseMounts, message).hint(hint));
-        }
-    }
-
-    /// Adds an error for each name in the operator's choice of parts that the plan does not have.
-    pub(crate) fn check_choices(&mut self) {
-        let parts = self.steps.iter().filter_map(|step| step.image()?.parts.as_ref()).flat_map(|parts| &parts.list);
-        let mut seen = BTreeSet::new();
-        let names: Vec<String> = parts.map(PlannedPart::name).filter(|name| seen.insert(name.clone())).collect();
-        let hint = if names.is_empty() {
-            "only images differ".to_owned()
-        } else {
-            format!("choose among: {}", names.join(", "))
-        };
-        for choice in &self.options.rollback.parts {
-            // Without a list of parts, a plan is about the image alone.
-            let is_implied = choice.is_taken && ["all", "image"].contains(&choice.name.as_str());
-            if self.wants.is_empty() && !self.used_choices.contains(&choice.name) && !is_implied {
-                let finding =
-                    Finding::new(Severity::Error, Code::PartMissing, clean(&choice.name), "this plan has no such part");
-                self.findings.push(finding.hint(hint.clone()));
+        PartReference::Network(id) => {
+            let name = input.world.network_name(id);
+            if name.is_none() {
+                draft.wants.insert(FactQuery::Network(id.clone()));
             }
+            (name == Some(None)).then(|| format!("the network {id} was removed"))
+        }
+        PartReference::Source(_) => None,
+    }
+}
+
+/// Adds the warnings about the choice. `lost` has a message for each chosen part that cannot be restored; `is_known` is
+/// set if the choice gives a revision that the service had.
+fn check_parts(draft: &mut Draft<'_>, service: &Service, parts: &StepParts, lost: &[String], is_known: bool) {
+    let (severity, hint) = if parts.list.iter().any(|part| part.is_taken) {
+        (Severity::Warning, "this plan leaves that part as it is; deploy it again if the service needs it")
+    } else {
+        (Severity::Error, "nothing else is left to restore: deploy that part again")
+    };
+    draft.findings.extend(lost.iter().map(|why| about(service, severity, Code::PartMissing, why).hint(hint)));
+    if parts.restore.is_some() && !is_known && lost.is_empty() {
+        let message =
+            "this combination is not known to have run, and the engine may drop its copy of the earlier revision";
+        let hint = "take every part to go back to what ran (" + Control::MarkAll.or("--with all") + ")";
+        draft.findings.push(about(service, Severity::Warning, Code::NewCombination, message).hint(hint));
+    }
+    let mounts: Vec<&str> =
+        parts.others(true).filter(|part| part.key.path == MOUNTS).map(|part| part.detail.as_str()).collect();
+    if !mounts.is_empty() && Database::of(service).is_some() {
+        let message =
+            format!("it is a database, and this restores the mount {}: it may start on other data", mounts.join(", "));
+        let hint = "make sure where the newest data is, or leave the mount out ("
+            + Control::ToggleFold.or("--without mounts")
+            + ")";
+        draft.findings.push(about(service, Severity::Warning, Code::DatabaseMounts, message).hint(hint));
+    }
+}
+
+/// Adds an error for each name in the operator's choice of parts that the plan does not have.
+pub(crate) fn check_choices(input: &Inputs<'_>, draft: &mut Draft<'_>) {
+    let parts = draft.steps.iter().filter_map(|step| step.image()?.parts.as_ref()).flat_map(|parts| &parts.list);
+    let mut seen = BTreeSet::new();
+    let names: Vec<String> = parts.map(PlannedPart::name).filter(|name| seen.insert(name.clone())).collect();
+    let hint =
+        if names.is_empty() { "only images differ".to_owned() } else { format!("choose among: {}", names.join(", ")) };
+    for choice in &input.options.rollback.parts {
+        // Without a list of parts, a plan is about the image alone.
+        let is_implied = choice.is_taken && ["all", "image"].contains(&choice.name.as_str());
+        if draft.wants.is_empty() && !draft.used_choices.contains(&choice.name) && !is_implied {
+            let finding =
+                Finding::new(Severity::Error, Code::PartMissing, clean(&choice.name), "this plan has no such part");
+            draft.findings.push(finding.hint(hint.clone()));
         }
     }
 }

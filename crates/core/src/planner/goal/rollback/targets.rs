@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use super::dead_ends::{DeadEnd, DeadEndCause};
-use crate::diagnosis::cause::breaks_others;
-use crate::finding::{Code, Finding, Severity};
+use crate::diagnosis::cause::{breaks_others, is_innocent, root_to_mend};
+use crate::finding::{Code, Severity};
 use crate::history::{
     NewestDeploy, RollbackTarget, RunVerdict, TargetSearch, has_own_trouble, image_way_back, is_mended_by_docker,
     journal_way, last_resort, revisions, way_back, were_deployed_together,
@@ -14,11 +14,14 @@ use crate::image::registry::FactQuery;
 use crate::plan::Scope;
 use crate::planner::check::other_causes::copy_is_gone;
 use crate::planner::check::planned_update::one_shot;
-use crate::planner::{Planner, about};
+use crate::planner::goal::rollback::in_scope;
+use crate::planner::goal::rollback::named_targets::before_change;
+use crate::planner::{Draft, Inputs, about};
 use crate::swarm::id::ChangeId;
-use crate::swarm::{Database, GroupKind, HealthState, Service, member_of};
+use crate::swarm::{Database, GroupKey, GroupKind, HealthState, Service, member_of};
 use crate::text::hint::{Control, Hint};
 use crate::text::name_list::join_names;
+use crate::world::RootRemedy;
 
 /// The time within which the updates of healthy services count as the last one of their group.
 const TOGETHER: Duration = Duration::from_secs(600);
@@ -30,374 +33,405 @@ const NAMED: usize = 6;
 /// Services with what they go back to.
 pub(super) type Targets = Vec<(Service, RollbackTarget)>;
 
-impl Planner<'_> {
-    /// Returns the targets of a rollback that names none. If services fail, it is about those, whatever changed last.
-    pub(super) fn default_targets(&mut self, scope: &Scope, dead_ends: &mut Vec<DeadEnd>) -> Targets {
-        if let Scope::Services(names) = scope {
-            // Each of them was chosen, whatever changed last in the others.
-            let scopes = names.iter().cloned().map(Scope::Service);
-            return scopes.flat_map(|scope| self.default_targets(&scope, dead_ends)).collect();
+/// Returns the targets of a rollback that names none. If services fail, it is about those, whatever changed last.
+pub(crate) fn default_targets(
+    input: &Inputs<'_>,
+    draft: &mut Draft<'_>,
+    scope: &Scope,
+    dead_ends: &mut Vec<DeadEnd>,
+) -> Targets {
+    if let Scope::Services(names) = scope {
+        // Each of them was chosen, whatever changed last in the others.
+        let scopes = names.iter().cloned().map(Scope::Service);
+        return scopes.flat_map(|scope| default_targets(input, draft, &scope, dead_ends)).collect();
+    }
+    let first = dead_ends.len();
+    let mut ways = of_failing_or_newest(input, draft, scope, dead_ends);
+    for (service, way) in std::mem::take(&mut ways) {
+        if is_spared(input, draft, scope, &service) {
+            dead_ends.push(DeadEnd::new(scope, DeadEndCause::OneShot, &[&service]));
+        } else {
+            ways.push((service, way));
         }
-        let first = dead_ends.len();
-        let mut ways = self.of_failing_or_newest(scope, dead_ends);
-        for (service, way) in std::mem::take(&mut ways) {
-            if self.is_spared(scope, &service) {
-                dead_ends.push(DeadEnd::new(scope, DeadEndCause::OneShot, &[&service]));
-            } else {
-                ways.push((service, way));
-            }
-        }
-        // Beside a good way back, its warning would hold that up.
-        if ways.is_empty() && self.wants.is_empty() && !self.options.rollback.image_only {
-            for mut dead_end in dead_ends.split_off(first) {
-                let before = ways.len();
-                if dead_end.cause == DeadEndCause::NoneKnown {
-                    for name in std::mem::take(&mut dead_end.services) {
-                        match self.last_resort(scope, &name) {
-                            Some(way) => ways.push(way),
-                            None => dead_end.services.push(name),
-                        }
+    }
+    // Beside a good way back, its warning would hold that up.
+    if ways.is_empty() && draft.wants.is_empty() && !input.options.rollback.image_only {
+        for mut dead_end in dead_ends.split_off(first) {
+            let before = ways.len();
+            if dead_end.cause == DeadEndCause::NoneKnown {
+                for name in std::mem::take(&mut dead_end.services) {
+                    match try_previous_spec(input, draft, scope, &name) {
+                        Some(way) => ways.push(way),
+                        None => dead_end.services.push(name),
                     }
                 }
-                if ways.len() == before || !dead_end.services.is_empty() {
-                    dead_ends.push(dead_end);
-                }
+            }
+            if ways.len() == before || !dead_end.services.is_empty() {
+                dead_ends.push(dead_end);
             }
         }
-        ways
     }
+    ways
+}
 
-    fn is_whole_stack(&self, scope: &Scope) -> bool {
-        *scope == Scope::Group && self.group.kind == GroupKind::Stack
+fn is_whole_stack(input: &Inputs<'_>, scope: &Scope) -> bool {
+    *scope == Scope::Group && input.group.kind == GroupKind::Stack
+}
+
+/// Returns whether a service is a one-shot that nobody asked for by its name.
+pub(crate) fn is_spared(input: &Inputs<'_>, draft: &mut Draft<'_>, scope: &Scope, service: &Service) -> bool {
+    if !is_whole_stack(input, scope) {
+        return false;
     }
-
-    /// Returns whether a service is a one-shot that nobody asked for by its name.
-    pub(super) fn is_spared(&mut self, scope: &Scope, service: &Service) -> bool {
-        if !self.is_whole_stack(scope) {
-            return false;
-        }
-        if one_shot::may_end(service) {
-            self.want_history(service);
-        }
-        one_shot::runs_once(service, self.world.tasks(&service.id))
+    if one_shot::may_end(service) {
+        draft.want_history(input, service);
     }
+    one_shot::runs_once(service, input.world.tasks(&service.id))
+}
 
-    fn last_resort(&mut self, scope: &Scope, name: &str) -> Option<(Service, RollbackTarget)> {
-        let service = self.world.service_named(name)?;
-        let way = last_resort(self.world, self.group, service)?;
-        if self.is_spared(scope, service) || is_mended_by_docker(self.world, self.group, service) {
-            return None;
-        }
-        let previous = way.revision.as_deref()?;
-        // Only whoever names one service may mean to undo its rollback.
-        if previous.is_rolled_back && *scope == Scope::Group && self.group.kind != GroupKind::Service {
-            return None;
-        }
-        let has_lost_parts = previous.verdict == RunVerdict::FailedHere
-            && !previous.is_rolled_back
-            && service.previous_template.is_some();
-        let hint = if has_lost_parts {
-            copy_is_gone()
-        } else {
-            "find the cause first: " + Hint::logs() + " shows the logs, and " + Hint::revisions() + " what it had"
-        };
-        let message =
-            "no earlier revision is known to work; this plan tries the previous spec, as Docker's rollback would";
-        self.findings.push(about(service, Severity::Warning, Code::NoWayBack, message).hint(hint));
-        Some((service.clone(), way))
+fn try_previous_spec(
+    input: &Inputs<'_>,
+    draft: &mut Draft<'_>,
+    scope: &Scope,
+    name: &str,
+) -> Option<(Service, RollbackTarget)> {
+    let service = input.world.service_named(name)?;
+    let way = last_resort(input.world, input.group, service)?;
+    if is_spared(input, draft, scope, service) || is_mended_by_docker(input.world, input.group, service) {
+        return None;
     }
+    let previous = way.revision.as_deref()?;
+    // Only whoever names one service may mean to undo its rollback.
+    if previous.is_rolled_back && *scope == Scope::Group && input.group.kind != GroupKind::Service {
+        return None;
+    }
+    let has_lost_parts =
+        previous.verdict == RunVerdict::FailedHere && !previous.is_rolled_back && service.previous_template.is_some();
+    let hint = if has_lost_parts {
+        copy_is_gone()
+    } else {
+        "find the cause first: " + Hint::logs() + " shows the logs, and " + Hint::revisions() + " what it had"
+    };
+    let message = "no earlier revision is known to work; this plan tries the previous spec, as Docker's rollback would";
+    draft.findings.push(about(service, Severity::Warning, Code::NoWayBack, message).hint(hint));
+    Some((service.clone(), way))
+}
 
-    fn of_failing_or_newest(&mut self, scope: &Scope, dead_ends: &mut Vec<DeadEnd>) -> Targets {
-        let world = self.world;
-        let services = self.in_scope(scope);
-        let is_alone = services.len() == 1;
-        let roots: Vec<_> =
-            services.iter().filter(|service| breaks_others(self.world, service)).map(|root| root.id.clone()).collect();
-        let fails = |service: &&Service| {
-            if roots.contains(&service.id) {
-                return true;
-            }
+fn of_failing_or_newest(
+    input: &Inputs<'_>,
+    draft: &mut Draft<'_>,
+    scope: &Scope,
+    dead_ends: &mut Vec<DeadEnd>,
+) -> Targets {
+    let world = input.world;
+    let services = in_scope(input, scope);
+    let is_alone = services.len() == 1;
+    let roots: Vec<_> =
+        services.iter().filter(|service| breaks_others(input.world, service)).map(|root| root.id.clone()).collect();
+    let fails = |service: &&Service| {
+        if roots.contains(&service.id) {
+            return true;
+        }
+        if is_alone {
+            return world.is_unsettled(service);
+        }
+        // A member that does not come up counts as being updated for a while.
+        let is_broken = world.state(&service.id) == HealthState::Updating
+            && world.membership(service).is_some_and(|member| member.trouble.is_some());
+        // A rollout whose first task has crashed is still only `updating`.
+        let has_crashed = world
+            .health(&service.id)
+            .is_some_and(|health| health.state == HealthState::Updating && health.crashes.is_some());
+        is_broken || has_own_trouble(world, service) || (has_crashed && service.rollback().is_none())
+    };
+    let (mut ways, mut without, mut rolled_back) = (Targets::new(), Vec::new(), Vec::new());
+    for service in services.iter().filter(fails) {
+        if is_whole_stack(input, scope) && leaves_victim(input, service, dead_ends) {
             if is_alone {
-                return world.is_unsettled(service);
+                return ways;
             }
-            // A member that does not come up counts as being updated for a while.
-            let is_broken = world.state(&service.id) == HealthState::Updating
-                && world.membership(service).is_some_and(|member| member.trouble.is_some());
-            // A rollout whose first task has crashed is still only `updating`.
-            let has_crashed = world
-                .health(&service.id)
-                .is_some_and(|health| health.state == HealthState::Updating && health.crashes.is_some());
-            is_broken || has_own_trouble(world, service) || (has_crashed && service.rollback().is_none())
-        };
-        let (mut ways, mut without, mut rolled_back) = (Targets::new(), Vec::new(), Vec::new());
-        for service in services.iter().filter(fails) {
-            if self.is_whole_stack(scope) && self.leaves_victim(service, dead_ends) {
-                if is_alone {
-                    return ways;
-                }
-                continue;
-            }
-            match self.search(service) {
-                TargetSearch::Found(way) => ways.push((service.clone(), *way)),
-                TargetSearch::Needs(wants) => self.wants.extend(wants),
-                TargetSearch::AlreadyRolledBack(change) => {
-                    rolled_back.push(DeadEnd::new(scope, DeadEndCause::RolledBackBy(change), &[service]));
-                }
-                TargetSearch::NoneKnown => without.push(service),
-            }
+            continue;
         }
-        let restores = ways.iter().any(|(_, way)| way.revision.is_some());
-        // The instances of a database keep one image: they go back together, as they were changed.
-        let is_decided = if is_alone || self.group.kind == GroupKind::Database {
-            restores
-        } else {
-            services.iter().any(|one| fails(&one))
-        };
-        if !is_decided {
-            if self.is_whole_stack(scope) && !services.iter().any(|one| has_own_trouble(world, one)) {
-                return self.before_newest_deploy(dead_ends);
+        match search(input, service) {
+            TargetSearch::Found(way) => ways.push((service.clone(), *way)),
+            TargetSearch::Needs(wants) => draft.wants.extend(wants),
+            TargetSearch::AlreadyRolledBack(change) => {
+                rolled_back.push(DeadEnd::new(scope, DeadEndCause::RolledBackBy(change), &[service]));
             }
-            return self.immediately_before(scope, services, dead_ends);
-        }
-        if self.wants.is_empty() {
-            dead_ends.append(&mut rolled_back);
-            dead_ends.extend((!without.is_empty()).then(|| DeadEnd::new(scope, DeadEndCause::NoneKnown, &without)));
-        }
-        let mut healthy = Vec::new();
-        for service in services.iter().filter(|service| !fails(service)) {
-            match self.with_its_database(service, &ways) {
-                Some(way) => ways.push((service.clone(), way)),
-                None => healthy.push(service),
-            }
-        }
-        self.add_same_deploy(&healthy, &mut ways);
-        ways
-    }
-
-    /// Names the services that changed together with those that go back, and adds them if the operator wants that.
-    fn add_same_deploy(&mut self, healthy: &[&Service], ways: &mut Targets) {
-        let history = self.world.history(self.group);
-        let mut undone = ways.iter().filter_map(|(_, way)| history.find(way.undoes.as_ref()?));
-        let deploy = undone.find(|entry| entry.record.as_ref().is_some_and(|record| record.plan.deploy.is_some()));
-        let others: Targets = match deploy {
-            Some(entry) if self.options.rollback.whole_deploy => {
-                let mut all = self.before_change(&Scope::Group, &entry.slot.change);
-                all.retain(|(service, _)| healthy.iter().any(|other| other.id == service.id));
-                all
-            }
-            _ => healthy
-                .iter()
-                .filter_map(|service| Some(((*service).clone(), self.same_deploy(service, ways)?)))
-                .collect(),
-        };
-        if others.is_empty() {
-            if self.options.rollback.whole_deploy && !healthy.is_empty() && deploy.is_none() && !ways.is_empty() {
-                self.raise(
-                    Severity::Info,
-                    Code::SameDeploy,
-                    "no other service is known to have changed in the same deploy",
-                    "",
-                );
-            }
-            return;
-        }
-        let names: Vec<String> = others.iter().map(|(service, _)| member_of(service)).collect();
-        let likely = if deploy.is_some() { "" } else { "it is likely that " };
-        let changed = format!("{likely}the same deploy also changed {}", join_names(&names, NAMED));
-        if self.options.rollback.whole_deploy {
-            let message = format!("{changed}; what goes back only for that does not count as failed");
-            let finding = Finding::new(Severity::Info, Code::SameDeploy, self.group.to_string(), message);
-            self.findings.push(finding.on(others.iter().map(|(service, _)| service.name.clone())));
-            ways.extend(others);
-        } else {
-            let message = format!("{changed}; this plan leaves what runs alone");
-            self.raise(
-                Severity::Info,
-                Code::SameDeploy,
-                message,
-                Control::WholeDeploy.or("--whole-deploy") + " rolls all of it back",
-            );
+            TargetSearch::NoneKnown => without.push(service),
         }
     }
-
-    /// Returns the targets that undo the newest deploy of a stack, and nothing older.
-    fn before_newest_deploy(&mut self, dead_ends: &mut Vec<DeadEnd>) -> Targets {
-        let (world, scope) = (self.world, &Scope::Group);
-        let deploy = match NewestDeploy::of(world, self.group) {
-            Ok(deploy) => deploy,
-            Err(wants) => {
-                self.wants.extend(wants);
-                return Targets::new();
-            }
-        };
-        if let Some(change) = deploy.change.filter(|_| deploy.is_proposed) {
-            return self.before_change(scope, change);
+    let restores = ways.iter().any(|(_, way)| way.revision.is_some());
+    // The instances of a database keep one image: they go back together, as they were changed.
+    let is_decided = if is_alone || input.group.kind == GroupKind::Database {
+        restores
+    } else {
+        services.iter().any(|one| fails(&one))
+    };
+    if !is_decided {
+        if is_whole_stack(input, scope) && !services.iter().any(|one| has_own_trouble(world, one)) {
+            return before_newest_deploy(input, draft, dead_ends);
         }
-        if deploy.updated.is_empty() {
-            dead_ends.push(if !deploy.taken_back.is_empty() {
-                DeadEnd::new(scope, DeadEndCause::TakenBack(deploy.change.cloned()), &deploy.taken_back)
-            } else if world.members(self.group).all(|service| service.previous.is_none()) {
-                DeadEnd::new(scope, DeadEndCause::NoneKnown, &deploy.edited)
-            } else {
-                DeadEnd::new(scope, DeadEndCause::ImageStayed, &deploy.edited)
-            });
+        return immediately_before(input, draft, scope, services, dead_ends);
+    }
+    if draft.wants.is_empty() {
+        dead_ends.append(&mut rolled_back);
+        dead_ends.extend((!without.is_empty()).then(|| DeadEnd::new(scope, DeadEndCause::NoneKnown, &without)));
+    }
+    let mut healthy = Vec::new();
+    for service in services.iter().filter(|service| !fails(service)) {
+        match with_its_database(input, draft, service, &ways) {
+            Some(way) => ways.push((service.clone(), way)),
+            None => healthy.push(service),
+        }
+    }
+    add_same_deploy(input, draft, &healthy, &mut ways);
+    ways
+}
+
+/// Names the services that changed together with those that go back, and adds them if the operator wants that.
+fn add_same_deploy(input: &Inputs<'_>, draft: &mut Draft<'_>, healthy: &[&Service], ways: &mut Targets) {
+    let history = input.history;
+    let mut undone = ways.iter().filter_map(|(_, way)| history.find(way.undoes.as_ref()?));
+    let deploy = undone.find(|entry| entry.record.as_ref().is_some_and(|record| record.plan.deploy.is_some()));
+    let others: Targets = match deploy {
+        Some(entry) if input.options.rollback.whole_deploy => {
+            let mut all = before_change(input, draft, &Scope::Group, &entry.slot.change);
+            all.retain(|(service, _)| healthy.iter().any(|other| other.id == service.id));
+            all
+        }
+        _ => healthy
+            .iter()
+            .filter_map(|service| Some(((*service).clone(), same_deploy(input, draft, service, ways)?)))
+            .collect(),
+    };
+    if others.is_empty() {
+        if input.options.rollback.whole_deploy && !healthy.is_empty() && deploy.is_none() && !ways.is_empty() {
+            let message = "no other service is known to have changed in the same deploy";
+            draft.findings.push(input.finding(Severity::Info, Code::SameDeploy, message));
+        }
+        return;
+    }
+    let names: Vec<String> = others.iter().map(|(service, _)| member_of(service)).collect();
+    let likely = if deploy.is_some() { "" } else { "it is likely that " };
+    let changed = format!("{likely}the same deploy also changed {}", join_names(&names, NAMED));
+    if input.options.rollback.whole_deploy {
+        let message = format!("{changed}; what goes back only for that does not count as failed");
+        let finding = input.finding(Severity::Info, Code::SameDeploy, message);
+        draft.findings.push(finding.on(others.iter().map(|(service, _)| service.name.clone())));
+        ways.extend(others);
+    } else {
+        let message = format!("{changed}; this plan leaves what runs alone");
+        let hint = Control::WholeDeploy.or("--whole-deploy") + " rolls all of it back";
+        draft.findings.push(input.finding(Severity::Info, Code::SameDeploy, message).hint(hint));
+    }
+}
+
+/// Returns the targets that undo the newest deploy of a stack, and nothing older.
+fn before_newest_deploy(input: &Inputs<'_>, draft: &mut Draft<'_>, dead_ends: &mut Vec<DeadEnd>) -> Targets {
+    let (world, scope) = (input.world, &Scope::Group);
+    let deploy = match NewestDeploy::of(world, input.group) {
+        Ok(deploy) => deploy,
+        Err(wants) => {
+            draft.wants.extend(wants);
             return Targets::new();
         }
-        let mut ways = self.immediately_before(scope, deploy.updated.iter().copied().cloned().collect(), dead_ends);
-        if deploy.change.is_none() {
-            let others: Vec<&Service> =
-                world.members(self.group).filter(|one| ways.iter().all(|(going, _)| going.id != one.id)).collect();
-            self.add_same_deploy(&others, &mut ways);
-        }
-        ways
+    };
+    if let Some(change) = deploy.change.filter(|_| deploy.is_proposed) {
+        return before_change(input, draft, scope, change);
     }
+    if deploy.updated.is_empty() {
+        dead_ends.push(if !deploy.taken_back.is_empty() {
+            DeadEnd::new(scope, DeadEndCause::TakenBack(deploy.change.cloned()), &deploy.taken_back)
+        } else if input.members().all(|service| service.previous.is_none()) {
+            DeadEnd::new(scope, DeadEndCause::NoneKnown, &deploy.edited)
+        } else {
+            DeadEnd::new(scope, DeadEndCause::ImageStayed, &deploy.edited)
+        });
+        return Targets::new();
+    }
+    let mut ways =
+        immediately_before(input, draft, scope, deploy.updated.iter().copied().cloned().collect(), dead_ends);
+    if deploy.change.is_none() {
+        let others: Vec<&Service> =
+            input.members().filter(|one| ways.iter().all(|(going, _)| going.id != one.id)).collect();
+        add_same_deploy(input, draft, &others, &mut ways);
+    }
+    ways
+}
 
-    /// Returns the target of a member of a database that has an image or an edit which another member is rolled back from. As the
-    /// primary, it does not show that it cannot stream.
-    fn with_its_database(&mut self, service: &Service, failing: &Targets) -> Option<RollbackTarget> {
-        let Self { world, group, .. } = *self;
-        let cluster = world.survey(group).and_then(|survey| survey.find(&service.id)).map(|(cluster, _)| cluster);
-        for (other, way) in failing {
-            let is_peer = match (cluster, Database::of(service).zip(Database::of(other))) {
-                (Some(cluster), _) => cluster.member(&other.id).is_some(),
-                (None, Some((own, its))) => own.is_peer_of(&its) && own.is_labelled() && its.is_labelled(),
-                (None, None) => false,
+/// Returns the target of a member of a database that has an image or an edit which another member is rolled back from. As the
+/// primary, it does not show that it cannot stream.
+fn with_its_database(
+    input: &Inputs<'_>,
+    draft: &mut Draft<'_>,
+    service: &Service,
+    failing: &Targets,
+) -> Option<RollbackTarget> {
+    let Inputs { world, group, .. } = *input;
+    let cluster = world.survey(group).and_then(|survey| survey.find(&service.id)).map(|(cluster, _)| cluster);
+    for (other, way) in failing {
+        let is_peer = match (cluster, Database::of(service).zip(Database::of(other))) {
+            (Some(cluster), _) => cluster.member(&other.id).is_some(),
+            (None, Some((own, its))) => own.is_peer_of(&its) && own.is_labelled() && its.is_labelled(),
+            (None, None) => false,
+        };
+        if !is_peer {
+            continue;
+        }
+        draft.want_history(input, service);
+        let (own, its) = (revisions(world, group, service), revisions(world, group, other));
+        if let ([present, before, ..], Some(bad), Some(good)) = (&own[..], its.first(), &way.revision) {
+            let undone = bad.differences(good);
+            if present
+                .differences(before)
+                .iter()
+                .any(|edit| undone.iter().any(|one| one.key == edit.key && one.from == edit.from))
+            {
+                return Some(before.into());
+            }
+        }
+        if other.image() == service.image() && way.places.image != other.image() {
+            return match search(input, service) {
+                TargetSearch::Found(way) => Some(*way),
+                _ => same_deploy(input, draft, service, failing),
             };
-            if !is_peer {
-                continue;
-            }
-            self.want_history(service);
-            let (own, its) = (revisions(world, group, service), revisions(world, group, other));
-            if let ([present, before, ..], Some(bad), Some(good)) = (&own[..], its.first(), &way.revision) {
-                let undone = bad.differences(good);
-                if present
-                    .differences(before)
-                    .iter()
-                    .any(|edit| undone.iter().any(|one| one.key == edit.key && one.from == edit.from))
-                {
-                    return Some(before.into());
-                }
-            }
-            if other.image() == service.image() && way.places.image != other.image() {
-                return match self.search(service) {
-                    TargetSearch::Found(way) => Some(*way),
-                    _ => self.same_deploy(service, failing),
-                };
-            }
         }
-        None
     }
+    None
+}
 
-    pub(super) fn has_way_back(&self, service: &Service) -> bool {
-        matches!(self.search(service), TargetSearch::Found(_) | TargetSearch::Needs(_))
+pub(super) fn has_way_back(input: &Inputs<'_>, service: &Service) -> bool {
+    matches!(search(input, service), TargetSearch::Found(_) | TargetSearch::Needs(_))
+}
+
+fn search(input: &Inputs<'_>, service: &Service) -> TargetSearch {
+    let whole = || way_back(input.world, input.facts, input.group, service);
+    if !input.options.rollback.image_only {
+        return whole();
     }
-
-    fn search(&self, service: &Service) -> TargetSearch {
-        let whole = || way_back(self.world, self.facts, self.group, service);
-        if !self.options.rollback.image_only {
-            return whole();
-        }
-        match image_way_back(self.world, self.facts, self.group, service) {
-            TargetSearch::NoneKnown => match whole() {
-                TargetSearch::Found(way) if way.places.image == service.image() => TargetSearch::NoneKnown,
-                other => other,
-            },
+    match image_way_back(input.world, input.facts, input.group, service) {
+        TargetSearch::NoneKnown => match whole() {
+            TargetSearch::Found(way) if way.places.image == service.image() => TargetSearch::NoneKnown,
             other => other,
-        }
+        },
+        other => other,
     }
+}
 
-    /// Returns what a healthy service had before the deploy that changed the failing ones; `None` if that did not change it.
-    fn same_deploy(&mut self, service: &Service, failing: &Targets) -> Option<RollbackTarget> {
-        match journal_way(self.world, self.facts, self.group, service) {
-            Ok(Some(TargetSearch::Found(way))) if failing.iter().any(|(_, other)| other.undoes == way.undoes) => {
-                return Some(*way);
+/// Returns what a healthy service had before the deploy that changed the failing ones; `None` if that did not change it.
+fn same_deploy(
+    input: &Inputs<'_>,
+    draft: &mut Draft<'_>,
+    service: &Service,
+    failing: &Targets,
+) -> Option<RollbackTarget> {
+    match journal_way(input.world, input.facts, input.group, service) {
+        Ok(Some(TargetSearch::Found(way))) if failing.iter().any(|(_, other)| other.undoes == way.undoes) => {
+            return Some(*way);
+        }
+        // It has what a change gave it, and the others do not fail for that change.
+        Ok(Some(TargetSearch::AlreadyRolledBack(_) | TargetSearch::Found(_))) => return None,
+        Ok(Some(TargetSearch::Needs(wants))) => draft.wants.extend(wants),
+        Ok(_) => {}
+        Err(change) => draft.want(input, FactQuery::Record(change)),
+    }
+    if service.previous.is_none() || service.rollback().is_some() {
+        return None;
+    }
+    let at = service.last_update()?;
+    let mut times = failing.iter().filter(|(_, way)| way.undoes.is_none()).filter_map(|(other, _)| other.last_update());
+    times.find(|other| other.since(at).max(at.since(*other)) <= SAME_DEPLOY)?;
+    draft.want_history(input, service);
+    let all = revisions(input.world, input.group, service);
+    // If the same file was deployed again, no previous spec shows the difference any more.
+    let is_changed = service.previous_template.is_some()
+        || service.previous.as_ref().is_some_and(|old| old.image != service.image())
+        || failing.iter().any(|(other, _)| {
+            !other.has_new_revision() && were_deployed_together(input.world, input.group, service, other)
+        });
+    all.get(1).filter(|previous| is_changed && previous.verdict != RunVerdict::FailedHere).map(RollbackTarget::from)
+}
+
+/// Returns the targets that ran immediately before what runs now.
+///
+/// Of several services, only those that were changed together are rolled back: those of the newest
+/// change that is still in effect, else those in trouble, else those of the newest update.
+fn immediately_before(
+    input: &Inputs<'_>,
+    draft: &mut Draft<'_>,
+    scope: &Scope,
+    services: Vec<Service>,
+    dead_ends: &mut Vec<DeadEnd>,
+) -> Targets {
+    let names = services.iter().map(|service| service.name.clone()).collect();
+    let mut ways: Vec<(u64, Service, RollbackTarget)> = Vec::new();
+    let mut stands: BTreeMap<u64, ChangeId> = BTreeMap::new();
+    let mut others: Vec<Service> = Vec::new();
+    for service in services {
+        match journal_way(input.world, input.facts, input.group, &service) {
+            Ok(Some(TargetSearch::Found(way))) => {
+                let seq = way.undoes.as_ref().map_or(0, |change| seq(input, change));
+                ways.push((seq, service, *way));
             }
-            // It has what a change gave it, and the others do not fail for that change.
-            Ok(Some(TargetSearch::AlreadyRolledBack(_) | TargetSearch::Found(_))) => return None,
-            Ok(Some(TargetSearch::Needs(wants))) => self.wants.extend(wants),
-            Ok(_) => {}
-            Err(change) => self.want(FactQuery::Record(change)),
-        }
-        if service.previous.is_none() || service.rollback().is_some() {
-            return None;
-        }
-        let at = service.last_update()?;
-        let mut times =
-            failing.iter().filter(|(_, way)| way.undoes.is_none()).filter_map(|(other, _)| other.last_update());
-        times.find(|other| other.since(at).max(at.since(*other)) <= SAME_DEPLOY)?;
-        self.want_history(service);
-        let all = revisions(self.world, self.group, service);
-        // If the same file was deployed again, no previous spec shows the difference any more.
-        let is_changed = service.previous_template.is_some()
-            || service.previous.as_ref().is_some_and(|old| old.image != service.image())
-            || failing.iter().any(|(other, _)| {
-                !other.has_new_revision() && were_deployed_together(self.world, self.group, service, other)
-            });
-        all.get(1).filter(|previous| is_changed && previous.verdict != RunVerdict::FailedHere).map(RollbackTarget::from)
-    }
-
-    /// Returns the targets that ran immediately before what runs now.
-    ///
-    /// Of several services, only those that were changed together are rolled back: those of the newest
-    /// change that is still in effect, else those in trouble, else those of the newest update.
-    fn immediately_before(&mut self, scope: &Scope, services: Vec<Service>, dead_ends: &mut Vec<DeadEnd>) -> Targets {
-        let names = services.iter().map(|service| service.name.clone()).collect();
-        let mut ways: Vec<(u64, Service, RollbackTarget)> = Vec::new();
-        let mut stands: BTreeMap<u64, ChangeId> = BTreeMap::new();
-        let mut others: Vec<Service> = Vec::new();
-        for service in services {
-            match journal_way(self.world, self.facts, self.group, &service) {
-                Ok(Some(TargetSearch::Found(way))) => {
-                    let seq = way.undoes.as_ref().map_or(0, |change| self.seq(change));
-                    ways.push((seq, service, *way));
-                }
-                Ok(Some(TargetSearch::AlreadyRolledBack(change))) => {
-                    stands.insert(self.seq(&change), change);
-                }
-                Ok(Some(TargetSearch::Needs(wants))) => self.wants.extend(wants),
-                Ok(_) => others.push(service),
-                Err(change) => self.want(FactQuery::Record(change)),
+            Ok(Some(TargetSearch::AlreadyRolledBack(change))) => {
+                stands.insert(seq(input, &change), change);
             }
+            Ok(Some(TargetSearch::Needs(wants))) => draft.wants.extend(wants),
+            Ok(_) => others.push(service),
+            Err(change) => draft.want(input, FactQuery::Record(change)),
         }
-        let newest = ways.iter().map(|(seq, ..)| *seq).max().unwrap_or(0);
-        let newest_back = stands.keys().next_back().copied().unwrap_or(0);
-        if newest > newest_back {
-            ways.retain(|(seq, ..)| *seq == newest);
-            return ways.into_iter().map(|(_, service, way)| (service, way)).collect();
-        }
-        if newest_back > 0 && !others.iter().any(|service| self.in_trouble(service)) {
-            others.clear();
-        }
-        // The others go back to the engine's previous spec, or to that of an old task.
-        let mut found = Targets::new();
-        let mut no_way = Vec::new();
-        for service in others {
-            match self.search(&service) {
-                TargetSearch::Found(way) => found.push((service, *way)),
-                TargetSearch::Needs(wants) => self.wants.extend(wants),
-                TargetSearch::AlreadyRolledBack(_) | TargetSearch::NoneKnown => no_way.push(service.name),
-            }
-        }
-        if found.iter().any(|(service, _)| self.in_trouble(service)) {
-            found.retain(|(service, _)| self.in_trouble(service));
-        } else if let Some(last) = found.iter().filter_map(|(_, way)| way.at).max() {
-            found.retain(|(_, way)| way.at.is_none_or(|at| last.since(at) < TOGETHER));
-        }
-        if found.is_empty() && self.wants.is_empty() {
-            let (cause, services) = match stands.into_values().next_back() {
-                Some(change) => (DeadEndCause::RolledBackBy(change), names),
-                None => (DeadEndCause::NoneKnown, no_way),
-            };
-            dead_ends.push(DeadEnd { scope: scope.clone(), cause, services });
-        }
-        found
     }
+    let newest = ways.iter().map(|(seq, ..)| *seq).max().unwrap_or(0);
+    let newest_back = stands.keys().next_back().copied().unwrap_or(0);
+    if newest > newest_back {
+        ways.retain(|(seq, ..)| *seq == newest);
+        return ways.into_iter().map(|(_, service, way)| (service, way)).collect();
+    }
+    if newest_back > 0 && !others.iter().any(|service| in_trouble(input, service)) {
+        others.clear();
+    }
+    // The others go back to the engine's previous spec, or to that of an old task.
+    let mut found = Targets::new();
+    let mut no_way = Vec::new();
+    for service in others {
+        match search(input, &service) {
+            TargetSearch::Found(way) => found.push((service, *way)),
+            TargetSearch::Needs(wants) => draft.wants.extend(wants),
+            TargetSearch::AlreadyRolledBack(_) | TargetSearch::NoneKnown => no_way.push(service.name),
+        }
+    }
+    if found.iter().any(|(service, _)| in_trouble(input, service)) {
+        found.retain(|(service, _)| in_trouble(input, service));
+    } else if let Some(last) = found.iter().filter_map(|(_, way)| way.at).max() {
+        found.retain(|(_, way)| way.at.is_none_or(|at| last.since(at) < TOGETHER));
+    }
+    if found.is_empty() && draft.wants.is_empty() {
+        let (cause, services) = match stands.into_values().next_back() {
+            Some(change) => (DeadEndCause::RolledBackBy(change), names),
+            None => (DeadEndCause::NoneKnown, no_way),
+        };
+        dead_ends.push(DeadEnd { scope: scope.clone(), cause, services });
+    }
+    found
+}
 
-    fn seq(&self, change: &ChangeId) -> u64 {
-        self.world.history(self.group).find(change).map_or(0, |entry| entry.slot.seq)
-    }
+fn seq(input: &Inputs<'_>, change: &ChangeId) -> u64 {
+    input.history.find(change).map_or(0, |entry| entry.slot.seq)
+}
 
-    fn in_trouble(&self, service: &Service) -> bool {
-        self.world.health(&service.id).is_some_and(|health| health.state.is_trouble())
+fn in_trouble(input: &Inputs<'_>, service: &Service) -> bool {
+    input.world.health(&service.id).is_some_and(|health| health.state.is_trouble())
+}
+
+/// Returns whether the rollback of a stack leaves a service alone because another one is to blame.
+pub(super) fn leaves_victim(input: &Inputs<'_>, service: &Service, dead_ends: &mut Vec<DeadEnd>) -> bool {
+    let Some((root, remedy)) = root_to_mend(input.world, service) else { return false };
+    if !is_innocent(input.world, service) {
+        return false;
     }
+    if remedy != RootRemedy::RollBack || GroupKey::of(root) != *input.group || !has_way_back(input, root) {
+        dead_ends.push(DeadEnd::new(&Scope::Group, DeadEndCause::Victim, &[service]));
+    }
+    true
 }

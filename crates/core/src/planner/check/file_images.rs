@@ -1,0 +1,68 @@
+//! The images of a stack file: they get the checks of pins and of the gate.
+
+use crate::finding::{Code, Severity};
+use crate::history::{RolledBack, last_step_on};
+use crate::image::registry::{FactQuery, LookupError};
+use crate::pins;
+use crate::pins::PinDoc;
+use crate::plan::ServiceFate;
+use crate::planner::check::similar_stack::similar_stack;
+use crate::planner::check::stack_file::FileImage;
+use crate::planner::check::{Checked, stack_file};
+use crate::planner::{Draft, Inputs};
+use crate::reference::{ImageRef, same};
+use crate::swarm::Service;
+
+pub(super) fn check(input: &Inputs<'_>, _: &Draft<'_>) -> Checked {
+    let mut checked = Checked::default();
+    let Some(proposal) = input.proposal.filter(|_| input.deploys_file()) else { return checked };
+    let Inputs { world, group, facts, .. } = *input;
+    let in_force = &input.pins;
+    let (mut images, mut replaced, mut as_pins) = (Vec::new(), Vec::new(), Vec::new());
+    for proposed in proposal.services.iter().filter(|proposed| proposed.fate != ServiceFate::Unchanged) {
+        let after = &proposed.after;
+        checked.wants.extend(RolledBack::queries(world, group));
+        if let ServiceFate::Changed { before, .. } = &proposed.fate {
+            if same(before.image(), after.image()) {
+                continue;
+            }
+            replaced.push(&after.name);
+            as_pins.push((input.own_key(in_force, before), Some(after.image())));
+        }
+        let image = ImageRef::parse(after.image());
+        images.extend(image.map(|image| FileImage { service: after.name.clone(), image, line: None }));
+    }
+    if !as_pins.is_empty() {
+        let mut text = input.pins_before.clone().unwrap_or_default();
+        pins::edit_as_read(&mut text, in_force, as_pins);
+        let doc = pins::read(&text);
+        checked.wants.extend(super::queries(group, &doc, world, facts));
+        let found = super::document(group, &doc, world, facts).into_iter().map(|placed| placed.finding);
+        checked.findings.extend(found.filter(|finding| finding.services.iter().any(|name| replaced.contains(&name))));
+    }
+    checked.wants.extend(stack_file::queries(&images, facts));
+    checked.findings.extend(similar_stack(group, &images, world));
+    for file in &images {
+        let service = world.service_named(&file.service);
+        // A pin that the last file named too is no decision against the file.
+        let is_from_file = |service: &Service| {
+            last_step_on(world.history(group), service).is_some_and(|(plan, _)| plan.deploys_file())
+        };
+        let pins = if service.is_some_and(is_from_file) { &PinDoc::default() } else { in_force };
+        for mut finding in stack_file::check(group, std::slice::from_ref(file), pins, world, facts) {
+            // The gate can only refuse. Here somebody reads the plan, and may acknowledge it.
+            let mut is_certain = finding.is(Code::NotSigned);
+            if !is_certain && service.is_none() {
+                let local = FactQuery::Local(file.image.text.clone());
+                is_certain = facts.image(&file.image.text).failed() == Some(&LookupError::NotFound)
+                    && facts.exists(&local).known() != Some(&true);
+                checked.wants.push(local);
+            }
+            if finding.severity == Severity::Error && !is_certain {
+                finding.severity = Severity::Warning;
+            }
+            checked.findings.push(finding);
+        }
+    }
+    checked
+}

@@ -1,0 +1,210 @@
+//! The checks of a change of nodes: the tasks that do not just move, the managers' majority, and what a removal loses.
+//!
+//! The engine refuses to remove a manager or a node that responds, unless it is forced (seen on 28.5.2). pinnace never forces it.
+
+use crate::finding::{Code, Finding, Severity};
+use crate::plan::{NodeAction, OtherInstances, Step, TaskFate, TaskForecast};
+use crate::planner::check::Checked;
+use crate::planner::{Draft, Inputs};
+use crate::reference::short;
+use crate::swarm::manager_votes::ManagerVotes;
+use crate::swarm::{Database, GroupKey, Node, NodeState, Role, Service, ServiceMode, admits, candidates, member_of};
+use crate::text::problem::Problem;
+use crate::text::sanitize::clean;
+
+/// The way of a removed node's machine back into the swarm.
+pub const REJOIN: &str =
+    "to use the machine again, run `docker swarm leave --force` on it, then `docker swarm join`: it becomes a new node";
+
+pub(super) fn check(input: &Inputs<'_>, draft: &Draft<'_>) -> Checked {
+    let mut checked = Checked::default();
+    let mut votes = ManagerVotes::new(input.world.nodes.values());
+    for step in draft.steps.iter().filter(|step| step.action.is_active()) {
+        let Some(planned) = step.node() else { continue };
+        let Some(node) = input.world.nodes.get(&planned.node) else { continue };
+        let found = match planned.action() {
+            Some(NodeAction::Remove) => removal_findings(input, draft, node),
+            Some(action @ (NodeAction::Promote | NodeAction::Demote)) => {
+                let after = if action == NodeAction::Promote { votes.with_one_more() } else { votes.without(node) };
+                let found = role_finding(input, node, action, after);
+                if found.iter().all(|finding| finding.severity != Severity::Error) {
+                    votes = after;
+                }
+                found
+            }
+            _ => task_findings(input, &planned.tasks, if step.labels_node() { "has its labels" } else { "is active" }),
+        };
+        checked.findings.extend(found.into_iter().map(|finding| finding.on([node.hostname.clone()])));
+    }
+    checked
+}
+
+/// Warns of tasks that do not just move. `as_before` says what lets the node take them again: `is active`.
+fn task_findings(input: &Inputs<'_>, tasks: &[TaskForecast], as_before: &str) -> Vec<Finding> {
+    let mut found = Vec::new();
+    for task in tasks {
+        let member = if task.member.is_empty() { String::new() } else { format!(" ({})", task.member) };
+        let subject = format!("{}{member}", task.service);
+        let about =
+            |code, message: String, hint: &str| Finding::new(Severity::Warning, code, &subject, message).hint(hint);
+        let of_member = member_hint(input, task, as_before);
+        let is_gone =
+            |id: &str| input.world.services.get(id).is_some_and(|service| input.facts.is_gone(service.image()));
+        found.extend(match task.fate {
+            TaskFate::Lost | TaskFate::MayBeLost => {
+                let hint = "start it again afterwards: `pinnace redeploy SERVICE`";
+                Some(about(Code::TaskLost, task.why.clone(), hint))
+            }
+            TaskFate::Stranded | TaskFate::MayStrand => {
+                let hint = match task.fate {
+                    _ if !of_member.is_empty() => &of_member,
+                    TaskFate::Stranded if task.is_last => {
+                        &format!("the service is down until this node {as_before} again, or another one accepts it")
+                    }
+                    TaskFate::Stranded => {
+                        &format!("this task stays pending until this node {as_before} again, or another one accepts it")
+                    }
+                    _ if is_gone(&task.service_id) => "push its image again, or load it on another node first",
+                    _ => "look after it: it may stay pending; or make room on the other nodes first",
+                };
+                Some(about(Code::TaskStranded, task.why.clone(), hint))
+            }
+            TaskFate::Moves | TaskFate::Ends | TaskFate::Stays | TaskFate::Starts | TaskFate::MayStart => None,
+        });
+        if let Some(image) = &task.returns_with {
+            let message = format!("its successor runs the service's present spec, {}", short(image));
+            let hint = "if its rollout is paused or failed, roll the service back first; else wait for its end";
+            found.push(about(Code::ReturnsChanged, message, hint));
+        }
+    }
+    found
+}
+
+/// Returns what the stop of a stranded instance means for its db node; empty for a task of no database.
+fn member_hint(input: &Inputs<'_>, task: &TaskForecast, as_before: &str) -> String {
+    let service = input.world.services.get(&task.service_id);
+    let Some((service, others)) = service.zip(task.other_instances) else {
+        let Some((service, database)) = service.and_then(|one| Some((one, Database::of(one)?))) else {
+            return String::new();
+        };
+        let group = GroupKey::of(service);
+        if input.world.survey(&group).is_some_and(|survey| survey.find(&service.id).is_some()) {
+            return format!("its cluster lacks this member until the node {as_before} again");
+        }
+        let mut others = input.world.members(&group).filter(|other| other.id != service.id).filter_map(Database::of);
+        let hint = "it seems to be a member of a database: fail over first if it is the primary";
+        return if others.any(|other| database.is_peer_of(&other)) { hint.to_owned() } else { String::new() };
+    };
+    let member = member_of(service);
+    let until = match task.fate {
+        TaskFate::Stranded => &format!("until this node {as_before} again"),
+        _ => "until its task runs again",
+    };
+    match others {
+        OtherInstances::Running => {
+            format!("{member} also runs on another node: fail over first if this instance is the primary")
+        }
+        OtherInstances::None => format!("{member} runs nowhere else: it is down {until}"),
+        OtherInstances::Unknown => {
+            format!("it is not known whether {member} runs elsewhere: it may be down {until}")
+        }
+    }
+}
+
+fn role_finding(input: &Inputs<'_>, node: &Node, action: NodeAction, after: ManagerVotes) -> Vec<Finding> {
+    let name = input.node_name(node);
+    let about = |severity, code, message: String, hint: &str| Finding::new(severity, code, &name, message).hint(hint);
+    let majority = |severity, message, hint| about(severity, Code::ManagerMajority, message, hint);
+    let more = "promote another node first, or accept that the loss of one manager stops all changes";
+    if action == NodeAction::Promote {
+        if node.state != NodeState::Ready {
+            let message = format!("the node is {}: it could not vote", node.state);
+            let hint = "start it first, and promote it then";
+            return vec![about(Severity::Error, Code::NodeUnusable, message, hint)];
+        }
+        return even(after).map(|text| majority(Severity::Info, text, "")).into_iter().collect();
+    }
+    if input.world.engine.node == node.id {
+        let others = input.world.nodes.values().filter(|other| other.reachability.is_some() && other.id != node.id);
+        let others: Vec<String> = others.map(|other| clean(&other.hostname)).collect();
+        let message = "pinnace is connected through this node, which would no longer answer for the swarm".to_owned();
+        let hint = match &others[..] {
+            [] => "promote another node first, and connect through it".to_owned(),
+            others => format!("connect through another manager: {}", others.join(", ")),
+        };
+        return vec![about(Severity::Error, Code::NodeUnusable, message, &hint)];
+    }
+    let (reachable, members) = (after.reachable, after.members);
+    if members == 0 {
+        return vec![majority(Severity::Error, "it is the last manager".into(), "promote another node first")];
+    }
+    if after.spare().is_none() {
+        let message = format!("{reachable} of {members} managers would be reachable: no majority");
+        let hint = "bring the unreachable managers back, or demote them first";
+        return vec![majority(Severity::Error, message, hint)];
+    }
+    let mut found = Vec::new();
+    if node.leader {
+        let message = "it is the leader: another manager takes over, which interrupts writes for a moment".to_owned();
+        found.push(majority(Severity::Warning, message, "demote another manager, if any will do"));
+    }
+    // A manager that is lost already has no vote to lose.
+    let severity = if node.is_reachable_manager() { Severity::Warning } else { Severity::Info };
+    match members {
+        1 => found.push(majority(severity, "1 manager remains, and it may not be lost".into(), more)),
+        2 => found.push(majority(severity, "2 managers remain, and neither may be lost".into(), more)),
+        _ => found.extend(even(after).map(|text| majority(Severity::Info, text, ""))),
+    }
+    found
+}
+
+/// Describes an even number of managers, which tolerates no more losses than one manager less.
+fn even(votes: ManagerVotes) -> Option<String> {
+    let members = votes.members;
+    let is_even = members.is_multiple_of(2) && members > 2;
+    is_even.then(|| format!("{members} managers tolerate no more losses than {}", members - 1))
+}
+
+/// Returns the reason why a node cannot be removed now; `None` if it can.
+pub fn removal_obstacle(node: &Node) -> Option<Problem> {
+    let name = clean(&node.hostname);
+    if node.state != NodeState::Down {
+        let message = format!("the node is {}: only a node that is down can be removed", node.state);
+        return Some(Problem::new(message, "if it has to go, drain it and stop its machine first"));
+    }
+    if node.role != Role::Manager && node.reachability.is_none() {
+        return None;
+    }
+    let message = "it is a manager, and counts for the majority as long as it is one";
+    Some(Problem::new(message, format!("demote it first: `pinnace node demote {name}`")))
+}
+
+/// Says why a node cannot be removed, else what is lost with it.
+fn removal_findings(input: &Inputs<'_>, draft: &Draft<'_>, node: &Node) -> Vec<Finding> {
+    let name = input.node_name(node);
+    if let Some(Problem { why, hint }) = removal_obstacle(node) {
+        return vec![Finding::new(Severity::Error, Code::NodeUnusable, name, why).hint(hint)];
+    }
+    let removals = || draft.steps.iter().filter_map(Step::node).filter(|step| step.removes());
+    let remaining =
+        Vec::from_iter(input.world.nodes.values().filter(|node| removals().all(|step| step.node != node.id)));
+    let message = "the removal cannot be taken back";
+    let mut found = vec![Finding::new(Severity::Warning, Code::NodeRemoval, name, message).hint(REJOIN)];
+    for service in input.world.services.values().filter(|service| is_bound(service, node, &remaining)) {
+        let rules = service.constraints.iter().map(|rule| clean(rule)).collect::<Vec<_>>().join(", ");
+        let rules = if rules.is_empty() { "platform".to_owned() } else { rules };
+        let message = format!("no remaining node satisfies its placement ({rules})");
+        let hint = "change its constraint, or give another node the label: `pinnace node label`";
+        found.push(Finding::new(Severity::Warning, Code::TaskStranded, clean(&service.name), message).hint(hint));
+    }
+    found
+}
+
+/// Returns whether a service can run on a node, and on none of the remaining ones, by its constraints and platforms alone.
+fn is_bound(service: &Service, node: &Node, remaining: &[&Node]) -> bool {
+    let fits = |nodes: &[&Node]| {
+        candidates(service, nodes.iter().copied()).into_iter().any(|node| admits(&service.places, node))
+    };
+    let wants_tasks = !matches!(service.mode, ServiceMode::Replicated(0));
+    wants_tasks && !service.mode.is_job() && fits(&[node]) && !fits(remaining)
+}

@@ -1,0 +1,44 @@
+//! Unfinished changes: one of the plan's own group blocks it, and one that touches the same tasks is a risk.
+
+use crate::finding::{Code, Severity};
+use crate::image::registry::FactQuery;
+use crate::journal::{ChangeEntry, ChangeSlot, Interference, may_touch, touched_services};
+use crate::planner::check::Checked;
+use crate::planner::{Draft, Inputs};
+use crate::text::hint::{Control, Hint};
+
+pub(crate) fn check(input: &Inputs<'_>, draft: &Draft<'_>) -> Checked {
+    let mut checked = Checked::default();
+
+    // The next claim closes a change that has not begun, if its owner shows no sign of life.
+    if let Some(ChangeEntry { slot, .. }) = input.history.unfinished()
+        && input.ends_hold.is_none()
+        && (!slot.is_unbegun() || slot.is_foreign())
+    {
+        let message =
+            format!("change {} by {} is not finished ({})", slot.name(), slot.labels.by, slot.labels.state.label());
+        let finding = input
+            .finding(Severity::Error, Code::ChangeUnfinished, message)
+            .hint("wait for its end, or end it: " + resume(slot));
+        checked.findings.push(finding.on(draft.steps.iter().map(|step| step.name.clone())));
+    }
+    if touched_services(&draft.steps).is_empty() {
+        return checked;
+    }
+    for history in input.world.histories() {
+        let Some(entry) = history.unfinished().filter(|entry| may_touch(input.group, &entry.slot)) else { continue };
+        let ChangeEntry { slot, record, .. } = entry;
+        if record.is_none() && !history.is_gone(entry) {
+            checked.wants.push(FactQuery::Record(slot.change.clone()));
+        } else if let Some(found) = Interference::of_change(input.group, &draft.steps, slot, record.as_ref()) {
+            let hint = "wait for its end, or end it first: " + resume(slot);
+            checked.findings.push(input.finding(Severity::Warning, Code::ConcurrentChange, found.text).hint(hint));
+            checked.concurrent.push(slot.change.clone());
+        }
+    }
+    checked
+}
+
+fn resume(slot: &ChangeSlot) -> Hint {
+    Control::History.or(format!("pinnace resume {}", slot.name())) + " opens it"
+}

@@ -1,0 +1,86 @@
+//! Credentials that a service keeps although its registry no longer takes them: tokens of ECR last twelve hours.
+//!
+//! No client can read them. They count as refused if the newest pull failed for an image that needs a login, and that the
+//! operator's login gets.
+
+use crate::finding::{Code, Finding, Severity};
+use crate::history::steps;
+use crate::image::registry::FactQuery;
+use crate::plan::{CredentialOrigin, CredentialPolicy, Step, StepState};
+use crate::planner::check::Checked;
+use crate::planner::{Draft, Inputs, about};
+use crate::reference::ImageRef;
+use crate::swarm::{Service, Task};
+use crate::text::hint::Control;
+use crate::time::Time;
+
+/// Offers the operator's credentials for each step that would leave refused ones in its service.
+pub(super) fn check(input: &Inputs<'_>, draft: &Draft<'_>) -> Checked {
+    let mut checked = Checked::default();
+    for step in draft.steps.iter().filter(|step| step.action.is_active()).filter_map(Step::image) {
+        if input.options.sending == CredentialPolicy::Auto
+            && step.credentials == CredentialOrigin::Stored
+            && let Some(service) = input.world.services.get(&step.service)
+            && let Ok(target) = ImageRef::parse(&step.to.image)
+        {
+            checked.findings.extend(refused_login(input, service, &target.host, &mut checked.wants));
+        }
+    }
+    checked
+}
+
+fn refused_login(input: &Inputs<'_>, service: &Service, host: &str, wants: &mut Vec<FactQuery>) -> Option<Finding> {
+    let has_login = |wants: &mut Vec<FactQuery>| {
+        wants.push(FactQuery::Login(host.to_owned()));
+        input.facts.login(host).known() == Some(&true)
+    };
+    // A rollback waits for no further lookup unless a pull is known to have failed.
+    if !input.is_rollback() && has_login(wants) && !input.world.knows_history(&service.id) {
+        wants.push(FactQuery::Tasks(service.id.clone()));
+    }
+    let failed = last_failed_pull(input.world.tasks(&service.id))?;
+    let image = ImageRef::parse(&failed.image).ok().filter(|image| image.host == host && has_login(wants))?;
+    let public = FactQuery::Public(image.text.clone());
+    wants.extend([public.clone(), FactQuery::Image(image.text.clone())]);
+    if input.facts.exists(&public).known() != Some(&false) || input.facts.image(&image.text).known().is_none() {
+        return None;
+    }
+    wants.extend(steps(input.world, input.group, service).1);
+    let age = match last_sent(input, service) {
+        Some((_, at)) if Some(at) > failed.created => return None,
+        Some((change, at)) => {
+            format!("pinnace last sent some on {} {} UTC, with change {change}", at.date(0), &at.clock(0)[..5])
+        }
+        None => "the journal does not say how old they are: no change in it sent any".to_owned(),
+    };
+    let message = format!(
+        "its stored credentials for {host} seem refused: a node could not pull {}, which your login gets; {age}",
+        image.short(true)
+    );
+    let severity = if input.is_rollback() { Severity::Info } else { Severity::Warning };
+    let finding = about(service, severity, Code::StoredLogin, message);
+    let flag = if input.deploys_file() { "--with-registry-auth" } else { "--send-credentials" };
+    Some(finding.hint(Control::Credentials.press_or_add(flag) + ", so that yours replace them"))
+}
+
+/// Returns the newest change whose credentials stayed in a service, and when it began.
+fn last_sent(input: &Inputs<'_>, service: &Service) -> Option<(String, Time)> {
+    input.history.newest_first().find_map(|entry| {
+        let placed = entry.record.as_ref()?.plan.image_update(&service.id)?;
+        let stayed =
+            placed.image.credentials == CredentialOrigin::Operator && entry.step_state(placed.at) == StepState::Done;
+        stayed.then_some((entry.slot.name(), entry.slot.labels.at.or(entry.slot.created)?))
+    })
+}
+
+/// Returns the newest task that lacked its image, unless a node has since got an image that was new to the service.
+fn last_failed_pull(tasks: &[Task]) -> Option<&Task> {
+    let failed = tasks.iter().filter(|task| task.lacked_its_image()).max_by_key(|task| task.created)?;
+    let (later, earlier): (Vec<&Task>, Vec<&Task>) =
+        tasks.iter().filter(|task| task.had_its_image()).partition(|task| task.created > failed.created);
+    let cached: std::collections::BTreeSet<&str> = earlier.iter().map(|task| task.image.as_str()).collect();
+    // The engine keeps five tasks of a slot, so failed ones may have pushed out all earlier ones.
+    let was_pulled =
+        |task: &&Task| task.image == failed.image || !(cached.is_empty() || cached.contains(task.image.as_str()));
+    (!later.iter().any(was_pulled)).then_some(failed)
+}

@@ -1,0 +1,65 @@
+//! What a plan says if it restarts several members of a database that no gate watches. Blocked steps restart none.
+
+use crate::finding::{Code, Finding, Severity};
+use crate::plan::Step;
+use crate::planner::order::database_members::databases;
+use crate::planner::order::precautions::has_health_check;
+use crate::planner::{Draft, Inputs, NAMED};
+use crate::swarm::safety_labels::READY_LABEL;
+use crate::swarm::{GroupKind, MemberRole, ROLE, Service};
+use crate::text::name_list::join_names;
+use crate::world::exposure::Exposure;
+
+/// Adds a finding if the plan restarts several members of a database.
+pub(crate) fn note_members(input: &Inputs<'_>, draft: &mut Draft<'_>) {
+    let is_watched = |step: &Step| step.via().is_some() || step.is_member();
+    for places in
+        databases(input, draft, |step| step.action.is_active() && step.effect.restarts > 0 && !is_watched(step))
+    {
+        let members: Vec<(&Step, &Service)> =
+            places.iter().map(|at| &draft.steps[*at]).filter_map(|step| Some((step, input.service(step)?))).collect();
+        let found = match input.group.kind {
+            GroupKind::Database => unknown_primary(input, draft, &members),
+            _ => unwatched_members(input, &members),
+        };
+        draft.findings.extend(found);
+    }
+}
+
+/// Reports instances of a pgEdge database of which any has no role.
+fn unknown_primary(input: &Inputs<'_>, draft: &Draft<'_>, members: &[(&Step, &Service)]) -> Option<Finding> {
+    members
+        .iter()
+        .find(|(_, service)| Exposure::of(input.world, service).role(draft.managed) == MemberRole::Unknown)?;
+    let message = "the primary instance is not known";
+    let hint = format!(
+        "move the primary to the end (`shift-down`), or set the service label `{ROLE}` to `primary` or `replica`"
+    );
+    Some(input.finding(Severity::Info, Code::RolesUnknown, message).hint(hint))
+}
+
+/// Warns that the members of a database in a stack restart without a look at their roles or their replication.
+fn unwatched_members(input: &Inputs<'_>, members: &[(&Step, &Service)]) -> Option<Finding> {
+    // What is down has nothing to lose by the order.
+    members.iter().find(|(_, service)| input.world.health(&service.id).is_none_or(|health| health.running > 0))?;
+    let names: Vec<&str> = members.iter().map(|(step, _)| step.member.as_str()).collect();
+    let has_labels = members.iter().any(|(_, service)| MemberRole::of(service) == MemberRole::Primary);
+    let unknown = if has_labels {
+        "their roles are known from labels only, and their replication is unknown"
+    } else {
+        "their roles and their replication are unknown"
+    };
+    let checks: Vec<Option<bool>> = members.iter().map(|(step, one)| has_health_check(input, step, one)).collect();
+    let health = match checks.iter().filter(|check| **check == Some(false)).count() {
+        0 if checks.contains(&None) => "; no health check is known, so a member counts as up once it starts",
+        0 => "",
+        all if all == checks.len() => "; they have no health check, so a member counts as up once it starts",
+        _ => "; some have no health check, and count as up once they start",
+    };
+    let message = format!("they seem to be members of one database: {unknown}{health}");
+    let label = if has_labels { String::new() } else { format!("; the label `{ROLE}=primary` puts one last") };
+    let hint = format!(
+        "pause after each (`--step`; the console does) until it has caught up, or let `{READY_LABEL}` check that{label}"
+    );
+    Some(Finding::new(Severity::Warning, Code::RolesUnknown, join_names(&names, NAMED), message).hint(hint))
+}

@@ -1,0 +1,82 @@
+//! What follows from the findings: overrides are applied, errors block their steps, and the plan says what is left of it.
+
+mod duration;
+mod members;
+mod notes;
+pub(super) mod overrides;
+
+use std::collections::BTreeSet;
+
+use super::check;
+use crate::finding::{Code, Severity};
+use crate::plan::{PlanKind, StepAction};
+use crate::planner::{Draft, Inputs};
+use crate::reference::ImageRef;
+
+pub(super) fn conclude(input: &Inputs<'_>, draft: &mut Draft<'_>) {
+    overrides::apply(input, &mut draft.findings);
+    // A step that an error blocks still says what it would do.
+    let planned: Vec<bool> = draft.steps.iter().map(|step| step.action.is_active()).collect();
+    block(draft);
+    mark_unverified(input, draft);
+    notes::annotate(input, draft, &planned);
+    members::note_members(input, draft);
+    say_if_idle(input, draft);
+}
+
+/// Blocks the steps of the services that an error names. An error that names no service blocks all steps.
+fn block(draft: &mut Draft<'_>) {
+    let is_delegated = draft.is_delegated();
+    let mut blocked = BTreeSet::new();
+    let mut blocks_all = false;
+    for error in draft.findings.iter_mut().filter(|finding| finding.severity == Severity::Error) {
+        if is_delegated {
+            // Each request to the control plane builds on the one before, so none can be left out.
+            error.services.clear();
+        }
+        blocks_all |= error.services.is_empty();
+        blocked.extend(&error.services);
+    }
+    for step in &mut draft.steps {
+        // Nothing is removed unless all the rest works.
+        let lacks_rest = step.stage() == crate::plan::Stage::Removals && !blocked.is_empty();
+        if step.action.is_active() && (blocks_all || lacks_rest || blocked.contains(&step.name)) {
+            step.action = StepAction::Blocked;
+        }
+    }
+}
+
+/// Marks the steps whose images no registry confirms: they need an acknowledgement of their own.
+pub(crate) fn mark_unverified(input: &Inputs<'_>, draft: &mut Draft<'_>) {
+    let found = draft.findings.iter().filter(|finding| finding.is(Code::NotVerified));
+    let names: BTreeSet<&String> = found.flat_map(|finding| &finding.services).collect();
+    for step in draft.steps.iter_mut().filter(|step| step.action != StepAction::None && names.contains(&step.name)) {
+        let Some(step) = step.image_mut() else { continue };
+        let Ok(image) = ImageRef::parse(&step.to.image) else { continue };
+        let why = input.facts.image(&image.text).failed();
+        step.unchecked = why.map(|why| check::rollback_without_registry::reason(&image, why));
+    }
+}
+
+/// Adds a finding if the plan would otherwise be empty.
+fn say_if_idle(input: &Inputs<'_>, draft: &mut Draft<'_>) {
+    if draft.wants.is_empty()
+        && draft.steps.iter().all(|step| step.action == StepAction::None)
+        && draft.pins_after == input.pins_before
+        && draft.findings.iter().all(|finding| input.proposal.is_some() && finding.severity == Severity::Info)
+        && input.ends_hold.is_none()
+    {
+        let message = match input.kind {
+            _ if input.proposal.is_some_and(|proposal| !proposal.kept_secrets.is_empty()) => {
+                "nothing to do, as far as the swarm can be read"
+            }
+            _ if !input.options.left_out.is_empty() => "nothing to do: every step is left out",
+            _ if input.deploys_file() => "nothing to do: the swarm has what the file says",
+            _ if input.proposal.is_some() => "nothing to do: the service has that already",
+            PlanKind::Redeploy => "no task to restart: every service of the plan is stopped",
+            PlanKind::Rollback => "nothing to do: the services have the images from before it",
+            _ => "nothing to do: no pin differs from the pins in force",
+        };
+        draft.findings.push(input.finding(Severity::Info, Code::NothingToDo, message));
+    }
+}

@@ -1,0 +1,71 @@
+//! The edits of findings, made once after all checks: the errors that the operator allowed, and the remedies for a stack file.
+
+use crate::finding::{Code, Finding, Guess, Severity};
+use crate::planner::Inputs;
+use crate::swarm::Database;
+use crate::text::hint::{Control, Hint};
+
+/// The errors that rest on a guess from names, or on a risk that only the operator can weigh. They may be allowed, on the
+/// record.
+pub const GUESSES: [Code; 7] = [
+    Code::DatabaseReplicas,
+    Code::DatabaseStartFirst,
+    Code::MajorJump,
+    Code::VersionMismatch,
+    Code::ClusterNotWhole,
+    Code::NoReplicaStreams,
+    Code::DcsDown,
+];
+
+pub(super) fn apply(input: &Inputs<'_>, findings: &mut Vec<Finding>) {
+    if input.deploys_file() {
+        fit_to_file(findings);
+    }
+    for error in findings.iter_mut().filter(|finding| finding.severity == Severity::Error) {
+        let mut databases = error.services.iter().filter_map(|name| Database::of(input.world.service_named(name)?));
+        let is_certain = (error.is(Code::DatabaseReplicas) || error.is(Code::DatabaseStartFirst))
+            && databases.any(|database| database.is_certain());
+        let hint = match GUESSES.into_iter().find(|code| error.is(*code) && !is_certain) {
+            Some(code) if input.allows(code) => "you allowed this; the reason of the change records it",
+            Some(code) => {
+                error.guess = Some(Guess::Blocks);
+                error.hint =
+                    error.hint.clone() + "; if you know better: " + Control::Override.or(format!("--allow {code}"));
+                continue;
+            }
+            None if error.is(Code::SimilarStack) && input.allows(Code::SimilarStack) => "you allowed this",
+            None => continue,
+        };
+        (error.severity, error.guess, error.hint) = (Severity::Warning, Some(Guess::Allowed), hint.into());
+    }
+}
+
+/// Fits the findings of the checks that all plans share to a stack file, which would overwrite a remedy by hand.
+fn fit_to_file(findings: &mut Vec<Finding>) {
+    const REMEDIES: [(Code, &str); 7] = [
+        (Code::DatabaseStartFirst, "write `order: stop-first` under its `update_config` and `rollback_config`"),
+        (Code::DangerousPolicy, "write `parallelism: 1` and `failure_action: pause` under its `update_config`"),
+        (Code::OneWayUpdate, "write `failure_action: pause` under its `update_config`"),
+        (Code::NoNodeFits, "correct its `placement` in the file, or give a node what it asks for"),
+        (
+            Code::NoRoom,
+            "ask for fewer replicas or resources in the file; `order: start-first` needs room for one more task",
+        ),
+        (Code::DataStays, "keep it on its node by a constraint in the file, or make sure that this is shared storage"),
+        (
+            Code::DataEnds,
+            "save the data first, and give it a volume; if the data may go, add `pinnace.data: disposable` to its `deploy.labels`",
+        ),
+    ];
+    findings.retain(|finding| !finding.is(Code::WillBeOverwritten));
+    for finding in findings {
+        if finding.is(Code::WillRunAgain) {
+            // That is why a file changes a job.
+            (finding.severity, finding.hint) = (Severity::Info, Hint::default());
+        } else if let Some((_, remedy)) =
+            REMEDIES.iter().find(|(code, _)| finding.is(*code) && !finding.hint.is_empty())
+        {
+            (finding.hint, finding.shared_hint) = (remedy.into(), None);
+        }
+    }
+}

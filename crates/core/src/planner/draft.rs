@@ -1,0 +1,98 @@
+//! A plan in the making. The first two stages write it, and the checks read it.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use crate::finding::Finding;
+use crate::image::registry;
+use crate::image::registry::FactQuery;
+use crate::pins;
+use crate::pins::PinDoc;
+use crate::plan::{Acceptance, DeploySource, Step};
+use crate::planner::Inputs;
+use crate::swarm::databases::control_plane::ManagedDatabase;
+use crate::swarm::databases::{DatabaseQuery, DatabaseReport};
+use crate::swarm::id::ServiceId;
+use crate::swarm::{EditableFields, Port, Service};
+
+#[derive(Default)]
+pub(crate) struct Draft<'a> {
+    pub steps: Vec<Step>,
+    pub accepts: Vec<Acceptance>,
+    pub findings: Vec<Finding>,
+    pub wants: BTreeSet<FactQuery>,
+    pub pins_after: Option<String>,
+    /// The services that a rollback gives another template or pace, as they are then.
+    pub projected: BTreeMap<ServiceId, Service>,
+    /// The image, platforms and force counter that each service gets from its step.
+    pub targets: BTreeMap<ServiceId, EditableFields>,
+    /// The services whose step only adds the digest of the build that runs.
+    pub kept_builds: BTreeSet<ServiceId>,
+    /// The names in the operator's choice of parts that were found.
+    pub used_choices: BTreeSet<String>,
+    /// What the control plane says of the group.
+    pub managed: Option<&'a ManagedDatabase>,
+    pub source: Option<DeploySource>,
+    /// Set if it undoes a deploy, whose services go back together as they came.
+    pub undoes_deploy: bool,
+    /// The ports of the routing mesh that services have afterwards, by their names, if a deploy or its rollback sets them.
+    pub claimed_ports: BTreeMap<String, BTreeSet<Port>>,
+}
+
+impl Draft<'_> {
+    /// Makes the plan wait for a fact, unless it is answered.
+    pub fn want(&mut self, input: &Inputs<'_>, query: FactQuery) {
+        self.want_all(input, [query]);
+    }
+
+    pub fn want_all(&mut self, input: &Inputs<'_>, queries: impl IntoIterator<Item = FactQuery>) {
+        self.wants.extend(queries.into_iter().filter(|query| !registry::is_answered(query, input.facts)));
+    }
+
+    /// Makes the plan wait for the task history of a service, unless it is known.
+    pub fn want_history(&mut self, input: &Inputs<'_>, service: &Service) {
+        if !input.world.knows_history(&service.id) {
+            self.wants.insert(FactQuery::Tasks(service.id.clone()));
+        }
+    }
+
+    /// Returns whether the registry no longer has a service's image; until it answered, the plan waits for it.
+    pub fn is_image_gone(&mut self, input: &Inputs<'_>, service: &Service) -> bool {
+        self.want(input, FactQuery::Image(service.image().to_owned()));
+        input.facts.is_gone(service.image())
+    }
+
+    /// Returns whether the operator has credentials for a registry; adds a look-up if that is not known
+    /// yet.
+    pub fn has_login(&mut self, input: &Inputs<'_>, host: &str) -> bool {
+        self.want(input, FactQuery::Login(host.to_owned()));
+        input.facts.login(host).known().copied().unwrap_or(false)
+    }
+
+    /// Returns the answer to a query about a database; until it is there, the plan waits for it.
+    pub fn report<'a>(&mut self, input: &Inputs<'a>, query: DatabaseQuery) -> Option<&'a DatabaseReport> {
+        self.want(input, FactQuery::Database(query.clone()));
+        input.facts.database(&query)
+    }
+
+    /// Lets the chosen steps change places with each other; all others keep theirs.
+    pub fn sort_among<K: Ord>(&mut self, key: impl Fn(&Step) -> Option<K>) {
+        let places: Vec<usize> = (0..self.steps.len()).filter(|at| key(&self.steps[*at]).is_some()).collect();
+        let mut chosen: Vec<Step> = places.iter().map(|at| self.steps[*at].clone()).collect();
+        chosen.sort_by_key(key);
+        places.into_iter().zip(chosen).for_each(|(at, step)| self.steps[at] = step);
+    }
+
+    /// Returns a service with the template and the policy that its step goes by.
+    pub fn subject<'a>(&'a self, service: &'a Service) -> &'a Service {
+        self.projected.get(&service.id).unwrap_or(service)
+    }
+
+    pub fn pins_afterwards(&self) -> PinDoc {
+        self.pins_after.as_deref().map(pins::read).unwrap_or_default()
+    }
+
+    /// Returns whether the control plane carries the steps out.
+    pub fn is_delegated(&self) -> bool {
+        self.steps.iter().any(|step| step.via().is_some())
+    }
+}

@@ -1,0 +1,68 @@
+//! What every goal needs of the journal: the changes of its group, the pins in force, and a hold that stands in its way.
+
+use crate::finding::{Code, Finding, Severity};
+use crate::image::registry::FactQuery;
+use crate::plan::{EndedHold, PlanKind, Scope};
+use crate::planner::{Draft, Inputs};
+use crate::swarm::{GroupKey, Service};
+use crate::text::sanitize::clean;
+use crate::world::World;
+
+pub(super) fn require_journal(input: &Inputs<'_>, draft: &mut Draft<'_>) {
+    if let Some(fault) = input.world.journal_fault() {
+        let message = format!("changes and pins are not known: {}", clean(&fault.why));
+        draft.findings.push(input.finding(Severity::Error, Code::JournalUnreadable, message).hint(clean(&fault.hint)));
+    } else if !input.world.knows_journal() {
+        draft.wants.insert(FactQuery::Journal);
+    }
+    if input.kind != PlanKind::Nodes {
+        draft.wants.extend(input.history.pins().err().map(|change| FactQuery::Record(change.to_owned())));
+        draft.findings.extend(unreadable_pins(input));
+    }
+}
+
+/// Warns if the pins in force cannot be read: the plan then starts from none.
+fn unreadable_pins(input: &Inputs<'_>) -> Option<Finding> {
+    let history = input.history;
+    let entry = history.in_force().filter(|entry| entry.record.is_none() && history.is_gone(entry))?;
+    let unreadable = history.unreadable(entry);
+    let problem = match unreadable {
+        Some(record) => format!("cannot be read (config {}: {})", clean(&record.config), clean(&record.why)),
+        None => "does not exist".to_owned(),
+    };
+    let repair = "the plan starts without pins; `pinnace journal repair`";
+    let hint = match unreadable {
+        Some(record) if record.is_newer => {
+            "update this pinnace: it does not touch the entries of a newer one".to_owned()
+        }
+        Some(record) => {
+            format!("{repair} shows what can be done; `docker config rm {}` removes the record", clean(&record.config))
+        }
+        None => format!("{repair} writes the record again if this machine has it"),
+    };
+    // Edited pins would replace pins that nobody could read; a way back must not wait for that.
+    let severity =
+        if unreadable.is_some() && input.kind == PlanKind::Pin { Severity::Error } else { Severity::Warning };
+    let change = entry.slot.name();
+    let message = format!("the pins in force are not known: the record of change {change} {problem}");
+    let finding = input.finding(severity, Code::RecordUnreadable, message).hint(hint);
+    Some(finding.on(input.members().map(|service| service.name.clone())))
+}
+
+impl EndedHold {
+    /// Returns the hold in which a group's change waits for a decision.
+    pub fn of(world: &World, group: &GroupKey) -> Option<Self> {
+        let slot = &world.history(group).unfinished()?.slot;
+        slot.held_unit()?;
+        let id = slot.labels.policies().into_iter().rfind(crate::journal::TemporaryPolicy::is_hold)?.service;
+        let service = world.services.get(&id);
+        let name = service.map_or("a removed service", |service| &service.name).to_owned();
+        Some(Self { change: slot.change.clone(), service: name, stands: service.is_some_and(Service::is_held) })
+    }
+
+    /// Returns whether a rollback of a part of the group means nothing but this hold.
+    pub fn is_all_of(&self, world: &World, group: &GroupKey, scope: &Scope) -> bool {
+        let mut others = world.members(group).filter(|one| scope.holds(one) && one.name != self.service);
+        self.stands && !others.any(|one| *scope != Scope::Group || world.state(&one.id).is_trouble())
+    }
+}

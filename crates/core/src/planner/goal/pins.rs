@@ -1,0 +1,159 @@
+//! The steps for an edit of the pins.
+
+use std::collections::BTreeSet;
+
+use crate::finding::{Code, Finding};
+use crate::history::ran_here;
+use crate::image::registry::{Fact, FactQuery, FactSource, ResolvedImage};
+use crate::pinning::{EffectiveImage, ImageOrigin, effective};
+use crate::pins::{PinDoc, PinScope};
+use crate::plan::{PlanKind, StepAction};
+use crate::planner::check::image_check_input::ImageCheckReason;
+use crate::planner::goal::image::{effect, keep, push_step};
+use crate::planner::goal::left_out::leave_out;
+use crate::planner::{Draft, Inputs, check};
+use crate::reference::{ImageRef, is_equivalent};
+use crate::swarm::{EditableFields, GroupKey, Service, admits, candidates, member_of, with_image};
+use crate::{pinning, pins};
+
+/// Plans the services whose effective pin differs between the edited document and the one in force.
+pub(crate) fn edit_pins(input: &Inputs<'_>, draft: &mut Draft<'_>, text: &str, set: &BTreeSet<PinScope>) {
+    let before = &input.pins;
+    let after = pins::read(text);
+    if !before.means_as(&after) {
+        draft.pins_after = Some(text.to_owned());
+    }
+    let mut touched = BTreeSet::new();
+    for service in input.members() {
+        let is_set = after.effective(input.group, service).is_some_and(|(key, _)| set.contains(key));
+        if leave_out(input, draft, service) || (!is_set && pins_alike(before, &after, input.group, service)) {
+            continue;
+        }
+        touched.insert(service.name.clone());
+        let effective = effective(input.group, &after, before, service, input.world, input.facts);
+        pin(input, draft, service, &effective, &after);
+    }
+    if !touched.is_empty() {
+        draft.wants.extend(check::queries(input.group, &after, input.world, input.facts));
+    }
+    let beside = !before.same_beside(&after);
+    for placed in check::document(input.group, &after, input.world, input.facts) {
+        let is_edited = beside || placed.key.is_none_or(|key| before.pins.get(&key) != after.pins.get(&key));
+        if is_edited || placed.finding.services.iter().any(|service| touched.contains(service)) {
+            draft.findings.push(placed.finding);
+        }
+    }
+    draft.findings.extend(pinning::edit_findings(input.group, before, &after, set, input.world));
+}
+
+/// Plans a service whose effective image differs from that of the document in force, or that is no
+/// longer pinned.
+pub(crate) fn pin(
+    input: &Inputs<'_>,
+    draft: &mut Draft<'_>,
+    service: &Service,
+    effective: &EffectiveImage,
+    doc: &PinDoc,
+) {
+    let floating = doc.rules_for(input.group, service).floating.unwrap_or(false);
+    let version = effective.version.as_deref().unwrap_or_default();
+    let reason = match &effective.origin {
+        ImageOrigin::Pin(key) => format!("by {key}"),
+        ImageOrigin::Manifest(key) => format!("by {key}: the manifest's image for {version}"),
+        ImageOrigin::FallBack => format!("no longer pinned: falls back to the manifest's image for {version}"),
+        ImageOrigin::Runs => "no longer pinned: keeps its image".to_owned(),
+    };
+    if effective.asking {
+        draft.wants.insert(FactQuery::Versions);
+    }
+    if effective.origin == ImageOrigin::Runs {
+        return keep(input, draft, service, StepAction::None, vec![reason]);
+    }
+    let image = effective.image.as_deref().and_then(|text| ImageRef::parse(text).ok());
+    let Some(image) = image else { return keep(input, draft, service, StepAction::Blocked, vec![reason]) };
+    if is_equivalent(service.image(), &image.text) {
+        if let Some(said) = check::running_image_checks::by_tag(&image) {
+            let finding = Finding::new(said.severity, Code::RunsByTag, member_of(service), said.message);
+            draft.findings.push(finding.hint(said.hint));
+        }
+        return keep(input, draft, service, StepAction::None, vec![reason, "already has this image".into()]);
+    }
+    let fact = input.facts.image(&image.text);
+    draft.want(input, FactQuery::Image(image.text.clone()));
+    let known: Option<&ResolvedImage> = fact.known();
+    let target_text = match (&image.digest, known) {
+        (None, Some(fact)) if !floating => image.pinned(&fact.digest),
+        _ => image.text.clone(),
+    };
+    if is_equivalent(service.image(), &target_text) {
+        return keep(input, draft, service, StepAction::None, vec![reason, "already has this image".into()]);
+    }
+    if let Fact::Known { via: FactSource::Registry, .. } = fact {
+        // Nodes pull as the engine does, so the engine's answer counts as well.
+        draft.want(input, FactQuery::Engine(image.text.clone()));
+    }
+    let platforms = known.and_then(|fact| fact.platforms.as_deref());
+    let target = keep_tasks(input, service, with_image(&service.places, &target_text, platforms));
+    let ran = ran_here(input.world, input.group, service, &target_text);
+    // Only the way back to a pin after drift is a rollback: an edit of the pins is an update, whatever ran before.
+    let is_blocked = check::blocks(&image, fact, ran) && !takes_as_local(input, draft, service, &image, doc);
+    let action = match (is_blocked, ran && input.is_rollback()) {
+        (true, _) => StepAction::Blocked,
+        (false, true) => StepAction::Rollback,
+        (false, false) => StepAction::Update,
+    };
+    push_step(input, draft, service, &target, action, vec![reason], None);
+}
+
+/// Returns whether an image that no registry confirms counts as a local one, and adds the warning about that.
+fn takes_as_local(
+    input: &Inputs<'_>,
+    draft: &mut Draft<'_>,
+    service: &Service,
+    image: &ImageRef,
+    doc: &PinDoc,
+) -> bool {
+    let case = input.image_case(service, image, ImageCheckReason::Pin(doc));
+    draft.want_all(input, check::local_images::queries(&case, service));
+    let Some(warning) = check::local_images::assess(&case, service) else { return false };
+    // The images of edited pins are checked with their document.
+    if input.kind != PlanKind::Pin {
+        draft.findings.push(warning.about(&[service], input.world));
+    }
+    true
+}
+
+/// Returns the target with the platforms that the previous spec had, if tasks of that spec still run with the target's
+/// image, and the target's platforms refuse no node. Only then does the engine surely keep these tasks: with other
+/// platforms it also compares credentials, which no client can read.
+fn keep_tasks(input: &Inputs<'_>, service: &Service, target: EditableFields) -> EditableFields {
+    let Some(previous) = service.previous.as_ref().filter(|previous| previous.image == target.image) else {
+        return target;
+    };
+    let restored = EditableFields { platforms: previous.platforms.clone(), ..target.clone() };
+    let stays = |target| effect(service, target, input.world.tasks(&service.id)).stays;
+    let mut nodes = candidates(service, input.world.nodes.values()).into_iter();
+    if stays(&restored) > stays(&target) && nodes.all(|node| admits(&target, node)) { restored } else { target }
+}
+
+/// Returns whether two documents agree on all that decides which image a service runs.
+fn pins_alike(one: &PinDoc, other: &PinDoc, group: &GroupKey, service: &Service) -> bool {
+    let [one, other] = [one, other].map(|doc| {
+        let (_, image) = doc.effective(group, service)?;
+        let versions = [&doc.postgres_version, &doc.spock_version].map(|text| text.as_deref().unwrap_or_default());
+        let floating = doc.rules_for(group, service).floating.unwrap_or(false);
+        Some((image, floating, if image == pins::MANIFEST { versions } else { [""; 2] }))
+    });
+    one == other
+}
+
+/// Returns the edit that lets a service's pin name its new image. A service without a pin gets none.
+pub(crate) fn following_pin<'i>(
+    input: &Inputs<'_>,
+    doc: &PinDoc,
+    service: &Service,
+    image: &'i str,
+) -> Option<(PinScope, Option<&'i str>)> {
+    let (_, pin) = doc.effective(input.group, service)?;
+    (!pins::means(pin, image)).then(|| (input.own_key(doc, service), Some(image)))
+}

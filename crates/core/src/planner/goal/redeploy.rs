@@ -1,0 +1,110 @@
+//! The steps that restart services with the images that they have.
+
+use crate::finding::{Code, Severity};
+use crate::history::ran_here;
+use crate::image::registry::FactQuery;
+use crate::plan::{NoWayBack, RedeployImage, Scope, Step, StepAction};
+use crate::planner::check::image_check_input::ImageCheckReason;
+use crate::planner::goal::image::builds::build_to_keep;
+use crate::planner::goal::image::{keep, push_step};
+use crate::planner::goal::left_out::leave_out;
+use crate::planner::goal::pins::following_pin;
+use crate::planner::goal::rollback::unread_history;
+use crate::planner::{Draft, Inputs, check};
+use crate::reference::ImageRef;
+use crate::swarm::{EditableFields, Service, ServiceMode, SpecField, with_image};
+use crate::{image, pins};
+
+pub(crate) fn redeploy(input: &Inputs<'_>, draft: &mut Draft<'_>, scope: &Scope, by: RedeployImage) {
+    for service in input.members_in(scope) {
+        if !leave_out(input, draft, service) {
+            redeploy_service(input, draft, service, by);
+        }
+    }
+    pin_along(input, draft);
+    if draft.steps.is_empty() {
+        let hint = "run `pinnace status` to list the services";
+        draft.findings.push(input.finding(Severity::Info, Code::NothingToDo, "no such service").hint(hint));
+    }
+}
+
+fn redeploy_service(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service, by: RedeployImage) {
+    if matches!(service.mode, ServiceMode::Replicated(0)) {
+        return keep(input, draft, service, StepAction::None, vec!["stopped: no task restarts".into()]);
+    }
+    let Ok(image) = ImageRef::parse(service.image()) else {
+        return keep(input, draft, service, StepAction::Blocked, vec!["its image is not a valid reference".into()]);
+    };
+    // Each node resolves a bare tag on its own: a redeploy pins the digest.
+    let asks = by == RedeployImage::Tag || image.digest.is_none();
+    let named = if asks { ImageRef::parse(image.without_digest()).unwrap_or(image.clone()) } else { image.clone() };
+    let kept = if asks && by != RedeployImage::Tag { build_to_keep(input, draft, service, &image) } else { None };
+    let keeps_build = kept.is_some();
+    let named = kept.unwrap_or(named);
+    let has_moved = keeps_build && named.digest.is_some();
+    let fact = input.facts.image(&named.text);
+    draft.want(input, FactQuery::Image(named.text.clone()));
+    let resolved = if asks { fact.known() } else { None };
+    let (target, reason) = match resolved {
+        Some(now) if named.pinned(&now.digest) != image.text => {
+            let why = if has_moved {
+                "redeploys the build that runs; its tag names another one now"
+            } else if image.digest.as_ref().is_none_or(|digest| *digest == now.digest) {
+                "redeploys, with the digest that its tag names now"
+            } else {
+                "redeploys, with the image that its tag names now"
+            };
+            (with_image(&service.places, &named.pinned(&now.digest), now.platforms.as_deref()), why)
+        }
+        Some(_) => (with_restart(&service.places), "redeploys: its tag still names the same image"),
+        None if by == RedeployImage::Tag => (service.places.clone(), "the image that its tag names now is not known"),
+        None if image.digest.is_none() => (with_restart(&service.places), "redeploys, by tag only"),
+        None => (with_restart(&service.places), "redeploys, with the same digest"),
+    };
+    let same = keeps_build || target.image == service.image();
+    let needs_registry = by == RedeployImage::Tag;
+    let by = if same { ImageCheckReason::Back } else { ImageCheckReason::Pin(&input.pins) };
+    let case = input.image_case(service, &named, by);
+    let ran = same || ran_here(input.world, input.group, service, &target.image);
+    let mut is_blocked = check::blocks(&named, fact, ran);
+    match fact.failed() {
+        Some(why) if is_blocked && needs_registry => {
+            draft.findings.extend(case.each(|_| Some(image::failure(&named, why, ran))));
+        }
+        _ => {
+            let found = check::about_image(&case);
+            is_blocked &= !found.iter().any(|finding| finding.is(Code::NotVerified));
+            draft.findings.extend(found);
+        }
+    }
+    if fact.failed().is_some() && !needs_registry {
+        // Without the registry's answer, the service's history says where the image is.
+        draft.wants.extend(unread_history(input, service));
+    }
+    let action = if is_blocked { StepAction::Blocked } else { StepAction::Update };
+    push_step(input, draft, service, &target, action, vec![reason.to_owned()], None);
+    if has_moved && let Some(step) = draft.steps.last_mut().and_then(Step::image_mut) {
+        step.no_way_back = Some(NoWayBack::TagMoved);
+    }
+}
+
+/// Updates the pins that name other images, so that they do not contradict the redeploy.
+fn pin_along(input: &Inputs<'_>, draft: &mut Draft<'_>) {
+    let mut edits = Vec::new();
+    for step in draft.steps.iter().filter(|step| step.action != StepAction::None).filter_map(Step::image) {
+        if let Some(service) = input.world.services.get(&step.service)
+            && input.pins.effective(input.group, service).is_some_and(|(_, pin)| pin != pins::MANIFEST)
+        {
+            edits.extend(following_pin(input, &input.pins, service, &step.to.image));
+        }
+    }
+    if let Some(text) = &mut draft.pins_after {
+        pins::edit_as_read(text, &input.pins, edits);
+    }
+}
+
+/// Returns the same fields with the force counter incremented, so that the tasks restart.
+fn with_restart(now: &EditableFields) -> EditableFields {
+    let count = now.force_count();
+    EditableFields { force: SpecField { value: Some((count + 1).into()), ..now.force.clone() }, ..now.clone() }
+}
