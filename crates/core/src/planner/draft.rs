@@ -70,8 +70,9 @@ impl Draft<'_> {
 
     /// Returns the answer to a query about a database; until it is there, the plan waits for it.
     pub fn report<'a>(&mut self, input: &Inputs<'a>, query: DatabaseQuery) -> Option<&'a DatabaseReport> {
-        self.want(input, FactQuery::Database(query.clone()));
-        input.facts.database(&query)
+        let report = input.facts.database(&query);
+        self.want(input, FactQuery::Database(query));
+        report
     }
 
     /// Lets the chosen steps change places with each other; all others keep theirs.

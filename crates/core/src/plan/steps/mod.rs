@@ -1,5 +1,4 @@
-//! The steps of a plan. Each kind has a folder with its data, its words and its inverse (`mod.rs`), its planning and its
-//! judgement. The engine has one driver for each.
+//! The steps of a plan. Each kind has its data, its words and its inverse here. The engine has one driver for each.
 
 pub mod gate;
 pub mod image;

@@ -37,6 +37,11 @@ impl<'a> ImageCheckInput<'a> {
         FindingWithoutSubject::new(severity, code, message, "").about(&self.services, self.world)
     }
 
+    /// Returns the document that asks for the image; `None` for a rollback.
+    pub(super) fn pins(&self) -> Option<&'a PinDoc> {
+        if let ImageCheckReason::Pin(doc) | ImageCheckReason::Manifest(doc) = self.by { Some(doc) } else { None }
+    }
+
     /// Returns the registry's answer for the reference, if known: digest and platforms.
     pub fn fact(&self) -> Option<&'a ResolvedImage> {
         self.facts.image(&self.image.text).known()

@@ -1,11 +1,11 @@
 //! Checks of an image's contents: contract, command and base image.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use crate::finding::{Code, Finding, FindingWithoutSubject, Severity};
 use crate::image::contract::{PlatformImage, violations};
-use crate::image::registry::{BaseStatus, Fact, FactQuery, FactSource, Facts, ImageInfo, base_verdict};
-use crate::planner::check::image_check_input::{ImageCheckInput, ImageCheckReason};
+use crate::image::registry::{BaseStatus, Fact, FactSource, Facts, ImageInfo, base_verdict};
+use crate::planner::check::image_check_input::ImageCheckInput;
 use crate::reference::ImageRef;
 use crate::swarm::Service;
 
@@ -26,7 +26,8 @@ pub fn check(case: &ImageCheckInput<'_>) -> Vec<Finding> {
         return found;
     };
     found.extend(no_command(case, about));
-    found.extend(case.each(|service| outdated(case.image, about, base_named(case, service).as_deref(), case.facts)));
+    let base = |service: &Service| case.pins()?.rules_for(case.group, service).base;
+    found.extend(case.each(|service| outdated(case.image, about, base(service).as_deref(), case.facts)));
     found
 }
 
@@ -53,7 +54,7 @@ fn no_command(case: &ImageCheckInput<'_>, about: &ImageInfo) -> Vec<Finding> {
 /// Reports the rules that the image breaks of the contract named in the pin document. Rules about files
 /// need the layers and are left to `pinnace inspect`.
 fn contract(case: &ImageCheckInput<'_>, about: Option<&ImageInfo>) -> Vec<Finding> {
-    let (ImageCheckReason::Pin(doc) | ImageCheckReason::Manifest(doc)) = case.by else { return Vec::new() };
+    let Some(doc) = case.pins() else { return Vec::new() };
     let mut by_contract: BTreeMap<String, Vec<&Service>> = BTreeMap::new();
     for service in &case.services {
         if let Some(name) = doc.rules_for(case.group, service).contract {
@@ -95,14 +96,6 @@ fn why_undescribed(case: &ImageCheckInput<'_>) -> Option<String> {
     Some(why.sentence(&case.image.host, "description of it"))
 }
 
-/// Returns the base image that the pin document names for a service; it is used for images that name none.
-fn base_named(case: &ImageCheckInput<'_>, service: &Service) -> Option<String> {
-    match case.by {
-        ImageCheckReason::Pin(doc) | ImageCheckReason::Manifest(doc) => doc.rules_for(case.group, service).base,
-        ImageCheckReason::Back => None,
-    }
-}
-
 /// Reports that the image is built on an older build of its base image. If the image names no base, `named`
 /// is used, else the base from the configuration.
 pub(crate) fn outdated(
@@ -117,14 +110,4 @@ pub(crate) fn outdated(
     let message = format!("{} is built on an older {name}, which is now @{}{since}", image.short(false), now.short());
     let hint = format!("rebuild it on {name}, then pin the new tag");
     Some(FindingWithoutSubject::new(Severity::Info, Code::BaseOutdated, message, hint))
-}
-
-/// Returns the queries that must be answered before `outdated` can judge the base image.
-pub(crate) fn base_wants(
-    image: &ImageRef,
-    about: &ImageInfo,
-    named: Option<&str>,
-    facts: &Facts,
-) -> BTreeSet<FactQuery> {
-    base_verdict(about, named.or_else(|| facts.base_of(image)), facts).1
 }

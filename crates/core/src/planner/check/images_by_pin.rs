@@ -8,7 +8,7 @@ use crate::image::registry::Facts;
 use crate::pinning::{EffectiveImage, ImageOrigin, asked, effective};
 use crate::pins::{PinDoc, PinScope};
 use crate::planner::check::image_check_input::{ImageCheckInput, ImageCheckReason};
-use crate::planner::check::{about_image, about_reference, data_step, image_check_input};
+use crate::planner::check::{about_image, data_step, image_check_input};
 use crate::reference::ImageRef;
 use crate::swarm::{GroupKey, Service, is_postgres};
 use crate::text::hint::Hint;
@@ -78,7 +78,8 @@ impl PinnedImage<'_> {
         let subject = image_check_input::subject(&self.services, world);
         let text = self.effective.image.clone().unwrap_or_default();
         if let Some((_, message)) = &self.mistake {
-            return vec![about_reference(message, &text).on(names())];
+            let finding = Finding::new(Severity::Error, Code::ReferenceSyntax, format!("`{text}`"), message);
+            return vec![finding.hint("write `[registry[:port]/]repository[:tag][@sha256:…]`").on(names())];
         }
         let mut found = Vec::new();
         match (&self.effective.origin, &self.effective.problem) {

@@ -41,11 +41,11 @@ use image_check_input::{ImageCheckInput, ImageCheckReason};
 use images_by_pin::pinned_images;
 pub(crate) use room::ReplacementOrder;
 
-use crate::finding::{Code, Finding, Severity};
+use crate::finding::{Finding, Severity};
 use crate::history::in_force;
 use crate::history::service_steps::unread;
 use crate::image::failure;
-use crate::image::registry::{Fact, FactQuery, FactSource, Facts, is_answered};
+use crate::image::registry::{Fact, FactQuery, FactSource, Facts, base_verdict, is_answered};
 use crate::pinning::ImageOrigin;
 use crate::pins::{MANIFEST, PinDoc, PinScope};
 use crate::planner::{Draft, Inputs};
@@ -204,17 +204,11 @@ fn image_wants(image: &ImageRef, base: Option<&str>, facts: &Facts) -> BTreeSet<
     if let Fact::Known { value, via: FactSource::Registry, .. } = facts.image(&image.text) {
         let whole = image.by_digest(&value.digest);
         if let Some(about) = facts.image_info(&whole).known() {
-            wants.extend(image_content::base_wants(image, about, base, facts));
+            wants.extend(base_verdict(about, base.or_else(|| facts.base_of(image)), facts).1);
         }
         wants.insert(FactQuery::ImageInfo(whole));
     }
     wants
-}
-
-/// Builds the finding for a malformed reference; `message` says what is wrong.
-pub(crate) fn about_reference(message: &str, text: &str) -> Finding {
-    Finding::new(Severity::Error, Code::ReferenceSyntax, format!("`{text}`"), message)
-        .hint("write `[registry[:port]/]repository[:tag][@sha256:…]`")
 }
 
 /// Returns the names by which a group's services can be pinned, sorted.

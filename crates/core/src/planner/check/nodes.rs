@@ -186,8 +186,8 @@ fn removal_findings(input: &Inputs<'_>, draft: &Draft<'_>, node: &Node) -> Vec<F
         return vec![Finding::new(Severity::Error, Code::NodeUnusable, name, why).hint(hint)];
     }
     let removals = || draft.steps.iter().filter_map(Step::node).filter(|step| step.removes());
-    let remaining =
-        Vec::from_iter(input.world.nodes.values().filter(|node| removals().all(|step| step.node != node.id)));
+    let mut remaining: Vec<&Node> = input.world.nodes.values().collect();
+    remaining.retain(|node| removals().all(|step| step.node != node.id));
     let message = "the removal cannot be taken back";
     let mut found = vec![Finding::new(Severity::Warning, Code::NodeRemoval, name, message).hint(REJOIN)];
     for service in input.world.services.values().filter(|service| is_bound(service, node, &remaining)) {

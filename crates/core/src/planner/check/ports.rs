@@ -2,24 +2,18 @@
 
 use std::collections::BTreeSet;
 
-use serde_json::Value;
-
 use crate::finding::{Code, Finding, Severity};
 use crate::planner::check::Checked;
 use crate::planner::{Draft, Inputs};
 use crate::swarm::{Port, PublishMode, PublishedPort, Service, member_of};
 use crate::text::sanitize::{clean, quoted};
 
-fn claims(ports: &[PublishedPort]) -> BTreeSet<Port> {
+pub(crate) fn claims(ports: &[PublishedPort]) -> BTreeSet<Port> {
     ports.iter().filter_map(|port| port.claim(PublishMode::Ingress)).collect()
 }
 
 pub(crate) fn published(service: &Service) -> BTreeSet<Port> {
     claims(&service.names.ports)
-}
-
-pub(crate) fn published_in(endpoint: &Value) -> BTreeSet<Port> {
-    claims(&PublishedPort::of_endpoint(endpoint))
 }
 
 /// Refuses the ports that no order of the steps frees in time.

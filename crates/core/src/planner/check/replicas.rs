@@ -18,23 +18,10 @@ use crate::world::World;
 /// The largest number of new tasks that are placed to find out whether they fit.
 const PLACED: u64 = 1000;
 
-/// Another number of replicas for a service.
-#[derive(Clone, Copy, Debug)]
-pub(crate) struct PlannedReplicas<'a> {
-    /// The service as it is now.
-    pub service: &'a Service,
-    pub from: u64,
-    pub to: u64,
-}
-
-pub(crate) fn check(group: &GroupKey, planned: PlannedReplicas<'_>, world: &World) -> Vec<Finding> {
-    let PlannedReplicas { service, from, to } = planned;
+pub(crate) fn check(group: &GroupKey, service: &Service, from: u64, to: u64, world: &World) -> Vec<Finding> {
     let said = [databases(service, to), shared_storage(service, from, to), control_plane(service, from, to)];
-    said.into_iter()
-        .flatten()
-        .map(|said| said.about(&[service], world))
-        .chain(resets(group, service, to, world))
-        .collect()
+    let found = said.into_iter().flatten().map(|said| said.about(&[service], world));
+    found.chain(resets(group, service, to, world)).collect()
 }
 
 /// Returns an error while a rollout is running, paused or rolling back: any edit resumes it, and the engine then replaces
@@ -206,7 +193,7 @@ mod tests {
     /// Returns severity and code of each finding.
     fn told(service: &Service, from: u64, to: u64) -> Vec<String> {
         let group = GroupKey::of(service);
-        let found = check(&group, PlannedReplicas { service, from, to }, &world(service));
+        let found = check(&group, service, from, to, &world(service));
         found.iter().map(|finding| format!("{} {}", finding.severity, finding.code)).collect()
     }
 

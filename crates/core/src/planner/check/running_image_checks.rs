@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::{data_step, removed_secrets, tags, versions};
 use crate::finding::{Code, Finding, FindingWithoutSubject, Severity};
 use crate::history::drift;
-use crate::image::registry::{Fact, FactQuery, FactSource, Facts, ImageInfo, LookupError};
+use crate::image::registry::{Fact, FactQuery, FactSource, Facts, ImageInfo, LookupError, base_verdict};
 use crate::pins::PinDoc;
 use crate::planner::check::image_check_input::{ImageCheckInput, ImageCheckReason};
 use crate::planner::check::image_content;
@@ -32,7 +32,7 @@ pub fn check(group: &GroupKey, in_force: &PinDoc, world: &World, facts: &Facts) 
         let case = ImageCheckInput { group, services, world, facts, image: &image, by: ImageCheckReason::Back };
         if let Some(tag) = moved_tag(&image, facts) {
             let mut case = ImageCheckInput { services: case.services.clone(), image: &tag, ..case };
-            found.extend(case.each(|service| tags::tag_moved(&image, &case, service)));
+            found.extend(case.each(|service| tags::tag_moved(&case, service)));
             // A pin of this tag has the finding already.
             case.services.retain(|service| in_force.effective(group, service).is_none_or(|(_, pin)| pin != tag.text));
             found.extend(case.each(|service| data_step::behind_moved_tag(&case, service)));
@@ -54,7 +54,7 @@ pub fn check(group: &GroupKey, in_force: &PinDoc, world: &World, facts: &Facts) 
         if let Some(manifest) = facts.versions().known() {
             unpinned.services.retain(|service| is_postgres(service));
             found.extend(unpinned.each(|_| versions::newer_build_than_runs(manifest, &image)));
-            found.extend(unpinned.each(|service| versions::newer_version(manifest, &image, service, facts)));
+            found.extend(unpinned.each(|service| versions::newer_version(&unpinned, service)));
         }
     }
     found.extend(world.members(group).filter_map(|service| removed_secrets::check(service, world, facts)));
@@ -125,7 +125,7 @@ pub fn wants_of(image: &str, facts: &Facts) -> BTreeSet<FactQuery> {
     if there && *via == FactSource::Registry {
         wants.insert(FactQuery::ImageInfo(image.by_digest(digest)));
         if let Some(about) = about_running(&image, facts) {
-            wants.extend(image_content::base_wants(&image, about, None, facts));
+            wants.extend(base_verdict(about, facts.base_of(&image), facts).1);
         }
     }
     wants

@@ -1,6 +1,6 @@
 //! The check that an image is signed by whom `[[trust]]` names. What cannot be verified counts as not signed.
 
-use super::image_check_input::{ImageCheckInput, ImageCheckReason};
+use super::image_check_input::ImageCheckInput;
 use crate::finding::{Code, Finding, FindingWithoutSubject, Severity};
 use crate::image::registry::{Fact, Facts};
 use crate::reference::ImageRef;
@@ -22,18 +22,14 @@ pub(crate) fn unsigned(image: &ImageRef, facts: &Facts) -> Option<FindingWithout
 }
 
 pub(crate) fn check(case: &ImageCheckInput<'_>) -> Vec<Finding> {
-    let (ImageCheckReason::Pin(doc) | ImageCheckReason::Manifest(doc)) = case.by else { return Vec::new() };
+    let Some(doc) = case.pins() else { return Vec::new() };
     if !case.facts.needs_signature(case.image) {
         return case.each(|_| {
             let parent = case.facts.trust.iter().find_map(|rule| rule.lacking_star(case.image))?;
             let message =
                 format!("its signature is not checked: the rule of trust for `{parent}` covers nothing below that");
-            Some(FindingWithoutSubject::new(
-                Severity::Info,
-                Code::NotChecked,
-                message,
-                format!("write `{parent}/*` in `[[trust]]`"),
-            ))
+            let hint = format!("write `{parent}/*` in `[[trust]]`");
+            Some(FindingWithoutSubject::new(Severity::Info, Code::NotChecked, message, hint))
         });
     }
     case.each(|service| {

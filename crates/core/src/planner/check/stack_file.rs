@@ -13,7 +13,7 @@ use crate::pinning::stack_file::{Variables, yaml};
 use crate::pins::PinDoc;
 use crate::plan::Scope;
 use crate::planner::check::signatures;
-use crate::reference::{ImageRef, digest_of, is_equivalent, is_named};
+use crate::reference::{ImageRef, digest_of, image_at, is_equivalent, is_named, without_digest};
 use crate::swarm::GroupKey;
 use crate::text::sanitize::quoted;
 use crate::world::World;
@@ -82,16 +82,12 @@ pub fn check(group: &GroupKey, images: &[FileImage], in_force: &PinDoc, world: &
         let digest = facts.digest(&image.text);
         let is_it = |other: &str| match digest.as_ref().zip(digest_of(other)) {
             Some((ours, theirs)) => *ours == theirs,
-            None => is_equivalent(image.without_digest(), other.split('@').next().unwrap_or(other)),
+            None => is_equivalent(image.without_digest(), without_digest(other)),
         };
         let write = format!("`pinnace pins {stack} --write FILE` writes");
-        let has = format!(
-            "{} has {}",
-            line.map_or_else(|| "the file".to_owned(), |line| format!("line {line}")),
-            digest
-                .as_ref()
-                .map_or_else(|| image.text.clone(), |it| format!("{}@{}", image.without_digest(), it.short()))
-        );
+        let place = line.map_or_else(|| "the file".to_owned(), |line| format!("line {line}"));
+        let resolved = digest.as_ref().map(|digest| format!("{}@{}", image.without_digest(), digest.short()));
+        let has = format!("{place} has {}", resolved.as_ref().unwrap_or(&image.text));
         let pinned = in_force.effective(group, service).and(lasting.get(&service.id));
         if let Some(rollback) = DockerRollback::of(world, group, service)
             && (rollback.image.is_none() || !rollback.edits.is_empty())
@@ -108,18 +104,14 @@ pub fn check(group: &GroupKey, images: &[FileImage], in_force: &PinDoc, world: &
             found.push(finding.hint(if lasting.contains_key(&service.id) {
                 format!("name a build that works; {write} what was restored")
             } else {
-                format!("name a build that works; the service has {} now", crate::reference::image_at(service.image()))
+                format!("name a build that works; the service has {} now", image_at(service.image()))
             }));
         } else if let Some(pin) = pinned
             && is_named(pin, service.image())
             && !is_it(pin)
             && !supersedes(image, service, facts)
         {
-            let finding = about(
-                Severity::Error,
-                Code::UndoesPin,
-                format!("{has}, and the pin is {}", crate::reference::image_at(pin)),
-            );
+            let finding = about(Severity::Error, Code::UndoesPin, format!("{has}, and the pin is {}", image_at(pin)));
             found.push(finding.hint(format!(
                 "{write} the pin; `pinnace apply {name} --unpin . --ack` clears it, and restarts nothing"
             )));

@@ -38,7 +38,7 @@ pub fn check(case: &ImageCheckInput<'_>) -> Vec<Finding> {
         let hint = "remove `floating = true`: the plan then fixes the digest";
         Some(FindingWithoutSubject::new(Severity::Warning, Code::FloatingTag, message, hint))
     }));
-    found.extend(case.each(|service| moved(case, service)));
+    found.extend(case.each(|service| tag_moved(case, service)));
     found
 }
 
@@ -65,14 +65,6 @@ fn disagree(case: &ImageCheckInput<'_>) -> Option<Finding> {
     Some(case.all(severity, Code::TagDigest, message).hint(hint))
 }
 
-/// Reports that the tag of the running image names another image now, if the pin `image` is that tag
-/// without a digest.
-fn moved(case: &ImageCheckInput<'_>, service: &Service) -> Option<FindingWithoutSubject> {
-    let running = ImageRef::parse(service.image()).ok()?;
-    let is_pinned = case.image.digest.is_none() && running.without_digest() == case.image.text;
-    if is_pinned { tag_moved(&running, case, service) } else { None }
-}
-
 /// Returns the digest that the tag of a running image names now, if that is another image.
 pub(super) fn moved_to<'a>(running: &ImageRef, facts: &'a Facts) -> Option<&'a Digest> {
     let (_, digest) = running.tag.as_ref().zip(running.digest.as_ref())?;
@@ -80,13 +72,11 @@ pub(super) fn moved_to<'a>(running: &ImageRef, facts: &'a Facts) -> Option<&'a D
     (now.digest != *digest && !now.children.contains(digest)).then_some(&now.digest)
 }
 
-/// `case` has the tag of the running image, without its digest.
-pub(super) fn tag_moved(
-    running: &ImageRef,
-    case: &ImageCheckInput<'_>,
-    service: &Service,
-) -> Option<FindingWithoutSubject> {
-    let now = moved_to(running, case.facts)?.short();
+/// Reports that the tag of the running image names another image now, if `case` has that tag without a digest.
+pub(super) fn tag_moved(case: &ImageCheckInput<'_>, service: &Service) -> Option<FindingWithoutSubject> {
+    let running =
+        ImageRef::parse(service.image()).ok().filter(|running| running.without_digest() == case.image.text)?;
+    let now = moved_to(&running, case.facts)?.short();
     let message = format!("`{}` names @{now} now; @{} runs", running.tag.as_ref()?, running.digest.as_ref()?.short());
     let changes_data = data_step::behind_moved_tag(case, service).is_some();
     let hint = if changes_data { "" } else { "pin the tag to run what it names now; nothing changes automatically" };

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use crate::finding::{Code, Finding, FindingWithoutSubject, Severity};
 use crate::history::evidence;
-use crate::image::registry::{FactQuery, Facts, ImageInfo, Stability, VersionEntry, VersionManifest, named_base};
+use crate::image::registry::{FactQuery, ImageInfo, Stability, VersionEntry, VersionManifest, named_base};
 use crate::pinning::{asked, image_of_manifest};
 use crate::pins::PinDoc;
 use crate::planner::check::data_step::{self, Comparison};
@@ -17,17 +17,15 @@ use crate::swarm::{Service, is_postgres};
 
 /// Returns the findings about versions, beside those of [`data_step`]; for a rollback, only a downgrade.
 pub fn check(case: &ImageCheckInput<'_>) -> Vec<Finding> {
-    let (ImageCheckReason::Pin(doc) | ImageCheckReason::Manifest(doc)) = case.by else {
-        return case.each(|service| older(case, service));
-    };
+    let Some(doc) = case.pins() else { return case.each(|service| older(case, service)) };
     let mut found = case.each(|service| mismatch(case, doc, service));
     found.extend(case.each(|service| older(case, service)));
     found.extend(case.each(|service| family(case, service)));
     let Some(manifest) = case.facts.versions().known() else { return found };
     found.extend(unstable(case, manifest));
     if let ImageCheckReason::Pin(_) = case.by {
-        found.extend(case.each(|service| beside_the_manifest(case, manifest, doc, service)));
-        found.extend(case.each(|service| newer_version(manifest, case.image, service, case.facts)));
+        found.extend(case.each(|service| beside_the_manifest(case, doc, service)));
+        found.extend(case.each(|service| newer_version(case, service)));
     }
     found
 }
@@ -175,12 +173,8 @@ fn compared(case: &ImageCheckInput<'_>, doc: &PinDoc, service: &Service) -> Opti
 }
 
 /// Compares a pin with the version manifest's image for its version.
-fn beside_the_manifest(
-    case: &ImageCheckInput<'_>,
-    manifest: &VersionManifest,
-    doc: &PinDoc,
-    service: &Service,
-) -> Option<FindingWithoutSubject> {
+fn beside_the_manifest(case: &ImageCheckInput<'_>, doc: &PinDoc, service: &Service) -> Option<FindingWithoutSubject> {
+    let manifest = case.facts.versions().known()?;
     if !is_postgres(service) {
         let (_, entry) = manifest.of_image(case.image)?;
         return Some(equals(entry, case, doc, service));
@@ -251,17 +245,10 @@ fn newer_build(entry: &VersionEntry, image: &ImageRef) -> Option<FindingWithoutS
     Some(FindingWithoutSubject::new(Severity::Info, Code::NewerBuild, message, hint))
 }
 
-pub(super) fn newer_version(
-    manifest: &VersionManifest,
-    image: &ImageRef,
-    service: &Service,
-    facts: &Facts,
-) -> Option<FindingWithoutSubject> {
-    if !is_postgres(service) {
-        return None;
-    }
-    let tag = pg_tag(image)?;
-    let newer = manifest.newer(&tag.postgres, Some(tag.spock.major()));
+pub(super) fn newer_version(case: &ImageCheckInput<'_>, service: &Service) -> Option<FindingWithoutSubject> {
+    let ImageCheckInput { image, facts, .. } = *case;
+    let tag = pg_tag(image).filter(|_| is_postgres(service))?;
+    let newer = facts.versions().known()?.newer(&tag.postgres, Some(tag.spock.major()));
     let newest = newer.first()?;
     let message = format!("published upstream: version {} as {}", newest.label(), short(&newest.image));
     let published = ImageRef::parse(&newest.image).ok()?;

@@ -34,8 +34,8 @@ pub(super) fn estimate(step: &Step, service: Option<&Service>, world: &World) ->
     };
     let policy = &service.policy;
     let batches = batches(policy, step.effect.restarts);
-    let runs_none = world.health(&service.id).is_some_and(|health| health.running == 0);
-    let batch = if runs_none || policy.start_first { start } else { STOP + start };
+
+    let batch = if super::runs_none(world, service) || policy.start_first { start } else { STOP + start };
 
     let held = step.canary().and_then(|canary| canary.release_after).map(Duration::from_secs).unwrap_or_default();
     let monitor = monitor_period(step, Some(service), world).unwrap_or(START).saturating_add(held);

@@ -18,30 +18,23 @@ pub(crate) fn note_members(input: &Inputs<'_>, draft: &mut Draft<'_>) {
     {
         let members: Vec<(&Step, &Service)> =
             places.iter().map(|at| &draft.steps[*at]).filter_map(|step| Some((step, input.service(step)?))).collect();
-        let found = match input.group.kind {
-            GroupKind::Database => unknown_primary(input, draft, &members),
-            _ => unwatched_members(input, &members),
-        };
-        draft.findings.extend(found);
+        if input.group.kind != GroupKind::Database {
+            draft.findings.extend(unwatched_members(input, &members));
+        } else if members
+            .iter()
+            .any(|(_, member)| Exposure::of(input.world, member).role(draft.managed) == MemberRole::Unknown)
+        {
+            let finding = input.finding(Severity::Info, Code::RolesUnknown, "the primary instance is not known");
+            let label = format!("set the service label `{ROLE}` to `primary` or `replica`");
+            draft.findings.push(finding.hint(format!("move the primary to the end (`shift-down`), or {label}")));
+        }
     }
-}
-
-/// Reports instances of a pgEdge database of which any has no role.
-fn unknown_primary(input: &Inputs<'_>, draft: &Draft<'_>, members: &[(&Step, &Service)]) -> Option<Finding> {
-    members
-        .iter()
-        .find(|(_, service)| Exposure::of(input.world, service).role(draft.managed) == MemberRole::Unknown)?;
-    let message = "the primary instance is not known";
-    let hint = format!(
-        "move the primary to the end (`shift-down`), or set the service label `{ROLE}` to `primary` or `replica`"
-    );
-    Some(input.finding(Severity::Info, Code::RolesUnknown, message).hint(hint))
 }
 
 /// Warns that the members of a database in a stack restart without a look at their roles or their replication.
 fn unwatched_members(input: &Inputs<'_>, members: &[(&Step, &Service)]) -> Option<Finding> {
     // What is down has nothing to lose by the order.
-    members.iter().find(|(_, service)| input.world.health(&service.id).is_none_or(|health| health.running > 0))?;
+    members.iter().find(|(_, service)| !super::runs_none(input.world, service))?;
     let names: Vec<&str> = members.iter().map(|(step, _)| step.member.as_str()).collect();
     let has_labels = members.iter().any(|(_, service)| MemberRole::of(service) == MemberRole::Primary);
     let unknown = if has_labels {

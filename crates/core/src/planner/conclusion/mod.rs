@@ -12,6 +12,8 @@ use crate::finding::{Code, Severity};
 use crate::plan::{PlanKind, StepAction};
 use crate::planner::{Draft, Inputs};
 use crate::reference::ImageRef;
+use crate::swarm::Service;
+use crate::world::World;
 
 pub(super) fn conclude(input: &Inputs<'_>, draft: &mut Draft<'_>) {
     overrides::apply(input, &mut draft.findings);
@@ -79,4 +81,9 @@ fn say_if_idle(input: &Inputs<'_>, draft: &mut Draft<'_>) {
         };
         draft.findings.push(input.finding(Severity::Info, Code::NothingToDo, message));
     }
+}
+
+/// Returns whether no task of the service runs now, so that nothing is stopped.
+fn runs_none(world: &World, service: &Service) -> bool {
+    world.health(&service.id).is_some_and(|health| health.running == 0)
 }

@@ -4,9 +4,10 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use super::runs_none;
 use crate::finding::{Code, Finding};
 use crate::history::{RunVerdict, evidence};
-use crate::image::registry::FactQuery;
+use crate::image::registry::{FactQuery, LookupError};
 use crate::image::version_tags::VersionTags;
 use crate::plan::{
     CredentialOrigin, CredentialPolicy, ImageStep, NoWayBack, Pace, PaceChoice, PaceMeans, PartChange, PlanKind,
@@ -22,6 +23,7 @@ use crate::reference::{ImageRef, digest_of, short};
 use crate::swarm::{EditableFields, FailureAction, PORTS, Service, ServiceMode, Task, TaskState, member_of};
 use crate::text::size::size;
 use crate::time::{age, span};
+use crate::world::World;
 
 /// The place of the note on a delay: the notes before it, on restarts and downtime, are shown as a paragraph of their own.
 const PLACE: usize = 2;
@@ -94,7 +96,7 @@ fn note_rollout(input: &Inputs<'_>, draft: &Draft<'_>, step: &mut Step, image: &
     let by_policy = keeps_start_first || input.switches_to_start_first(service);
     let starts_first = image.pace.map_or(by_policy, |pace| pace.start_first);
     let effect = step.effect;
-    step.notes.push(tasks_note(input, subject, target, tasks, effect));
+    step.notes.push(tasks_note(input.world, subject, target, tasks, effect));
     if service.mode != ServiceMode::Replicated(0) && step.needs_settling() {
         step.notes.push(downtime_note(input, service, target, starts_first));
     }
@@ -102,7 +104,7 @@ fn note_rollout(input: &Inputs<'_>, draft: &Draft<'_>, step: &mut Step, image: &
     let stops_all = effect.stays == 0 && batches(&subject.policy, effect.restarts) == 1 && !starts_first;
     // The cluster of a member goes on serving; a finding says if it cannot.
     let has_others = step.role().is_some() || step.labelled_members().any(|rule| rule.others().next().is_some());
-    let serves_alone = !has_others && end.is_none() && !service.mode.is_job() && !runs_none(input, service);
+    let serves_alone = !has_others && end.is_none() && !service.mode.is_job() && !runs_none(input.world, service);
     if input.options.rollback.all_at_once
         && let Some(pace) = image.pace
     {
@@ -125,7 +127,7 @@ fn note_rollout(input: &Inputs<'_>, draft: &Draft<'_>, step: &mut Step, image: &
         step.remark(Remark::fact(note));
     }
     let is_usual = image.credentials == CredentialOrigin::Stored && input.options.sending != CredentialPolicy::Operator;
-    match credentials_note(input, &target.image, service, image.credentials) {
+    match credentials_note(input, image) {
         Some(note) if !is_usual => step.remark(Remark::fact(note)),
         note => step.notes.extend(note),
     }
@@ -191,18 +193,12 @@ fn all_at_once_note(input: &Inputs<'_>, service: &Service, pace: Pace, effect: T
 }
 
 /// Describes which tasks restart, and which stay because they already match the target.
-fn tasks_note(
-    input: &Inputs<'_>,
-    service: &Service,
-    target: &EditableFields,
-    all: &[Task],
-    effect: TaskImpact,
-) -> String {
+fn tasks_note(world: &World, service: &Service, target: &EditableFields, all: &[Task], effect: TaskImpact) -> String {
     let tasks = all.iter().filter(|task| task.desired == TaskState::Running);
     let (stay, go): (Vec<&Task>, Vec<&Task>) =
         tasks.partition(|task| task.state == TaskState::Running && matches_target(task, service, target));
     let hosts = |tasks: &[&Task]| {
-        let nodes = tasks.iter().filter_map(|task| input.world.nodes.get(task.node.as_ref()?));
+        let nodes = tasks.iter().filter_map(|task| world.nodes.get(task.node.as_ref()?));
         let mut names: Vec<&str> = nodes.map(|node| node.hostname.as_str()).collect();
         names.sort_unstable();
         names.dedup();
@@ -216,7 +212,7 @@ fn tasks_note(
     if effect.restarts == 0 && effect.stays == 0 {
         return "no task runs: nothing restarts".to_owned();
     }
-    if runs_none(input, service) {
+    if runs_none(world, service) {
         return format!("{}, none was running", told(effect.restarts, "task starts", "tasks start"));
     }
     // Between two tries of a crash loop some tasks have no node: the others would read as all of them.
@@ -239,21 +235,14 @@ fn downtime_note(input: &Inputs<'_>, service: &Service, target: &EditableFields,
         Some(bytes) => format!("a pull of ≤ {}, unless cached", size(bytes)),
         None => "a pull, unless cached".to_owned(),
     };
-    if runs_none(input, service) {
+    if runs_none(input.world, service) {
         return format!("starts after {pull}");
     }
     let stop = age(service.stop_grace);
     let took = input.world.memory().last_start(&service.id).filter(|took| took.as_secs() > 0);
     let took = took.map(|took| format!(", last time {}", age(took))).unwrap_or_default();
-    match service.mode {
-        ServiceMode::Replicated(1) => format!("downtime: a stop of ≤ {stop}, {pull}, and the start{took}"),
-        _ => format!("downtime of each task: a stop of ≤ {stop}, {pull}, and the start{took}"),
-    }
-}
-
-/// Returns whether no task of the service runs now, so that nothing is stopped.
-fn runs_none(input: &Inputs<'_>, service: &Service) -> bool {
-    input.world.health(&service.id).is_some_and(|health| health.running == 0)
+    let of = if service.mode == ServiceMode::Replicated(1) { "" } else { " of each task" };
+    format!("downtime{of}: a stop of ≤ {stop}, {pull}, and the start{took}")
 }
 
 /// Describes the effect of start-first on the service, or the reason why it is not possible.
@@ -277,29 +266,22 @@ fn order_note(input: &Inputs<'_>, service: &Service, starts_first: bool) -> Opti
     })
 }
 
-fn credentials_note(
-    input: &Inputs<'_>,
-    target: &str,
-    service: &Service,
-    credentials: CredentialOrigin,
-) -> Option<String> {
+fn credentials_note(input: &Inputs<'_>, step: &ImageStep) -> Option<String> {
+    let target = &step.to.image;
     let to = ImageRef::parse(target).ok()?.host;
     let mine = input.facts.login(&to).known().copied().unwrap_or(false);
-    let moves = ImageRef::parse(service.image()).is_ok_and(|from| from.host != to);
-    match credentials {
+    let moves = ImageRef::parse(&step.from.image).is_ok_and(|from| from.host != to);
+    match step.credentials {
         CredentialOrigin::Operator => Some(format!("credentials: yours for {to} replace any that the service has")),
         CredentialOrigin::Previous => Some(format!("credentials: those of the previous spec, for {to}")),
         CredentialOrigin::Stored if input.options.sending == CredentialPolicy::Operator && !mine => {
             Some(format!("credentials: you have none for {to}; any that the service has stay"))
         }
-        CredentialOrigin::Stored if mine && !input.is_rollback() => {
+        CredentialOrigin::Stored if input.is_rollback() => None,
+        CredentialOrigin::Stored if mine => {
             Some(format!("credentials: any that the service has; yours for {to} can be sent instead"))
         }
-        CredentialOrigin::Stored
-            if moves
-                && !input.is_rollback()
-                && input.facts.image(target).failed() != Some(&crate::image::registry::LookupError::ImageId) =>
-        {
+        CredentialOrigin::Stored if moves && input.facts.image(target).failed() != Some(&LookupError::ImageId) => {
             Some(format!("credentials: none known for {to}, neither here nor in the service"))
         }
         CredentialOrigin::Stored => None,

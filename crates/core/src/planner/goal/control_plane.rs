@@ -40,11 +40,19 @@ struct PartTarget {
     is_changed: bool,
 }
 
-/// The pins before and after the plan, and those that the operator named.
+type Targets = BTreeMap<Part, PartTarget>;
+
+/// A layout to post, with the parts that it is about.
+type Request = (Vec<Part>, ImageLayout);
+
+/// The pins before and after the plan, those that the operator named, and the images in the control plane's spec.
 struct PinEdit<'a> {
     before: &'a PinDoc,
     after: PinDoc,
     named: &'a BTreeSet<PinScope>,
+    layout: &'a ImageLayout,
+    /// The pin that the spec's database is to have.
+    shared: Option<String>,
 }
 
 impl PinEdit<'_> {
@@ -105,7 +113,6 @@ pub(crate) fn ask_control_plane<'a>(input: &Inputs<'a>, draft: &mut Draft<'a>) -
     let database = input.group.name.clone();
     let mut request =
         Delegation { database, service, before, after, rest: managed.rest.clone(), upgrade: None, spec_file };
-    let edit = PinEdit { before: &input.pins, after: draft.pins_afterwards(), named };
 
     // The steps become those that the control plane takes: one request for each db node, unless it upgrades.
     if !managed.takes_images() {
@@ -119,10 +126,12 @@ pub(crate) fn ask_control_plane<'a>(input: &Inputs<'a>, draft: &mut Draft<'a>) -
     if draft.steps.iter().any(|step| step.action == StepAction::Blocked) {
         return Err(Problem::new("the spec is not changed in part", "mend the other errors first"));
     }
-    let shared = shared_pin(input, draft, &managed.layout, &edit);
-    let targets = part_targets(input, draft, &managed.layout, &edit, shared.as_deref())?;
+    let after = draft.pins_afterwards();
+    let mut edit = PinEdit { before: &input.pins, after, named, layout: &managed.layout, shared: None };
+    edit.shared = shared_pin(input, draft, &edit);
+    let targets = part_targets(input, draft, &edit)?;
     let order: Vec<Part> = input.options.order.iter().filter_map(|id| part_of(input.world.services.get(id)?)).collect();
-    let mut requests = requests(&managed.layout, &targets, &order, shared, &edit.after);
+    let mut requests = requests(&edit, &targets, &order);
     if let Some((_, last)) = requests.last().cloned() {
         check_versions(managed, &last)?;
         request.upgrade = completes(input, draft, managed, &targets)?;
@@ -138,8 +147,7 @@ pub(crate) fn ask_control_plane<'a>(input: &Inputs<'a>, draft: &mut Draft<'a>) -
         for part in &parts {
             let image = request.upgrade.as_ref().unwrap_or(&targets[part].runs);
             for service in input.members().filter(|service| part_of(service).as_ref() == Some(part)) {
-                let reasons = planned.iter().find(|step| step.is_on(&service.id)).map(|step| step.reasons.clone());
-                push_delegated(input, draft, service, image, &request, reasons.unwrap_or_default());
+                draft.steps.push(delegated_step(input, service, image, &request, &planned));
             }
         }
     }
@@ -152,7 +160,7 @@ pub(crate) fn ask_control_plane<'a>(input: &Inputs<'a>, draft: &mut Draft<'a>) -
 }
 
 /// Warns of the services without a step that have something of a direct update: any task of the control plane takes that away.
-fn note_others(input: &Inputs<'_>, draft: &mut Draft<'_>, targets: &BTreeMap<Part, PartTarget>) {
+fn note_others(input: &Inputs<'_>, draft: &mut Draft<'_>, targets: &Targets) {
     let mut names = BTreeSet::new();
     for service in input.members() {
         let Some(part) = part_of(service) else { continue };
@@ -180,27 +188,21 @@ fn planned_image<'s>(draft: &'s Draft<'_>, service: &'s Service) -> &'s str {
 }
 
 /// Returns the pin that the spec's database is to have.
-fn shared_pin(input: &Inputs<'_>, draft: &Draft<'_>, layout: &ImageLayout, edit: &PinEdit<'_>) -> Option<String> {
+fn shared_pin(input: &Inputs<'_>, draft: &Draft<'_>, edit: &PinEdit<'_>) -> Option<String> {
     let Some(pin) = edit.after.pins.get(&PinScope::Group) else {
-        return if edit.clears(&PinScope::Group) { None } else { layout.image.clone() };
+        return if edit.clears(&PinScope::Group) { None } else { edit.layout.image.clone() };
     };
     let mut images = input.members().map(|service| planned_image(draft, service));
     (pin != MANIFEST).then(|| images.find(|image| pins::means(pin, image)).unwrap_or(pin).to_owned())
 }
 
-fn part_targets(
-    input: &Inputs<'_>,
-    draft: &Draft<'_>,
-    layout: &ImageLayout,
-    edit: &PinEdit<'_>,
-    shared: Option<&str>,
-) -> Result<BTreeMap<Part, PartTarget>, Problem> {
+fn part_targets(input: &Inputs<'_>, draft: &Draft<'_>, edit: &PinEdit<'_>) -> Result<Targets, Problem> {
     let mut targets = BTreeMap::new();
     for service in input.members() {
         let is_planned = draft.steps.iter().any(|step| step.is_on(&service.id) && step.action.is_active());
         let is_in_spec = |part: &Part| match part {
-            Part::Node(name) => layout.nodes.contains_key(name),
-            Part::Service(id) => layout.services.contains_key(id),
+            Part::Node(name) => edit.layout.nodes.contains_key(name),
+            Part::Service(id) => edit.layout.services.contains_key(id),
         };
         let Some(part) = part_of(service).filter(is_in_spec) else {
             if is_planned {
@@ -208,7 +210,7 @@ fn part_targets(
             }
             continue;
         };
-        let target = target_of(input, draft, service, layout, edit, if is_postgres(service) { shared } else { None })?;
+        let target = target_of(input, draft, service, edit)?;
         if targets.insert(part, target.clone()).is_some_and(|other: PartTarget| other.pin != target.pin) {
             let why =
                 format!("the instances of {} would have different images, and the spec has one", member_of(service));
@@ -222,15 +224,13 @@ fn target_of(
     input: &Inputs<'_>,
     draft: &Draft<'_>,
     service: &Service,
-    layout: &ImageLayout,
     edit: &PinEdit<'_>,
-    shared: Option<&str>,
 ) -> Result<PartTarget, Problem> {
-    let (planned, stored) = (planned_image(draft, service), layout.pin(service));
+    let (planned, stored) = (planned_image(draft, service), edit.layout.pin(service));
     let manifest = image_of_manifest(input.group, &edit.after, service, input.world, input.facts);
     let keys = pins::keys_of(input.group, service);
     // A pin that only the spec has stays when a weaker one is cleared.
-    let has_own = layout.nodes.get(&member_of(service)).is_some_and(|node| node.has_options);
+    let has_own = edit.layout.nodes.get(&member_of(service)).is_some_and(|node| node.has_options);
     let is_cleared = keys.iter().any(|key| edit.clears(key) && !(has_own && *key == PinScope::Group));
     let is_default = |image: &str| {
         let is_plain = digest_of(image).is_none() && (tag(image).is_some() || !is_postgres(service));
@@ -239,7 +239,7 @@ fn target_of(
     let pin = match edit.after.effective(input.group, service) {
         Some((_, MANIFEST)) => None,
         Some(_) => Some(planned),
-        None if is_cleared => shared,
+        None if is_cleared => edit.shared.as_deref().filter(|_| is_postgres(service)),
         None if stored.is_some_and(|pin| pins::means(pin, service.image())) => stored,
         None => Some(service.image()).filter(|image| stored.is_some() || !is_default(image)),
     };
@@ -261,7 +261,7 @@ fn completes(
     input: &Inputs<'_>,
     draft: &mut Draft<'_>,
     managed: &ManagedDatabase,
-    targets: &BTreeMap<Part, PartTarget>,
+    targets: &Targets,
 ) -> Result<Option<String>, Problem> {
     let layout = &managed.layout;
     let is_plain = layout.nodes.keys().all(|name| layout.of_node(name) == (None, layout.postgres_version.as_str()));
@@ -295,14 +295,9 @@ fn completes(
     }
 }
 
-fn push_delegated(
-    input: &Inputs<'_>,
-    draft: &mut Draft<'_>,
-    service: &Service,
-    image: &str,
-    request: &Delegation,
-    mut reasons: Vec<String>,
-) {
+fn delegated_step(input: &Inputs<'_>, service: &Service, image: &str, request: &Delegation, direct: &[Step]) -> Step {
+    let direct = direct.iter().find(|step| step.is_on(&service.id));
+    let mut reasons = direct.map(|step| step.reasons.clone()).unwrap_or_default();
     let target = EditableFields { image: image.to_owned(), ..service.places.clone() };
     let may_keep = service.image() == image;
     if may_keep {
@@ -312,7 +307,7 @@ fn push_delegated(
     let effect = TaskImpact { restarts: 1, may_keep, ..TaskImpact::default() };
     let image = super::image_step(input, service, &target);
     let kind = StepKind::ControlPlane(DelegatedStep { request: Box::new(request.clone()), image });
-    draft.steps.push(Step { reasons, effect, ..super::service_step(input.world, service, StepAction::Update, kind) });
+    Step { reasons, effect, ..super::service_step(input.world, service, StepAction::Update, kind) }
 }
 
 fn part_of(service: &Service) -> Option<Part> {
@@ -325,18 +320,13 @@ fn part_of(service: &Service) -> Option<Part> {
 
 /// Returns the layouts to post one after another, each with the parts that it is about. The first also has those that only keep
 /// their images, and the last sets the database's pin.
-fn requests(
-    now: &ImageLayout,
-    targets: &BTreeMap<Part, PartTarget>,
-    order: &[Part],
-    shared: Option<String>,
-    doc: &PinDoc,
-) -> Vec<(Vec<Part>, ImageLayout)> {
+fn requests(edit: &PinEdit<'_>, targets: &Targets, order: &[Part]) -> Vec<Request> {
+    let now = edit.layout;
     let apply = |layout: &mut ImageLayout, part: &Part| {
         let target = &targets[part];
         match part {
             Part::Node(name) => {
-                let asked = if target.is_changed { doc.postgres_version.clone() } else { None };
+                let asked = if target.is_changed { edit.after.postgres_version.clone() } else { None };
                 let version = tag(&target.runs).map(|tag| tag.postgres.to_string()).or(asked);
                 layout.set_node(name, target.pin.as_deref(), version.as_deref().unwrap_or(now.of_node(name).1));
             }
@@ -352,7 +342,7 @@ fn requests(
         targets.keys().filter(differs).partition(|part| targets[*part].is_changed);
     changed.sort_by_key(|part| order.iter().position(|first| first == *part).unwrap_or(order.len()));
     let mut batches: Vec<Vec<Part>> = changed.into_iter().map(|part| vec![part.clone()]).collect();
-    if batches.is_empty() && (!kept.is_empty() || shared != now.image) {
+    if batches.is_empty() && (!kept.is_empty() || edit.shared != now.image) {
         batches.push(if kept.is_empty() { targets.keys().take(1).cloned().collect() } else { Vec::new() });
     }
     if let Some(first) = batches.first_mut() {
@@ -367,21 +357,18 @@ fn requests(
         requests.push((parts, layout.clone()));
     }
     if let Some((_, last)) = requests.last_mut() {
-        last.set_database(shared);
+        last.set_database(edit.shared.clone());
     }
     requests
 }
 
 /// The control plane refuses another major of Spock, and a version that its manifest lacks, even with a pinned image.
 fn check_versions(managed: &ManagedDatabase, layout: &ImageLayout) -> Result<(), Problem> {
-    let mut tags = layout.nodes.keys().filter_map(|name| tag(layout.of_node(name).0?));
-    if let Some(other) = tags.find(|tag| tag.spock.major().to_string() != layout.spock_version) {
-        let why = format!(
-            "the control plane takes no Spock {} for a database with Spock {}",
-            other.spock.major(),
-            layout.spock_version
-        );
-        return Err(Problem::new(why, format!("choose an image with Spock {}", layout.spock_version)));
+    let spock = &layout.spock_version;
+    let mut majors = layout.nodes.keys().filter_map(|name| Some(tag(layout.of_node(name).0?)?.spock.major()));
+    if let Some(other) = majors.find(|major| major.to_string() != *spock) {
+        let why = format!("the control plane takes no Spock {other} for a database with Spock {spock}");
+        return Err(Problem::new(why, format!("choose an image with Spock {spock}")));
     }
     let mut versions = layout.nodes.keys().map(|name| layout.of_node(name).1);
     let Some(missing) = versions.find(|version| !managed.versions.contains(*version)) else { return Ok(()) };

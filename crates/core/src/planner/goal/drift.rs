@@ -77,7 +77,7 @@ fn back_to_pin(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service, dri
     if let Some(image) = effective.image.as_deref().and_then(|text| ImageRef::parse(text).ok()) {
         check_provenance(input, draft, service, &image);
     }
-    pin(input, draft, service, &effective, &input.pins);
+    pin(input, draft, service, &input.pins);
 }
 
 /// Writes the running images into the pins. If all services that a pin covers drifted to the same

@@ -41,9 +41,7 @@ fn add_steps(input: &Inputs<'_>, draft: &mut Draft<'_>) {
             (PlanKind::Scale, Some(RollbackChoice::Change(change))) => scale::unscale(input, draft, scope, change),
             _ => rollback::back(input, draft, scope, to.as_ref()),
         },
-        Goal::Pins { text, set, .. } => {
-            pins::edit_pins(input, draft, &left_out::pins_without_left_out(input, text), set)
-        }
+        Goal::Pins { text, set, .. } => pins::edit_pins(input, draft, text, set),
         Goal::Redeploy { scope, by, .. } => redeploy::redeploy(input, draft, scope, *by),
         Goal::Drift { scope, how, .. } => drift::resolve_drift(input, draft, scope, *how),
         Goal::Nodes { nodes, action, .. } => node::nodes(input, draft, nodes, *action),

@@ -5,12 +5,12 @@ use std::collections::BTreeSet;
 use crate::finding::{Code, Finding};
 use crate::history::ran_here;
 use crate::image::registry::{Fact, FactQuery, FactSource, ResolvedImage};
-use crate::pinning::{EffectiveImage, ImageOrigin, effective};
+use crate::pinning::{ImageOrigin, effective};
 use crate::pins::{PinDoc, PinScope};
 use crate::plan::{PlanKind, StepAction};
 use crate::planner::check::image_check_input::ImageCheckReason;
 use crate::planner::goal::image::{effect, keep, push_step};
-use crate::planner::goal::left_out::leave_out;
+use crate::planner::goal::left_out::{leave_out, pins_without_left_out};
 use crate::planner::{Draft, Inputs, check};
 use crate::reference::{ImageRef, is_equivalent};
 use crate::swarm::{EditableFields, GroupKey, Service, admits, candidates, member_of, with_image};
@@ -19,9 +19,10 @@ use crate::{pinning, pins};
 /// Plans the services whose effective pin differs between the edited document and the one in force.
 pub(crate) fn edit_pins(input: &Inputs<'_>, draft: &mut Draft<'_>, text: &str, set: &BTreeSet<PinScope>) {
     let before = &input.pins;
-    let after = pins::read(text);
+    let text = pins_without_left_out(input, text);
+    let after = pins::read(&text);
     if !before.means_as(&after) {
-        draft.pins_after = Some(text.to_owned());
+        draft.pins_after = Some(text);
     }
     let mut touched = BTreeSet::new();
     for service in input.members() {
@@ -30,8 +31,8 @@ pub(crate) fn edit_pins(input: &Inputs<'_>, draft: &mut Draft<'_>, text: &str, s
             continue;
         }
         touched.insert(service.name.clone());
-        let effective = effective(input.group, &after, before, service, input.world, input.facts);
-        pin(input, draft, service, &effective, &after);
+
+        pin(input, draft, service, &after);
     }
     if !touched.is_empty() {
         draft.wants.extend(check::queries(input.group, &after, input.world, input.facts));
@@ -48,13 +49,8 @@ pub(crate) fn edit_pins(input: &Inputs<'_>, draft: &mut Draft<'_>, text: &str, s
 
 /// Plans a service whose effective image differs from that of the document in force, or that is no
 /// longer pinned.
-pub(crate) fn pin(
-    input: &Inputs<'_>,
-    draft: &mut Draft<'_>,
-    service: &Service,
-    effective: &EffectiveImage,
-    doc: &PinDoc,
-) {
+pub(crate) fn pin(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service, doc: &PinDoc) {
+    let effective = effective(input.group, doc, &input.pins, service, input.world, input.facts);
     let floating = doc.rules_for(input.group, service).floating.unwrap_or(false);
     let version = effective.version.as_deref().unwrap_or_default();
     let reason = match &effective.origin {
@@ -95,32 +91,22 @@ pub(crate) fn pin(
     let platforms = known.and_then(|fact| fact.platforms.as_deref());
     let target = keep_tasks(input, service, with_image(&service.places, &target_text, platforms));
     let ran = ran_here(input.world, input.group, service, &target_text);
+    let mut is_blocked = check::blocks(&image, fact, ran);
+    if is_blocked {
+        let case = input.image_case(service, &image, ImageCheckReason::Pin(doc));
+        draft.want_all(input, check::local_images::queries(&case, service));
+        let as_local = case.each(|service| check::local_images::assess(&case, service));
+        is_blocked = as_local.is_empty();
+        // The images of edited pins are checked with their document.
+        draft.findings.extend(as_local.into_iter().filter(|_| input.kind != PlanKind::Pin));
+    }
     // Only the way back to a pin after drift is a rollback: an edit of the pins is an update, whatever ran before.
-    let is_blocked = check::blocks(&image, fact, ran) && !takes_as_local(input, draft, service, &image, doc);
     let action = match (is_blocked, ran && input.is_rollback()) {
         (true, _) => StepAction::Blocked,
         (false, true) => StepAction::Rollback,
         (false, false) => StepAction::Update,
     };
     push_step(input, draft, service, &target, action, vec![reason], None);
-}
-
-/// Returns whether an image that no registry confirms counts as a local one, and adds the warning about that.
-fn takes_as_local(
-    input: &Inputs<'_>,
-    draft: &mut Draft<'_>,
-    service: &Service,
-    image: &ImageRef,
-    doc: &PinDoc,
-) -> bool {
-    let case = input.image_case(service, image, ImageCheckReason::Pin(doc));
-    draft.want_all(input, check::local_images::queries(&case, service));
-    let Some(warning) = check::local_images::assess(&case, service) else { return false };
-    // The images of edited pins are checked with their document.
-    if input.kind != PlanKind::Pin {
-        draft.findings.push(warning.about(&[service], input.world));
-    }
-    true
 }
 
 /// Returns the target with the platforms that the previous spec had, if tasks of that spec still run with the target's

@@ -12,7 +12,7 @@ use crate::plan::{
     CandidateNode, Direction, ImageStep, Plan, ReplicaTarget, Replicas, ScaleStep, Scope, SpecEdit, Step, StepAction,
     StepKind, StepState, TaskImpact, counted_replicas,
 };
-use crate::planner::check::replicas::{self, PlannedReplicas};
+use crate::planner::check::replicas;
 use crate::planner::{Draft, Inputs};
 use crate::swarm::id::ChangeId;
 use crate::swarm::{NodeLoads, REPLICAS, Service, ServiceMode, Task, member_of, scale_down};
@@ -136,8 +136,7 @@ fn set_replicas<'a>(
     let edit = SpecEdit::new(REPLICAS, service.replicas.clone(), value);
     let (mut notes, mut lands) = (Vec::new(), Vec::new());
     if is_change {
-        let planned = PlannedReplicas { service, from: now, to: count };
-        draft.findings.extend(replicas::check(input.group, planned, input.world));
+        draft.findings.extend(replicas::check(input.group, service, now, count, input.world));
         if count > now {
             (notes, lands) = growth(input, draft, service, now, count, loads);
         } else {

@@ -66,7 +66,7 @@ pub(crate) fn guard_labelled_members(input: &Inputs<'_>, draft: &mut Draft<'_>) 
         if one.how != How::Restart && asks && !cluster.iter().any(stays) {
             continue;
         }
-        draft.findings.extend(absent_members(input, draft, one, &cluster, &all));
+        draft.findings.extend(absent_members(input, &draft.steps[one.at], one, &cluster, &all));
         draft.findings.push(rule_in_words(one, &cluster, [asks, steps_down]));
         let named = |member: &&Service| NamedMember { id: member.id.clone(), member: member_of(member) };
         let rule = LabelledMember {
@@ -83,12 +83,11 @@ pub(crate) fn guard_labelled_members(input: &Inputs<'_>, draft: &mut Draft<'_>) 
 /// Reports the stop of a member that runs while others are known to be down then. Whether those that run are ready shows later.
 fn absent_members(
     input: &Inputs<'_>,
-    draft: &Draft<'_>,
+    step: &Step,
     one: &Interruption<'_>,
     cluster: &[&Service],
     all: &[Interruption<'_>],
 ) -> Option<Finding> {
-    let step = &draft.steps[one.at];
     let goes_back = input.is_rollback() || step.action == StepAction::Rollback;
     if goes_back || !Exposure::of(input.world, one.service).runs() {
         return None;

@@ -172,15 +172,17 @@ fn foresee(
         way = then.way(&MemberRule { allows_not_whole: true, ..rule.clone() }, &situation);
     }
     rule.switches_over = matches!(way, Way::SwitchOver { .. });
-    draft.findings.extend(match way {
-        Way::Blocked(code, problem) => Some(about(Severity::Error, code, &problem.why).hint(problem.hint)),
-        Way::Clear(Some(cost)) => Some(about(Severity::Warning, Code::WritesStop, cost).hint("choose a quiet time")),
-        _ if cluster.is_strict && cluster.members.len() == 2 => {
-            let cost = "synchronous mode is strict, and there is one replica: writes stop while either restarts";
-            Some(about(Severity::Warning, Code::WritesStop, cost).hint("choose a quiet time"))
+    let cost = match way {
+        Way::Blocked(code, problem) => {
+            return draft.findings.push(about(Severity::Error, code, &problem.why).hint(problem.hint));
         }
-        _ => None,
-    });
+        Way::Clear(Some(cost)) => cost,
+        _ if cluster.is_strict && cluster.members.len() == 2 => {
+            "synchronous mode is strict, and there is one replica: writes stop while either restarts"
+        }
+        _ => return,
+    };
+    draft.findings.push(about(Severity::Warning, Code::WritesStop, cost).hint("choose a quiet time"));
 }
 
 fn rule_in_words(

@@ -78,7 +78,7 @@ pub(crate) fn add_precautions(input: &Inputs<'_>, draft: &mut Draft<'_>) {
 }
 
 /// Returns the pull before a step, if one is wanted; or why there can be none.
-pub(crate) fn pull<'s>(input: &Inputs<'s>, step: &Step, service: &Service) -> Result<Option<Pull>, &'static str> {
+pub(crate) fn pull(input: &Inputs<'_>, step: &Step, service: &Service) -> Result<Option<Pull>, &'static str> {
     let Some(image) = step.image() else { return Ok(None) };
     let chosen = input.options.care.pull_first;
     let by_default = !input.is_rollback() && Database::of(service).is_some() && !image.keeps_image();

@@ -182,7 +182,7 @@ fn push_rewrite(
 
 fn check_replicas(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service, from: u64, to: u64) {
     let world = input.world;
-    draft.findings.extend(replicas::check(input.group, replicas::PlannedReplicas { service, from, to }, world));
+    draft.findings.extend(replicas::check(input.group, service, from, to, world));
     if to > from {
         let (_, warning) = replicas::place(service, to - from, world, &mut world.loads());
         draft.findings.extend(warning.map(|warning| warning.about(&[service], world)));

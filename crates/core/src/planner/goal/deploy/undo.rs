@@ -9,12 +9,12 @@ use crate::plan::{
     ObjectStep, PartChange, Replaced, Replicas, Scope, SpecEdit, Step, StepAction, StepState, TaskImpact,
     forbids_start_first, has_start_first,
 };
-use crate::planner::check::ports::published_in;
+use crate::planner::check::ports::claims;
 use crate::planner::goal::scale::unscale;
 use crate::planner::{Draft, Inputs, about};
 use crate::swarm::{
-    EditableFields, MODE, PORTS, REPLICAS, ROLLBACK_POLICY, STACK_IMAGE, STACK_IMAGE_LABEL, Service, ServiceMode,
-    SpecField, UPDATE_POLICY,
+    EditableFields, MODE, PORTS, PublishedPort, REPLICAS, ROLLBACK_POLICY, STACK_IMAGE, STACK_IMAGE_LABEL, Service,
+    ServiceMode, SpecField, UPDATE_POLICY,
 };
 use crate::text::sanitize::quoted;
 
@@ -57,9 +57,8 @@ pub(crate) fn restore_settings(input: &Inputs<'_>, draft: &mut Draft<'_>, servic
     let Some(step) = draft.steps.last_mut() else { return };
     for setting in &rewrite.settings {
         if setting.path == PORTS {
-            draft
-                .claimed_ports
-                .insert(service.name.clone(), setting.before.as_ref().map(published_in).unwrap_or_default());
+            let ports = setting.before.as_ref().map(PublishedPort::of_endpoint).unwrap_or_default();
+            draft.claimed_ports.insert(service.name.clone(), claims(&ports));
         }
         if !can_restore(service, step, setting) {
             continue;

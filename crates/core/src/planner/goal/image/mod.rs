@@ -23,14 +23,8 @@ use crate::swarm::{
 };
 
 /// Adds a step that leaves the spec as it is.
-pub(crate) fn keep(
-    input: &Inputs<'_>,
-    draft: &mut Draft<'_>,
-    service: &Service,
-    action: StepAction,
-    reasons: Vec<String>,
-) {
-    push_step(input, draft, service, &service.places, action, reasons, None);
+pub(super) fn keep(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service, action: StepAction, why: Vec<String>) {
+    push_step(input, draft, service, &service.places, action, why, None);
 }
 
 /// Adds a step. Its notes, and its findings about nodes and policy, are added once all steps are known.
@@ -43,21 +37,19 @@ pub(crate) fn push_step(
     reasons: Vec<String>,
     chosen: Option<ChosenParts>,
 ) {
-    let (parts, result) = chosen.map(|chosen| (Box::new(chosen.parts), chosen.result)).unzip();
-    let (freed, own_policy) =
-        if action.is_active() { without_leftover_hold(input, draft, service, target).unzip() } else { (None, None) };
-    let target = freed.as_ref().unwrap_or(target);
-    let result = match own_policy {
-        Some(policy) => Some(Service { policy, ..result.unwrap_or_else(|| service.clone()) }),
-        None => result,
-    };
+    let (parts, mut result) = chosen.map(|chosen| (Box::new(chosen.parts), chosen.result)).unzip();
+    let freed = if action.is_active() { without_leftover_hold(input, draft, service, target) } else { None };
+    let target = freed.as_ref().map_or(target, |(target, _)| target);
+    if let Some((_, policy)) = &freed {
+        result.get_or_insert_with(|| service.clone()).policy = policy.clone();
+    }
     let moves =
         !edits(&service.places, target).is_empty() || parts.as_ref().is_some_and(|parts| parts.restore.is_some());
     let action = if !moves && action != StepAction::Blocked { StepAction::None } else { action };
     let replaced = if action.is_active() { replaced(input, service, target) } else { target.clone() };
     let credentials =
         if action.is_active() { credentials(input, draft, service, &target.image) } else { CredentialOrigin::Stored };
-    let lands = lands(input, draft, service, target, action);
+    let lands = if action == StepAction::None { Vec::new() } else { lands(input, draft, service, &target.image) };
     let mut image = ImageStep { credentials, lands, parts, ..super::image_step(input, service, &replaced) };
     for edit in image.edits.iter_mut().filter(|edit| edit.path == UPDATE_POLICY) {
         // The way back replaces tasks as well, and would be the clash that this edit prevents.
@@ -67,11 +59,11 @@ pub(crate) fn push_step(
     if action == StepAction::Rollback {
         image.pace = pace(input, draft, service, target, &image);
     }
-    if result.is_some() || image.pace.is_some() {
-        let own = &result.as_ref().unwrap_or(service).policy;
-        let policy = image.pace.map_or_else(|| own.clone(), |pace| pace.policy(own));
-        draft.projected.insert(service.id.clone(), Service { policy, ..result.unwrap_or_else(|| service.clone()) });
+    if let Some(pace) = image.pace {
+        let result = result.get_or_insert_with(|| service.clone());
+        result.policy = pace.policy(&result.policy);
     }
+    draft.projected.extend(result.map(|result| (service.id.clone(), result)));
     let subject = draft.subject(service);
     image.engine_rolls_back = subject.policy.on_failure == FailureAction::Rollback;
     let effect = if action == StepAction::None {
@@ -139,24 +131,18 @@ fn pace(
 
 /// Returns the nodes that the step's tasks may run on; empty before the service's task history is
 /// known.
-fn lands(
-    input: &Inputs<'_>,
-    draft: &Draft<'_>,
-    service: &Service,
-    target: &EditableFields,
-    action: StepAction,
-) -> Vec<CandidateNode> {
-    if action == StepAction::None || !input.world.knows_history(&service.id) {
+fn lands(input: &Inputs<'_>, draft: &Draft<'_>, service: &Service, image: &str) -> Vec<CandidateNode> {
+    if !input.world.knows_history(&service.id) {
         return Vec::new();
     }
     // Finding all images costs about as much as finding ten, one by one.
     let nodes = if draft.steps.len() < 10 {
-        landings(input.world, input.group, service, &target.image)
+        landings(input.world, input.group, service, image)
     } else {
         let places = input.image_places.get_or_init(|| crate::history::ImagePlaces::of(input.world, input.group));
-        places.landings(input.world, service, &target.image)
+        places.landings(input.world, service, image)
     };
-    check::local_images::confirmed(nodes, input.world, input.facts, &target.image)
+    check::local_images::confirmed(nodes, input.world, input.facts, image)
 }
 
 /// Returns the target with the chosen update order.

@@ -98,7 +98,8 @@ fn change_nodes(input: &Inputs<'_>, draft: &mut Draft<'_>, targets: &[NodeTarget
         let finding =
             Finding::new(Severity::Info, Code::NothingToDo, input.node_name(node), format!("{state} already"));
         draft.findings.push(finding);
-        draft.steps.push(Step { action: StepAction::None, ..node_step(input, node, action, value, Vec::new()) });
+        let step = edit_step(input, node, vec![action.spec_edit(value)], Vec::new());
+        draft.steps.push(Step { action: StepAction::None, ..step });
     }
     let leaving: BTreeSet<NodeId> =
         open.iter().filter(|(_, action)| *action == NodeAction::Drain).map(|(node, _)| node.id.clone()).collect();
@@ -109,7 +110,7 @@ fn change_nodes(input: &Inputs<'_>, draft: &mut Draft<'_>, targets: &[NodeTarget
     let pauses =
         |node: &Node| leaving.len() > 1 && leaving.contains(&node.id) && node.availability == Availability::Active;
     for (node, _) in open.iter().filter(|(node, _)| pauses(node)) {
-        let mut step = node_step(input, node, NodeAction::Pause, "active", Vec::new());
+        let mut step = edit_step(input, node, vec![NodeAction::Pause.spec_edit("active")], Vec::new());
         step.remark(Remark::fact("first paused, so that it takes no tasks of the other nodes"));
         draft.steps.push(step);
     }
@@ -126,7 +127,7 @@ fn change_nodes(input: &Inputs<'_>, draft: &mut Draft<'_>, targets: &[NodeTarget
             miss_image(input, draft, task, node);
         }
 
-        let mut step = node_step(input, node, action, before, tasks);
+        let mut step = edit_step(input, node, vec![action.spec_edit(before)], tasks);
         if action == NodeAction::Drain {
             note_drain(input, &mut step, node, &leaving);
         }
@@ -149,11 +150,6 @@ pub(crate) fn miss_image(input: &Inputs<'_>, draft: &mut Draft<'_>, task: &mut T
         let why = "the registry does not have its image any more, and no other node is known to have it".to_owned();
         (task.fate, task.why) = (TaskFate::MayStrand, why);
     }
-}
-
-/// Builds the step of one edit of a node, whose value is `before` until then.
-fn node_step(input: &Inputs<'_>, node: &Node, action: NodeAction, before: &str, tasks: Vec<TaskForecast>) -> Step {
-    edit_step(input, node, vec![action.spec_edit(before)], tasks)
 }
 
 pub(crate) fn edit_step(input: &Inputs<'_>, node: &Node, edits: Vec<SpecEdit>, tasks: Vec<TaskForecast>) -> Step {

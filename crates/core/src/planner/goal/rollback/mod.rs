@@ -1,4 +1,4 @@
-//! Rollback plans: their steps.
+//! The steps of a rollback, and what is in doubt about their targets.
 
 mod dead_ends;
 pub(super) mod named_targets;
