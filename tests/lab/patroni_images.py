@@ -1,5 +1,4 @@
-#!/usr/bin/env python3
-"""Images with real PostgreSQL, Patroni and etcd, from this machine's Debian mirror. As a program, it only fills the cache."""
+"""Images with real PostgreSQL, Patroni and etcd, from this machine's Debian mirror."""
 import fcntl
 import json
 import os
@@ -67,7 +66,3 @@ def push(repository: str, build: str, patroni_4: bool = False) -> str:
             settings = {"Env": ["PATH=/usr/bin", "LANG=C.UTF-8", "PYTHONPATH=/opt/patroni"], "User": "postgres", "Cmd": ["/member.sh"]}
             put_image(to, repository, build, folders, top_layer(build), settings)
     return f"{to.host}/{repository}:{build}"
-
-
-if __name__ == "__main__":
-    cached("postgres")
