@@ -160,8 +160,10 @@ impl ServiceJson<'_> {
         let places = spec_fields::places(&spec);
         // From here on the spec has no places any more.
         let hashes = spec_fields::spec_hashes(&mut spec);
-        let rules = placement(&spec);
-        let previous_placement = previous.as_ref().map(placement).filter(|before| *before != rules).map(Box::new);
+        let published = ports(&spec);
+        let rules = placement(&spec, &published);
+        let previous_placement =
+            previous.as_ref().map(|spec| placement(spec, &ports(spec))).filter(|before| *before != rules).map(Box::new);
         let previous_places = previous.as_ref().map(spec_fields::previous_places);
         let compared = previous.as_mut().and_then(|previous| compared(&mut spec, previous, &previous_differs));
         let edited = compared.as_ref().filter(|_| previous_differs.iter().any(SpecDifference::is_in_template));
@@ -195,9 +197,9 @@ impl ServiceJson<'_> {
             health_start: matches!(health_check, HealthCheck::Defined { .. })
                 .then(|| nanos(&spec, "/TaskTemplate/ContainerSpec/Healthcheck/StartPeriod").unwrap_or_default()),
             health_check,
-            exclusive: has_host_port(&spec) || writable(&spec).next().is_some(),
+            exclusive: published.iter().any(|port| port.mode == PublishMode::Host) || writable(&spec).next().is_some(),
             storage: storage(&spec),
-            names: Box::new(spec_names(&spec, self.endpoint.map_or("", RawValue::get))),
+            names: Box::new(spec_names(&spec, self.endpoint.map_or("", RawValue::get), published)),
             own_command: ["/TaskTemplate/ContainerSpec/Command", "/TaskTemplate/ContainerSpec/Args"]
                 .iter()
                 .any(|path| !list(&spec, path).is_empty()),
@@ -235,7 +237,7 @@ fn compared(spec: &mut Value, previous: &mut Value, differences: &[SpecDifferenc
 /// Cuts a spec into its parts; the editable fields are stripped from it.
 pub(super) fn content(spec: &mut Value) -> SpecContent {
     let text = spec_fields::template_hash(spec.get_mut("TaskTemplate").unwrap_or(&mut Value::Null));
-    let mut rules = placement(spec);
+    let mut rules = placement(spec, &ports(spec));
     let outer = OuterParts { parts: spec_parts::outer(spec), host_ports: std::mem::take(&mut rules.needs.ports) };
     let template =
         TemplateParts { parts: spec_parts::of_template(&spec["TaskTemplate"]), rules, storage: storage(spec) };
@@ -254,10 +256,10 @@ fn storage(spec: &Value) -> Vec<WritableMount> {
         .collect()
 }
 
-fn placement(spec: &Value) -> PlacementRules {
+fn placement(spec: &Value, ports: &[PublishedPort]) -> PlacementRules {
     let constraints = list(spec, "/TaskTemplate/Placement/Constraints").iter();
     let constraints = constraints.filter_map(|constraint| constraint.as_str().map(clean)).collect();
-    PlacementRules { constraints, needs: placement_inputs::needs(spec) }
+    PlacementRules { constraints, needs: placement_inputs::needs(spec, ports) }
 }
 
 fn mode(spec: &Value) -> ServiceMode {
@@ -323,9 +325,8 @@ fn health_check(spec: &Value) -> HealthCheck {
     HealthCheck::Defined { fails_after: interval.saturating_mul(u32::try_from(retries).unwrap_or(u32::MAX)) }
 }
 
-/// Returns whether the service publishes ports on its host.
-fn has_host_port(spec: &Value) -> bool {
-    PublishedPort::of_endpoint(&spec["EndpointSpec"]).iter().any(|port| port.mode == PublishMode::Host)
+fn ports(spec: &Value) -> Vec<PublishedPort> {
+    PublishedPort::of_endpoint(&spec["EndpointSpec"])
 }
 
 /// Returns the bind mounts and named volumes that the service writes to.
@@ -349,7 +350,7 @@ fn update(value: &Value, offset: ClockOffset) -> Option<UpdateStatus> {
 // The conversion of the names in a service spec. Values of environment variables are cut off here.
 
 /// Reads the names in a service spec.
-fn spec_names(spec: &Value, endpoint: &str) -> SpecNames {
+fn spec_names(spec: &Value, endpoint: &str, ports: Vec<PublishedPort>) -> SpecNames {
     let container = member(spec, "/TaskTemplate/ContainerSpec").unwrap_or(&Value::Null);
     let container = |part: &str| list(container, part).iter();
     // Older specs have their networks beside the task template.
@@ -373,7 +374,7 @@ fn spec_names(spec: &Value, endpoint: &str) -> SpecNames {
     SpecNames {
         aliases: aliases.chain(addresses).collect(),
         hosts: HostNames::in_spec(container("/Env").filter_map(Value::as_str), arguments),
-        ports: PublishedPort::of_endpoint(&spec["EndpointSpec"]),
+        ports,
         mounts: container("/Mounts").map(mount).collect(),
         networks: networks.iter().map(|network| text(network, "/Target")).collect(),
         secrets: container("/Secrets").map(|secret| text(secret, "/SecretName")).collect(),
@@ -547,6 +548,7 @@ mod tests {
 
     #[test]
     fn names_are_read_and_values_are_not() {
+        let spec_names = |spec: &Value, endpoint| spec_names(spec, endpoint, ports(spec));
         let names = spec_names(
             &json!({
             "EndpointSpec": {"Ports": [

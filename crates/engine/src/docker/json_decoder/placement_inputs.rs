@@ -23,8 +23,7 @@ pub(super) fn offer(node: &Value) -> NodeDescription {
 }
 
 /// Reads what each task of a service needs of its node.
-pub(super) fn needs(spec: &Value) -> TaskNeeds {
-    let ports = PublishedPort::of_endpoint(&spec["EndpointSpec"]);
+pub(super) fn needs(spec: &Value, ports: &[PublishedPort]) -> TaskNeeds {
     let mounts = list(spec, "/TaskTemplate/ContainerSpec/Mounts");
     let of_cluster = mounts.iter().filter(|mount| text(mount, "/Type") == "cluster");
     let drivers = mounts
@@ -129,6 +128,7 @@ mod tests {
 
     #[test]
     fn what_tasks_need() {
+        let needs = |spec: &Value| needs(spec, &super::super::ports(spec));
         let needs = needs(&json!({
             "EndpointSpec": {"Ports": [
                 {"PublishMode": "host", "PublishedPort": 5432, "Protocol": "tcp"},
@@ -153,7 +153,7 @@ mod tests {
         assert_eq!(needs.cluster_volumes, ["pgdata"]);
         assert_eq!(needs.plugins, [("Volume".into(), "rexray".into()), ("Log".into(), "gelf".into())]);
         assert_eq!(needs.local_data, ["pg", "/srv"]);
-        assert_eq!(super::needs(&json!({"TaskTemplate": null})), TaskNeeds::default());
+        assert_eq!(super::needs(&json!({"TaskTemplate": null}), &[]), TaskNeeds::default());
         assert_eq!(reserved(&json!({"Reservations": {}})), None);
     }
 
