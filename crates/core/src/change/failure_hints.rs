@@ -27,7 +27,9 @@ pub(super) fn for_pending(error: &str) -> Option<&'static str> {
     KNOWN.iter().find(|(words, _)| error.contains(words)).map(|(_, hint)| *hint)
 }
 
+/// `error` is a task's error, with or without its state before it.
 pub fn for_failure(error: &str) -> &'static str {
+    let error = error.trim_start_matches("failed: ").trim_start_matches("rejected: ");
     match Reason::of(error) {
         Reason::StartCancelled => "apply it again: the engine broke off a start, and the image is not to blame",
         Reason::NoAddress => "run fewer tasks in its networks, or move it to one with a larger subnet",
@@ -75,15 +77,16 @@ mod tests {
     fn every_known_failure_has_its_help() {
         let other = for_failure("something new");
         for why in [
-            "No such image: r/a:1",
-            "task: non-zero exit (1)",
-            "task: non-zero exit (137): dockerexec: unhealthy container",
-            "starting container failed: failed to create shim task: OCI runtime create failed",
-            "invalid mount config for type \"bind\": bind source path does not exist: /nosuch/dir",
-            "starting container failed: unable to find user nosuchuser",
-            "assigned node no longer meets constraints",
+            "rejected: No such image: r/a:1",
+            "failed: task: non-zero exit (1)",
+            "failed: task: non-zero exit (137): dockerexec: unhealthy container",
+            "failed: starting container failed: failed to create shim task: OCI runtime create failed",
+            "rejected: invalid mount config for type \"bind\": bind source path does not exist: /nosuch/dir",
+            "failed: starting container failed: unable to find user nosuchuser",
+            "rejected: assigned node no longer meets constraints",
         ] {
             assert_ne!(for_failure(why), other, "{why}");
+            assert_eq!(for_failure(why), for_failure(why.split_once(": ").unwrap().1));
         }
         assert!(for_failure("task: non-zero exit (137): dockerexec: unhealthy container").contains("health check"));
     }

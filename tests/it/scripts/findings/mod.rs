@@ -204,6 +204,39 @@ async fn versions(from: From, swarm: &Swarm, folder: &Path) -> VersionManifestLo
     }
 }
 
+/// Matches a verb's whole hint on a squeezed screen. Each command is there as it is, or as the key that does the same.
+fn in_console(hint: &str) -> regex::Regex {
+    const KEYS: [(&str, &str); 13] = [
+        ("add `--unverified`", "press!(intheplan)?"),
+        ("afterwards, `pinnace pins ", "ycopies"),
+        ("`--allow ", "o"),
+        ("`--drift=accept`", "a"),
+        ("`--stop-first`", "u"),
+        ("`--to", "b"),
+        ("`--with all`", r"\*"),
+        ("`pinnace apply GROUP --drift`", "="),
+        ("`pinnace history ", "[hb]"),
+        ("`pinnace inspect ", "i"),
+        ("`pinnace logs ", "l"),
+        ("`pinnace resume ", "h"),
+        ("`pinnace rollback ", "r"),
+    ];
+    // The console shows the reasons itself.
+    let hint = regex::Regex::new(r"^`pinnace why \S+` has the reasons$").unwrap().replace(hint, "");
+    let commands = regex::Regex::new(r"(add |afterwards, )?`(--|pinnace )[^`]*`( prints)?").unwrap();
+    let literal = |text: &str| regex::escape(&squeezed(text));
+    let mut found = commands.find_iter(&hint).map(|command| command.as_str());
+    let mut pattern = Vec::new();
+    for words in commands.split(&hint) {
+        pattern.push(literal(words));
+        pattern.extend(found.next().map(|command| match KEYS.iter().find(|(start, _)| command.starts_with(start)) {
+            Some((_, key)) => format!("({}|{key})", literal(command)),
+            None => literal(command),
+        }));
+    }
+    regex::Regex::new(&pattern.concat()).unwrap()
+}
+
 async fn holds(case: &'static Case) {
     let set = Set::up(case).await;
     let told = set.told(case, case.pins, 1).await;
@@ -212,12 +245,9 @@ async fn holds(case: &'static Case) {
     let found = found.unwrap_or_else(|| panic!("{} {}: {codes:?}", case.weight, case.code));
     let text = |key: &str| found[key].as_str().unwrap().to_owned();
     assert!(!text("message").is_empty() && !text("subject").is_empty(), "{found}");
-    // The console may have a key in the place of a command, and shows the reasons itself.
-    let for_verbs = r"^`pinnace why \S+` has the reasons$|(add |afterwards, )?`(--|pinnace )[^`]*`( prints)?";
     let (message, hint) = (text("message"), text("hint"));
-    let parts: Vec<String> =
-        regex::Regex::new(for_verbs).unwrap().split(&hint).chain([&*message]).map(squeezed).collect();
-    let whole = |text: &str| parts.iter().all(|part| squeezed(text).contains(part));
+    let shown = in_console(&hint);
+    let whole = |text: &str| squeezed(text).contains(&squeezed(&message)) && shown.is_match(&squeezed(text));
     let mut desk = set.open(case).await;
     if matches!(case.at, At::Plan | At::Back) && case.weight == "info" {
         desk.wait("the plan", 60, |text| text.contains("up to date")).await;
