@@ -40,43 +40,43 @@ pub(crate) struct Draft<'a> {
 
 impl Draft<'_> {
     /// Makes the plan wait for a fact, unless it is answered.
-    pub fn want(&mut self, input: &Inputs<'_>, query: FactQuery) {
+    pub(super) fn want(&mut self, input: &Inputs<'_>, query: FactQuery) {
         self.want_all(input, [query]);
     }
 
-    pub fn want_all(&mut self, input: &Inputs<'_>, queries: impl IntoIterator<Item = FactQuery>) {
+    pub(super) fn want_all(&mut self, input: &Inputs<'_>, queries: impl IntoIterator<Item = FactQuery>) {
         self.wants.extend(queries.into_iter().filter(|query| !registry::is_answered(query, input.facts)));
     }
 
     /// Makes the plan wait for the task history of a service, unless it is known.
-    pub fn want_history(&mut self, input: &Inputs<'_>, service: &Service) {
+    pub(super) fn want_history(&mut self, input: &Inputs<'_>, service: &Service) {
         if !input.world.knows_history(&service.id) {
             self.wants.insert(FactQuery::Tasks(service.id.clone()));
         }
     }
 
     /// Returns whether the registry no longer has a service's image; until it answered, the plan waits for it.
-    pub fn is_image_gone(&mut self, input: &Inputs<'_>, service: &Service) -> bool {
+    pub(super) fn is_image_gone(&mut self, input: &Inputs<'_>, service: &Service) -> bool {
         self.want(input, FactQuery::Image(service.image().to_owned()));
         input.facts.is_gone(service.image())
     }
 
     /// Returns whether the operator has credentials for a registry; adds a look-up if that is not known
     /// yet.
-    pub fn has_login(&mut self, input: &Inputs<'_>, host: &str) -> bool {
+    pub(super) fn has_login(&mut self, input: &Inputs<'_>, host: &str) -> bool {
         self.want(input, FactQuery::Login(host.to_owned()));
         input.facts.login(host).known().copied().unwrap_or(false)
     }
 
     /// Returns the answer to a query about a database; until it is there, the plan waits for it.
-    pub fn report<'a>(&mut self, input: &Inputs<'a>, query: DatabaseQuery) -> Option<&'a DatabaseReport> {
+    pub(super) fn report<'a>(&mut self, input: &Inputs<'a>, query: DatabaseQuery) -> Option<&'a DatabaseReport> {
         let report = input.facts.database(&query);
         self.want(input, FactQuery::Database(query));
         report
     }
 
     /// Lets the chosen steps change places with each other; all others keep theirs.
-    pub fn sort_among<K: Ord>(&mut self, key: impl Fn(&Step) -> Option<K>) {
+    pub(super) fn sort_among<K: Ord>(&mut self, key: impl Fn(&Step) -> Option<K>) {
         let places: Vec<usize> = (0..self.steps.len()).filter(|at| key(&self.steps[*at]).is_some()).collect();
         let mut chosen: Vec<Step> = places.iter().map(|at| self.steps[*at].clone()).collect();
         chosen.sort_by_key(key);
@@ -84,16 +84,16 @@ impl Draft<'_> {
     }
 
     /// Returns a service with the template and the policy that its step goes by.
-    pub fn subject<'a>(&'a self, service: &'a Service) -> &'a Service {
+    pub(super) fn subject<'a>(&'a self, service: &'a Service) -> &'a Service {
         self.projected.get(&service.id).unwrap_or(service)
     }
 
-    pub fn pins_afterwards(&self) -> PinDoc {
+    pub(super) fn pins_afterwards(&self) -> PinDoc {
         self.pins_after.as_deref().map(pins::read).unwrap_or_default()
     }
 
     /// Returns whether the control plane carries the steps out.
-    pub fn is_delegated(&self) -> bool {
+    pub(super) fn is_delegated(&self) -> bool {
         self.steps.iter().any(|step| step.via().is_some())
     }
 }

@@ -39,7 +39,7 @@ pub(crate) struct Inputs<'a> {
 }
 
 impl<'a> Inputs<'a> {
-    pub fn new(goal: &'a Goal, options: &'a PlanOptions, world: &'a World, facts: &'a Facts, now: Time) -> Self {
+    pub(super) fn new(goal: &'a Goal, options: &'a PlanOptions, world: &'a World, facts: &'a Facts, now: Time) -> Self {
         let group = goal.group();
         let history = world.history(group);
         let kind = kind_of(goal, history);
@@ -61,38 +61,38 @@ impl<'a> Inputs<'a> {
         }
     }
 
-    pub fn is_rollback(&self) -> bool {
+    pub(super) fn is_rollback(&self) -> bool {
         self.kind == PlanKind::Rollback
     }
 
-    pub fn allows(&self, code: Code) -> bool {
+    pub(super) fn allows(&self, code: Code) -> bool {
         self.options.allow.contains(code.name())
     }
 
-    pub fn members(&self) -> impl Iterator<Item = &'a Service> + use<'a> {
+    pub(super) fn members(&self) -> impl Iterator<Item = &'a Service> + use<'a> {
         self.world.members(self.group)
     }
 
-    pub fn members_in(&self, scope: &Scope) -> impl Iterator<Item = &'a Service> {
+    pub(super) fn members_in(&self, scope: &Scope) -> impl Iterator<Item = &'a Service> {
         self.members().filter(|service| scope.holds(service))
     }
 
     /// Returns the service of a step, as it is now.
-    pub fn service(&self, step: &Step) -> Option<&'a Service> {
+    pub(super) fn service(&self, step: &Step) -> Option<&'a Service> {
         self.world.services.get(step.service()?.id)
     }
 
     /// Returns the plan of one of the group's changes, if its record is read.
-    pub fn plan_of(&self, change: &ChangeId) -> Option<&'a Plan> {
+    pub(super) fn plan_of(&self, change: &ChangeId) -> Option<&'a Plan> {
         Some(&self.history.find(change)?.record.as_ref()?.plan)
     }
 
     /// Creates a finding about the group as a whole.
-    pub fn finding(&self, severity: Severity, code: Code, message: impl Into<String>) -> Finding {
+    pub(super) fn finding(&self, severity: Severity, code: Code, message: impl Into<String>) -> Finding {
         Finding::new(severity, code, self.group.to_string(), message)
     }
 
-    pub fn image_case(
+    pub(super) fn image_case(
         &self,
         service: &'a Service,
         image: &'a ImageRef,
@@ -101,13 +101,13 @@ impl<'a> Inputs<'a> {
         ImageCheckInput { group: self.group, services: vec![service], world: self.world, facts: self.facts, image, by }
     }
 
-    pub fn deploys_file(&self) -> bool {
+    pub(super) fn deploys_file(&self) -> bool {
         self.proposal.is_some_and(|proposal| !proposal.files.is_empty())
     }
 
     /// Returns the key that pins this service and no other: the one in force if it does, otherwise a new
     /// one.
-    pub fn own_key(&self, doc: &PinDoc, service: &Service) -> PinScope {
+    pub(super) fn own_key(&self, doc: &PinDoc, service: &Service) -> PinScope {
         let in_force = doc.effective(self.group, service).map(|(key, _)| key);
         let own = in_force.filter(|key| pinning::covered_by(key, self.group, self.world).len() == 1);
         own.cloned().unwrap_or_else(|| match self.group.kind {
@@ -119,19 +119,19 @@ impl<'a> Inputs<'a> {
 
     /// Returns whether the plan switches a service to start-first: the operator chose it, the service's
     /// policy does not have it yet, and nothing forbids it.
-    pub fn switches_to_start_first(&self, service: &Service) -> bool {
+    pub(super) fn switches_to_start_first(&self, service: &Service) -> bool {
         self.options.replacing == UpdateOrderOption::StartFirst
             && !service.policy.start_first
             && forbids_start_first(service).is_none()
     }
 
     /// Returns whether the plan switches a service to stop-first: the operator chose it, and the service needs it.
-    pub fn switches_to_stop_first(&self, service: &Service) -> bool {
+    pub(super) fn switches_to_stop_first(&self, service: &Service) -> bool {
         self.options.replacing == UpdateOrderOption::StopFirst && needs_stop_first(service)
     }
 
     /// Returns the name of a node, with its id if others have the same host name.
-    pub fn node_name(&self, node: &Node) -> String {
+    pub(super) fn node_name(&self, node: &Node) -> String {
         NodeNames::new(self.world.nodes.values()).of(node)
     }
 }
