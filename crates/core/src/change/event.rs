@@ -175,7 +175,7 @@ pub enum ChangeEventKind {
     /// A note about a step that does not stop it.
     Noted {
         unit: usize,
-        text: String,
+        text: Hint,
     },
     /// A line in the log of the control plane's task; like [`Self::Tasks`], it is not kept.
     Logged {

@@ -11,6 +11,7 @@ use crate::change::state::ChangeState;
 use crate::plan::{Direction, NoWayBack, Plan, PlannedGate, Step, StepState};
 use crate::swarm::has_started;
 use crate::swarm::postmortem::OutputLine;
+use crate::text::hint::Hint;
 use crate::text::problem::Problem;
 use crate::time::Time;
 
@@ -44,7 +45,7 @@ pub struct StepProgress {
     /// The end of the log of a new task that still ran at the failure.
     pub output: Vec<OutputLine>,
     /// Further notes for display, without duplicates.
-    pub notes: Vec<String>,
+    pub notes: Vec<Hint>,
     /// The last lines in the log of the control plane's task.
     pub log: Vec<String>,
     pub hold: HoldState,

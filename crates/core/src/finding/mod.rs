@@ -95,7 +95,7 @@ impl Finding {
     }
 
     /// Sets a hint with a command. `words` gets the name of its only service, or a placeholder for several.
-    pub(crate) fn service_hint(self, words: impl Fn(&str) -> String) -> Self {
+    pub(crate) fn service_hint<H: Into<Hint>>(self, words: impl Fn(&str) -> H) -> Self {
         match &self.services[..] {
             [only] => Self { hint: words(&quoted(only)).into(), shared_hint: Some(words("SERVICE").into()), ..self },
             _ => self.hint(words("SERVICE")),
@@ -198,7 +198,7 @@ mod tests {
                 let finding = Finding::new(Severity::Info, Code::TaskLost, "", "").on([(*name).to_owned()]);
                 finding.service_hint(|name| format!("`pinnace redeploy {name}`"))
             });
-            gathered(findings.collect()).remove(0).hint
+            gathered(findings.collect()).remove(0).hint.to_string()
         };
         assert_eq!(hint(&["shop_web"]), "`pinnace redeploy shop_web`");
         assert_eq!(hint(&["a", "b"]), "`pinnace redeploy SERVICE`");

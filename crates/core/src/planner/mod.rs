@@ -877,4 +877,30 @@ mod tests {
         let draft = plan(&pin("[node.n2]\nimage = \"r.io/pg:1\"\n"), &world, &facts(&[(OLD, "1")]), sample::NOW);
         assert!(draft.wants.contains(&FactQuery::Tasks(service.id)), "{:?}", draft.wants);
     }
+
+    #[test]
+    fn databases_that_name_only_their_own_members_are_apart() {
+        let member = |(name, peer): (&str, &str)| {
+            let mut service = sample::service(name, "postgres:16");
+            service.labels.insert(crate::swarm::STACK.into(), "s".into());
+            service
+                .storage
+                .push(crate::swarm::WritableMount { source: name.into(), target: "/var/lib/postgresql/data".into() });
+            service.names.aliases = [name].into_iter().collect();
+            service.names.hosts = crate::swarm::host_names::HostNames::in_spec(std::iter::empty(), [peer].into_iter());
+            service
+        };
+        for (peer, clusters) in [("b1:5432", vec![vec![0, 1], vec![2, 3]]), ("a1:5432", vec![vec![0, 1, 2, 3]])] {
+            let services = [("a1", ""), ("a2", "a1:5432"), ("b1", ""), ("b2", peer)].map(member);
+            let goal =
+                Goal::Redeploy { group: GroupKey::of(&services[0]), scope: Scope::Group, by: RedeployImage::default() };
+            let mut world = world();
+            world.apply(Observation::Services(services.to_vec()), sample::NOW);
+            let options = PlanOptions::default();
+            let facts = Facts::default();
+            let input = super::Inputs::new(&goal, &options, &world, &facts, sample::NOW);
+            let draft = super::goal::draft_steps(&input);
+            assert_eq!(super::order::database_members::databases(&input, &draft, |_| true), clusters);
+        }
+    }
 }

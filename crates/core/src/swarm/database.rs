@@ -1,8 +1,7 @@
 //! The one answer to "is this service a database?", and to whether two of its tasks would share a data directory: two
 //! servers on one directory destroy it.
 
-use super::members::may_connect;
-use super::{Clustering, GroupKey, ROLE, Service, is_postgres, member_of};
+use super::{Clustering, ROLE, Service, is_postgres, member_of};
 use crate::reference::ImageRef;
 use crate::reference::product::Product;
 use crate::text::problem::Problem;
@@ -154,16 +153,13 @@ impl<'a> Database<'a> {
         self.is_certain() || MemberRole::of(self.service) != MemberRole::Unknown
     }
 
-    /// Returns whether both may be members of one database: of one group, and of one product as far as that is known.
-    pub(crate) fn is_peer_of(&self, other: &Self) -> bool {
-        let is_same_product = match (self.product, other.product) {
+    /// Returns whether both are of one product, as far as that is known. Their specs say whether they form a cluster.
+    pub(crate) fn is_same_product(&self, other: &Self) -> bool {
+        match (self.product, other.product) {
             (Some(one), Some(other)) => one.name == other.name,
             // What has no known product is a database by its labels.
             _ => self.is_labelled() && other.is_labelled(),
-        };
-        is_same_product
-            && GroupKey::of(self.service) == GroupKey::of(other.service)
-            && may_connect(self.service, other.service)
+        }
     }
 }
 

@@ -3,7 +3,7 @@
 use super::Service;
 
 /// Returns whether two services may talk to each other: in a network that they share, or through their nodes.
-pub(crate) fn may_connect(left: &Service, right: &Service) -> bool {
+fn may_connect(left: &Service, right: &Service) -> bool {
     let is_on_node = |service: &Service| service.names.networks.is_empty() || !service.names.ports.is_empty();
     let shares_network = left.names.networks.iter().any(|id| right.names.networks.iter().any(|other| other == id));
     shares_network || is_on_node(left) || is_on_node(right)

@@ -69,16 +69,28 @@ impl Hint {
         self.console.clone().unwrap_or_else(|| vec![HintPiece::Text(self.text.clone())])
     }
 
-    pub fn logs() -> Self {
-        Control::Logs.or("pinnace logs SERVICE")
+    pub fn logs(service: &str) -> Self {
+        Control::Logs.or(format!("pinnace logs {service}"))
     }
 
-    pub(crate) fn history() -> Self {
-        Control::History.or("pinnace history SERVICE")
+    pub fn server_logs(service: &str) -> Self {
+        Self::logs(service) + " shows what its server says"
     }
 
-    pub(crate) fn revisions() -> Self {
-        Control::Candidates.or("pinnace history SERVICE")
+    pub(crate) fn earlier_failure(service: &str) -> Self {
+        "find the reason first, in the history ("
+            + Self::history(service)
+            + ") and the logs ("
+            + Self::logs(service)
+            + ")"
+    }
+
+    pub(crate) fn history(service: &str) -> Self {
+        Control::History.or(format!("pinnace history {service}"))
+    }
+
+    pub(crate) fn revisions(service: &str) -> Self {
+        Control::Candidates.or(format!("pinnace history {service}"))
     }
 
     pub(crate) fn rollback(service: &str) -> Self {
@@ -109,12 +121,6 @@ impl PartialEq for Hint {
 }
 
 impl Eq for Hint {}
-
-impl<T: AsRef<str>> PartialEq<T> for Hint {
-    fn eq(&self, text: &T) -> bool {
-        self.text == text.as_ref()
-    }
-}
 
 impl From<String> for Hint {
     fn from(text: String) -> Self {

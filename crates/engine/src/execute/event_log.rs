@@ -19,9 +19,8 @@ pub(super) fn log_event(record: &ChangeRecord, event: &ChangeEventKind) {
         ChangeEventKind::Failed { unit, why, hint } => {
             tracing::warn!("change {change}: {}: failed: {why}; hint: {hint}", name(unit));
         }
-        ChangeEventKind::Noted { unit, text }
-        | ChangeEventKind::Logged { unit, text }
-        | ChangeEventKind::Checked { unit, text } => {
+        ChangeEventKind::Noted { unit, text } => tracing::info!("change {change}: {}: {text}", name(unit)),
+        ChangeEventKind::Logged { unit, text } | ChangeEventKind::Checked { unit, text } => {
             tracing::info!("change {change}: {}: {text}", name(unit));
         }
         ChangeEventKind::Trouble { text } if text.is_empty() => tracing::info!("change {change}: the problem is over"),

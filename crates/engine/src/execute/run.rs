@@ -11,8 +11,9 @@ use pinnace_core::change::{
 use pinnace_core::journal::local_log::{LocalEvent, LoggedEventKind};
 use pinnace_core::journal::{OperatorCommandEntry, TemporaryPolicy, UpdateIntent};
 use pinnace_core::plan::{Direction, GateWait, Step, StepState};
+use pinnace_core::text::hint::Hint;
 use pinnace_core::text::problem::Problem;
-use pinnace_core::text::sanitize::clean;
+use pinnace_core::text::sanitize::{clean, quoted};
 use tokio::sync::mpsc;
 
 use super::event_log::log_event;
@@ -253,8 +254,13 @@ impl ChangeRun {
         self.progress.steps.get(at).map_or(StepState::Untouched, |step| step.state)
     }
 
-    pub(super) fn note(&mut self, unit: usize, text: String) {
-        self.emit(ChangeEventKind::Noted { unit, text });
+    /// Returns the name of the target of a step, as a word of a command.
+    pub(super) fn name_of(&self, at: usize) -> String {
+        quoted(&self.record.plan.steps[at].name)
+    }
+
+    pub(super) fn note(&mut self, unit: usize, text: impl Into<Hint>) {
+        self.emit(ChangeEventKind::Noted { unit, text: text.into() });
     }
 
     pub(super) fn fail(&mut self, at: usize, Problem { why, hint }: Problem) {

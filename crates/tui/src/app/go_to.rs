@@ -16,6 +16,7 @@ use crate::msg::Effect;
 use crate::screens::fleet::cluster_pane::{jump_to_cluster, jump_to_group, jump_to_service};
 use crate::screens::history::HistoryState;
 use crate::screens::{Destination, fleet};
+use crate::widgets::hint;
 use crate::widgets::popup::PICKS;
 
 /// Completes an open palette with the swarm's first lists.
@@ -79,7 +80,8 @@ fn go(state: &mut State, target: PaletteTarget, effects: &mut Vec<Effect>) -> bo
             if let Some(id) = service.map(|service| service.id.clone()) {
                 open_service(state, &id, effects);
             }
-            state.model.say(finding.severity, format!("{}: {}", finding.subject, finding.message), finding.hint);
+            let hint = hint::clause(&finding.hint, &state.model.config.keymap, state.context());
+            state.model.say(finding.severity, format!("{}: {}", finding.subject, finding.message), hint);
             true
         }
     }

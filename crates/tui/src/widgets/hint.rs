@@ -33,16 +33,28 @@ fn binding(control: Control, here: KeyContext) -> (KeyContext, Action) {
     }
 }
 
-/// Returns a hint as the parts of a sentence. If one of its controls has no key here, it names the commands instead.
-pub(crate) fn parts(hint: &Hint, keymap: &Keymap, here: KeyContext) -> Vec<(StyleRole, String)> {
-    let parts = hint.pieces().into_iter().map(|piece| match piece {
-        HintPiece::Text(text) => Some((StyleRole::Hint, clean(&text))),
-        HintPiece::Key(control) => {
-            let (context, action) = binding(control, here);
-            Some((StyleRole::Key, keymap.keys_for(context, action)?.to_string()))
+/// Returns the words and keys of a hint. If one of its controls has no key here, it names the commands instead.
+fn resolved(hint: &Hint, keymap: &Keymap, here: KeyContext) -> Vec<(StyleRole, String)> {
+    let mut parts = Vec::new();
+    for piece in hint.pieces() {
+        match piece {
+            HintPiece::Text(text) => parts.push((StyleRole::Hint, clean(&text))),
+            HintPiece::Key(control) => {
+                let (context, action) = binding(control, here);
+                let Some(keys) = keymap.keys_for(context, action) else { return vec![(StyleRole::Hint, clean(hint))] };
+                parts.push((StyleRole::Key, keys.to_string()));
+                if context == KeyContext::Plan && here != context {
+                    parts.push((StyleRole::Hint, " in the plan".to_owned()));
+                }
+            }
         }
-    });
-    let mut parts = parts.collect::<Option<Vec<_>>>().unwrap_or_else(|| vec![(StyleRole::Hint, clean(hint))]);
+    }
+    parts
+}
+
+/// Returns a hint as the parts of a sentence.
+pub(crate) fn parts(hint: &Hint, keymap: &Keymap, here: KeyContext) -> Vec<(StyleRole, String)> {
+    let mut parts = resolved(hint, keymap, here);
     parts.retain(|(_, text)| !text.is_empty());
     if let Some((StyleRole::Hint, first)) = parts.first_mut() {
         *first = sentence::begin_instruction(first);
@@ -57,8 +69,16 @@ pub(crate) fn parts(hint: &Hint, keymap: &Keymap, here: KeyContext) -> Vec<(Styl
 
 /// Returns the same for a place with one style, in which keys are quoted.
 pub(crate) fn text(hint: &Hint, keymap: &Keymap, here: KeyContext) -> String {
-    let parts = parts(hint, keymap, here).into_iter();
-    parts.map(|(role, text)| if role == StyleRole::Key { format!("`{text}`") } else { text }).collect()
+    joined(parts(hint, keymap, here))
+}
+
+/// Returns a hint as a clause that follows a label, with its keys quoted.
+pub(crate) fn clause(hint: &Hint, keymap: &Keymap, here: KeyContext) -> String {
+    joined(resolved(hint, keymap, here))
+}
+
+fn joined(parts: Vec<(StyleRole, String)>) -> String {
+    parts.into_iter().map(|(role, text)| if role == StyleRole::Key { format!("`{text}`") } else { text }).collect()
 }
 
 #[cfg(test)]
@@ -67,17 +87,20 @@ mod tests {
 
     #[test]
     fn a_hint_names_the_key_that_works_here_or_else_the_command() {
-        let logs = Hint::logs() + " shows why";
+        let logs = Hint::logs("api") + " shows why";
+        let option = "use " + Control::AcceptUnverified.or("--unverified");
         let accept = "accept it with " + Control::AcceptDrift.or("--drift=accept");
         for (hint, keymap, here, expected) in [
             (&logs, "default", KeyContext::Plan, "`l` shows why."),
             (&logs, "vim", KeyContext::Plan, "`g l` shows why."),
             (&accept, "default", KeyContext::Pins, "Accept it with `A`."),
             (&accept, "default", KeyContext::Plan, "Accept it with `--drift=accept`."),
+            (&option, "default", KeyContext::Plan, "Use `!`."),
+            (&option, "default", KeyContext::Pins, "Use `!` in the plan."),
             (&Hint::default(), "default", KeyContext::Plan, ""),
         ] {
             assert_eq!(text(hint, &Keymap::load(keymap, &[]).0, here), expected);
         }
-        assert_eq!(logs.to_string(), "`pinnace logs SERVICE` shows why");
+        assert_eq!(logs.to_string(), "`pinnace logs api` shows why");
     }
 }

@@ -16,7 +16,7 @@ const NAMES: usize = 3;
 /// was rolled back: whoever did that saw a fault that no task shows.
 pub(crate) fn failed_before(case: &ImageCheckInput<'_>) -> Vec<Finding> {
     let texts = texts(case);
-    case.each(|service| {
+    let found = case.each(|service| {
         let what = if has_failed(case, &texts, service) {
             "failed here before"
         } else if case.by != ImageCheckReason::Back
@@ -32,10 +32,9 @@ pub(crate) fn failed_before(case: &ImageCheckInput<'_>) -> Vec<Finding> {
             return None;
         };
         let message = format!("{} {what}", case.image.short(false));
-        let hint =
-            "find the reason first, in the history (" + Hint::history() + ") and the logs (" + Hint::logs() + ")";
-        Some(FindingWithoutSubject::new(Severity::Warning, Code::FailedHere, message, hint))
-    })
+        Some(FindingWithoutSubject::new(Severity::Warning, Code::FailedHere, message, ""))
+    });
+    found.into_iter().map(|finding| finding.service_hint(Hint::earlier_failure)).collect()
 }
 
 /// Warns about an image that fails now in another service of the swarm, or failed before in another instance of the same

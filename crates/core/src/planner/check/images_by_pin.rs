@@ -118,7 +118,9 @@ impl PinnedImage<'_> {
             (None, Some(problem)) => format!("its pin is cleared: keeps what it runs, {image} ({problem})"),
             (None, None) => format!("its pin is cleared: keeps what it runs, {image}"),
         };
-        let hint = "roll back instead with " + Hint::rollback("SERVICE") + ", or set `image = \"…\"` to another image";
-        Some(Finding::new(Severity::Info, Code::FallsBack, subject, message).hint(hint))
+        let hint =
+            |name: &str| "roll back instead with " + Hint::rollback(name) + ", or set `image = \"…\"` to another image";
+        let names = self.services.iter().map(|service| service.name.clone());
+        Some(Finding::new(Severity::Info, Code::FallsBack, subject, message).on(names).service_hint(hint).on([]))
     }
 }

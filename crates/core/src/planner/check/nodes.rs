@@ -11,6 +11,7 @@ use crate::swarm::manager_votes::ManagerVotes;
 use crate::swarm::{Database, GroupKey, Node, NodeState, Role, Service, ServiceMode, admits, candidates, member_of};
 use crate::text::problem::Problem;
 use crate::text::sanitize::clean;
+use crate::world::exposure::Exposure;
 
 /// The way of a removed node's machine back into the swarm.
 pub const REJOIN: &str =
@@ -52,8 +53,8 @@ fn task_findings(input: &Inputs<'_>, tasks: &[TaskForecast], as_before: &str) ->
             |id: &str| input.world.services.get(id).is_some_and(|service| input.facts.is_gone(service.image()));
         found.extend(match task.fate {
             TaskFate::Lost | TaskFate::MayBeLost => {
-                let hint = "start it again afterwards: `pinnace redeploy SERVICE`";
-                Some(about(Code::TaskLost, task.why.clone(), hint))
+                let lost = about(Code::TaskLost, task.why.clone(), "").on([task.service.clone()]);
+                Some(lost.service_hint(|name| format!("start it again afterwards: `pinnace redeploy {name}`")))
             }
             TaskFate::Stranded | TaskFate::MayStrand => {
                 let hint = match task.fate {
@@ -84,16 +85,14 @@ fn task_findings(input: &Inputs<'_>, tasks: &[TaskForecast], as_before: &str) ->
 fn member_hint(input: &Inputs<'_>, task: &TaskForecast, as_before: &str) -> String {
     let service = input.world.services.get(&task.service_id);
     let Some((service, others)) = service.zip(task.other_instances) else {
-        let Some((service, database)) = service.and_then(|one| Some((one, Database::of(one)?))) else {
-            return String::new();
-        };
+        let Some(service) = service.filter(|service| Database::of(service).is_some()) else { return String::new() };
         let group = GroupKey::of(service);
         if input.world.survey(&group).is_some_and(|survey| survey.find(&service.id).is_some()) {
             return format!("its cluster lacks this member until the node {as_before} again");
         }
-        let mut others = input.world.members(&group).filter(|other| other.id != service.id).filter_map(Database::of);
+
         let hint = "it seems to be a member of a database: fail over first if it is the primary";
-        return if others.any(|other| database.is_peer_of(&other)) { hint.to_owned() } else { String::new() };
+        return Exposure::of(input.world, service).peers().next().map(|_| hint.to_owned()).unwrap_or_default();
     };
     let member = member_of(service);
     let until = match task.fate {

@@ -162,7 +162,7 @@ fn not_the_image(world: &World, service: &Service, what: &str) -> Option<Finding
 }
 
 fn cause_in_doubt(service: &Service, message: String) -> Finding {
-    let how =
-        Hint::from(format!("`pinnace why {}`", quoted(&service.name))).in_console(Hint::logs() + " shows the logs");
+    let how = Hint::from(format!("`pinnace why {}`", quoted(&service.name)))
+        .in_console(Hint::from(Control::Logs) + " shows the logs");
     about(service, Severity::Warning, Code::NotTheImage, message).hint("find the cause first: " + how)
 }

@@ -17,9 +17,7 @@ pub(crate) fn check(input: &Inputs<'_>, draft: &Draft<'_>) -> Checked {
     {
         let message =
             format!("change {} by {} is not finished ({})", slot.name(), slot.labels.by, slot.labels.state.label());
-        let finding = input
-            .finding(Severity::Error, Code::ChangeUnfinished, message)
-            .hint("wait for its end, or end it: " + resume(slot));
+        let finding = input.finding(Severity::Error, Code::ChangeUnfinished, message).hint(wait_or_end(slot));
         checked.findings.push(finding.on(draft.steps.iter().map(|step| step.name.clone())));
     }
     if touched_services(&draft.steps).is_empty() {
@@ -31,7 +29,7 @@ pub(crate) fn check(input: &Inputs<'_>, draft: &Draft<'_>) -> Checked {
         if record.is_none() && !history.is_gone(entry) {
             checked.wants.push(FactQuery::Record(slot.change.clone()));
         } else if let Some(found) = Interference::of_change(input.group, &draft.steps, slot, record.as_ref()) {
-            let hint = "wait for its end, or end it first: " + resume(slot);
+            let hint = wait_or_end(slot);
             checked.findings.push(input.finding(Severity::Warning, Code::ConcurrentChange, found.text).hint(hint));
             checked.concurrent.push(slot.change.clone());
         }
@@ -39,6 +37,6 @@ pub(crate) fn check(input: &Inputs<'_>, draft: &Draft<'_>) -> Checked {
     checked
 }
 
-fn resume(slot: &ChangeSlot) -> Hint {
-    Control::History.or(format!("pinnace resume {}", slot.name())) + " opens it"
+fn wait_or_end(slot: &ChangeSlot) -> Hint {
+    "wait for its end, or end it first with " + Control::History.or(format!("pinnace resume {}", slot.name()))
 }

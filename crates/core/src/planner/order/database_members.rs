@@ -2,7 +2,7 @@
 
 use crate::plan::Step;
 use crate::planner::{Draft, Inputs};
-use crate::swarm::{Database, GroupKind, MemberRole};
+use crate::swarm::{Database, GroupKind, MemberRole, Service};
 use crate::world::exposure::Exposure;
 
 /// Sorts the steps: the members of a database with known replicas first and the primary last; then the services that the
@@ -33,14 +33,15 @@ pub(crate) fn sort_steps(input: &Inputs<'_>, draft: &mut Draft<'_>) {
 
 /// Returns the places of the chosen steps for each database of which several are members.
 pub(crate) fn databases(input: &Inputs<'_>, draft: &Draft<'_>, is_chosen: impl Fn(&Step) -> bool) -> Vec<Vec<usize>> {
-    let mut all: Vec<(Database<'_>, Vec<usize>)> = Vec::new();
+    let mut all: Vec<(Vec<&Service>, Vec<usize>)> = Vec::new();
     for (at, step) in draft.steps.iter().enumerate().filter(|(_, step)| step.image().is_some() && is_chosen(step)) {
-        let Some(database) = input.service(step).and_then(Database::of).filter(|one| !one.is_sentinel()) else {
+        let Some(service) = input.service(step) else { continue };
+        if Database::of(service).is_none_or(|database| database.is_sentinel()) {
             continue;
-        };
-        match all.iter_mut().find(|(first, _)| first.is_peer_of(&database)) {
+        }
+        match all.iter_mut().find(|(peers, _)| peers.iter().any(|peer| peer.id == service.id)) {
             Some((_, places)) => places.push(at),
-            None => all.push((database, vec![at])),
+            None => all.push((Exposure::of(input.world, service).peers().collect(), vec![at])),
         }
     }
     all.into_iter().map(|(_, places)| places).filter(|places| places.len() > 1).collect()

@@ -6,7 +6,7 @@ use crate::plan::{Stage, Step, StepAction};
 use crate::planner::check::ports::published;
 use crate::planner::{Draft, Inputs};
 use crate::swarm::{Database, Service};
-use crate::world::exposure::Voters;
+use crate::world::exposure::{Exposure, Voters};
 
 /// Sorts the steps into waves. Those that go alone keep their order.
 pub(crate) fn form_waves(input: &Inputs<'_>, draft: &mut Draft<'_>) {
@@ -52,10 +52,7 @@ fn result_of<'s>(input: &Inputs<'s>, draft: &'s Draft<'_>, step: &Step) -> Optio
 }
 
 fn goes_alone(input: &Inputs<'_>, step: &Step, service: &Service) -> bool {
-    let has_peers = Database::of(service).is_some_and(|database| {
-        let others = input.members().filter(|other| other.id != service.id);
-        others.filter_map(Database::of).any(|other| database.is_peer_of(&other))
-    });
+    let has_peers = Database::of(service).is_some() && Exposure::of(input.world, service).peers().next().is_some();
     !step.creates_service()
         && (has_peers
             || step.guards(&service.id)

@@ -8,6 +8,7 @@ use crate::image::registry::{
     BASE_DIGEST, BASE_NAME, BaseStatus, FileEntry, FileKind, ImageFilesState, ImageInfo, ImageLayer, LayerReadProgress,
 };
 use crate::reference::tag::constancy;
+use crate::text::hint::Hint;
 use crate::text::name_list::counted;
 use crate::text::size::size;
 use crate::time::{Time, age};
@@ -30,7 +31,7 @@ pub struct LabelledLine {
     /// The name; empty if the line has none or continues the previous one.
     pub key: String,
     /// The text, without control characters.
-    pub text: String,
+    pub text: Hint,
     pub tone: LineTone,
 }
 
@@ -43,11 +44,11 @@ pub struct Section {
     pub lines: Vec<LabelledLine>,
 }
 
-fn line(key: impl Into<String>, text: impl Into<String>) -> LabelledLine {
+fn line(key: impl Into<String>, text: impl Into<Hint>) -> LabelledLine {
     toned(LineTone::Plain, key, text)
 }
 
-fn toned(tone: LineTone, key: impl Into<String>, text: impl Into<String>) -> LabelledLine {
+fn toned(tone: LineTone, key: impl Into<String>, text: impl Into<Hint>) -> LabelledLine {
     LabelledLine { key: key.into(), text: text.into(), tone }
 }
 
@@ -182,7 +183,9 @@ impl InspectionInput<'_> {
             {
                 let on = made.platform.map(ToString::to_string).unwrap_or_default();
                 lines.extend(
-                    files(state).into_iter().map(|line| LabelledLine { text: format!("{on}: {}", line.text), ..line }),
+                    files(state)
+                        .into_iter()
+                        .map(|line| LabelledLine { text: format!("{on}: {}", line.text).into(), ..line }),
                 );
             }
         }

@@ -50,11 +50,11 @@ impl<'a> Exposure<'a> {
     }
 
     /// Returns the other services of its group that may be members of its database.
-    fn peers(self) -> impl Iterator<Item = &'a Service> {
+    pub(crate) fn peers(self) -> impl Iterator<Item = &'a Service> {
         let own = Database::of(self.service);
         let is_peer = move |other: &&Service| {
             other.id != self.service.id
-                && own.zip(Database::of(other)).is_some_and(|(own, other)| own.is_peer_of(&other))
+                && own.zip(Database::of(other)).is_some_and(|(own, other)| own.is_same_product(&other))
         };
         cluster_members(self.service, self.world.members(&GroupKey::of(self.service)).filter(is_peer)).into_iter()
     }

@@ -251,7 +251,7 @@ async fn back(request: &Delegation, run: &mut ChangeRun, mut steps: Vec<(usize, 
     if let Err(why) = cancelled.await {
         run.note(*first, format!("its task may go on: {why}"));
     }
-    run.note(*first, spec_stays(&request.database).into());
+    run.note(*first, spec_stays(&request.database));
     for (at, step) in &steps {
         match step.image().filter(|image| !image.edits.is_empty()) {
             Some(image) => {

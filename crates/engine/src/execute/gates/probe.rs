@@ -80,7 +80,7 @@ impl Gate for ProbeGate {
             };
             let doubt = match &wait {
                 GateWait::Probe { is_undecided: false, .. } if is_late => {
-                    let hint = Hint::logs() + " shows what the task said";
+                    let hint = Hint::logs(&run.name_of(watch.turn.at)) + " shows what the task said";
                     return Ok(Ruling::Fail(Problem::new(wait.to_string(), hint)));
                 }
                 GateWait::Probe { is_undecided: false, .. } => return Ok(Ruling::Wait(wait)),

@@ -20,10 +20,6 @@ use crate::execute::drivers::spec_edit::watch::Watch;
 use crate::execute::lease::LeaseLost;
 use crate::execute::run::{ChangeRun, Turn};
 
-fn see_logs() -> Hint {
-    Hint::logs() + " shows what its server says"
-}
-
 type Answers = Vec<(ServiceId, CommandAnswer)>;
 
 pub(super) struct ReadyGate {
@@ -104,7 +100,8 @@ impl Gate for ReadyGate {
                 return Ok(Ruling::Wait(GateWait::Cluster(lack)));
             }
             Ok(Ruling::Fail(
-                Problem::new(lack, see_logs()).causing(&format!("its gate failed after {}", span(run.options.stuck))),
+                Problem::new(lack, Hint::server_logs(&run.name_of(watch.turn.at)))
+                    .causing(&format!("its gate failed after {}", span(run.options.stuck))),
             ))
         })
     }
@@ -155,7 +152,8 @@ impl ReadyGate {
             }
             Clearance::Relapsed(_) if is_late && !now.goes_back => {
                 for (id, answer) in answers.iter().filter(|(id, answer)| now.passed.contains(id) && !answer.passes()) {
-                    let problem = Problem::new(self.rule.describe(READY_LABEL, id, answer), see_logs());
+                    let problem =
+                        Problem::new(self.rule.describe(READY_LABEL, id, answer), Hint::server_logs("SERVICE"));
                     fail_later(
                         run,
                         peers.step_of(id).unwrap_or(turn.at),

@@ -13,7 +13,6 @@ use pinnace_core::reference::{Digest, ImageRef};
 use pinnace_core::report::inspect::{InspectionInput, LabelledLine, LineTone, Section};
 use pinnace_core::text::problem::Problem;
 use pinnace_core::text::sanitize::clean;
-use pinnace_core::time::Time;
 use ratatui::Frame;
 use ratatui::layout::Rect;
 
@@ -26,6 +25,7 @@ use crate::model::selection::{PinDocRevision, SelectedImage, Selection};
 use crate::model::unavailable::Unavailable;
 use crate::msg::{Effect, Msg};
 use crate::screens::{ActionOutcome, Closed, News, Resolution, Screen, local_if, resolve_common};
+use crate::widgets::hint;
 use crate::wrap::{MARGIN, width, wrapped};
 use crate::{layout, motion};
 
@@ -103,12 +103,15 @@ impl ImageState {
     }
 
     /// Rebuilds the sections.
-    pub fn tell(&mut self, one: &ClusterState, now: Time, offset: i32) {
-        let mut sections = self.view(one).sections(now, offset);
+    pub fn tell(&mut self, model: &Model) {
+        let mut sections = self.view(&model.clusters[self.cluster]).sections(model.now, model.offset);
         if let Some(ContractLookup::Missing { name, why, hint }) = &self.contract {
-            let line = |tone, key: &str, text: &str| LabelledLine { key: key.to_owned(), text: text.to_owned(), tone };
+            let line = |tone, key: &str, text: &str| LabelledLine { key: key.to_owned(), text: text.into(), tone };
             let lines = vec![line(LineTone::Bad, "error", why), line(LineTone::Quiet, "next", hint)];
             sections.insert(1.min(sections.len()), Section { title: format!("contract {name}"), lines });
+        }
+        for line in sections.iter_mut().flat_map(|section| &mut section.lines) {
+            line.text = hint::clause(&line.text, &model.config.keymap, KeyContext::Image).into();
         }
         self.sections = sections;
     }
@@ -154,7 +157,7 @@ impl ImageState {
         forget_image(one, &image.text, model.now);
         let mut screen =
             Self { cluster, image, base: rules.base, contract, files: BTreeMap::new(), sections: Vec::new(), top: 0 };
-        screen.tell(one, model.now, model.offset);
+        screen.tell(model);
         screen
     }
 }
@@ -226,7 +229,7 @@ impl Screen for ImageState {
 
     fn follow_up(&mut self, model: &mut Model, news: News, _: &mut Vec<Effect>) {
         if news.image {
-            self.tell(&model.clusters[self.cluster], model.now, model.offset);
+            self.tell(model);
         }
     }
 
@@ -244,7 +247,6 @@ impl Screen for ImageState {
 
 /// Starts to read the files that are not read yet or failed to be; if there are none, scrolls to the list of files.
 fn read(model: &mut Model, screen: &mut ImageState, cells: usize, effects: &mut Vec<Effect>) {
-    let (now, offset) = (model.now, model.offset);
     let one = &model.clusters[screen.cluster];
     if screen.is_reading() {
         return model.say(Severity::Info, "still reading the files", "");
@@ -268,5 +270,5 @@ fn read(model: &mut Model, screen: &mut ImageState, cells: usize, effects: &mut 
         screen.files.insert(about.manifest.clone(), ImageFilesState::Reading(reading));
     }
     effects.push(Effect::ReadFiles { cluster: screen.cluster, image: screen.image.text.clone(), abouts });
-    screen.tell(one, now, offset);
+    screen.tell(model);
 }

@@ -633,7 +633,8 @@ mod tests {
         let mut world = world(&instances);
         let told = |world: &World, nodes: &[&str]| {
             let plan = planned(world, nodes, NodeAction::Drain).plan;
-            let of_a = plan.findings.into_iter().filter(|one| one.subject.contains("-a ")).map(|one| one.hint);
+            let of_a =
+                plan.findings.into_iter().filter(|one| one.subject.contains("-a ")).map(|one| one.hint.to_string());
             (
                 of_a.collect::<Vec<_>>(),
                 plan.steps.iter().find_map(|step| step.forecast_lines().first().cloned()).unwrap(),

@@ -75,8 +75,10 @@ pub(crate) fn dead_end_findings(
             Scope::Group | Scope::Services(_) => input.group.to_string(),
         };
         let names = services.join(", ");
+        let name = if services.len() == 1 && !is_choice { quoted(&names) } else { "SERVICE".to_owned() };
         let mut hint = offer.cloned().unwrap_or_else(|| {
-            "choose another target with `--to CHANGE` or `--to IMAGE`; `pinnace history SERVICE` lists them".into()
+            format!("choose another target with `--to CHANGE` or `--to IMAGE`; `pinnace history {name}` lists them")
+                .into()
         });
         let needless = match cause {
             DeadEndCause::RolledBackBy(change) => {
@@ -104,7 +106,8 @@ pub(crate) fn dead_end_findings(
             continue;
         }
         let parts_are_lost = services.iter().filter_map(|name| failed_revisions_differ(input, name)).max();
-        let choose = Hint::revisions() + " lists what it had: choose with `--to IMAGE`, or pin the image it should run";
+        let choose =
+            Hint::revisions(&name) + " lists what it had: choose with `--to IMAGE`, or pin the image it should run";
         let hint = match (offer, parts_are_lost) {
             (Some(offer), _) => offer.clone(),
             // Images are in the journal, and other parts are not.

@@ -28,12 +28,15 @@ use crate::planner::goal::rollback::named_targets::{before_change, named_image, 
 use crate::planner::goal::rollback::parts::{check_choices, choose_parts, is_last_resort};
 use crate::planner::goal::rollback::pins::pins_back;
 use crate::planner::goal::rollback::root_causes::{check_cause, want_causes};
-use crate::planner::goal::rollback::targets::{Targets, default_targets, is_spared};
+use crate::planner::goal::rollback::targets::{default_targets, is_spared};
 use crate::planner::order::patroni::survey;
 use crate::planner::{Draft, Inputs, about, check};
 use crate::reference::{ImageRef, is_named, same, short};
 use crate::swarm::{Database, STACK_IMAGE, Service, member_of};
 use crate::text::hint::{Control, Hint};
+
+/// Services with what they go back to.
+type Targets = Vec<(Service, RollbackTarget)>;
 
 /// Says that a failing service was deployed again with a tag that may name another build now.
 fn built_again(service: &Service) -> Option<Finding> {
@@ -221,9 +224,8 @@ pub(crate) fn roll_back(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Ser
             .map_or_else(|| rollback.image.is_some_and(|out| same(out, &places.image)), |one| one.is_rolled_back)
     {
         let message = format!("{}, and this plan brings that back", rollback.describe());
-        let hint =
-            "find the reason first, in the history (" + Hint::history() + ") and the logs (" + Hint::logs() + ")";
-        draft.findings.push(about(service, Severity::Warning, Code::FailedHere, message).hint(hint));
+        let finding = about(service, Severity::Warning, Code::FailedHere, message);
+        draft.findings.push(finding.service_hint(Hint::earlier_failure));
     } else {
         check_revision(input, draft, service, way, keeps_image || !unknown);
     }
@@ -285,14 +287,16 @@ fn check_image(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service, way
     } else {
         if unknown {
             let message = format!("{} is not known to have run here", image.short(false));
-            let hint = "choose an image that ran ("
-                + Control::Candidates.or("--to")
-                + "), or make sure of this one: "
-                + Hint::history()
-                + " shows the history, "
-                + Hint::logs()
-                + " the logs";
-            found.push(case.all(Severity::Warning, Code::NotKnownToRun, message).hint(hint));
+            let hint = |name: &str| {
+                "choose an image that ran ("
+                    + Control::Candidates.or("--to")
+                    + "), or make sure of this one: "
+                    + Hint::history(name)
+                    + " shows the history, "
+                    + Hint::logs(name)
+                    + " the logs"
+            };
+            found.push(case.all(Severity::Warning, Code::NotKnownToRun, message).service_hint(hint));
         }
         if !has_run {
             found.extend(check::failed_before(&case));
@@ -324,8 +328,10 @@ fn check_revision(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service, 
         Some(RunVerdict::FailedHere) => (Code::FailedHere, "this revision failed here before"),
         _ => return,
     };
-    let hint = "make sure of it: " + Hint::revisions() + " lists the revisions, " + Hint::logs() + " shows the logs";
-    draft.findings.push(about(service, Severity::Warning, code, message).hint(hint));
+    let hint = |name: &str| {
+        "make sure of it: " + Hint::revisions(name) + " lists the revisions, " + Hint::logs(name) + " shows the logs"
+    };
+    draft.findings.push(about(service, Severity::Warning, code, message).service_hint(hint));
 }
 
 pub(crate) fn in_scope(input: &Inputs<'_>, scope: &Scope) -> Vec<Service> {
@@ -349,12 +355,14 @@ pub(crate) fn check_provenance(input: &Inputs<'_>, draft: &mut Draft<'_>, servic
         Ok(false) => {
             let by = by().unwrap_or_else(|| "an entry that is not read".to_owned());
             let message = format!("only the journal says that {} was here: {by}", image.without_digest());
-            let hint = "make sure of the image and of who wrote the entry: "
-                + Control::Inspect.or("pinnace inspect IMAGE")
-                + " shows the image, "
-                + Hint::history()
-                + " the change";
-            draft.findings.push(about(service, Severity::Warning, Code::OnlyInJournal, message).hint(hint));
+            let hint = |name: &str| {
+                "make sure of the image and of who wrote the entry: "
+                    + Control::Inspect.or("pinnace inspect IMAGE")
+                    + " shows the image, "
+                    + Hint::history(name)
+                    + " the change"
+            };
+            draft.findings.push(about(service, Severity::Warning, Code::OnlyInJournal, message).service_hint(hint));
         }
         Err(wants) => draft.wants.extend(wants),
     }

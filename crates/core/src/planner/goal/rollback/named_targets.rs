@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::targets::Targets;
+use super::Targets;
 use crate::finding::{Code, Finding, Severity};
 use crate::history::{
     CandidateSource, RollbackCandidate, RollbackTarget, before_rewrite, earlier, queries, revisions, steps,

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use super::Targets;
 use super::dead_ends::{DeadEnd, DeadEndCause};
 use crate::diagnosis::cause::{breaks_others, is_innocent, root_to_mend};
 use crate::finding::{Code, Severity};
@@ -22,6 +23,7 @@ use crate::swarm::{Database, GroupKey, GroupKind, HealthState, Service, member_o
 use crate::text::hint::{Control, Hint};
 use crate::text::name_list::join_names;
 use crate::world::RootRemedy;
+use crate::world::exposure::Exposure;
 
 /// The time within which the updates of healthy services count as the last one of their group.
 const TOGETHER: Duration = Duration::from_secs(600);
@@ -29,9 +31,6 @@ const TOGETHER: Duration = Duration::from_secs(600);
 const SAME_DEPLOY: Duration = Duration::from_secs(120);
 /// The most services that a finding names.
 const NAMED: usize = 6;
-
-/// Services with what they go back to.
-pub(super) type Targets = Vec<(Service, RollbackTarget)>;
 
 /// Returns the targets of a rollback that names none. If services fail, it is about those, whatever changed last.
 pub(crate) fn default_targets(
@@ -107,13 +106,19 @@ fn try_previous_spec(
     }
     let has_lost_parts =
         previous.verdict == RunVerdict::FailedHere && !previous.is_rolled_back && service.previous_template.is_some();
-    let hint = if has_lost_parts {
-        copy_is_gone()
-    } else {
-        "find the cause first: " + Hint::logs() + " shows the logs, and " + Hint::revisions() + " what it had"
+    let hint = |name: &str| {
+        if has_lost_parts {
+            copy_is_gone()
+        } else {
+            "find the cause first: "
+                + Hint::logs(name)
+                + " shows the logs, and "
+                + Hint::revisions(name)
+                + " what it had"
+        }
     };
     let message = "no earlier revision is known to work; this plan tries the previous spec, as Docker's rollback would";
-    draft.findings.push(about(service, Severity::Warning, Code::NoWayBack, message).hint(hint));
+    draft.findings.push(about(service, Severity::Warning, Code::NoWayBack, message).service_hint(hint));
     Some((service.clone(), way))
 }
 
@@ -273,7 +278,11 @@ fn with_its_database(
     for (other, way) in failing {
         let is_peer = match (cluster, Database::of(service).zip(Database::of(other))) {
             (Some(cluster), _) => cluster.member(&other.id).is_some(),
-            (None, Some((own, its))) => own.is_peer_of(&its) && own.is_labelled() && its.is_labelled(),
+            (None, Some((own, its))) => {
+                own.is_labelled()
+                    && its.is_labelled()
+                    && Exposure::of(world, service).peers().any(|peer| peer.id == other.id)
+            }
             (None, None) => false,
         };
         if !is_peer {

@@ -196,7 +196,13 @@ impl PatroniCluster {
     fn not_whole(&self, why: String) -> Problem {
         let diverged = self.members.iter().find(|member| member.has_diverged);
         let mend = diverged.map_or_else(
-            || "fix that first: " + Hint::logs() + " shows the logs, " + Hint::rollback("SERVICE") + " goes back",
+            || {
+                "fix that first: "
+                    + Hint::logs("SERVICE")
+                    + " shows the logs, "
+                    + Hint::rollback("SERVICE")
+                    + " goes back"
+            },
             |one| self.reinit(one).into(),
         );
         Problem::new(why, mend)
@@ -244,7 +250,7 @@ impl PatroniCluster {
     /// Judges a restarted member: the primary lists it as streaming, and it has reached `mark`, the position that the primary
     /// showed just before. Health endpoints and equal timelines prove neither.
     pub fn gate(&self, service: &ServiceId, mark: Option<u64>) -> MemberCheck {
-        let logs = Hint::logs() + " shows what its server says";
+        let logs = Hint::server_logs("SERVICE");
         let waits = |why: &str, hint: Hint| MemberCheck::Waits(Problem::new(why, hint));
         let Some(member) = self.member(service).filter(|member| member.position.is_some()) else {
             let is_down = self.member(service).is_some_and(|member| member.state == MemberState::Down);

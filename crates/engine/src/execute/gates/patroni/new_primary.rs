@@ -127,10 +127,7 @@ impl PatroniGate {
         (service, member): (&ServiceId, &str),
         what: &str,
     ) -> Result<Problem, LeaseLost> {
-        let problem = Problem::new(
-            format!("{member} failed as the primary: {what}"),
-            Hint::logs() + " shows what its server says",
-        );
+        let problem = Problem::new(format!("{member} failed as the primary: {what}"), Hint::server_logs("SERVICE"));
         let (peers, record) = (self.peers(run), run.record.clone());
         let build = |at: usize| record.plan.steps[at].image().map(|image| &image.to);
         let Some(first) = peers.step_of(service).filter(|at| run.state_of(*at) == StepState::Done) else {

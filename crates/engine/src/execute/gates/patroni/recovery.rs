@@ -66,7 +66,7 @@ impl PatroniGate {
                 return Ok(Ruling::Pass);
             }
             Verdict::Pending(wait) => {
-                (Problem::new(wait.to_string(), Hint::logs() + " shows what its server says"), Ruling::Pass)
+                (Problem::new(wait.to_string(), Hint::server_logs(&run.name_of(watch.turn.at))), Ruling::Pass)
             }
             Verdict::Converged => {
                 if self.recovery.looked.is_none() {
@@ -97,8 +97,8 @@ impl PatroniGate {
                 return Ok(Some(Ruling::Pass));
             }
             Err(why) => {
-                self.recovery.lack =
-                    Problem::new(format!("Patroni cannot be reached: {why}"), Hint::logs() + " shows what it says");
+                let hint = Hint::logs(&run.name_of(watch.turn.at)) + " shows what it says";
+                self.recovery.lack = Problem::new(format!("Patroni cannot be reached: {why}"), hint);
             }
             Ok((cluster, source)) => {
                 match cluster.gate(&self.rule.service, self.recovery.mark) {

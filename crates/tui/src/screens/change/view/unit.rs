@@ -93,7 +93,8 @@ impl ChangeView<'_> {
             self.below(StyleRole::Text, &now, lines);
         }
         for note in &step.notes {
-            self.below(StyleRole::Waiting, &format!("note: {}", clean(note)), lines);
+            let note = hint::clause(note, &self.model.config.keymap, KeyContext::Change);
+            self.below(StyleRole::Waiting, &format!("note: {note}"), lines);
         }
         if let Some(Problem { why, hint }) = &step.failure
             && !matches!(self.seen.progress.asking, Some(Question::Failed { unit } | Question::Superseded { unit }) if unit == at)
