@@ -1,12 +1,13 @@
 """Short parts that hold the console to its limits in large swarms."""
 import functools
 import itertools
+import re
 import statistics
 
 from benchmark import figures
 from benchmark.figures import OPTIONS, count_of, duration, percentile, row, verdict
 from benchmark.parts import KEYS, measure_start, median_and_p99
-from benchmark.programs import COMPLETE, Console
+from benchmark.programs import COMPLETE, SCREEN, Console, run
 from benchmark.swarms import Proxy, simulated, world
 
 REFRESH = 1 / 60  # seconds between two pictures of a display
@@ -14,12 +15,51 @@ NOISE = 1.1  # the ratio up to which two programs count as equally fast
 WATCHED = 15  # seconds
 
 
+def paint_header(header: list[str], frame: bytes) -> None:
+    """Applies what a frame, which has only the cells that changed, writes into the first row."""
+    line, column = 0, 0
+    for numbers, command, text in re.findall(r"\x1b\[([0-9;?]*)([A-Za-z])([^\x1b]*)", frame.decode(errors="replace")):
+        if command == "H":
+            down, _, right = numbers.partition(";")
+            line, column = int(down or 1), int(right or 1) - 1
+        elif command == "C":
+            column += int(numbers or 1)
+        elif command in "KX" and line == 1:
+            count = len(header) - column if command == "K" else int(numbers or 1)
+            header[column:column + count] = " " * count
+        if line == 1:
+            header[column:column + len(text)] = text
+        column += len(text)
+
+
+def checked_list(path: str) -> float:
+    header = [" "] * SCREEN[1]
+    with Console(path) as console:
+        while "checking" in "".join(header) or not COMPLETE.search("".join(header).encode()):
+            frame = console.frame(console.begun + 60)
+            assert frame is not None, f"the header stays {''.join(header)}"
+            paint_header(header, frame)
+        return float(console.arrived - console.begun)
+
+
+def measure_check(name: str, path: str) -> list[str]:
+    tasks = ("curl", "-sf", "--unix-socket", path, "http://docker/tasks")
+    times = figures.by_turns({
+        "ours": lambda: checked_list(path),
+        "docker": lambda: run("docker", "service", "ls", path=path)[0] + run(*tasks)[0],
+    })
+    ours, docker = (duration(statistics.median(times[side])) for side in ("ours", "docker"))
+    ratio = figures.ratio_of(times["ours"], times["docker"])
+    return row(f"Start to checked list, {name}", ours, f"`docker service ls` and `curl` of all tasks {docker}", ratio, verdict("at most 1 ×", ratio <= 1))
+
+
 def starts() -> list[list[str]]:
     """The first screen of swarms whose nodes are listed long before their services."""
     rows = []
     for nodes, failing, kind in ((10, 0, "healthy"), (100, 0, "healthy"), (100, 3, "failing")):
         with simulated(world(1000, failing, nodes=nodes)) as (path, _):
-            rows.append(measure_start(f"1,000 {kind} services on {nodes} nodes", path))
+            rows.append(measure_start(f"1,000 {kind} services on {nodes} nodes", path, is_judged=True))
+            rows.append(measure_check(f"1,000 {kind} services on {nodes} nodes", path))
     return rows
 
 

@@ -24,5 +24,6 @@ pub mod settings;
 pub mod swarm;
 pub mod text;
 pub mod time;
+pub mod timeline;
 pub mod wire;
 pub mod world;

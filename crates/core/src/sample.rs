@@ -125,3 +125,75 @@ pub fn unanswered(images: &[&str]) -> Facts {
     }
     facts
 }
+
+/// Interprets tasks whose nodes are not known.
+#[cfg(test)]
+pub(crate) fn timeline<'a>(service: &'a Service, tasks: &'a [Task]) -> crate::timeline::Timeline<'a> {
+    static NODES: BTreeMap<crate::swarm::id::NodeId, Node> = BTreeMap::new();
+    crate::timeline::Timeline::new(service, tasks, crate::timeline::Setting::at(NOW, &NODES))
+}
+
+#[cfg(test)]
+pub(crate) fn health(
+    service: &Service,
+    tasks: &[Task],
+    nodes: &BTreeMap<crate::swarm::id::NodeId, Node>,
+) -> crate::timeline::Health {
+    use crate::timeline::{Setting, Timeline, limits};
+    Timeline::new(service, tasks, Setting::at(NOW, nodes)).health(limits::PATIENCE)
+}
+
+/// The tasks of a slot from their story, the oldest first: `stopped:900 crashed:40 running:5`.
+///
+/// The number is the seconds for which a task was up. `old-` gives it another image, and `+30` the seconds that it took to stop.
+#[cfg(test)]
+pub(crate) fn story(service: &Service, text: &str) -> Vec<Task> {
+    let mut tasks: Vec<Task> = Vec::new();
+    let (mut created, mut start) = (0, 0);
+    for word in text.split(' ') {
+        let (kind, times) = word.trim_start_matches("old-").split_once(':').unwrap();
+        let (up, stop) = times.split_once('+').unwrap_or((times, "0"));
+        let [up, stop] = [up, stop].map(|seconds| seconds.parse::<i64>().unwrap() * 1000);
+        let (state, exit_code, error) = match kind {
+            "running" => (TaskState::Running, None, ""),
+            "waiting" => (TaskState::Ready, None, ""),
+            "stopped" => (TaskState::Shutdown, Some(0), ""),
+            "exited" => (TaskState::Complete, Some(0), ""),
+            "crashed" => (TaskState::Failed, Some(1), "task: non-zero exit (1)"),
+            "killed" => (TaskState::Failed, Some(255), "task: non-zero exit (255)"),
+            "unhealthy" => (TaskState::Failed, Some(137), "task: non-zero exit (137): dockerexec: unhealthy container"),
+            "evicted" => (TaskState::Rejected, Some(0), "assigned node no longer meets constraints"),
+            "no-image" => (TaskState::Rejected, None, "No such image: r/web:1"),
+            "no-network" => (TaskState::Failed, None, "starting container failed: Address already in use"),
+            "no-secret" => {
+                (TaskState::Failed, None, "starting container failed: unable to get secret from secret store")
+            }
+            "no-config" => {
+                (TaskState::Failed, None, "starting container failed: unable to get config from config store")
+            }
+            _ => panic!("{word}"),
+        };
+        let image = if word.starts_with("old-") { "r/web:0" } else { service.image() };
+        if tasks.last().is_some_and(|last| last.ended_by_itself() && last.image == image)
+            && service.restart != RestartCondition::None
+            && kind != "waiting"
+        {
+            start = Time(start).after(service.restart_delay).0;
+        }
+        tasks.push(Task {
+            image: image.into(),
+            places: std::sync::Arc::new(places(image)),
+            desired: if state.is_over() { TaskState::Shutdown } else { state.clone() },
+            created: Some(Time(created)),
+            since: Some(Time(if state.is_over() { start + up + stop } else { start })),
+            error: error.into(),
+            exit_code,
+            ..task(&tasks.len().to_string(), service, "a", state, 0)
+        });
+        (created, start) = (start + up, start + up + stop);
+    }
+    for time in tasks.iter_mut().flat_map(|task| [&mut task.created, &mut task.since]).flatten() {
+        time.0 += NOW.0 - start;
+    }
+    tasks
+}

@@ -25,6 +25,21 @@ impl Time {
         Duration::from_millis(u64::try_from(self.0 - earlier.0).unwrap_or(0))
     }
 
+    /// Returns the time between two moments, whichever is earlier.
+    pub fn apart(self, other: Self) -> Duration {
+        Duration::from_millis(self.0.abs_diff(other.0))
+    }
+
+    #[must_use]
+    pub fn after(self, time: Duration) -> Self {
+        Self(self.0.saturating_add(time.as_millis().try_into().unwrap_or(i64::MAX)))
+    }
+
+    #[must_use]
+    pub fn before(self, time: Duration) -> Self {
+        Self(self.0.saturating_sub(time.as_millis().try_into().unwrap_or(i64::MAX)))
+    }
+
     /// Formats the time of day as `HH:MM:SS`; `offset` is in seconds east of UTC.
     pub fn clock(self, offset: i32) -> String {
         let seconds = (self.0.div_euclid(1000) + i64::from(offset)).rem_euclid(86_400);

@@ -202,7 +202,7 @@ impl Cluster {
                 Answer::Observed(all.map(|(service, tasks)| Observation::Tasks { service, tasks }).collect())
             }
             FactQuery::Network(id) => seen(self.docker.observe_network(id).await?),
-            FactQuery::EngineEvents => seen(Observation::ServiceEvents(Box::pin(self.docker.service_events()).await)),
+            FactQuery::EngineEvents => Answer::Observed(Box::pin(self.docker.remembered_events()).await),
             FactQuery::ExternalDeploys(group) => seen(self.sightings(group, swarm).await?),
             FactQuery::Journal => seen(Observation::Slots(self.journal.slots().await?)),
             FactQuery::Image(text) => learned(FactUpdate::Image(text.clone(), self.image(text).await)),

@@ -12,6 +12,7 @@ use pinnace_core::plan::{Goal, ObjectStep, Plan, PlanKind, PlanOptions, Rollback
 use pinnace_core::swarm::GroupKey;
 use pinnace_core::text::problem::Problem;
 use pinnace_core::text::sanitize::quoted;
+use pinnace_core::timeline::limits::RECENT;
 use pinnace_core::world::{World, selector};
 use pinnace_engine::execute::{
     ChangeChannels, ExecuteOptions, ExecutionStart, RunOutcome, TakeoverRefusal, change_id, execute,
@@ -193,7 +194,9 @@ pub async fn follow(
     // What a deploy has created stays, and does not make it partial.
     let is_edit = |step: &Step| matches!(step.object(), None | Some(ObjectStep::RemoveService { .. }));
     let carries = plan.active().any(|(at, step)| progress.carries(at) && is_edit(step));
+    let is_too_early = outcome == RunOutcome::Ended(ChangeState::Done) && progress.is_too_early();
     let exit = match outcome {
+        _ if is_too_early => Exit::Partial,
         RunOutcome::Ended(ChangeState::Done) => Exit::Done,
         RunOutcome::Ended(ChangeState::RolledBackByUser) if !carries => Exit::Done,
         _ if carries => Exit::Partial,
@@ -201,7 +204,13 @@ pub async fn follow(
         _ => Exit::Partial,
     };
     let held = if outcome == RunOutcome::Detached { progress.held() } else { None };
-    let word = if held.is_some() { "held" } else { label(&outcome) };
+    let word = if held.is_some() {
+        "held"
+    } else if is_too_early {
+        "too-early"
+    } else {
+        label(&outcome)
+    };
     let failed = plan.steps.iter().zip(&progress.steps).filter(|(_, step)| step.failure.is_some());
     let mut failed: Vec<_> = failed.filter_map(|(step, _)| Some(step.service()?.id.clone())).collect();
     let mut created = Vec::new();
@@ -295,7 +304,7 @@ fn to_json(
             failures
                 .push(json!({ "service": name, "why": why, "hint": hint, "diagnosis": diagnosis, "output": output }));
         }
-        notes.extend(step.notes.iter().map(|note| json!({ "service": name, "note": note })));
+        notes.extend(step.notes.iter().chain(&step.doubt).map(|note| json!({ "service": name, "note": note })));
         for (phase, at, took) in step.steps() {
             let seconds = took.map(|took| took.as_secs_f64());
             phases.push(json!({ "service": name, "step": phase.as_str(), "at": at, "seconds": seconds }));
@@ -323,6 +332,12 @@ fn choices(session: &Session, change: &str, plan: &Plan, outcome: &RunOutcome, p
     let (out, cluster, group) = (&session.out, session.option(), quoted(&plan.group.to_string()));
     let failed = progress.steps.iter().position(|step| step.failure.is_some());
     match outcome {
+        RunOutcome::Ended(ChangeState::Done) if progress.is_too_early() => {
+            out.note(&format!(
+                "what next: `pinnace wait {group}{cluster} --settle {}` keeps watching",
+                RECENT.as_secs()
+            ));
+        }
         RunOutcome::Ended(ChangeState::Done | ChangeState::RolledBackByUser) => {}
         RunOutcome::Ended(_) => {
             if let Some(step) = failed.and_then(|at| plan.steps.get(at)) {

@@ -9,6 +9,7 @@ use pinnace_core::plan::{Plan, Step, StepState};
 use pinnace_core::swarm::Comparison;
 use pinnace_core::text::sanitize::clean;
 use pinnace_core::time::Time;
+use pinnace_core::timeline::RepairWatch;
 use tokio::sync::mpsc::UnboundedReceiver;
 
 use crate::cli::connect::session::Session;
@@ -113,12 +114,16 @@ impl Printer<'_> {
                 }
                 let took = if self.is_verbose { took(step, plan.steps.get(*unit)) } else { String::new() };
                 let checked = step.checked.as_ref().filter(|_| *state == StepState::Done);
+                if let Some((checked, doubt)) = checked.zip(step.doubt.as_ref()) {
+                    return Some(about(unit, &format!("{doubt}; {checked}")));
+                }
                 let checked = checked.map(|text| format!(": {text}")).unwrap_or_default();
                 about(unit, &format!("{}{took}{checked}", plan.steps.get(*unit)?.state_word(*state, step.is_refused)))
             }
             ChangeEventKind::Phase { unit, phase, direction } if self.is_verbose => {
                 about(unit, &format!("{} …", phase.label_in(plan.steps.get(*unit), *direction)))
             }
+            ChangeEventKind::Repairs { unit, watch, .. } => about(unit, &RepairWatch::describe(*watch)),
             ChangeEventKind::Failed { unit, why, .. } => about(unit, &format!("failed: {why}")),
             ChangeEventKind::Trouble { text } if text.is_empty() => return None,
             // Only the end of a hold comes before the claim, and the plan has shown it.

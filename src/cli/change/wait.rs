@@ -38,6 +38,7 @@ struct Row {
 #[derive(Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
 enum Outcome {
     Done,
+    TooEarly,
     #[default]
     Open,
     Failed,
@@ -47,6 +48,7 @@ impl Outcome {
     fn label(self) -> &'static str {
         match self {
             Self::Done => "done",
+            Self::TooEarly => "too-early",
             Self::Open => "timed-out",
             Self::Failed => "failed",
         }
@@ -83,12 +85,13 @@ pub async fn run(cli: &CliContext, args: &WaitArgs) -> Result<Exit, Failure> {
     let services: Vec<&Service> = rows.keys().filter_map(|id| world.services.get(id)).collect();
     let mut deploy = AwaitedDeploy::new(&world, &services, settle, clock.now());
 
+    deploy.is_settle_chosen = args.settle.is_some();
     let outcome = loop {
         let read = clock.now();
         for (id, row) in &mut rows {
             let standing = deploy.judge(&world, id, read);
             let probe = world.services.get(id).and_then(Probe::of_label);
-            let (outcome, text) = judge(&session, id, standing, probe.as_ref(), &mut row.probed, settle).await;
+            let (outcome, text) = judge(&session, id, standing, probe.as_ref(), &mut row.probed).await;
             if !args.json && text != row.text && (outcome != row.outcome || row.text.is_empty() || session.is_verbose) {
                 session.out.entry(10, &clean(&format!("{}  {}: {text}", clock.now().clock(0), row.name)));
             }
@@ -131,7 +134,7 @@ pub async fn run(cli: &CliContext, args: &WaitArgs) -> Result<Exit, Failure> {
             .values()
             .map(|row| json!({ "service": row.name, "why": row.text, "diagnosis": diagnosis(row) }))
             .collect();
-        if args.rollback {
+        if args.rollback && outcome != Outcome::TooEarly {
             report["rollback"] = Box::pin(roll_back(
                 cli,
                 &session,
@@ -155,7 +158,11 @@ pub async fn run(cli: &CliContext, args: &WaitArgs) -> Result<Exit, Failure> {
     } else {
         session.out.line(&format!("{group}: {}", outcome.label()));
     }
-    Ok(if outcome == Outcome::Done { Exit::Done } else { Exit::Trouble })
+    Ok(match outcome {
+        Outcome::Done => Exit::Done,
+        Outcome::TooEarly => Exit::Partial,
+        Outcome::Open | Outcome::Failed => Exit::Trouble,
+    })
 }
 
 /// Adds the probe to the standing of a service, and words the result.
@@ -165,10 +172,12 @@ async fn judge(
     standing: Standing,
     probe: Option<&Probe>,
     probed: &mut Probed,
-    settle: Duration,
 ) -> (Outcome, String) {
     let (settings, now) = (&session.config.settings, session.cluster.docker.clock().now());
-    if !matches!(standing, Standing::Works | Standing::Settles | Standing::Waits(Wait::MonitorPeriod)) {
+    if !matches!(
+        standing,
+        Standing::Works(_) | Standing::TooEarly(_) | Standing::Settles(_) | Standing::Waits(Wait::MonitorPeriod)
+    ) {
         *probed = Probed::Unasked;
     } else if let Some(probe) = probe.filter(|_| !matches!(probed, Probed::Passed)) {
         match session.cluster.probe_service(probe, id, &settings.probe_image).await {
@@ -193,9 +202,11 @@ async fn judge(
     }
     match standing {
         Standing::Waits(wait) => (Outcome::Open, wait.standalone()),
-        Standing::Settles => (Outcome::Open, format!("watching its tasks for {}", span(settle))),
+        Standing::Settles(settle) => (Outcome::Open, format!("watching its tasks for {}", span(settle))),
         Standing::Failed(why) => (Outcome::Failed, why),
-        Standing::Works => {
+        Standing::TooEarly(why) => (Outcome::TooEarly, why),
+        Standing::Completed => (Outcome::Done, "done: no run has failed".to_owned()),
+        Standing::Works(settle) => {
             let probe = probe.map(|probe| format!(", and probe {probe} passed")).unwrap_or_default();
             (Outcome::Done, format!("done: no task has failed for {}{probe}", span(settle)))
         }

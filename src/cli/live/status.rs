@@ -8,9 +8,10 @@ use pinnace_core::history::returned::Returned;
 use pinnace_core::history::{DockerRollback, changed_since_good};
 use pinnace_core::reference::digest_of;
 use pinnace_core::swarm::databases::Effort;
-use pinnace_core::swarm::{GroupKey, Health, HealthState, Node, RollbackOrigin, Service, member_of};
+use pinnace_core::swarm::{GroupKey, HealthState, Node, RollbackOrigin, Service, member_of};
 use pinnace_core::text::sanitize::{clean, quoted};
 use pinnace_core::time::{Time, age};
+use pinnace_core::timeline::Health;
 use pinnace_core::wire::v1::{
     StatusChanged, StatusCondition, StatusCrashes, StatusDegradation, StatusNode, StatusOutput, StatusReturned,
     StatusRolledBack, StatusService,

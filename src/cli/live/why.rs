@@ -1,11 +1,12 @@
 //! `pinnace why`: shows what is wrong with a service or a node, why, and what would help.
 
+use pinnace_core::diagnosis::cause::way_back;
 use pinnace_core::diagnosis::cause::{causes, diagnose_node};
 use pinnace_core::diagnosis::placement::{
     ConditionState, NodeVerdict, PlacementDiagnosis, RemedyAction, diagnose, waits_for_placement,
 };
 use pinnace_core::diagnosis::{Diagnosis, NextStep, SuspectKind, health_check};
-use pinnace_core::history::{DockerRollback, TargetSearch, way_back};
+use pinnace_core::history::{DockerRollback, TargetSearch};
 use pinnace_core::image::registry::{FactQuery, Facts};
 use pinnace_core::plan::Scope;
 use pinnace_core::report::node_report::{describe_moves, node_report};

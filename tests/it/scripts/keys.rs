@@ -206,6 +206,17 @@ impl Desk {
         }
     }
 
+    /// Returns the screen after each message that arrives within a second.
+    pub(super) async fn frames(&mut self) -> Vec<String> {
+        let mut frames = Vec::new();
+        tokio::time::sleep(Duration::from_secs(1)).await;
+        while let Some(stamped) = self.messages.try_recv() {
+            self.take(stamped.msg);
+            frames.push(self.text());
+        }
+        frames
+    }
+
     /// Lets some seconds pass in few steps; much quicker than [`Self::pass`] if nobody looks meanwhile.
     pub(super) async fn idle(&mut self, seconds: u64) {
         for _ in 0..seconds * 2 {

@@ -12,6 +12,7 @@ mod diagnosis;
 mod history;
 mod plans;
 mod safety;
+mod timeline;
 
 mod findings;
 mod keys;

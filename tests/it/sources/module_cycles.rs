@@ -74,12 +74,13 @@ fn core_and_engine_have_no_circles_of_modules() {
 }
 
 /// The subjects of core, from the bottom.
-const FLOORS: [&str; 20] = [
+const FLOORS: [&str; 21] = [
     "text",
     "time",
     "finding",
     "reference",
     "swarm",
+    "timeline",
     "image",
     "settings",
     "pins",
@@ -97,16 +98,12 @@ const FLOORS: [&str; 20] = [
     "wire",
 ];
 
-/// The files that still import from above.
-const EXCEPTIONS: [&str; 2] = ["history/evidence/mod.rs", "history/target.rs"];
-
 #[test]
 fn each_subject_of_core_imports_only_from_below() {
     let modules = Modules::of(&[("crate", "crates/core/src")], read);
     let subjects: BTreeSet<&str> = modules.0.keys().filter_map(|name| name.get(1)).map(String::as_str).collect();
     assert_eq!(subjects, BTreeSet::from(FLOORS));
-    let mut found = upward_imports(&modules, &FLOORS);
-    found.retain(|place| !EXCEPTIONS.iter().any(|file| place.contains(file)));
+    let found = upward_imports(&modules, &FLOORS);
     assert!(found.is_empty(), "imports from above:\n{}", found.join("\n"));
 }
 

@@ -31,7 +31,7 @@ impl ChangeAdvance {
         for (planned, step) in active {
             let (tasks, of) = tasks(planned, step);
             (all.tasks, all.all_tasks) = (all.tasks + tasks, all.all_tasks + of);
-            all.share += share(step, (tasks, of), (now, settle));
+            all.share += share(step, (tasks, of), (now, step.watch.unwrap_or(settle)));
             count += 1;
             if step.ended > newest {
                 newest = step.ended;

@@ -192,6 +192,13 @@ pub enum ChangeEventKind {
         unit: usize,
         comparison: crate::swarm::Comparison,
     },
+    /// The tasks of a step replace tasks that crashed, and are watched for this long.
+    Repairs {
+        unit: usize,
+        watch: std::time::Duration,
+        /// Why that will not prove them.
+        doubt: Option<String>,
+    },
     /// What was checked of a step that is about to be done.
     Checked {
         unit: usize,

@@ -53,6 +53,10 @@ pub struct StepProgress {
     pub comparison: Option<crate::swarm::Comparison>,
     /// What was checked before it was done.
     pub checked: Option<String>,
+    /// For how long its tasks are watched, if they replace tasks that crashed.
+    pub watch: Option<Duration>,
+    /// Why it is too early to tell whether that has helped.
+    pub doubt: Option<String>,
 }
 
 impl StepProgress {
@@ -274,10 +278,16 @@ impl Progress {
             | ChangeEventKind::Hold { unit, .. }
             | ChangeEventKind::Compared { unit, .. }
             | ChangeEventKind::Checked { unit, .. }
+            | ChangeEventKind::Repairs { unit, .. }
             | ChangeEventKind::Failed { unit, .. } => {
                 self.apply_unit(*unit, event);
             }
         }
+    }
+
+    /// Returns whether a step is done whose tasks may still crash as the earlier ones did.
+    pub fn is_too_early(&self) -> bool {
+        self.steps.iter().any(|step| step.state == StepState::Done && step.doubt.is_some())
     }
 
     fn apply_unit(&mut self, at: usize, event: &ChangeEvent) {
@@ -334,6 +344,7 @@ impl Progress {
             ChangeEventKind::Quoted { output, .. } if step.output.is_empty() => step.output.clone_from(output),
             ChangeEventKind::Hold { state, .. } => step.hold = *state,
             ChangeEventKind::Compared { comparison, .. } => step.comparison = Some(comparison.clone()),
+            ChangeEventKind::Repairs { watch, doubt, .. } => (step.watch, step.doubt) = (Some(*watch), doubt.clone()),
             ChangeEventKind::Checked { text, .. } => step.checked = Some(text.clone()),
             ChangeEventKind::Logged { text, .. } => {
                 step.log.drain(..step.log.len().saturating_sub(LOG_LINES - 1));

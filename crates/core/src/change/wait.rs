@@ -43,6 +43,9 @@ pub enum Wait {
     },
     JudgedAfterDelay(Duration),
     MonitorPeriod,
+    JobRuns {
+        host: String,
+    },
     EndsNotChosen,
     Ending {
         host: String,
@@ -146,6 +149,7 @@ impl Wait {
             | Self::Gate(GateWait::TwoServers { .. }) => {
                 "its old process does not end: the engine kills it after the service's stop grace period"
             }
+            Self::JobRuns { .. } => "if its tasks are meant to keep running, add the label `pinnace.workload=server`",
             Self::MonitorPeriod => "nothing to do: the engine waits for the service's monitor period and delay",
             _ => OTHERWISE,
         }
@@ -185,6 +189,7 @@ impl fmt::Display for Wait {
                 write!(out, "a task has ended; the engine judges it after the update delay ({})", span(*delay))
             }
             Self::MonitorPeriod => write!(out, "all tasks run; the engine's monitor period is not over yet"),
+            Self::JobRuns { host } => write!(out, "the job is still running on {host}"),
             Self::EndsNotChosen => write!(out, "the engine has not chosen yet which tasks end"),
             Self::Ending { host, more } => write!(out, "waiting for the task on {host} to stop{}", and_for(*more)),
             Self::EndingUnheard { node, more } => {

@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use crate::history::service_steps::unread;
-use crate::history::{CandidateSource, RollbackTarget, RunVerdict, evidence, nodes_that_ran, run_time, steps};
+use crate::history::{CandidateSource, RollbackTarget, evidence, nodes_that_ran, steps};
 use crate::image::registry::{Fact, FactQuery, Facts, LookupError, tags};
 use crate::journal::ExternalEventKind;
 use crate::plan::StepState;
@@ -16,6 +16,7 @@ use crate::reference::tag::{constancy, family};
 use crate::reference::{Digest, ImageRef, digest_of, same};
 use crate::swarm::{EditableFields, GroupKey, Service, Task, TaskState, with_image};
 use crate::time::{Time, age};
+use crate::timeline::{Run, RunVerdict};
 use crate::world::World;
 
 /// The maximum number of changes that are searched.
@@ -105,6 +106,7 @@ pub fn queries(world: &World, group: &GroupKey, service: &Service, facts: &Facts
     if !world.knows_history(&service.id) {
         wants.insert(FactQuery::Tasks(service.id.clone()));
     }
+    wants.extend((!world.knows_service_events()).then_some(FactQuery::EngineEvents));
     if let Ok(image) = ImageRef::parse(service.image())
         && !facts.tags(image.repository()).answered()
     {
@@ -192,14 +194,18 @@ fn traces(world: &World, group: &GroupKey, service: &Service, now: Time) -> Vec<
         let trace = traces.note(previous, CandidateSource::EnginePrevious);
         trace.until = trace.until.max(since);
     }
-    for task in world.tasks(&service.id).iter().filter(|task| !task.image.is_empty()) {
+    let timeline = world.timeline(service);
+    for run @ Run { task, .. } in timeline.runs.iter().filter(|run| !run.task.image.is_empty()) {
         let trace = traces.note(&task.places, CandidateSource::OldTask);
         let end = if task.state == TaskState::Running { Some(now) } else { task.since };
         // It may outlive its image in the spec, such as in a paused rollout or on a node that is down.
         let replaced = since.filter(|_| !same(&task.image, service.image()));
         let end = end.map(|end| replaced.map_or(end, |replaced| end.min(replaced)));
-        if run_time(task, service, now).is_some() {
-            trace.was(if task.state == TaskState::Running { task.since } else { task.created }, end);
+        if timeline.credit(run).is_some_and(|clue| clue.is_proof()) {
+            trace.was(
+                if run.is_running() { task.since } else { task.since.map(|end| end.before(run.uptime.at_most)) },
+                end,
+            );
         } else {
             trace.until = trace.until.max(end);
         }
@@ -214,8 +220,10 @@ fn traces(world: &World, group: &GroupKey, service: &Service, now: Time) -> Vec<
             trace.until = trace.until.max(Some(event.at));
         }
     }
-    for trace in &mut traces.list {
-        trace.until = trace.until.max(world.memory().last_in_spec(&service.id, &trace.places.image));
+    for (image, at) in world.replaced_images(&service.id) {
+        let source = CandidateSource::Seen("Docker's events".to_owned());
+        let trace = traces.note(&with_image(&service.places, image, None), source);
+        trace.until = trace.until.max(Some(at));
     }
     traces.list
 }

@@ -10,10 +10,8 @@ use crate::reference::{apart, same};
 use crate::swarm::{GroupKey, RollbackOrigin, Service, SpecDifference, Task};
 use crate::text::sanitize::clean;
 use crate::time::Time;
+use crate::timeline::limits::SLACK;
 use crate::world::World;
-
-/// The engine dates an update shortly before or after it creates the first task.
-const EARLY_MILLIS: i64 = 2000;
 
 #[derive(Clone, Debug)]
 pub struct DockerRollback<'a> {
@@ -43,7 +41,7 @@ impl<'a> DockerRollback<'a> {
             found.image = service.previous.as_ref().map(|previous| previous.image.as_str());
             found.edits = service.previous_differs.iter().filter(|part| part.replaces_tasks()).cloned().collect();
         } else {
-            let since = update.started.map(|at| Time(at.0 - EARLY_MILLIS));
+            let since = update.started.map(|at| at.before(SLACK));
             let tasks =
                 world.tasks(&service.id).iter().filter(|task| task.created >= since && !service.is_revision_of(task));
             found.task = tasks.max_by_key(|task| task.created);

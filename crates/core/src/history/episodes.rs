@@ -6,6 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use super::TimelineEntry;
+use crate::history::Together;
 use crate::journal::{ExternalEvent, ExternalEventKind, is_well};
 use crate::plan::NodeAction;
 use crate::swarm::id::ServiceId;
@@ -13,7 +14,7 @@ use crate::swarm::{GroupKey, GroupKind, HealthState};
 use crate::text::name_list::counted;
 use crate::time::Time;
 
-/// How long before a node was found down its tasks may have been missed, and how long one deploy of a stack takes at most.
+/// How long before a node was found down its tasks may have been missed.
 const MOMENT: Duration = Duration::from_secs(60);
 /// How long after the loss of a node a lack of tasks counts as its effect.
 const AFTERMATH: Duration = Duration::from_secs(180);
@@ -117,7 +118,7 @@ impl<'a> Causes<'a> {
             ExternalEventKind::Deployed { .. } | ExternalEventKind::Service { .. } if !event.is_seen_time => {
                 let service = event.service().filter(|service| service.group.kind == GroupKind::Stack)?;
                 if let Some((cause, began, services)) = self.deploys.get_mut(service.group)
-                    && event.at.since(*began) <= MOMENT
+                    && Together::of_writes(*began, event.at, []) != Together::No
                     && services.insert(service.id)
                 {
                     return Some(*cause);

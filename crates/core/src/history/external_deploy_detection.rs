@@ -5,7 +5,6 @@ use std::time::Duration;
 
 use serde_json::Value;
 
-use super::evidence::failed_here;
 use crate::change::ChangeRecord;
 use crate::image::registry::FactQuery;
 use crate::journal::{ExternalDeploy, GroupHistory};
@@ -14,6 +13,7 @@ use crate::reference::digest_of;
 use crate::swarm::id::{ChangeId, ServiceId};
 use crate::swarm::{EditableFields, GroupKey, HealthState, Service, member_of};
 use crate::time::Time;
+use crate::timeline::Workload;
 use crate::world::World;
 
 /// Creates an observation of a service as it runs now.
@@ -64,9 +64,9 @@ pub fn record(id: &ChangeId, group: &GroupKey, world: &World, sightings: &[Exter
 fn is_stable(world: &World, service: &Service, now: Time, settled: Duration) -> bool {
     let Some(health) = world.health(&service.id) else { return false };
     let since = health.since.or(service.updated);
-    // Between two crashes it looks well too.
-    let has_failed = health.restarted.is_some() && failed_here(world, &GroupKey::of(service), service, service.image());
-    health.state == HealthState::Ok && !has_failed && since.is_some_and(|since| now.since(since) >= settled)
+    health.state == HealthState::Ok
+        && health.workload == Workload::Server
+        && since.is_some_and(|since| now.since(since) >= settled)
 }
 
 /// Returns observations of the group's stable services whose revision is not the last one on record, and the names

@@ -5,12 +5,12 @@ use std::time::Duration;
 
 use crate::journal::{ExternalEvent, ExternalEventKind, is_well, unknown_events};
 use crate::swarm::id::ServiceId;
-use crate::swarm::{GroupKey, Health, HealthState, Service, TroubleStart, member_of, tasks_by_slot, trouble_start};
+use crate::swarm::{GroupKey, HealthState, Service, member_of};
 use crate::time::Time;
+use crate::timeline::limits::SETTLED;
+use crate::timeline::{Health, Onset};
 use crate::world::World;
 
-/// How long trouble, or its absence, must last to count: tasks of a healthy service may restart.
-const LASTING: Duration = Duration::from_secs(10);
 /// The time between two looks after which the watch begins again: what is found then may have begun in between. A console at
 /// rest looks once a minute.
 const GAP: Duration = Duration::from_secs(150);
@@ -58,7 +58,7 @@ impl HealthWatch {
                 (service.id.clone(), ObservedHealth { is_trouble, since: now, began_earlier, is_compared: false })
             });
             // What was logged earlier must be known, or it would be logged again.
-            let lasts = now.since(seen.since) >= LASTING || (seen.began_earlier && world.knows_events());
+            let lasts = now.since(seen.since) >= SETTLED || (seen.began_earlier && world.knows_events());
             if !seen.is_compared && lasts {
                 seen.is_compared = true;
                 lasting.push(event(service, health, seen.since));
@@ -86,12 +86,12 @@ impl HealthWatch {
         let last = newest_of(known, service_id).map(|event| event.at);
         // The first lists arrive one after another.
         let began = self.looked.map_or(now, |(first, _)| first);
-        let is_found = seen.since.since(began) < LASTING;
+        let is_found = seen.since.since(began) < SETTLED;
         let shown = if seen.is_trouble {
-            trouble_start(service, &tasks_by_slot(service, world.tasks(service_id)), now)
+            world.timeline(service).onset()
         } else if is_found {
             // The newest start of a task: later ones may have replaced those that ended the trouble.
-            world.health(service_id).and_then(|health| health.since).map(|at| TroubleStart { at, is_least: true })
+            world.health(service_id).and_then(|health| health.since).map(|at| Onset { at, is_least: true })
         } else {
             None
         };
@@ -105,8 +105,8 @@ impl HealthWatch {
 
 /// Returns whether a service that is seen for the first time has been in trouble for a while: its tasks tell.
 fn began_earlier(health: &Health, now: Time) -> bool {
-    let is_old = |at: Time| now.since(at) >= LASTING;
-    let crashed = health.crashes.as_ref().is_some_and(|crashes| crashes.count > 1 && crashes.within >= LASTING);
+    let is_old = |at: Time| now.since(at) >= SETTLED;
+    let crashed = health.crashes.as_ref().is_some_and(|crashes| crashes.count > 1 && crashes.within >= SETTLED);
     health.state.is_trouble() && (crashed || health.error.as_ref().and_then(|error| error.at).is_some_and(is_old))
 }
 
@@ -119,7 +119,7 @@ fn newest_of<'a>(known: &'a [ExternalEvent], service: &ServiceId) -> Option<&'a 
 /// Returns the beginning and the end of trouble that was over before anybody looked: the tasks of a service that is well again
 /// still show it.
 fn missed_trouble(service: &Service, health: &Health, known: &[ExternalEvent]) -> Option<[ExternalEvent; 2]> {
-    let (failed, up) = health.restarted.zip(health.since).filter(|(failed, up)| up.since(*failed) >= LASTING)?;
+    let (failed, up) = health.restarted.zip(health.since).filter(|(failed, up)| up.since(*failed) >= SETTLED)?;
     let is_known = newest_of(known, &service.id).is_some_and(|last| {
         let ExternalEventKind::Health { state, .. } = &last.what else { return false };
         last.at >= failed || !is_well(state)

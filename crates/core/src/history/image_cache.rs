@@ -1,9 +1,8 @@
 //! Image caches of nodes: the nodes that a service's tasks may be placed on, and whether an image is known to
 //! have been there. If so, the node has it cached, unless it was pruned.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
-use crate::history::did_run;
 use crate::plan::{CandidateNode, PlacedImageStep, StepState};
 use crate::reference::{Digest, digest_of};
 use crate::swarm::id::ServiceId;
@@ -27,7 +26,7 @@ pub(crate) fn landings(world: &World, group: &GroupKey, service: &Service, image
 pub(crate) fn nodes_by_text(world: &World, group: &GroupKey, service: &Service, image: &str) -> Vec<CandidateNode> {
     let digest = digest_of(image);
     let end = digest.as_ref().map_or(image, Digest::as_str);
-    candidate_nodes(world, service, end, ran_on(world, group, end, had_image))
+    candidate_nodes(world, service, end, ran_on(world, group, end, Task::had_its_image))
 }
 
 /// The names of nodes, each with the time until which it had an image; `None` if it runs there now or the time is not known.
@@ -39,7 +38,7 @@ pub(crate) struct ImagePlaces(BTreeMap<String, Stays>);
 impl ImagePlaces {
     pub(crate) fn of(world: &World, group: &GroupKey) -> Self {
         let mut all: BTreeMap<String, Stays> = BTreeMap::new();
-        each_stay(world, group, (|image: &str| image.contains('@'), had_image), |image, host, until| {
+        each_stay(world, group, (|image: &str| image.contains('@'), Task::had_its_image), |image, host, until| {
             note(all.entry(image.rsplit('@').next().unwrap_or_default().to_owned()).or_default(), host, until);
         });
         Self(all)
@@ -50,10 +49,6 @@ impl ImagePlaces {
         let Some(digest) = digest_of(image) else { return Vec::new() };
         candidate_nodes(world, service, digest.as_str(), self.0.get(digest.as_str()).cloned().unwrap_or_default())
     }
-}
-
-fn had_image(task: &Task, service: &Service, now: Time) -> bool {
-    task.had_its_image() || did_run(task, service, now)
 }
 
 fn note(stays: &mut Stays, host: &str, until: Option<Time>) {
@@ -68,13 +63,18 @@ fn note(stays: &mut Stays, host: &str, until: Option<Time>) {
 pub(crate) fn nodes_that_ran(world: &World, group: &GroupKey, image: &str) -> Vec<String> {
     let digest = digest_of(image);
     let end = digest.as_ref().map_or(image, Digest::as_str);
-    let mut stays = ran_on(world, group, end, |task, service, now| {
-        did_run(task, service, now)
-            || (task.exited_with_error() && !task.was_unhealthy())
-            || !world.good_tasks(service, &[task]).is_empty()
+    let users =
+        world.services.values().filter(|service| world.tasks(&service.id).iter().any(|task| task.image.ends_with(end)));
+    let runs = users.flat_map(|service| world.timeline(service).runs);
+    let came_up = runs.filter(|run| {
+        run.has_lasted || run.task.has_running_container() || (run.has_crashed() && !run.never_came_up())
     });
+    let ids: BTreeSet<&str> = came_up.map(|run| run.task.id.as_str()).collect();
+    let mut stays = ran_on(world, group, end, |task| ids.contains(task.id.as_str()));
     let names = NodeNames::new(world.nodes.values());
-    for node in world.nodes.values().filter(|node| world.memory().saw_it_run(end, &node.id)) {
+    for node in
+        world.nodes.values().filter(|node| world.node_uses.image(&node.id, end).is_some_and(|seen| seen.has_run))
+    {
         stays.insert(names.of(node), None);
     }
     stays.into_keys().collect()
@@ -83,7 +83,8 @@ pub(crate) fn nodes_that_ran(world: &World, group: &GroupKey, image: &str) -> Ve
 fn candidate_nodes(world: &World, service: &Service, end: &str, mut had: Stays) -> Vec<CandidateNode> {
     let names = NodeNames::new(world.nodes.values());
     // A console remembers the tasks that the engine forgot.
-    for (node, seen) in world.nodes_with_image(end) {
+    for (node, seen) in world.nodes.values().filter_map(|node| Some((node, world.node_uses.image(&node.id, end)?.last)))
+    {
         had.entry(names.of(node)).or_insert(Some(seen));
     }
     let all = world.candidates(service);
@@ -111,7 +112,7 @@ fn candidate_nodes(world: &World, service: &Service, end: &str, mut had: Stays) 
 /// the time of its end; `None` if it runs there now or the time is not known.
 ///
 /// Records hold host names only, so they prove nothing about nodes that share one.
-fn ran_on(world: &World, group: &GroupKey, digest: &str, counts: impl Fn(&Task, &Service, Time) -> bool) -> Stays {
+fn ran_on(world: &World, group: &GroupKey, digest: &str, counts: impl Fn(&Task) -> bool) -> Stays {
     // Called for many tasks: comparing the end of the text is cheaper than parsing it.
     let is = |image: &str| image.strip_suffix(digest).is_some_and(|name| name.is_empty() || name.ends_with('@'));
     let mut found = Stays::new();
@@ -123,13 +124,12 @@ fn ran_on(world: &World, group: &GroupKey, digest: &str, counts: impl Fn(&Task, 
 fn each_stay(
     world: &World,
     group: &GroupKey,
-    (is, counts): (impl Fn(&str) -> bool, impl Fn(&Task, &Service, Time) -> bool),
+    (is, counts): (impl Fn(&str) -> bool, impl Fn(&Task) -> bool),
     mut note: impl FnMut(&str, &str, Option<Time>),
 ) {
-    let now = world.heard.unwrap_or_default();
     let names = NodeNames::new(world.nodes.values());
     for service in world.services.values() {
-        for task in world.tasks(&service.id).iter().filter(|task| is(&task.image) && counts(task, service, now)) {
+        for task in world.tasks(&service.id).iter().filter(|task| is(&task.image) && counts(task)) {
             let Some(node) = task.node.as_ref().and_then(|id| world.nodes.get(id)) else { continue };
             note(&task.image, &names.of(node), if task.state == TaskState::Running { None } else { task.since });
         }
@@ -252,10 +252,7 @@ mod tests {
             let lands = landings(&world, &group, &service, &image("1"));
             assert_eq!(lands.iter().map(|land| land.ran).collect::<Vec<_>>(), [true, false]);
         }
-        assert!(
-            ran_on(&world, &group, digest_of(&image("1")).unwrap().as_str(), did_run).is_empty(),
-            "it may never have run"
-        );
+        assert!(nodes_that_ran(&world, &group, &image("1")).is_empty(), "it may never have run");
     }
 
     #[test]
@@ -287,7 +284,8 @@ mod tests {
             tale.seen();
             tale.change(10, &pinned("1"), StepState::Done, None);
             let digest = digest_of(&pinned("1")).unwrap();
-            let on: Vec<String> = ran_on(&tale.world, &tale.group, digest.as_str(), did_run).into_keys().collect();
+            let on: Vec<String> =
+                ran_on(&tale.world, &tale.group, digest.as_str(), Task::had_its_image).into_keys().collect();
             assert_eq!(on, ran, "{constraint}");
         }
     }

@@ -126,7 +126,7 @@ fn events_of<'a>(world: &'a World, node: &'a Node) -> impl DoubleEndedIterator<I
 /// Returns when the newest known task of a node was created.
 fn newest_task(world: &World, node: &NodeId) -> Option<Time> {
     let stored = world.tasks_on_node(node, Time(i64::MIN)).unwrap_or_default();
-    stored.iter().filter_map(|task| task.created).chain(world.memory().newest_task(node)).max()
+    stored.iter().filter_map(|task| task.created).chain(world.node_uses.newest_task(node)).max()
 }
 
 fn availability_origin(world: &World, node: &Node, label: &str) -> ConditionOrigin {

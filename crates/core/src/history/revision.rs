@@ -14,17 +14,7 @@ use crate::swarm::{
 use crate::text::hash::sorted_hash;
 use crate::text::name_list::join_parts;
 use crate::time::Time;
-
-/// What is known about the runs of an image or a revision in a service.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum RunVerdict {
-    /// The image is proven to have run.
-    Ran,
-    /// A task or a change failed with the image, and no long run outweighs it.
-    FailedHere,
-    /// Nothing proves that the image ran or failed.
-    NotKnown,
-}
+use crate::timeline::RunVerdict;
 
 /// What the id of a revision starts with, so that it is not taken for a tag or a change.
 pub(super) const ID_PREFIX: &str = "rev-";

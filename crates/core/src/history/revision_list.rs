@@ -3,7 +3,7 @@
 use std::cmp::Reverse;
 
 use super::candidates::{EngineCopy, ImageRunOutcome, ListedRevision, RollbackCandidate, earlier};
-use super::revision::{ID_DIGITS, ID_PREFIX, Revision, RunVerdict};
+use super::revision::{ID_DIGITS, ID_PREFIX, Revision};
 use super::revisions::{offered, revisions};
 use super::service_steps::CandidateSource;
 use crate::image::registry::Facts;
@@ -13,6 +13,7 @@ use crate::swarm::{GroupKey, Service, Task};
 use crate::text::hash::sorted_hash;
 use crate::text::sanitize::clean;
 use crate::time::Time;
+use crate::timeline::RunVerdict;
 use crate::world::World;
 
 /// Lists the candidates of [`earlier`] in its order, with a row for each revision of an image.

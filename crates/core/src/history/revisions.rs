@@ -2,15 +2,17 @@
 //! tasks for each slot, so a crash loop leaves only the first two, and the one that this process has rescued.
 
 use std::cmp::Reverse;
+use std::collections::HashMap;
 use std::sync::Arc;
 
 use super::docker_rollback::DockerRollback;
 use super::evidence::of_revision;
-use super::revision::{Revision, RunVerdict};
+use super::revision::Revision;
 use super::service_steps::CandidateSource;
 use crate::reference::same;
-use crate::swarm::{GroupKey, HealthState, PORTS, PartDifference, Service, Task, TaskState, TemplateParts, share_slot};
+use crate::swarm::{GroupKey, HealthState, PORTS, PartDifference, Service, Task, TemplateParts, share_slot};
 use crate::time::Time;
+use crate::timeline::{Clue, RunVerdict};
 use crate::world::World;
 
 /// What changed in a failing service since the last revision that worked.
@@ -32,7 +34,7 @@ pub fn revisions(world: &World, group: &GroupKey, service: &Service) -> Vec<Revi
     let mut all: Vec<(Revision, Vec<&Task>)> =
         of_specs(service, template).into_iter().map(|one| (one, Vec::new())).collect();
     let mut tasks: Vec<&Task> = world.tasks(&service.id).iter().collect();
-    let rescued = world.memory().endangered(&service.id, world.heard.unwrap_or_default());
+    let rescued = world.task_log(&service.id).endangered(world.heard.unwrap_or_default());
     tasks.extend(rescued.filter(|rescued| world.tasks(&service.id).iter().all(|task| task.id != rescued.id)));
     tasks.sort_by_key(|task| Reverse(task.created));
     let in_specs = all.len();
@@ -48,10 +50,13 @@ pub fn revisions(world: &World, group: &GroupKey, service: &Service) -> Vec<Revi
     }
     let newest: Vec<&Task> = all.iter().take(in_specs).flat_map(|(_, tasks)| tasks.iter().copied()).collect();
     let rollback = DockerRollback::of(world, group, service);
+    let clues: HashMap<&str, Clue> =
+        world.timeline(service).clues().into_iter().map(|(task, clue)| (&*task.id, clue)).collect();
     let mut replaced = None;
     for (at, (revision, tasks)) in all.iter_mut().enumerate() {
         choose_copy(revision, tasks);
-        let past = of_revision(world, group, service, revision, tasks);
+        let listed = tasks.iter().filter_map(|task| clues.get(&*task.id)).copied().collect();
+        let past = of_revision(world, group, service, revision, listed);
         revision.is_proven = past.verdict == RunVerdict::Ran;
         revision.verdict = if past.likely_ran { RunVerdict::Ran } else { past.verdict };
         revision.is_rolled_back = at > 0 && rollback.as_ref().is_some_and(|rollback| rollback.took_out(revision));
@@ -84,7 +89,7 @@ fn of_specs(service: &Service, template: &Arc<TemplateParts>) -> Vec<Revision> {
 
 /// Chooses the copy with which the most tasks of a revision stay.
 fn choose_copy(revision: &mut Revision, tasks: &[&Task]) {
-    let runs = |task: &&&Task| task.state == TaskState::Running && task.desired == TaskState::Running;
+    let runs = |task: &&&Task| task.is_up();
     let running: Vec<&&Task> = tasks.iter().filter(runs).collect();
     revision.running = running.len();
     if revision.source != CandidateSource::Now {

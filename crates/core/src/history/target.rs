@@ -5,27 +5,27 @@
 //! That of any other is the image that ran immediately before the current one. The journal's newest change names it
 //! only while the service still runs the result of that change, and no other client deployed since. Otherwise the engine's
 //! previous spec names it, then the list of the service's earlier images. Only an image that is proven to have run, and that
-//! did not fail afterwards, is chosen automatically, or a newer one than that which likely ran.
+//! did not fail afterwards, is chosen without a warning; one that likely ran comes before any older one.
 
 use std::collections::BTreeSet;
 
 use super::docker_rollback::DockerRollback;
-use super::revision::{Revision, RunVerdict};
+use super::revision::Revision;
 use super::revisions::{has_own_trouble, is_failing, last_good, revisions};
 use super::rewrites::before_rewrite;
 use super::rollback_target::RollbackTarget;
-use crate::diagnosis::cause::breaks_others;
 use crate::history::candidates::replaced_targets;
 use crate::history::external_event_detection::external_deploy;
 use crate::history::service_steps::{CandidateSource, undone, unit_of};
-use crate::history::{Evidence, RolledBack, evidence};
+use crate::history::{RolledBack, Write, evidence};
 use crate::image::registry::{FactQuery, Facts};
 use crate::journal::{ChangeEntry, GroupHistory};
 use crate::plan::{PlanKind, Restore, Step, StepState};
 use crate::reference::{ImageRef, digest_of, is_named, same};
 use crate::swarm::id::ChangeId;
-use crate::swarm::{EditableFields, GroupKey, Service, has_crashed};
+use crate::swarm::{EditableFields, GroupKey, Service};
 use crate::time::Time;
+use crate::timeline::{Evidence, Run, RunVerdict};
 use crate::world::World;
 
 impl RollbackTarget {
@@ -114,11 +114,15 @@ fn is_same_build(world: &World, facts: &Facts, group: &GroupKey, one: &str, othe
         || steps.any(|step| is_it(&step.from.image) || is_it(&step.to.image))
 }
 
-/// Finds the default rollback target of a service.
-pub fn way_back(world: &World, facts: &Facts, group: &GroupKey, service: &Service) -> TargetSearch {
+/// Finds the default rollback target of a service. One that looks healthy has failed all the same if it `breaks_others`.
+pub(crate) fn whole_way_back(
+    world: &World,
+    facts: &Facts,
+    group: &GroupKey,
+    service: &Service,
+    breaks_others: bool,
+) -> TargetSearch {
     let by_image = image_way_back(world, facts, group, service);
-    // A service that looks healthy has failed all the same if its deploy broke those that use it.
-    let breaks_others = breaks_others(world, service);
     if matches!(by_image, TargetSearch::Needs(_))
         || !(breaks_others || world.is_unsettled(service))
         || is_mended_by_docker(world, group, service)
@@ -170,19 +174,29 @@ pub(crate) fn is_mended_by_docker(world: &World, group: &GroupKey, service: &Ser
     if DockerRollback::of(world, group, service).is_none() || has_own_trouble(world, service) {
         return false;
     }
-    let mut since = world.tasks(&service.id).iter().filter(|task| task.since > service.last_update());
-    !(world.is_unsettled(service) && since.any(|task| service.is_revision_of(task) && has_crashed(service, task)))
+    let has_crashed_since =
+        |run: &Run<'_>| run.is_current && run.has_crashed() && run.task.since > service.last_update();
+    !(world.is_unsettled(service) && world.timeline(service).runs.iter().any(has_crashed_since))
 }
 
 /// Returns the previous spec of a failing service, whatever speaks against it: it may have failed because something else was wrong,
-/// and `docker service rollback` would try it.
+/// and `docker service rollback` would try it. Once a later write has overwritten that, it is the image before, unless that failed.
 pub(crate) fn last_resort(world: &World, group: &GroupKey, service: &Service) -> Option<RollbackTarget> {
     let all = revisions(world, group, service);
-    let [present, previous, ..] = &all[..] else { return None };
+    if !is_failing(world, service, all.first()?) {
+        return None;
+    }
+    if !service.has_new_revision() {
+        let (replaced, _) = Write::last(world, service)?.images?;
+        let target =
+            replaced_targets(world, group, service).into_iter().find(|target| same(&target.places.image, replaced));
+        return target.filter(|_| !evidence(world, group, service, replaced).has_failed());
+    }
+    let previous = all.get(1)?;
     let is_half_way =
         service.is_rollout_paused() || service.update.as_ref().is_some_and(|update| update.state.is_in_progress());
     let risks_tasks = !is_half_way && previous.verdict == RunVerdict::FailedHere && world.runs_well_in(service) > 0;
-    (service.has_new_revision() && is_failing(world, service, present) && !risks_tasks).then(|| previous.into())
+    (!risks_tasks).then(|| previous.into())
 }
 
 /// Finds the image that a service ran before its present one.
@@ -225,6 +239,14 @@ pub(crate) fn image_way_back(world: &World, facts: &Facts, group: &GroupKey, ser
     if !world.history(group).knows_sightings() {
         return want(FactQuery::ExternalDeploys(group.clone()));
     }
+    // Docker's events may excuse failures, and know the image of a previous spec that was overwritten.
+    let is_overwritten = service.previous.is_some() && !service.has_new_revision();
+    if !world.knows_service_events()
+        && (is_overwritten || world.used_by(service).next().is_some())
+        && world.timeline(service).runs.iter().any(Run::has_failed)
+    {
+        return want(FactQuery::EngineEvents);
+    }
     // After a redeploy the engine's previous spec has the same image, and a crash loop outruns the task history.
     let rolled_back =
         if world.is_unsettled(service) { RolledBack::default() } else { RolledBack::of(world, group, service) };
@@ -245,7 +267,7 @@ pub(crate) fn image_way_back(world: &World, facts: &Facts, group: &GroupKey, ser
             nearer.get_or_insert(target);
         }
     }
-    TargetSearch::NoneKnown
+    nearer.map_or(TargetSearch::NoneKnown, |target| TargetSearch::Found(Box::new(target)))
 }
 
 /// Returns when a service last had an image, as the list of its earlier images shows it.
@@ -365,6 +387,7 @@ pub fn undoes_rollback(world: &World, group: &GroupKey, service: &Service, image
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::diagnosis::cause::way_back;
     use crate::history::candidates::tests::{HistorySample, at, pinned};
     use crate::history::{external_events, known};
     use crate::image::registry::{Fact, FactSource, ResolvedImage};

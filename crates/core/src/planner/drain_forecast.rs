@@ -194,7 +194,7 @@ impl<'a> DrainForecast<'a> {
             let node = task.node.as_ref().and_then(|id| self.world.nodes.get(id));
             node.is_some_and(|node| !self.leaving.contains(&node.id))
         };
-        let runs = |task: &Task| task.state == TaskState::Running && task.desired == TaskState::Running;
+        let runs = |task: &Task| task.is_up();
         !self.world.state(&service.id).is_trouble()
             && !self.world.tasks(&service.id).iter().any(|task| runs(task) && stays(task))
     }

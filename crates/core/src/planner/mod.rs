@@ -107,7 +107,8 @@ mod tests {
     use super::PlanDraft;
     use crate::admission::{Consent, plan_needs};
     use crate::change::{ChangeRecord, ChangeState};
-    use crate::history::{CandidateSource, TargetSearch, way_back};
+    use crate::diagnosis::cause::way_back;
+    use crate::history::{CandidateSource, TargetSearch};
     use crate::image::registry::{Fact, FactQuery, FactSource, FactUpdate, Facts, LookupError, ResolvedImage};
     use crate::journal::{ChangeSlot, RECORD_LIMIT, SlotContent};
     use crate::plan::{StepState, *};

@@ -10,10 +10,11 @@ use crate::plan::{NodeAction, Step, Target, TaskFate, TaskForecast};
 use crate::planner::{DrainForecast, drain_queries, tasks_on};
 use crate::swarm::id::{NodeId, ServiceId};
 use crate::swarm::{
-    Availability, GroupKey, Health, HealthState, ManagerVotes, Node, NodeState, Service, ServiceMode, Task, TaskState,
+    Availability, GroupKey, HealthState, ManagerVotes, Node, NodeState, Service, ServiceMode, Task, TaskState,
 };
 use crate::text::sanitize::clean;
 use crate::time::Time;
+use crate::timeline::Health;
 use crate::world::World;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -124,7 +125,7 @@ fn remaining(world: &World, node: &Node, tasks: &[Task]) -> RemainingTasks {
 }
 
 fn runs(task: &Task) -> bool {
-    task.state == TaskState::Running && task.desired == TaskState::Running
+    task.is_up()
 }
 
 /// Returns whether a service has a running task on another node that responds.

@@ -5,32 +5,34 @@ use std::time::Duration;
 
 use super::{EditedFieldsState, ServiceObservation, Verdict};
 use crate::change::Wait;
-use crate::history::DockerRollback;
+use crate::history::{DockerRollback, Together};
 use crate::plan::Direction;
 use crate::rollout::{assess_image, assess_start};
 use crate::swarm::id::ServiceId;
-use crate::swarm::{GroupKey, PORTS, RollbackOrigin, Service, UpdateState};
+use crate::swarm::{GroupKey, HealthState, PORTS, RollbackOrigin, Service, UpdateState};
 use crate::time::Time;
+use crate::timeline::limits::{RECENT, SLACK};
+use crate::timeline::{RepairWatch, Run, RunState, Workload};
 use crate::world::World;
-
-/// How long before the wait a rollout may have ended, and still be the one that is meant.
-const RECENT: Duration = Duration::from_secs(600);
-/// The longest pause between two writes of one deploy. Docker asks a registry in between.
-const GAP: Duration = Duration::from_secs(5);
-/// The engine dates an update shortly before or after it creates the first task.
-const EARLY_MILLIS: i64 = 2000;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Standing {
     Waits(Wait),
-    /// All of its tasks are up, but not for long enough yet.
-    Settles,
-    Works,
+    /// All of its tasks are up, but have to stay up for this long.
+    Settles(Duration),
+    /// Its tasks have stayed up for this long.
+    Works(Duration),
+    /// Its tasks were meant to end, and none failed.
+    Completed,
+    /// Its tasks have stayed up, but so did those that crashed.
+    TooEarly(String),
     Failed(String),
 }
 
 pub struct AwaitedDeploy {
     settle: Duration,
+    /// Set if the operator chose that time, which then also limits the watch over a repair.
+    pub is_settle_chosen: bool,
     began: Time,
     services: BTreeMap<ServiceId, Awaited>,
 }
@@ -42,28 +44,49 @@ struct Awaited {
     earlier_rollback: Option<Time>,
     /// Set while it is on its way without a failure.
     is_starting: bool,
+    repair: RepairWatch,
 }
 
 impl AwaitedDeploy {
     /// The world has the tasks of the services.
     pub fn new(world: &World, services: &[&Service], settle: Duration, now: Time) -> Self {
-        let mut writes: Vec<Time> = services.iter().filter_map(|service| service.last_update()).collect();
-        writes.sort();
-        let last_deploy = writes.chunk_by(|one, next| next.since(*one) <= GAP).next_back().map(|writes| writes[0]);
+        let writes = || services.iter().filter_map(|service| service.last_update());
+        let newest = writes().max().unwrap_or(now);
         let awaited = |service: &&Service| {
             let is_rolling = service.update.as_ref().is_some_and(|update| update.state.is_in_progress());
+            let written = service.updated.filter(|at| now.since(*at) <= RECENT);
             let is_meant = is_rolling
-                || (service.updated >= last_deploy && service.updated.is_some_and(|at| now.since(at) <= RECENT));
-            let since = if is_meant { service.last_update().map(|at| Time(at.0 - EARLY_MILLIS)) } else { Some(now) };
-            let known = world.tasks(&service.id).iter().filter(|task| task.state.is_over() && task.since < since);
-            // A job that is not run again stays as it ended.
-            let known = known.filter(|_| !service.mode.is_job() || is_meant).map(|task| task.id.clone()).collect();
+                || written.is_some_and(|at| Together::of_writes(at.min(newest), newest, writes()) != Together::No);
+            let timeline = world.timeline(service);
+            let since = match world.state(&service.id) {
+                // It has outlived whatever failed.
+                HealthState::Ok | HealthState::Finished => Some(now),
+                // What is not run again stays as it ended.
+                _ if is_meant || timeline.workload != Workload::Server => {
+                    service.last_update().map(|at| at.before(SLACK))
+                }
+                _ => Some(now),
+            };
+            // Only the engine's count tells a completed task of a job from one of its earlier runs.
+            let is_finished = world.state(&service.id) == HealthState::Finished;
+            let is_earlier = |run: &&Run<'_>| match run.state {
+                RunState::Completed => {
+                    !is_finished && run.task.created < service.last_update().map(|at| at.before(SLACK))
+                }
+                _ => run.task.state.is_over() && run.task.since <= since,
+            };
+            let known = timeline.runs.iter().filter(is_earlier).map(|run| run.task.id.clone()).collect();
             (
                 service.id.clone(),
-                Awaited { known, earlier_rollback: service.last_update().filter(|_| !is_meant), is_starting: true },
+                Awaited {
+                    known,
+                    earlier_rollback: service.last_update().filter(|_| !is_meant),
+                    is_starting: true,
+                    repair: RepairWatch::default(),
+                },
             )
         };
-        Self { settle, began: now, services: services.iter().map(awaited).collect() }
+        Self { settle, is_settle_chosen: false, began: now, services: services.iter().map(awaited).collect() }
     }
 
     pub fn judge(&mut self, world: &World, id: &ServiceId, now: Time) -> Standing {
@@ -92,7 +115,7 @@ impl AwaitedDeploy {
         let mut look = ServiceObservation {
             service: &seen,
             tasks,
-            nodes: &world.nodes,
+            setting: world.setting(now),
             spot: EditedFieldsState::Target,
             direction: Direction::Forward,
             target: service.image(),
@@ -105,15 +128,28 @@ impl AwaitedDeploy {
             steady: Duration::ZERO,
         };
         if look.may_be_rolling() && service.previous_differs.iter().any(|part| part.path == PORTS) {
-            (look.renews_ports, look.since) = (true, service.last_update().map(|at| Time(at.0 - EARLY_MILLIS)));
+            (look.renews_ports, look.since) = (true, service.last_update().map(|at| at.before(SLACK)));
         }
         let up = look.up();
         let newest = tasks.iter().filter(|task| up.contains(&task.id.as_str())).filter_map(|task| task.since).max();
         look.steady = newest.map_or(Duration::MAX, |at| now.since(at));
         let is_new = service.previous.is_none() && service.update.is_none();
+        let timeline = look.timeline();
+        let repair = timeline.repair_watch();
+        awaited.repair = awaited.repair.max(repair);
+        let settle = if self.is_settle_chosen { self.settle } else { awaited.repair.length(self.settle) };
+        let state = world.state(id);
         let standing = match if is_new { assess_start(&look, others_start) } else { assess_image(&look) } {
-            Verdict::Converged if look.steady >= self.settle => Standing::Works,
-            Verdict::Converged => Standing::Settles,
+            // Nothing more will happen, or only in the next period.
+            Verdict::Pending(_) if let Some(task) = timeline.final_failure().filter(|_| !look.may_be_rolling()) => {
+                Standing::Failed(look.describe(task).why)
+            }
+            Verdict::Converged if timeline.workload != Workload::Server && !state.is_trouble() => Standing::Completed,
+            Verdict::Converged if look.steady < settle => Standing::Settles(settle),
+            Verdict::Converged if let Some(doubt) = repair.doubt(settle).and(repair.doubt(look.steady)) => {
+                Standing::TooEarly(doubt)
+            }
+            Verdict::Converged => Standing::Works(settle),
             Verdict::Pending(wait) => Standing::Waits(wait),
             Verdict::Failed { cause, .. } | Verdict::RolledBackByEngine(cause) => Standing::Failed(cause.why),
             Verdict::PausedWithoutFault(cause) => {
@@ -121,7 +157,7 @@ impl AwaitedDeploy {
             }
             Verdict::Superseded { what } => Standing::Failed(what),
         };
-        awaited.is_starting = standing != Standing::Works && look.failure().is_none();
+        awaited.is_starting = !matches!(standing, Standing::Works(_) | Standing::Completed) && look.failure().is_none();
         standing
     }
 }

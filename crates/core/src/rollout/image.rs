@@ -114,8 +114,9 @@ fn outstanding(look: &ServiceObservation<'_>, state: Option<&UpdateState>) -> Op
             _ => Wait::OldTaskStops { host },
         });
     }
-    if state != Some(&UpdateState::Updating) {
-        return None;
+    let job = look.running_job();
+    if job.is_some() || state != Some(&UpdateState::Updating) {
+        return job;
     }
     let policy = &look.service.policy;
     // The engine judges a task of the last batch that ended only after the delay.
@@ -149,6 +150,7 @@ mod tests {
     use crate::sample;
     use crate::swarm::{Availability, Node, NodeState, RestartCondition, Service, ServiceMode, UpdateStatus};
     use crate::time::Time;
+    use crate::timeline::Setting;
 
     const NEW: &str = "r/pg:2";
     const OLD: &str = "r/pg:1";
@@ -195,7 +197,7 @@ mod tests {
             assess_image(&ServiceObservation {
                 service: &self.service,
                 tasks: &self.tasks,
-                nodes: &nodes,
+                setting: Setting::at(sample::NOW, &nodes),
                 spot: self.spot,
                 direction: self.direction,
                 target: NEW,
@@ -382,8 +384,9 @@ mod tests {
         assert!(once(paused(), vec![ended("1"), task("2", NEW, TaskState::Failed, 5)]).fails().starts_with("failed"));
         let job = |tasks| Scene::of(None, tasks).with(|scene| scene.service.mode = ServiceMode::ReplicatedJob(3));
         let running = Task { desired: TaskState::Complete, ..task("1", NEW, TaskState::Running, 5) };
-        assert_eq!(job(vec![running]).verdict(), Verdict::Converged);
-        assert_eq!(job(Vec::new()).waits().0, "0 of 1 tasks run as planned");
+        assert_eq!(job(vec![running.clone(), ended("2")]).waits().0, "2 of 3 tasks run as planned");
+        assert!(job(vec![running, ended("2"), ended("3")]).waits().0.starts_with("the job is still running"));
+        assert_eq!(job(vec![ended("1"), ended("2"), ended("3")]).verdict(), Verdict::Converged);
     }
 
     #[test]

@@ -137,7 +137,7 @@ impl<'a> NodeObservation<'a> {
                 task.node.as_ref().filter(|id| is_destination(forecast, *id == own)).and_then(|id| nodes.get(id));
             node.is_some_and(|node| node.state == NodeState::Ready)
         };
-        let runs = |task: &&Task| task.state == TaskState::Running && task.desired == TaskState::Running;
+        let runs = |task: &&Task| task.is_up();
         self.moved.iter().filter(move |task| task.service == forecast.service_id).filter(runs).filter(responds)
     }
 

@@ -23,7 +23,7 @@ fn starts(look: &ServiceObservation<'_>, scaling: ReplicaChange<'_>) -> Verdict 
     let (up, wanted) = (look.up().len() as u64, scaling.to - scaling.from);
     // An older task may have taken a slot that was free before, so the whole number counts too.
     if up >= wanted || running(look) >= scaling.to {
-        Verdict::Converged
+        look.running_job().map_or(Verdict::Converged, Verdict::Pending)
     } else {
         Verdict::Pending(look.missing(up, wanted))
     }
@@ -61,6 +61,7 @@ mod tests {
     use crate::rollout::{EditedFieldsState, ReplicaChange, ServiceObservation, Verdict};
     use crate::sample;
     use crate::swarm::{Node, NodeState, Service, ServiceMode};
+    use crate::timeline::Setting;
 
     const IMAGE: &str = "r/web:1";
 
@@ -85,7 +86,7 @@ mod tests {
         let look = ServiceObservation {
             service: &service,
             tasks: &tasks,
-            nodes: &nodes,
+            setting: Setting::at(sample::NOW, &nodes),
             spot,
             direction: Direction::Forward,
             target: IMAGE,

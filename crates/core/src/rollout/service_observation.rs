@@ -1,12 +1,11 @@
 //! The observed state of a step's service while the step is being applied.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use crate::change::{NextTask, SilentNode, Wait, for_failure};
 use crate::plan::Direction;
-use crate::swarm::id::NodeId;
-use crate::swarm::reason::{Reason, reports_out_of_memory};
+use crate::swarm::reason::Reason;
 use crate::swarm::rollout_end::monitor_time;
 use crate::swarm::{
     Node, NodeState, PLACEMENT, RestartCondition, RollbackOrigin, Service, ServiceMode, SpecPart, Task, TaskPair,
@@ -14,9 +13,8 @@ use crate::swarm::{
 };
 use crate::text::problem::Problem;
 use crate::time::{Time, span};
-
-/// The time that the engine may take, under load too, to report an update state after an update.
-const SILENT: Duration = Duration::from_secs(3);
+use crate::timeline::limits::SLACK;
+use crate::timeline::{Run, RunState, Setting, Timeline, Workload};
 
 /// The state of a spec's edited fields, relative to the step's direction.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -54,7 +52,7 @@ pub struct ServiceObservation<'a> {
     pub service: &'a Service,
     /// The service's whole task history.
     pub tasks: &'a [Task],
-    pub nodes: &'a BTreeMap<NodeId, Node>,
+    pub setting: Setting<'a>,
     pub spot: EditedFieldsState,
     pub direction: Direction,
     /// The image reference that the step goes to; for another number of replicas, the present one.
@@ -76,21 +74,39 @@ pub struct ServiceObservation<'a> {
     pub steady: Duration,
 }
 
-impl ServiceObservation<'_> {
-    /// Returns the ids of the tasks that count: one per slot, of the target, running on a node that
-    /// responds. If the service's tasks may end, completed new tasks count as well.
-    pub fn up(&self) -> Vec<&str> {
-        let counts = |task: &&Task| {
-            let runs = task.state == TaskState::Running && task.desired <= TaskState::Complete && self.is_heard(task);
-            self.is_fresh(task) && (runs || self.has_completed(task))
+impl<'a> ServiceObservation<'a> {
+    pub fn timeline(&self) -> Timeline<'a> {
+        Timeline::new(self.service, self.tasks, self.setting)
+    }
+
+    /// Iterates over the tasks since the update whose runs are `chosen`.
+    fn new_tasks(&self, is_chosen: impl Fn(&Run<'a>) -> bool) -> impl Iterator<Item = &'a Task> {
+        self.timeline().runs.into_iter().filter(move |run| is_chosen(run) && self.is_new(run.task)).map(|run| run.task)
+    }
+
+    /// Returns the ids of the tasks that count: one per slot, of the target, that runs on a node that responds or has completed.
+    pub fn up(&self) -> Vec<&'a str> {
+        let timeline = self.timeline();
+        // The engine does not run a slot again whose last task has the present template, however old that is; of a job it runs all.
+        let is_kept = |run: &Run<'_>| {
+            !self.service.mode.is_job()
+                && run.is_current
+                && timeline.last_runs().any(|last| last.task.id == run.task.id)
         };
-        let mut slots = BTreeMap::new();
-        for task in self.tasks.iter().filter(counts) {
-            let slot =
-                task.slot.map_or_else(|| task.node.as_deref().unwrap_or_default().to_owned(), |slot| slot.to_string());
-            slots.entry(slot).or_insert(task.id.as_str());
-        }
-        slots.into_values().collect()
+        let counts = |run: &&Run<'_>| match run.state {
+            _ if !self.is_fresh(run.task) => false,
+            RunState::Running => self.is_heard(run.task),
+            RunState::Completed => self.is_new(run.task) || is_kept(run),
+            _ => false,
+        };
+        timeline.slots().filter_map(|slot| Some(slot.iter().find(counts)?.task.id.as_str())).collect()
+    }
+
+    /// Returns the wait for a job whose tasks are all there, and have not completed.
+    pub(crate) fn running_job(&self) -> Option<Wait> {
+        let timeline = Some(self.timeline()).filter(|timeline| timeline.workload == Workload::Job)?;
+        let running = timeline.runs.iter().find(|run| run.is_running() && self.is_fresh(run.task))?;
+        Some(Wait::JobRuns { host: self.host(running.task) })
     }
 
     /// Returns the time for which the service's update policy may keep the rollout where it is now. A wait is not stuck
@@ -117,20 +133,20 @@ impl ServiceObservation<'_> {
 
     /// Returns the oldest new task that failed: later failures have the same cause, or follow from it.
     pub fn failure(&self) -> Option<&Task> {
-        let fails = |task: &&Task| {
-            let ended = task.state == TaskState::Complete && !self.may_end(task);
-            // At the goal, a task from before the update may have the same image: the force counter
-            // distinguishes them.
-            let ours =
-                if self.spot == EditedFieldsState::Target { self.is_fresh(task) } else { task.image == self.target };
-            ours && self.is_new(task) && (task.failed() || ended) && !self.ended_with_its_engine(task)
+        // At the goal, a task from before the update may have the same image: the force counter distinguishes them.
+        let is_ours = |task: &&Task| {
+            if self.spot == EditedFieldsState::Target { self.is_fresh(task) } else { task.image == self.target }
         };
-        self.tasks.iter().filter(fails).min_by_key(|task| task.created)
+        // Without a successor for a displaced task, the step would wait for ever while the service is down.
+        let is_final = self.service.restart == RestartCondition::None && self.service.mode != ServiceMode::Global;
+        self.new_tasks(|run| run.has_failed() || (is_final && run.is_displaced()))
+            .filter(is_ours)
+            .min_by_key(|task| task.created)
     }
 
     /// Returns the new tasks that an engine ended by itself.
     pub(crate) fn interrupted(&self) -> impl Iterator<Item = &Task> {
-        self.tasks.iter().filter(|task| self.is_new(task) && self.engine_fault(task).is_some())
+        self.new_tasks(Run::is_displaced)
     }
 
     /// Describes a task's failure: state, node and error.
@@ -139,7 +155,7 @@ impl ServiceObservation<'_> {
             return Problem::new(fault, for_failure(&task.error));
         }
         let problem = match (&task.state, task.error.as_str()) {
-            (TaskState::Complete, _) if self.may_end(task) => {
+            (TaskState::Complete, _) if self.timeline().workload != Workload::Server => {
                 let time = span(monitor_time(&self.service.policy));
                 Problem::new(
                     format!("it exited with code 0, and within {time} the engine counts that as a failure"),
@@ -167,7 +183,7 @@ impl ServiceObservation<'_> {
 
     /// Returns a task's node; `None` if it is not assigned, or unknown.
     pub fn node(&self, task: &Task) -> Option<&Node> {
-        self.nodes.get(task.node.as_ref()?)
+        self.setting.nodes.get(task.node.as_ref()?)
     }
 
     /// Returns what the engine says about the update.
@@ -184,7 +200,7 @@ impl ServiceObservation<'_> {
         self.node(task).is_some_and(|node| node.state == NodeState::Ready)
     }
 
-    pub(crate) fn is_new(&self, task: &Task) -> bool {
+    pub fn is_new(&self, task: &Task) -> bool {
         let since = match (task.created, self.since) {
             (Some(created), Some(since)) => created >= since,
             _ => true,
@@ -206,7 +222,7 @@ impl ServiceObservation<'_> {
 
     /// Returns whether the engine reports a rollout, or may not have come to that yet.
     pub(crate) fn may_be_rolling(&self) -> bool {
-        self.service.update.as_ref().map_or(self.waited < SILENT, |update| update.state.is_in_progress())
+        self.service.update.as_ref().map_or(self.waited < SLACK, |update| update.state.is_in_progress())
     }
 
     /// Returns whether a task has the service's template, or stays although it has not: the engine keeps a task that differs
@@ -248,12 +264,10 @@ impl ServiceObservation<'_> {
     /// Returns the number of tasks that have to run; `None` if none of its nodes takes one.
     pub(crate) fn wanted(&self) -> Option<u64> {
         match self.service.mode {
-            ServiceMode::Replicated(replicas) => return Some(replicas),
-            // A job's tasks run one after another: waiting for the first one is enough.
-            ServiceMode::ReplicatedJob(completions) => return Some(completions.min(1)),
+            ServiceMode::Replicated(tasks) | ServiceMode::ReplicatedJob(tasks) => return Some(tasks),
             _ => {}
         }
-        let candidates = candidates(self.service, self.nodes.values());
+        let candidates = candidates(self.service, self.setting.nodes.values());
         let takes = |node: &&&Node| node.takes_tasks() && admits(&self.service.places, node);
         let count = candidates.iter().filter(takes).count() as u64;
         (count > 0 || candidates.is_empty()).then_some(count)
@@ -299,92 +313,29 @@ impl ServiceObservation<'_> {
     pub(crate) fn is_asked_rollback(&self) -> bool {
         self.service.rollback() == Some(RollbackOrigin::Client)
     }
-}
 
-// Tasks that an engine ended by itself: their end says nothing about the image.
-
-/// The time between the end of a task and the return of its engine, at most: the engine reports both when it connects.
-const TOGETHER: Duration = Duration::from_secs(10);
-/// The exit codes of containers that were stopped (SIGTERM) or killed (SIGKILL).
-const STOPPED: [i64; 2] = [143, 137];
-
-impl ServiceObservation<'_> {
     /// Describes how an engine ended a task by itself; `None` if the task ended otherwise.
     pub(crate) fn engine_fault(&self, task: &Task) -> Option<String> {
-        let host = self.host(task);
-        if task.was_interrupted() && task.reason() == Reason::ContainerLost {
-            return Some(format!("the engine on {host} restarted, which ended a task there"));
-        }
-        if self.ended_with_its_engine(task) {
-            return Some(format!(
-                "a task on {host} was killed, possibly because its engine restarted ({})",
-                task.error
-            ));
-        }
-        let fault = "`context canceled`, a fault of the engine and not of the image";
-        task.was_interrupted().then(|| format!("{host} broke off the start of a task itself ({fault})"))
+        let host = self.host(self.interrupted().find(|other| other.id == task.id)?);
+        Some(match task.reason() {
+            Reason::ContainerLost => format!("the engine on {host} restarted, which ended a task there"),
+            Reason::Evicted => format!("{host} no longer meets the constraints, which ended a task there"),
+            Reason::StartCancelled => format!(
+                "{host} broke off the start of a task itself (`context canceled`, a fault of the engine and not of the image)"
+            ),
+            _ => format!("a task on {host} was killed, possibly because its engine restarted ({})", task.error),
+        })
     }
 
-    /// Returns whether a restart of its engine killed a task. A second restart later counts as a failure: the image may be what
-    /// brings the engines down, as by using up the memory of their machines.
-    pub(crate) fn ended_with_its_engine(&self, task: &Task) -> bool {
-        let first = self.tasks.iter().filter_map(|other| self.killed_by_restart(other)).min();
-        self.killed_by_restart(task).zip(first).is_some_and(|(at, first)| at.since(first) <= TOGETHER)
-    }
-
-    /// Returns when a new task was killed, if its node was written at about that time. An engine that connects causes such a
-    /// write, but so do overlay networks and labels, so a cause that the task's error names comes first.
-    fn killed_by_restart(&self, task: &Task) -> Option<Time> {
-        if task.was_unhealthy() || reports_out_of_memory(&task.error) {
-            return None;
-        }
-        // Without a successor, the step would wait for ever while the service is down.
-        if self.service.restart == RestartCondition::None {
-            return None;
-        }
-        if task.state != TaskState::Failed || !self.is_new(task) {
-            return None;
-        }
-        let at = task.since?;
-        let connected = self.node(task)?.written.filter(|written| Some(*written) > task.created)?;
-        let is_killed = task.exit_code.is_some_and(|code| STOPPED.contains(&code));
-        (is_killed && at.since(connected).max(connected.since(at)) <= TOGETHER).then_some(at)
-    }
-}
-
-// Tasks that are meant to end. The engine counts such an end within the monitor time as a failure of the update.
-
-impl ServiceObservation<'_> {
-    /// Returns whether the service's tasks may end: true for jobs, and for a restart condition other than `any`.
-    fn ends(&self) -> bool {
-        self.service.mode.is_job() || self.service.restart != RestartCondition::Any
-    }
-
-    /// Returns whether a task may end as it did: a server's may not, whatever its restart condition.
-    pub(crate) fn may_end(&self, task: &Task) -> bool {
-        self.ends() && self.service.server_sign(task, self.tasks).is_none()
-    }
-
-    /// Returns whether every slot has run the target, or runs it.
+    /// Returns whether its tasks may end, and every slot has run the target or runs it.
     pub(crate) fn has_run_to_its_end(&self) -> bool {
-        self.ends() && self.wanted().is_some_and(|wanted| self.up().len() as u64 >= wanted) && self.old().is_none()
-    }
-
-    /// Returns whether a task has completed, and stands for its slot. The engine does not run a slot again whose last task
-    /// has the present template, however old that is; of a job it runs all.
-    pub(crate) fn has_completed(&self, task: &Task) -> bool {
-        let is_kept = || {
-            !self.service.mode.is_job()
-                && task.desired != TaskState::Remove
-                && task.rest.as_ref().is_none_or(|rest| **rest == self.service.template)
-                && !self.tasks.iter().any(|other| other.created > task.created && share_slot(self.service, task, other))
-        };
-        task.state == TaskState::Complete && self.may_end(task) && (self.is_new(task) || is_kept())
+        self.timeline().workload != Workload::Server
+            && self.wanted().is_some_and(|wanted| self.up().len() as u64 >= wanted)
+            && self.old().is_none()
     }
 
     /// Returns the new tasks of the target that completed as they may.
     pub(crate) fn completed(&self) -> impl Iterator<Item = &Task> {
-        let is_it = |task: &&Task| task.state == TaskState::Complete && task.image == self.target && self.is_new(task);
-        self.tasks.iter().filter(is_it).filter(|task| self.may_end(task))
+        self.new_tasks(|run| run.state == RunState::Completed && run.task.image == self.target)
     }
 }

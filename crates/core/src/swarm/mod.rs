@@ -8,9 +8,9 @@ mod comparison;
 mod database;
 pub mod databases;
 mod editable_fields;
-mod endangered;
 mod group;
-mod health;
+mod health_check;
+mod health_state;
 pub mod host_names;
 pub mod id;
 pub mod logs;
@@ -24,7 +24,6 @@ pub mod reason;
 pub(crate) mod rollout_end;
 pub mod safety_labels;
 pub mod secret_reference;
-mod servers;
 mod spec_difference;
 mod spec_names;
 mod spec_parts;
@@ -45,12 +44,10 @@ pub use editable_fields::{
     STACK_IMAGE_LABEL, UPDATE_POLICY, WHOLE_NODE,
 };
 pub(crate) use editable_fields::{NODE_ROLE, with_image};
-pub(crate) use endangered::has_failed_since;
-pub use endangered::{ENDANGERED_KEPT, endangered_task};
 pub use group::{COMPONENT, DATABASE, DB_NODE, GroupKey, GroupKind, HOST, ROLE, STACK, is_postgres, member_of};
 pub(crate) use group::{SERVICE_ID, STACK_IMAGE};
-pub use health::{CrashCount, CrashSeries, Health, HealthState, ReplacedImage, TaskError};
-pub(crate) use health::{STUCK, TroubleStart, assess, has_crashed, trouble_start};
+pub use health_check::HealthCheck;
+pub use health_state::HealthState;
 pub(crate) use manager_votes::ManagerVotes;
 pub use placement::{
     EnginePlugin, NodeDescription, NodeLoads, OwnTasks, Refusal, ResourceKind, Resources, Shortage, TaskNeeds,
@@ -60,7 +57,6 @@ pub(crate) use placement::{admits, admitted_platforms, compared_value, impossibl
 pub use ports::{Port, PublishMode, PublishedPort};
 pub use probe::{Probe, ProbeAnswer};
 use serde::{Deserialize, Serialize};
-pub use servers::HealthCheck;
 pub use spec_difference::SpecDifference;
 pub use spec_names::{Clustering, CommandSigns, NameList, SpecNames};
 pub use spec_parts::{
@@ -468,11 +464,6 @@ pub enum RollbackOrigin {
     /// A client that requested it, as `docker service rollback` does.
     Client,
 }
-
-/// The time after which a running task counts as one that came up: the default settle time of a change.
-pub(crate) const SETTLED: Duration = Duration::from_secs(10);
-/// The run time from which a run outweighs failures of the same image.
-pub(crate) const LONG_RUN: Duration = Duration::from_secs(300);
 
 /// The number of characters of a node's id that are shown beside a shared host name.
 const SHORT: usize = 6;

@@ -32,14 +32,14 @@ pub enum Reason {
 }
 
 /// Whose fault the end of a task is.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Fault {
     /// That of the image, or of how the spec runs it.
     Program,
+    Registry,
     /// The spec asks for something that is not there. Any image would fail.
     Spec,
     Node,
-    Registry,
 }
 
 const EXITED: &str = "task: non-zero exit";
@@ -70,12 +70,11 @@ const PHRASES: [(&str, Reason); 17] = [
 
 impl Reason {
     pub fn of(error: &str) -> Self {
-        if let Some(reason) = Self::interruption(error) {
-            return reason;
-        }
         // An outage has thousands of the first few.
         match error {
             "" => Self::Other,
+            _ if error.starts_with("No such container") => Self::ContainerLost,
+            _ if error.ends_with("context canceled") => Self::StartCancelled,
             _ if error.starts_with("No such image") => Self::Pull,
             _ if error.contains("unhealthy container") => Self::Unhealthy,
             _ if reports_exit(error) => Self::Exited,
@@ -87,12 +86,9 @@ impl Reason {
         }
     }
 
-    /// Returns the reason if the engine ended the task by itself.
-    pub(super) fn interruption(error: &str) -> Option<Self> {
-        if error.starts_with("No such container") {
-            return Some(Self::ContainerLost);
-        }
-        error.ends_with("context canceled").then_some(Self::StartCancelled)
+    /// Returns whether the engine ended the task for a reason of its own. It reports that as a failure, and replaces the task.
+    pub(crate) fn is_displacement(self) -> bool {
+        matches!(self, Self::Evicted | Self::StartCancelled | Self::ContainerLost)
     }
 
     pub(crate) fn fault(self) -> Fault {

@@ -19,6 +19,10 @@ pub const STEP_DOWN_LABEL: &str = "pinnace.step-down";
 pub(crate) const DATA_LABEL: &str = "pinnace.data";
 pub(crate) const DISPOSABLE: &str = "disposable";
 
+/// The label that says whether the tasks of a service are meant to end, and its values.
+pub(crate) const WORKLOAD_LABEL: &str = "pinnace.workload";
+const WORKLOADS: [&str; 3] = ["server", "job", "periodic"];
+
 fn letters(key: &str) -> impl Iterator<Item = char> {
     key.chars().filter(|c| c.is_alphanumeric()).map(|c| c.to_ascii_lowercase())
 }
@@ -27,8 +31,15 @@ fn letters(key: &str) -> impl Iterator<Item = char> {
 pub fn resembled(key: &str) -> Option<&'static str> {
     let key: String = letters(key).collect();
     // Two slips in a word as short as `role` make another word.
-    let known =
-        [(ROLE, 1), (PROBE_LABEL, 2), (PATRONI_LABEL, 2), (READY_LABEL, 1), (STEP_DOWN_LABEL, 2), (DATA_LABEL, 1)];
+    let known = [
+        (ROLE, 1),
+        (PROBE_LABEL, 2),
+        (PATRONI_LABEL, 2),
+        (READY_LABEL, 1),
+        (STEP_DOWN_LABEL, 2),
+        (DATA_LABEL, 1),
+        (WORKLOAD_LABEL, 2),
+    ];
     for (label, slips) in known {
         let known: String = letters(label).collect();
         if key.contains(&known) || (key.len().abs_diff(known.len()) <= slips && osa_distance(&key, &known) <= slips) {
@@ -61,6 +72,11 @@ impl Service {
         self.safety_label(DATA_LABEL).is_some_and(|value| value.trim().eq_ignore_ascii_case(DISPOSABLE))
     }
 
+    pub(crate) fn declared_workload(&self) -> Option<&'static str> {
+        let value = self.safety_label(WORKLOAD_LABEL)?.trim();
+        WORKLOADS.into_iter().find(|known| value.eq_ignore_ascii_case(known))
+    }
+
     /// Returns the command in one of its labels. Only a service with one task can be asked as a member.
     pub(crate) fn member_command(&self, label: &str) -> Option<&str> {
         let command = self.safety_label(label)?.trim();
@@ -90,6 +106,10 @@ pub(crate) fn mistakes(service: &Service) -> Vec<Problem> {
     if service.safety_label(DATA_LABEL).is_some() && !service.is_disposable() {
         let why = format!("`{DATA_LABEL}` is ignored: its value is not known");
         found.push(Problem::new(why, format!("write `{DISPOSABLE}` if the data may go")));
+    }
+    if service.safety_label(WORKLOAD_LABEL).is_some() && service.declared_workload().is_none() {
+        let why = format!("`{WORKLOAD_LABEL}` is ignored: its value is not known");
+        found.push(Problem::new(why, "write `server`, `job` or `periodic`"));
     }
     for label in [READY_LABEL, STEP_DOWN_LABEL] {
         let Some(command) = service.safety_label(label).filter(|_| service.member_command(label).is_none()) else {

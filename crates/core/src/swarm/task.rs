@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use arcstr::ArcStr;
 
-use super::reason::{Fault, Reason, reports_exit, reports_failed_start};
+use super::reason::{Reason, reports_exit, reports_failed_start};
 use super::{EditableFields, Resources, Service, ServiceMode, TaskState, TemplateParts, UntouchedHash};
 use crate::swarm::id::{NodeId, ServiceId};
 use crate::time::Time;
@@ -117,12 +117,27 @@ impl Task {
 
     /// Returns whether the task ended with an error that says something about its image, spec or node.
     pub fn failed(&self) -> bool {
-        self.state.is_failure() && !self.was_interrupted()
+        self.state.is_failure() && !self.reason().is_displacement()
     }
 
-    /// Returns whether the engine ended it by itself. It reports that as a failure (seen on 28.5), and replaces the task.
-    pub(crate) fn was_interrupted(&self) -> bool {
-        self.state.is_failure() && Reason::interruption(&self.error).is_some()
+    /// Returns whether it ended without being told to, so that its successor waits for the restart delay.
+    pub(crate) fn ended_by_itself(&self) -> bool {
+        self.state.is_failure() || self.state == TaskState::Complete
+    }
+
+    /// Returns whether it runs, and should keep running.
+    pub fn is_up(&self) -> bool {
+        self.state == TaskState::Running && self.desired == TaskState::Running
+    }
+
+    pub(crate) fn has_running_container(&self) -> bool {
+        self.state == TaskState::Running
+    }
+
+    /// Returns whether two tasks have the same template, as far as that is known.
+    pub(crate) fn shares_template(&self, other: &Self) -> bool {
+        let parts = self.parts.as_ref().zip(other.parts.as_ref());
+        self.rest == other.rest || parts.is_none_or(|(own, others)| own.parts == others.parts)
     }
 
     pub(crate) fn was_unhealthy(&self) -> bool {
@@ -138,11 +153,6 @@ impl Task {
     /// nothing about how the image runs.
     pub(crate) fn lacked_its_image(&self) -> bool {
         self.state == TaskState::Rejected && self.reason() == Reason::Pull
-    }
-
-    /// Returns whether it would have ended like this with any other image too.
-    pub(crate) fn spares_its_image(&self) -> bool {
-        self.state.is_failure() && self.reason().fault() != Fault::Program
     }
 
     /// Returns whether the task has reached its node and has not ended. One that waits for room may name its node already.

@@ -83,6 +83,11 @@ impl World {
         found.flatten().filter_map(|id| self.services.get(id))
     }
 
+    /// Iterates over the services that the spec of a client names.
+    pub(crate) fn used_by<'a>(&'a self, client: &'a Service) -> impl Iterator<Item = &'a Service> {
+        client.names.hosts.iter().flat_map(|name| self.answering(client, name)).filter(|other| other.id != client.id)
+    }
+
     fn directory(&self) -> &HashMap<(HostName, HostName), Vec<ServiceId>> {
         self.causes.directory.get_or_init(|| {
             let mut all: HashMap<_, Vec<ServiceId>> = HashMap::new();

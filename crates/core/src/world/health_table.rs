@@ -1,14 +1,16 @@
 //! The health of all services, with the totals that a console asks for with each frame.
 
-use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::ops::{Bound, RangeInclusive};
 use std::time::Duration;
 
 use super::World;
 use crate::swarm::id::ServiceId;
 use crate::swarm::reason::Reason;
-use crate::swarm::{GroupKey, Health, HealthState, SETTLED, STUCK, Service, Task, assess};
+use crate::swarm::{GroupKey, HealthState, Service};
 use crate::time::Time;
+use crate::timeline::Health;
+use crate::timeline::limits::{PATIENCE, SETTLED};
 
 /// The health of each service, by its id.
 #[derive(Clone, Debug, Default)]
@@ -155,21 +157,14 @@ impl World {
     /// Assesses a service anew; returns its group if the assessment differs from the last one.
     fn judge(&mut self, id: &ServiceId, now: Time) -> Option<GroupKey> {
         let service = self.services.get(id)?;
-        let tasks = self.tasks.get(id).map_or(&[][..], |known| &known.tasks);
-        let stuck = self.health.stuck.unwrap_or(STUCK);
-        let mut health = assess(service, tasks, &self.nodes, now, stuck);
-        // Only a new list shows that a task has outlived the crashes before it: an idle console reads one a minute.
-        if self.health.failing.contains(id)
-            && health.state == HealthState::Ok
-            && let Some(known) = self.tasks.get(id)
-        {
-            health = assess(service, tasks, &self.nodes, known.listed_at, stuck);
-        }
-        if let (Some(crashes), Some(count)) = (&mut health.crashes, self.crashes.last_hour(id, now)) {
-            crashes.last_hour = count;
+        let log = self.task_log(id);
+        let timeline = log.timeline(service, self.setting(now));
+        let mut health = timeline.health(self.health.stuck.unwrap_or(PATIENCE));
+        if let Some(crashes) = &mut health.crashes {
+            crashes.last_hour = log.last_hour(&timeline);
         }
         if let (Some(crashes), Some((found, _))) = (&mut health.crashes, self.postmortem(id)) {
-            let is_current = tasks.iter().any(|task| task.id == found.task && service.is_revision_of(task));
+            let is_current = timeline.runs.iter().any(|run| run.is_current && run.task.id == found.task);
             crashes.is_out_of_memory |=
                 is_current && found.was_out_of_memory == Some(true) && crashes.exits == [137].into();
         }
@@ -197,13 +192,6 @@ impl World {
         }
         self.health.insert(id.to_owned(), health);
         Some(GroupKey::of(service))
-    }
-
-    /// Returns whether a task history follows the one that was read before. The engine removes the oldest tasks first: if an
-    /// ended one was known, nothing after it is missing.
-    pub(super) fn is_continued(&self, service: &ServiceId, tasks: &[Task]) -> bool {
-        let known: HashSet<&str> = self.tasks(service).iter().map(|task| task.id.as_str()).collect();
-        tasks.iter().any(|task| task.state.is_over() && known.contains(task.id.as_str()))
     }
 
     /// Returns the services whose health changes as time passes, [`PER_SECOND`] at a time: with thousands, no key waits for all

@@ -9,13 +9,12 @@ pub(crate) mod exposure;
 mod former_services;
 mod health_table;
 mod histories;
+mod node_uses;
 mod observation;
 mod other_edits;
-mod seen_crashes;
 pub mod selector;
 mod service_events;
 mod services;
-mod task_memory;
 mod vanished_groups;
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
@@ -31,10 +30,7 @@ use health_table::HealthTable;
 use histories::Histories;
 pub use observation::Observation;
 pub use other_edits::OtherEdit;
-use seen_crashes::SeenCrashes;
 pub use service_events::{ServiceEvent, ServiceEventKind};
-use services::ServiceTasks;
-pub(crate) use task_memory::TaskMemory;
 pub use vanished_groups::{VanishedGroup, vanished_groups};
 
 use crate::journal::{ChangeEntry, ChangeSlot, ExternalEvent, GroupHistory, UnwatchedTime, add_events};
@@ -42,15 +38,17 @@ use crate::plan::{EditedObject, Step, Target};
 use crate::reference::Platform;
 use crate::swarm::id::{ChangeId, NodeId, ServiceId};
 use crate::swarm::{
-    GroupKey, GroupKind, Health, HealthState, Node, NodeLoads, Service, ServiceMode, Task, TaskState, candidates,
-    member_of, nodes_by_id,
+    GroupKey, GroupKind, HealthState, Node, NodeLoads, Service, ServiceMode, Task, TaskState, candidates, member_of,
+    nodes_by_id,
 };
 use crate::text::name_list::plural;
 use crate::text::problem::Problem;
 use crate::time::Time;
+use crate::timeline::{Health, NodeReturn, TaskLog};
 
 /// The state of one cluster as last observed. Its only writer is [`World::apply`].
 #[derive(Clone, Debug, Default)]
+#[expect(clippy::struct_excessive_bools, reason = "the lists are read independently")]
 pub struct World {
     pub link: ConnectionState,
     /// What the calls show while it answers.
@@ -63,12 +61,14 @@ pub struct World {
     pub heard: Option<Time>,
     pub nodes: BTreeMap<NodeId, Node>,
     pub services: BTreeMap<ServiceId, Service>,
-    tasks: BTreeMap<ServiceId, ServiceTasks>,
+    tasks: BTreeMap<ServiceId, TaskLog>,
     /// The node whose tasks were read last, with all of them and the time.
     on_node: Option<(NodeId, Vec<Task>, Time)>,
-    /// What was seen of tasks that the engine may have forgotten.
-    memory: TaskMemory,
-    crashes: SeenCrashes,
+    pub(crate) node_uses: node_uses::NodeUses,
+    /// As far as the manager remembers them, or they were seen.
+    node_returns: Vec<NodeReturn>,
+    /// Set while services are listed whose tasks have not been read. Until then, a crash loop can look healthy.
+    pub is_checking: bool,
     /// What the present state does not show any more.
     former: FormerServices,
     node_edits: Vec<NodeEdit>,
@@ -124,9 +124,12 @@ impl World {
             Observation::Unwatched(times) => self.unwatched = times,
             Observation::Network { id, name } => drop(self.networks.insert(id, name)),
             Observation::ServiceEvents(events) => self.service_events.learn(events),
+            Observation::NodeReturns(returns) => touched = self.learn_returns(returns),
+            Observation::Checking(is_checking) => self.is_checking = is_checking,
             seen @ Observation::Nodes(_) if self.knows(&seen) => {}
             Observation::Nodes(nodes) => {
                 self.note_node_edits(&nodes, now);
+                self.note_returns(&nodes, now);
                 self.nodes = nodes_by_id(nodes);
                 touched = Some(self.services.keys().cloned().collect());
             }
@@ -142,18 +145,11 @@ impl World {
                 touched = Some(Vec::new());
             }
             Observation::GoneServices(ids) => groups = self.drop_removed(&ids, now),
-            Observation::Running { of, mut tasks } => {
-                self.correct_times(&mut tasks);
-                self.memory.remember(&tasks, now);
-                touched = Some(self.apply_running(of.as_deref(), tasks, now));
-            }
+            Observation::Running { of, tasks } => touched = Some(self.apply_running(of.as_deref(), tasks, now)),
             Observation::Tasks { service, tasks } => {
                 touched = Some(Vec::from_iter(self.apply_history(service, tasks, now)));
             }
-            Observation::OnNode { node, mut tasks } => {
-                self.correct_times(&mut tasks);
-                self.on_node = Some((node, tasks, now));
-            }
+            Observation::OnNode { node, tasks } => self.apply_on_node(node, tasks, now),
             Observation::Slots(_)
             | Observation::UnreadableJournal(_)
             | Observation::ChangeSlot(_)
@@ -325,16 +321,6 @@ impl World {
     /// Returns the known tasks of a service, by its id: the running ones, or all once its history was read.
     pub fn tasks(&self, service: &ServiceId) -> &[Task] {
         self.tasks.get(service).map_or(&[], |known| &known.tasks)
-    }
-
-    /// Returns what was seen of tasks, also of those that the engine may have forgotten.
-    pub(crate) fn memory(&self) -> &TaskMemory {
-        &self.memory
-    }
-
-    /// Returns the nodes on which a container of an image with this digest was seen, with the last time.
-    pub(crate) fn nodes_with_image(&self, digest: &str) -> impl Iterator<Item = (&Node, Time)> {
-        self.memory.nodes_with_image(digest).filter_map(|(id, at)| Some((self.nodes.get(id)?, at)))
     }
 
     /// Returns whether the task history of a service was read.

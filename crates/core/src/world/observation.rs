@@ -8,6 +8,7 @@ use crate::journal::{ChangeSlot, ExternalDeploy, ExternalEvent, UnreadableRecord
 use crate::swarm::id::{ChangeId, NodeId, ServiceId};
 use crate::swarm::{GroupKey, Node, Service, Task};
 use crate::text::problem::Problem;
+use crate::timeline::NodeReturn;
 
 /// One observation of the cluster, the input of [`World::apply`].
 #[derive(Clone, Debug, PartialEq)]
@@ -30,6 +31,10 @@ pub enum Observation {
     },
     /// The events of services that the engine remembers, the oldest first; none if it does not tell.
     ServiceEvents(Vec<ServiceEvent>),
+    /// The returns of nodes that the engine remembers.
+    NodeReturns(Vec<NodeReturn>),
+    /// Whether the tasks of the first list of services are still being read.
+    Checking(bool),
     /// What the database of a group said about itself.
     Database(GroupKey, std::sync::Arc<crate::swarm::databases::DatabaseReport>),
     /// The complete list of nodes.

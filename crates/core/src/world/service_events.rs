@@ -1,17 +1,14 @@
-//! What was done to services lately, by anyone: as the engine remembers it, and as it was seen since.
-
-use std::time::Duration;
+//! What happened to services and nodes lately: as the engine remembers it, and as it was seen since.
 
 use super::World;
 use crate::swarm::id::ServiceId;
-use crate::swarm::{Service, ServiceMode};
+use crate::swarm::{Node, NodeState, Service, ServiceMode};
 use crate::time::Time;
+use crate::timeline::NodeReturn;
+use crate::timeline::limits::SLACK;
 
 /// As many as the engine keeps.
 const MOST: usize = 256;
-/// By how much the time of an event may differ from the one that its service shows.
-const TOLERANCE: Duration = Duration::from_secs(5);
-
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ServiceEvent {
     pub service: ServiceId,
@@ -29,7 +26,7 @@ pub enum ServiceEventKind {
 
 impl ServiceEvent {
     pub(crate) fn is_near(&self, at: Time) -> bool {
-        self.at.since(at).max(at.since(self.at)) <= TOLERANCE
+        self.at.apart(at) <= 2 * SLACK
     }
 
     fn repeats(&self, other: &Self) -> bool {
@@ -55,6 +52,10 @@ impl ServiceEvents {
     }
 
     pub(super) fn note_edit(&mut self, former: &Service, next: &Service, now: Time) {
+        if let Some(previous) = next.previous.as_ref().filter(|previous| previous.image != next.image()) {
+            let kind = ServiceEventKind::Image { from: previous.image.clone(), to: next.image().to_owned() };
+            self.note(next, kind, next.last_update().unwrap_or(now));
+        }
         if let (&ServiceMode::Replicated(from), &ServiceMode::Replicated(to)) = (&former.mode, &next.mode)
             && from != to
         {
@@ -80,9 +81,34 @@ impl ServiceEvents {
 }
 
 impl World {
-    /// Returns what the engine remembered, and the removals and scalings that were seen; the oldest first.
+    /// Adds returns of nodes; returns the services that have to be assessed again.
+    pub(super) fn learn_returns(&mut self, mut returns: Vec<NodeReturn>) -> Option<Vec<ServiceId>> {
+        returns.retain(|event| !self.node_returns.contains(event));
+        let touched = (!returns.is_empty()).then(|| self.afflicted().map(|service| service.id.clone()).collect());
+        self.node_returns.append(&mut returns);
+        self.node_returns.drain(..self.node_returns.len().saturating_sub(MOST));
+        touched
+    }
+
+    pub(super) fn note_returns(&mut self, nodes: &[Node], now: Time) {
+        let was_away = |node: &&Node| self.nodes.get(&node.id).is_some_and(|known| known.state != NodeState::Ready);
+        let back = nodes.iter().filter(|node| node.state == NodeState::Ready).filter(was_away);
+        self.learn_returns(
+            back.map(|node| NodeReturn { node: node.id.clone(), at: node.written.unwrap_or(now) }).collect(),
+        );
+    }
+
+    /// Returns what the engine remembered, and what was seen since; the oldest first.
     pub fn service_events(&self) -> &[ServiceEvent] {
         &self.service_events.all
+    }
+
+    /// Iterates over the images that were replaced in a service, each with the time.
+    pub(crate) fn replaced_images(&self, service: &ServiceId) -> impl Iterator<Item = (&str, Time)> {
+        self.service_events.all.iter().filter_map(move |event| match &event.kind {
+            ServiceEventKind::Image { from, .. } if event.service == *service => Some((from.as_str(), event.at)),
+            _ => None,
+        })
     }
 
     /// Returns whether the engine was asked for the events that it remembers.

@@ -1,14 +1,13 @@
 //! How the services of a swarm come, change and go in the world.
 
-use std::cell::LazyCell;
-use std::cmp::Reverse;
-use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
-use std::time::Duration;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::LazyLock;
 
 use super::{ApiList, Removal, ServiceEventKind, World};
-use crate::swarm::id::ServiceId;
-use crate::swarm::{GroupKey, Health, HealthState, SETTLED, Service, Task, TaskState, member_of};
+use crate::swarm::id::{NodeId, ServiceId};
+use crate::swarm::{GroupKey, Service, Task, member_of};
 use crate::time::Time;
+use crate::timeline::{Setting, TaskLog, Timeline};
 
 impl World {
     /// Drops the services that a list of all does not have, and adds their groups.
@@ -54,18 +53,10 @@ impl World {
         if *old == service {
             return None;
         }
-        if old.image() != service.image() {
-            // Only if it is the previous spec did the last update replace it; else that happened at some time since.
-            let is_previous = service.previous.as_ref().is_some_and(|previous| previous.image == old.image());
-            let started = service.update.as_ref().and_then(|update| update.started).or(service.updated);
-            if let Some(until) = started.filter(|_| is_previous).or(old.updated) {
-                self.memory.remember_replaced(&id, old.image(), until);
-            }
-        }
-        if (old.image(), &old.template) != (service.image(), &service.template)
-            && let Some(was_well) = self.health.get(&id).and_then(|health| verdict(health, now))
+        if old.template != service.template
+            && let Some(log) = self.tasks.get_mut(&id)
         {
-            self.memory.remember_revision(old, was_well);
+            log.note_update(old, service.last_update());
         }
         if old.names != service.names {
             self.causes.directory.take();
@@ -104,181 +95,81 @@ impl World {
             self.former.note_end(former, removal, now);
         }
         self.tasks.remove(id);
-        self.memory.forget(id);
-        self.crashes.forget(id);
         self.causes.postmortems.remove(id);
         self.health.remove(id);
     }
 }
 
-/// Returns whether a service runs well or fails by its own fault; `None` if its health shows neither.
-fn verdict(health: &Health, now: Time) -> Option<bool> {
-    let has_settled = health.since.is_some_and(|since| now.since(since) >= SETTLED) && health.restarted.is_none();
-    match health.state {
-        HealthState::Ok if has_settled && health.running > 0 => Some(true),
-        HealthState::Failing | HealthState::CrashLoop | HealthState::Paused => Some(false),
-        _ => None,
-    }
-}
-
-// The tasks of each service: its history, and the running ones that are listed in between.
-
-/// The number of tasks from which assessing them again delays a key noticeably.
-const MANY: usize = 500;
-/// The time for which as many are not assessed again if they are listed unchanged. What depends on their ages waits as long.
-const UNCHANGED: Duration = Duration::from_secs(30);
-
-/// The known tasks of a service.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(super) struct ServiceTasks {
-    pub(super) tasks: Vec<Task>,
-    /// The time at which the whole task history was applied last; `None` if it was never read.
-    pub(super) history_at: Option<Time>,
-    /// The time at which the running tasks were listed last.
-    pub(super) listed_at: Time,
-}
-
-impl ServiceTasks {
-    /// Returns whether a long history repeats the one that was applied a moment ago.
-    fn is_repeated_by(&self, listed: &[Task], now: Time) -> bool {
-        let is_same = |(known, listed): (&Task, &Task)| {
-            (&known.id, &known.state, &known.desired, &known.node, &known.error, &known.message)
-                == (&listed.id, &listed.state, &listed.desired, &listed.node, &listed.error, &listed.message)
-        };
-        listed.len() >= MANY
-            && listed.len() == self.tasks.len()
-            && self.history_at.is_some_and(|at| now.since(at) < UNCHANGED)
-            && self.tasks.iter().zip(listed).all(is_same)
-    }
-}
-
 impl World {
     /// Applies the whole task history of a service; returns the service's id if it has to be assessed again.
-    pub(super) fn apply_history(&mut self, service: ServiceId, mut tasks: Vec<Task>, now: Time) -> Option<ServiceId> {
-        if self.tasks.get(&service).is_some_and(|known| known.is_repeated_by(&tasks, now)) {
+    pub(super) fn apply_history(&mut self, id: ServiceId, tasks: Vec<Task>, now: Time) -> Option<ServiceId> {
+        let service = self.services.get(&id)?;
+        let log = self.tasks.entry(id.clone()).or_default();
+        if log.is_repeated_by(&tasks, now) {
             return None;
         }
-        // The engine client chooses by the times as they were listed.
-        self.memory.remember_endangered(&service, &tasks, now);
-        self.correct_times(&mut tasks);
-        self.memory.remember(&tasks, now);
-        let failures = self.image_failures(&service, &tasks, now);
-        self.memory.remember_failures(&failures);
-        if let Some(service) = self.services.get(&service) {
-            self.crashes.learn(service, &tasks, now);
-        }
-        if !self.is_continued(&service, &tasks) {
+        if !log.put_history(
+            service,
+            tasks,
+            Setting { node_returns: &self.node_returns, ..Setting::at(now, &self.nodes) },
+        ) {
             // The service may have been well in between.
-            self.health.remove(&service);
+            self.health.remove(&id);
         }
-        tasks.shrink_to_fit();
-        self.tasks.insert(service.clone(), ServiceTasks { tasks, history_at: Some(now), listed_at: now });
-        Some(service)
+        self.node_uses.learn(&log.tasks, now);
+        Some(id)
     }
 
     /// Applies the running tasks of these services, or of all; returns the ids of those whose tasks changed.
     pub(super) fn apply_running(&mut self, of: Option<&[ServiceId]>, tasks: Vec<Task>, now: Time) -> Vec<ServiceId> {
+        self.node_uses.learn(&tasks, now);
         let mut by_service: BTreeMap<ServiceId, Vec<Task>> = BTreeMap::new();
         for task in tasks {
             by_service.entry(task.service.clone()).or_default().push(task);
         }
-        let of: Vec<ServiceId> = of.map_or_else(|| self.services.keys().cloned().collect(), <[ServiceId]>::to_vec);
-        let mut touched = Vec::new();
-        for id in of {
-            let fresh = by_service.remove(&id).unwrap_or_default();
-            let known = self.tasks.entry(id.clone()).or_default();
-            known.listed_at = now;
-            if replace_running(&mut known.tasks, fresh) {
-                touched.push(id);
+        let setting = Setting { node_returns: &self.node_returns, ..Setting::at(now, &self.nodes) };
+        let mut ids: Vec<ServiceId> = of.map_or_else(|| self.services.keys().cloned().collect(), <[ServiceId]>::to_vec);
+        ids.retain(|id| {
+            let Some(service) = self.services.get(id) else { return false };
+            self.tasks.entry(id.clone()).or_default().put_running(
+                service,
+                by_service.remove(id).unwrap_or_default(),
+                setting,
+            )
+        });
+        ids
+    }
+
+    /// Applies all tasks of a node.
+    pub(super) fn apply_on_node(&mut self, node: NodeId, mut tasks: Vec<Task>, now: Time) {
+        tasks.sort_by(|task, other| task.service.cmp(&other.service));
+        for tasks in tasks.chunk_by_mut(|task, other| task.service == other.service) {
+            if let Some((service, log)) =
+                self.services.get(&tasks[0].service).zip(self.tasks.get_mut(&tasks[0].service))
+            {
+                log.complete(service, tasks);
             }
         }
-        touched
-    }
-}
-
-/// Replaces the running tasks of a service by those that are listed now; returns whether they differ.
-fn replace_running(known: &mut Vec<Task>, mut listed: Vec<Task>) -> bool {
-    // What is being removed is in no list of running tasks, and in no later one either. While it runs, its history is read again.
-    let is_kept = |task: &Task| match task.desired {
-        TaskState::Running => false,
-        TaskState::Remove => task.state == TaskState::Running,
-        _ => true,
-    };
-    if listed.is_empty() && known.iter().all(is_kept) {
-        return false;
-    }
-    let old: HashMap<&str, &Task> = known.iter().map(|task| (task.id.as_str(), task)).collect();
-    for task in listed.iter_mut().filter(|task| task.rest.is_none()) {
-        if let Some(old) = old.get(task.id.as_str()) {
-            (task.rest, task.parts) = (old.rest.clone(), old.parts.clone());
-        }
-    }
-    let is_same = |task: &Task| !is_kept(task) && old.get(task.id.as_str()) == Some(&task);
-    if known.iter().filter(|task| !is_kept(task)).count() == listed.len() && listed.iter().all(is_same) {
-        return false;
-    }
-    let ids: HashSet<&str> = listed.iter().map(|task| task.id.as_str()).collect();
-    known.retain(|task| is_kept(task) && !ids.contains(task.id.as_str()));
-    known.append(&mut listed);
-    true
-}
-
-// The times since when tasks are in their state. The engine writes new ones after an election, and for ended tasks after their
-// engine was restarted (seen on 28.5).
-
-impl World {
-    /// Corrects the times since when tasks are in their state: the first one seen counts, and none is later than it can be.
-    pub(super) fn correct_times(&self, tasks: &mut [Task]) {
-        // Thousands of tasks are listed at once: each is looked up, not searched for.
-        let services: BTreeSet<&ServiceId> = tasks.iter().map(|task| &task.service).collect();
-        let mut known: HashMap<&str, &Task> = HashMap::with_capacity(tasks.len());
-        known.extend(services.into_iter().flat_map(|service| self.tasks(service)).map(|task| (task.id.as_str(), task)));
-        let successors = LazyCell::new(|| successor_times(tasks));
-        let earliest = |(at, task): (usize, &Task)| {
-            let known = known.get(task.id.as_str()).filter(|known| known.state == task.state);
-            let latest = self.latest(task, || successors[at]);
-            [known.and_then(|known| known.since), latest, task.since].into_iter().flatten().min()
-        };
-        let times: Vec<Option<Time>> = tasks.iter().enumerate().map(earliest).collect();
-        for (task, since) in tasks.iter_mut().zip(times) {
-            task.since = since;
-        }
+        self.on_node = Some((node, tasks, now));
     }
 
-    /// Returns the latest time at which a task can have come into its state; `None` if nothing limits it. `successor` returns
-    /// the time at which the next task in its place was created.
-    fn latest(&self, task: &Task, successor: impl Fn() -> Option<Time>) -> Option<Time> {
-        let service = self.services.get(task.service.as_str())?;
-        if task.state == TaskState::Running {
-            // A rollout is complete once all its tasks run.
-            let completed = service.update.as_ref()?.completed?;
-            return Some(completed).filter(|completed| task.created.is_some_and(|created| created < *completed));
-        }
-        if !task.state.is_over() || service.policy.start_first {
-            return None;
-        }
-        // It was told to stop when its successor was made.
-        let grace = service.stop_grace + Duration::from_secs(5);
-        successor().map(|told| Time(told.0.saturating_add(i64::try_from(grace.as_millis()).unwrap_or(i64::MAX))))
+    /// Returns what is kept of the tasks of a service.
+    pub(crate) fn task_log(&self, service: &ServiceId) -> &TaskLog {
+        static NONE: LazyLock<TaskLog> = LazyLock::new(TaskLog::default);
+        self.tasks.get(service).unwrap_or(&NONE)
     }
-}
 
-/// Returns for each task when the next one of its series was created.
-fn successor_times(tasks: &[Task]) -> Vec<Option<Time>> {
-    let mut newest_first: Vec<(usize, &Task)> = tasks.iter().enumerate().collect();
-    newest_first.sort_by_key(|(_, task)| (task.series(), Reverse(task.created)));
-    let mut times = vec![None; tasks.len()];
-    for (&(next_at, next), &(at, task)) in newest_first.iter().zip(newest_first.iter().skip(1)) {
-        if next.series() == task.series() {
-            times[at] = if next.created > task.created { next.created } else { times[next_at] };
-        }
+    pub fn timeline<'a>(&'a self, service: &'a Service) -> Timeline<'a> {
+        self.task_log(&service.id).timeline(service, self.setting(self.heard.unwrap_or_default()))
     }
-    times
+
+    pub(crate) fn setting(&self, now: Time) -> Setting<'_> {
+        Setting { node_returns: &self.node_returns, ..Setting::at(now, &self.nodes) }
+    }
 }
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use crate::sample;
     use crate::swarm::{Service, Task, TaskState, UpdateState, UpdateStatus};
     use crate::time::Time;
@@ -291,7 +182,7 @@ mod tests {
         world.apply(Observation::Services(vec![service.clone()]), sample::NOW);
         let mut is_touched = |seconds: i64, first: TaskState| {
             let task = |at: usize| sample::task(&at.to_string(), &service, "a", TaskState::Running, 0);
-            let mut tasks: Vec<Task> = (0..MANY).map(task).collect();
+            let mut tasks: Vec<Task> = (0..500).map(task).collect();
             tasks[0].state = first;
             let seen = Observation::Tasks { service: service.id.clone(), tasks };
             !world.apply(seen, Time(sample::NOW.0 + seconds * 1000)).is_empty()
@@ -331,19 +222,6 @@ mod tests {
         let rolled = |completed| Service { update: Some(status(completed)), ..service.clone() };
         assert_eq!(seen(&rolled(Some(ago(880))), &[Some(ago(5))]), Some(ago(880)), "the rollout waited for it");
         assert_eq!(seen(&rolled(Some(ago(905))), &[Some(ago(5))]), Some(ago(5)), "it came after the rollout");
-    }
-
-    #[test]
-    fn a_successor_is_the_next_younger_task_of_the_same_slot() {
-        let service = sample::service("web", "r/web:1");
-        let task = |(slot, created): (u64, Option<i64>)| Task {
-            slot: Some(slot),
-            created: created.map(Time),
-            ..sample::task("t", &service, "a", TaskState::Failed, 0)
-        };
-        let tasks = [(1, Some(5)), (2, Some(6)), (1, Some(9)), (1, Some(5)), (1, None), (1, Some(7))].map(task);
-        let expected = [Some(7), None, None, Some(7), Some(5), Some(9)].map(|at| at.map(Time));
-        assert_eq!(super::successor_times(&tasks), expected);
     }
 
     #[test]

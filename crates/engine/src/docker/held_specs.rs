@@ -6,9 +6,9 @@ use serde_json::Value;
 
 use crate::credentials::Redacted;
 use pinnace_core::plan::Resource;
-use pinnace_core::swarm::ENDANGERED_KEPT;
 use pinnace_core::swarm::id::ServiceId;
 use pinnace_core::time::Time;
+use pinnace_core::timeline::ENDANGERED_KEPT;
 
 /// The most specs that are kept of one service, in a console that proposes again and again.
 const KEPT: usize = 32;

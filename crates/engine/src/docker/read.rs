@@ -3,8 +3,9 @@
 use std::cmp::Reverse;
 
 use pinnace_core::swarm::id::{NodeId, ServiceId};
-use pinnace_core::swarm::{Node, Service, Task, TaskState, endangered_task};
+use pinnace_core::swarm::{Node, Service, Task, TaskState};
 use pinnace_core::text::sanitize::clean;
+use pinnace_core::timeline::endangered_task;
 use pinnace_core::world::{EngineInfo, Observation};
 use serde_json::value::RawValue;
 use serde_json::{Value, from_slice};

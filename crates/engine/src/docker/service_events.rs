@@ -1,9 +1,10 @@
-//! The events of services that a manager still has in its memory.
+//! The events of services and nodes that a manager still has in its memory.
 
 use std::time::Duration;
 
 use pinnace_core::time::SwarmTime;
-use pinnace_core::world::{ServiceEvent, ServiceEventKind};
+use pinnace_core::timeline::NodeReturn;
+use pinnace_core::world::{Observation, ServiceEvent, ServiceEventKind};
 
 use super::client::{Docker, filters};
 use super::events::Event;
@@ -16,26 +17,30 @@ const MOST: usize = 512;
 
 impl Docker {
     /// Returns the events until now, the oldest first, as far as the engine tells them in time.
-    pub(crate) async fn service_events(&self) -> Vec<ServiceEvent> {
+    pub(crate) async fn remembered_events(&self) -> Vec<Observation> {
         let offset = self.clock_offset();
         let until = offset.to_swarm(self.clock().now()).millis();
-        let filter = filters(&[("scope", &["swarm"]), ("type", &["service"])]);
+        let filter = filters(&[("scope", &["swarm"]), ("type", &["service", "node"])]);
         let query = format!("{filter}&since=1&until={}.{:03}000000", until / 1000, until % 1000);
         let mut found = Vec::new();
+        let mut returns = Vec::new();
         let read = async {
             // Over SSH, the observer and a log may hold all turns for streams without an end.
             let Ok(mut stream) = self.open_events(&query, LongRequest::Slow).await else { return };
-            while found.len() < MOST
+            while found.len() + returns.len() < MOST
                 && let Some(Ok(event)) = stream.next().await
             {
                 let at = offset.to_local(SwarmTime::from_millis(event.time_nano / 1_000_000));
+                if event.kind == "node" && event.attributes.get("state.new").is_some_and(|state| state == "ready") {
+                    returns.push(NodeReturn { node: event.id.as_str().into(), at });
+                }
                 for kind in kinds(&event) {
                     found.push(ServiceEvent { service: event.id.as_str().into(), name: event.name.clone(), at, kind });
                 }
             }
         };
         let _ = tokio::time::timeout(PATIENCE, read).await;
-        found
+        vec![Observation::NodeReturns(returns), Observation::ServiceEvents(found)]
     }
 }
 

@@ -29,6 +29,7 @@ pub(super) fn log_event(record: &ChangeRecord, event: &ChangeEventKind) {
         ChangeEventKind::Hold { unit, state } => tracing::info!("change {change}: {}: hold: {state:?}", name(unit)),
         ChangeEventKind::Preferred { unit } => tracing::info!("change {change}: {} goes first", name(unit)),
         ChangeEventKind::Tasks { .. }
+        | ChangeEventKind::Repairs { .. }
         | ChangeEventKind::Halted { .. }
         | ChangeEventKind::Quoted { .. }
         | ChangeEventKind::Announced { .. }

@@ -1,8 +1,8 @@
 //! Observation of a cluster: the input of a [`World`].
 //!
 //! The first screen takes five calls: a ping, then concurrently the engine's own facts, the nodes, the services
-//! and the journal's slots. Then come the task histories of services in trouble or in view, and the event
-//! stream. Tasks send no events and counts change without one, so both are listed again: every few seconds
+//! and the journal's slots. Then come the event stream, the running tasks, and the histories of services in doubt or in
+//! view. Tasks send no events and counts change without one, so both are listed again: every few seconds
 //! while the operator is active, else once a minute.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -164,7 +164,7 @@ pub async fn snapshot(
     if all_running {
         let ApiListing { items: tasks, unreadable } = docker.list_tasks(TaskFilter::Running).await?;
         seen.push(Observation::Unreadable(ApiList::Tasks, unreadable));
-        histories.extend(memory.running(None, &tasks));
+        histories.extend(memory.running(None, &tasks, docker.clock().now()));
         seen.push(Observation::Running { of: None, tasks });
     }
     let histories: Vec<ServiceId> = histories.into_iter().collect();
@@ -417,10 +417,10 @@ mod tests {
         let slots = r#"GET /configs?filters={"label":["pinnace.v"]}"#;
         assert_eq!(lists, [slots, "GET /info", "GET /nodes", "GET /services?status=true"]);
         assert!(calls[5..].iter().any(|call| call.starts_with("GET /events?filters=") && call.contains("&since=")));
-        // Only the services with tasks on the node that is down have their histories read.
+        // Histories are read for the tasks on the node that is down, and for those that the list of running ones puts in doubt.
         let on_node = calls.iter().filter(|call| call.contains(r#""node":["#)).count();
         let histories = calls.iter().filter(|call| call.starts_with(r#"GET /tasks?filters={"service":["#));
-        assert_eq!((on_node, histories.count()), (1, 1));
+        assert_eq!((on_node, histories.count()), (1, 2));
 
         let mut world = World::default();
         let seen = watched.seen();

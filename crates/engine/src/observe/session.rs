@@ -91,6 +91,8 @@ pub(super) struct Session<'a, F> {
     services_at: Instant,
     running_at: Instant,
     painted: (bool, bool),
+    /// Set until the tasks of all services have been looked at once.
+    is_checking: bool,
     ask: u64,
     /// The node of which all tasks are read, by id.
     node: Option<NodeId>,
@@ -131,6 +133,7 @@ impl<'a, F: Fn(Observation)> Session<'a, F> {
             services_at: now,
             running_at: now,
             painted: (false, false),
+            is_checking: true,
             ask,
             node: None,
             is_asked: false,
@@ -144,6 +147,7 @@ impl<'a, F: Fn(Observation)> Session<'a, F> {
         let ping = self.docker.ping().await?;
         // By the engine's clock, so that nothing between the lists and the stream is missed.
         let since = ping.date.map(|at| at.millis() / 1000);
+        (self.out)(Observation::Checking(true));
         self.launch();
         while self.painted != (true, true) {
             match self.calls.next().await {
@@ -156,8 +160,15 @@ impl<'a, F: Fn(Observation)> Session<'a, F> {
         (self.out)(Observation::Link(ConnectionState::Live));
         *live = true;
         self.attend();
+        self.due.whole.insert(CallKind::Running);
         loop {
             self.launch();
+            let reads_tasks = [CallKind::Running, CallKind::OnNode, CallKind::Histories]
+                .iter()
+                .any(|kind| self.flying.contains(kind));
+            if !reads_tasks && std::mem::take(&mut self.is_checking) {
+                (self.out)(Observation::Checking(false));
+            }
             self.wait(&mut events).await?;
         }
     }
@@ -410,7 +421,8 @@ impl<'a, F: Fn(Observation)> Session<'a, F> {
             }
             CallResult::Running { of, tasks: ApiListing { items: tasks, unreadable } } => {
                 out(Observation::Unreadable(ApiList::Tasks, self.notes.unreadable_tasks(of.as_deref(), unreadable)));
-                self.due.histories.extend(self.notes.running(of.as_deref(), &tasks));
+                self.due.histories.extend(self.notes.running(of.as_deref(), &tasks, self.docker.clock().now()));
+                self.due.whole.extend(self.notes.is_in_first_round().then_some(CallKind::Running));
                 out(Observation::Running { of, tasks });
             }
             CallResult::OnNode(tasks) => self.due.histories.extend(left_running(&tasks)),

@@ -1,16 +1,14 @@
 //! The observer's memory, which decides which tasks to list. It does no IO, and is small for healthy services.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::time::Duration;
 
 use super::SLICE;
 use crate::docker::{KnownServices, hash_of};
 use pinnace_core::swarm::id::{NodeId, ServiceId};
 use pinnace_core::swarm::{Node, NodeState, Service, ServiceMode, Task, TaskState, UpdateState, candidates};
 use pinnace_core::time::Time;
+use pinnace_core::timeline::limits::{RECENT, SLACK};
 
-/// The time after a service's last change from which a new task was not made by that change.
-const LATER: Duration = Duration::from_secs(3);
 /// The number of tasks above which they are listed in slices of about this size.
 const MOST_TASKS: u64 = 2000;
 /// The number of slots from which no further service joins a list of histories: the engine keeps five tasks a slot.
@@ -25,6 +23,7 @@ const TURN_SLOTS: u64 = 1000;
 #[derive(Debug, Default)]
 struct TrackedService {
     index: u64,
+    created: Option<Time>,
     changed: Option<Time>,
     trouble: bool,
     /// Set when fewer tasks run than should: the tasks come and go between two lists, and a restart delay hides
@@ -57,6 +56,8 @@ pub(super) struct TaskPollSelector {
     pub(super) known: KnownServices,
     in_view: BTreeSet<ServiceId>,
     cursor: usize,
+    /// Set once every slice has been listed.
+    has_listed_all: bool,
     /// The last service whose turn it was, of those in view and of the others.
     last_turns: [ServiceId; 2],
     /// The tasks that could not be read in each slice of the services, by its first and last id.
@@ -110,6 +111,7 @@ impl TaskPollSelector {
                 wanted.push(service.id.clone());
             }
             old.index = service.index;
+            old.created = service.created;
             old.changed = service.updated;
             old.trouble = trouble;
             old.short = is_short(service, &self.open_nodes) || is_open_job(service);
@@ -166,10 +168,10 @@ impl TaskPollSelector {
     ///
     /// Such services have fewer tasks than desired, according to the list of services or to this one; or are in
     /// trouble or in view, and their tasks changed; or have a task that does not run or is on a node in
-    /// trouble; or have a task younger than the service's last change, which means that another task ended
-    /// without a change. Those whose tasks come and go take turns, the ones in view apart from the others: an outage must not
+    /// trouble; or have a task that may have replaced one which
+    /// ended by itself. Those whose tasks come and go take turns, the ones in view apart from the others: an outage must not
     /// cost the managers more the larger it is.
-    pub(super) fn running(&mut self, of: Option<&[ServiceId]>, tasks: &[Task]) -> Vec<ServiceId> {
+    pub(super) fn running(&mut self, of: Option<&[ServiceId]>, tasks: &[Task], at: Time) -> Vec<ServiceId> {
         let listed = of.map_or_else(|| self.services.keys().cloned().collect(), <[ServiceId]>::to_vec);
         let mut by_service: BTreeMap<&ServiceId, Vec<&Task>> = listed.iter().map(|id| (id, Vec::new())).collect();
         for task in tasks {
@@ -180,9 +182,11 @@ impl TaskPollSelector {
             let Some(noted) = self.services.get_mut(id) else { continue };
             let now = look(&tasks);
             let newest = tasks.iter().max_by_key(|task| task.created).copied();
-            let younger = newest.filter(|newest| match (newest.created, noted.changed) {
-                (Some(created), Some(changed)) => created.since(changed) > LATER,
-                _ => false,
+            let younger = newest.filter(|newest| {
+                // Until a task has lasted, it may be the next of a loop, whatever was written since.
+                let is_recent = newest.since.is_some_and(|since| at.since(since) < RECENT);
+                let explained = if is_recent { noted.created } else { noted.changed };
+                newest.created.zip(explained).is_some_and(|(created, written)| created.since(written) > SLACK)
             });
             let unread = younger.filter(|task| noted.newest.as_ref() != Some(&task.id)).map(|task| task.id.clone());
             let bad_node =
@@ -266,7 +270,12 @@ impl TaskPollSelector {
             ids.push(id.clone());
         }
         self.cursor = start + ids.len();
+        self.has_listed_all |= self.cursor >= self.services.len();
         Some(ids)
+    }
+
+    pub(super) fn is_in_first_round(&self) -> bool {
+        self.cursor > 0 && !self.has_listed_all
     }
 }
 
@@ -325,9 +334,9 @@ mod tests {
         notes.services(std::slice::from_ref(&service));
         let old = sample::task("t1", &service, "a", TaskState::Running, 3600);
         let fresh = sample::task("t2", &service, "a", TaskState::Running, 60);
-        assert!(notes.running(None, std::slice::from_ref(&old)).is_empty());
-        assert_eq!(notes.running(None, &[old.clone(), fresh.clone()]), ["web-id"]);
-        assert!(notes.running(None, &[old, fresh]).is_empty());
+        assert!(notes.running(None, std::slice::from_ref(&old), sample::NOW).is_empty());
+        assert_eq!(notes.running(None, &[old.clone(), fresh.clone()], sample::NOW), ["web-id"]);
+        assert!(notes.running(None, &[old, fresh], sample::NOW).is_empty());
     }
 
     #[test]
@@ -336,11 +345,15 @@ mod tests {
         let service = Service { running: Some(0), ..sample::service("web", "i:1") };
         assert_eq!(notes.services(std::slice::from_ref(&service)), ["web-id"]);
         let mut task = sample::task("t1", &service, "a", TaskState::Preparing, 3600);
-        assert_eq!(notes.running(None, std::slice::from_ref(&task)), ["web-id"]);
+        assert_eq!(notes.running(None, std::slice::from_ref(&task), sample::NOW), ["web-id"]);
         task.state = TaskState::Starting;
-        assert_eq!(notes.running(None, std::slice::from_ref(&task)), ["web-id"]);
-        assert_eq!(notes.running(None, &[]), ["web-id"]);
-        assert_eq!(notes.running(None, &[]), ["web-id"], "a task that waits out its restart delay is in no list");
+        assert_eq!(notes.running(None, std::slice::from_ref(&task), sample::NOW), ["web-id"]);
+        assert_eq!(notes.running(None, &[], sample::NOW), ["web-id"]);
+        assert_eq!(
+            notes.running(None, &[], sample::NOW),
+            ["web-id"],
+            "a task that waits out its restart delay is in no list"
+        );
     }
 
     #[test]
@@ -351,7 +364,7 @@ mod tests {
         notes.view(&BTreeSet::from(["s007-id".into()]));
         let mut read = BTreeMap::<String, usize>::new();
         for _ in 0..5 {
-            let wanted = notes.running(None, &[]);
+            let wanted = notes.running(None, &[], sample::NOW);
             assert_eq!(wanted.len(), 1 + TURN_SERVICES);
             for id in wanted {
                 *read.entry(id.to_string()).or_default() += 1;
@@ -371,7 +384,7 @@ mod tests {
         let mut read = BTreeMap::<String, usize>::new();
         for _ in 0..6 {
             let slice = notes.slice();
-            let wanted = notes.running(slice.as_deref(), &[]);
+            let wanted = notes.running(slice.as_deref(), &[], sample::NOW);
             assert_eq!(wanted.len(), 20);
             for id in wanted {
                 *read.entry(id.to_string()).or_default() += 1;
@@ -385,8 +398,8 @@ mod tests {
         let mut notes = TaskPollSelector::default();
         let service = Service { running: Some(1), desired: Some(1), ..sample::service("web", "i:1") };
         assert!(notes.services(std::slice::from_ref(&service)).is_empty());
-        assert_eq!(notes.running(None, &[]), ["web-id"]);
-        assert!(notes.running(None, &[]).is_empty(), "once: the next list of services says how many run");
+        assert_eq!(notes.running(None, &[], sample::NOW), ["web-id"]);
+        assert!(notes.running(None, &[], sample::NOW).is_empty(), "once: the next list of services says how many run");
     }
 
     #[test]
@@ -410,8 +423,8 @@ mod tests {
             let mut notes = TaskPollSelector::default();
             notes.nodes(&[sample::node("a"), sample::node("b")]);
             notes.services(std::slice::from_ref(&service));
-            notes.running(None, &[]);
-            assert_eq!(!notes.running(None, &[]).is_empty(), again, "{service:?}");
+            notes.running(None, &[], sample::NOW);
+            assert_eq!(!notes.running(None, &[], sample::NOW).is_empty(), again, "{service:?}");
         }
     }
 
@@ -476,7 +489,7 @@ mod tests {
         notes.view(&["healthy-id", "updating-id", "rolled-back-id"].map(ServiceId::from).into());
         let task = sample::task("t1", &listed, "a", TaskState::Running, 3600);
         notes.history(&"stopping-id".into(), &[Task { desired: TaskState::Shutdown, ..task.clone() }]);
-        assert_eq!(notes.running(Some(&[listed.id]), &[task]), ["updating-id", "short-id", "stopping-id"]);
+        assert_eq!(notes.running(Some(&[listed.id]), &[task], sample::NOW), ["updating-id", "short-id", "stopping-id"]);
     }
 
     #[test]

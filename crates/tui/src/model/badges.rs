@@ -4,7 +4,8 @@ use pinnace_core::history::returned;
 use pinnace_core::image::registry::{Fact, Facts, LookupError, ResolvedImage};
 use pinnace_core::planner::check::running_image_checks;
 use pinnace_core::reference::digest_of;
-use pinnace_core::swarm::{GroupKey, Health, HealthState, Service};
+use pinnace_core::swarm::{GroupKey, HealthState, Service};
+use pinnace_core::timeline::Health;
 use pinnace_core::world::World;
 
 /// A badge beside a service's image.

@@ -3,9 +3,10 @@
 use std::borrow::Cow;
 use std::collections::BTreeSet;
 
+use pinnace_core::diagnosis::cause::way_back;
 use pinnace_core::history::{
     CandidateSource, DockerRollback, RollbackTarget, TargetSearch, evidence, had_others, offers_parts, revisions,
-    undoes_rollback, way_back,
+    undoes_rollback,
 };
 use pinnace_core::image::registry::FactQuery;
 use pinnace_core::reference::{digest_of, same, short};

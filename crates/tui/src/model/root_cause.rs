@@ -1,7 +1,7 @@
 //! The way back that `R` offers where another service is to blame.
 
-use pinnace_core::diagnosis::cause::{causes, root_to_mend};
-use pinnace_core::history::{TargetSearch, way_back};
+use pinnace_core::diagnosis::cause::{causes, root_to_mend, way_back};
+use pinnace_core::history::TargetSearch;
 use pinnace_core::plan::{Goal, ReplicaTarget, Scope};
 use pinnace_core::swarm::{GroupKey, member_of};
 use pinnace_core::text::sanitize::clean;

@@ -86,10 +86,14 @@ pub(crate) fn counts(model: &Model, cluster: ClusterId, short: bool) -> ClusterC
     note(of(HealthState::Unknown), "not known");
     let mut counts = match (loud, parts.is_empty()) {
         (true, _) => {
+            parts.extend(world.is_checking.then(|| "still checking".to_owned()));
             let brief = if troubled > 0 { format!("{troubled} {verb} attention") } else { String::new() };
             ClusterCounts { parts, brief, role: StyleRole::HeaderTrouble }
         }
         (false, true) if all == 0 => ClusterCounts::new("no services".to_owned(), StyleRole::Text),
+        (false, _) if world.is_checking => {
+            ClusterCounts::new(format!("checking {all} {}", plural(all, "service")), StyleRole::Text)
+        }
         (false, true) => {
             let stopped = of(HealthState::Stopped);
             let healthy = format!("{} {} healthy", all - stopped, plural(all - stopped, "service"));

@@ -19,7 +19,7 @@ use pinnace_tui::model::clusters::ClusterId;
 use pinnace_tui::msg::{ArrivedMsg, Effect, Msg};
 use pinnace_tui::screens::fleet::rows::FleetRowId;
 
-use crate::fixture::{NOW, One, PG, bad_night, change, console, pinned, press, seen, six_nodes};
+use crate::fixture::{NOW, One, PG, bad_night, change, console, lines_of, pinned, press, seen, six_nodes};
 
 pub const GOOD: &str = PG;
 pub const WRONG: &str = "ghcr.io/pgedge/pgedge-postgres:18.3-spock5.0.6-standard-2";
@@ -57,6 +57,8 @@ pub fn found(state: &mut State, reference: &str, digit: char) -> Vec<Effect> {
         state,
         FactUpdate::Login(host, Fact::Known { value: false, at: NOW, via: FactSource::Curated }),
     ));
+    let unanswered = Fact::Failed { why: LookupError::Other("no answer".into()), at: NOW };
+    effects.extend(learned(state, FactUpdate::Exists(FactQuery::Local(reference.into()), unanswered)));
     effects.extend(learned(state, FactUpdate::Versions(versions())));
     effects
 }
@@ -326,7 +328,8 @@ pub fn applied(mut state: State) -> State {
         Effect::Execute { admitted, .. } => Some(admitted.plan().id.clone()),
         _ => None,
     });
-    send(&mut state, Msg::ChangeStarted { cluster: ClusterId::FIRST, plan: plan.unwrap(), change: CHANGE.into() });
+    let plan = plan.unwrap_or_else(|| panic!("{}", lines_of(&state).join("\n")));
+    send(&mut state, Msg::ChangeStarted { cluster: ClusterId::FIRST, plan, change: CHANGE.into() });
     let units = match state.screens.last() {
         Some(OpenScreen::Change(_)) => state.model.clusters[ClusterId::FIRST].local_changes[0].plan.steps.len(),
         other => panic!("{other:?}"),

@@ -98,7 +98,7 @@ async fn a_mended_root_stays_the_cause_and_is_blamed_no_further() {
         } else {
             incident.deploy(REDIS, GOOD);
         }
-        pass(20).await;
+        pass(10).await;
         let operator = incident.swarm.at("node-1");
         let found = diagnosis(&operator, victim).await;
         assert_eq!(found["suspects"][0]["text"], "shop_redis, which has since restarted", "{found:#}");
@@ -129,7 +129,7 @@ async fn a_root_that_waited_for_its_node_is_not_blamed_for_its_start() {
         incident.set_node_3("drain");
         pass(60).await;
         incident.set_node_3("active");
-        pass(20).await;
+        pass(10).await;
         let found = diagnosis(&incident.swarm.at("node-1"), API).await;
         assert_eq!(found["suspects"][0]["text"], "shop_redis, which has since restarted", "{found:#}");
     }

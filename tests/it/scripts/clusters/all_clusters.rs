@@ -239,7 +239,7 @@ async fn eleven_more_clusters_delay_nothing_and_cost_the_same_each() {
     let alone = first_screen(1, false).await;
     let two = first_screen(2, false).await;
     let twelve = first_screen(8, true).await;
-    assert_eq!(alone.calls[0].len(), 5, "{:?}", alone.calls);
+    assert_eq!(alone.calls[0].len(), 6, "{:?}", alone.calls);
     assert!(twelve.after <= alone.after, "{:?} instead of {:?}", twelve.after, alone.after);
     let sorted = |calls: &Vec<String>| {
         let mut calls = calls.clone();

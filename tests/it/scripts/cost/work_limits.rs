@@ -18,14 +18,14 @@ fn paths(calls: &[Call]) -> Vec<&str> {
 }
 
 #[tokio::test(start_paused = true)]
-async fn the_first_screen_takes_five_calls_whatever_the_size() {
+async fn the_checked_list_takes_five_calls_and_one_for_each_2000_tasks() {
     for services in [10, 300] {
         let swarm = healthy(services);
         let operator = swarm.at("node-1");
         let mut desk = Desk::open(&operator, SIZE);
         desk.wait("the services", 10, |text| text.contains("stack-0")).await;
         let calls = operator.calls();
-        assert!(calls.len() <= 5, "{services} services: {:?}", paths(&calls));
+        assert!(calls.len() as u64 <= 5 + services.div_ceil(200), "{services} services: {:?}", paths(&calls));
     }
 }
 

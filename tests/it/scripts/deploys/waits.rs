@@ -58,14 +58,14 @@ async fn each_failure_is_told_and_taken_back_also_if_it_was_over() {
 
 #[tokio::test(start_paused = true)]
 async fn the_rollback_of_an_earlier_deploy_does_not_count() {
-    for is_followed in [true, false] {
+    for (pause, is_followed, exit) in [(20, true, 1), (130, true, 0), (700, false, 0)] {
         let swarm = swarm(&["api", "web"], "");
         update(&swarm, "api", "crash", "rollback");
         wait(&swarm, &[]).await.exit(1);
-        pass(if is_followed { 1 } else { 700 }).await;
+        pass(pause).await;
         if is_followed {
             update(&swarm, "web", "2", "pause");
         }
-        wait(&swarm, &[]).await.exit(0);
+        wait(&swarm, &[]).await.exit(exit);
     }
 }

@@ -52,7 +52,7 @@ async fn what_others_do_is_in_the_history_from_the_moment_it_is_seen() {
         let path = file.unwrap().path();
         path.extension().is_some_and(|end| end == "jsonl").then(|| std::fs::read_to_string(path).unwrap())
     });
-    assert_eq!(log.unwrap().matches(r#""kind":"happened""#).count(), 4, "with the trouble of two services");
+    assert_eq!(log.unwrap().matches(r#""kind":"happened""#).count(), 5, "with the trouble of three services");
 
     // What is over stays known.
     swarm.fault(Fault::Node { name: "node-3".into(), to: "active".into() });

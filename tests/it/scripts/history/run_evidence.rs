@@ -132,7 +132,7 @@ async fn a_registry_that_answers_again_is_asked_about_the_running_tag() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn what_is_not_known_to_have_run_is_offered_with_a_warning_and_never_chosen_by_itself() {
+async fn what_is_not_known_to_have_run_is_offered_only_with_a_warning() {
     let swarm = Swarm::start();
     tokio::time::sleep(Duration::from_secs(30)).await;
     deploy(&swarm, "2", 30).await;
@@ -143,16 +143,16 @@ async fn what_is_not_known_to_have_run_is_offered_with_a_warning_and_never_chose
         "thirty seconds prove nothing"
     );
     let plan = operator.run(&["rollback", "shop_a", "--dry-run", "--json"]).await.json();
-    assert_eq!(planned(&plan), (None, vec!["no-way-back".to_owned()]));
-    let said = operator.run(&["rollback", "shop_a", "--to", "1", "--settle", "0"]).await;
-    assert!(said.code != Some(0) && said.out.contains("warning not-known-to-run"), "{said:?}");
+    assert_eq!(planned(&plan).0, Some(format!("{HUB}/app:1")));
+    let said = operator.run(&["rollback", "shop_a", "--settle", "0"]).await;
+    assert!(said.code == Some(3) && said.out.contains("warning not-known-to-run"), "{said:?}");
     let mut desk = Desk::open(&operator, (120, 40));
     desk.wait("the fleet", 30, |text| text.contains("shop")).await;
     desk.press("/");
     desk.type_in("shop_a");
     desk.press("enter g g j");
-    desk.wait("what the key does", 30, |text| text.contains("R choose a rollback")).await;
-    desk.press("R");
+    desk.wait("what the key does", 30, |text| text.contains("roll back to 1")).await;
+    desk.press("B");
     desk.wait("the list", 30, |text| text.contains("not known")).await;
     desk.press("enter");
     assert!(desk.text().contains("already has this image"), "the cursor is on what runs: {}", desk.text());

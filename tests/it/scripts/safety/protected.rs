@@ -85,7 +85,7 @@ async fn the_console_asks_for_both_before_it_resumes_a_change() {
     let config = "settle_seconds = 0\n[[guard]]\ncluster = '*'\nprotected = true\n";
     let mut desk = Desk::configured(&operator.given, (80, 24), config);
     desk.wait("the unfinished change", 10, |text| text.contains("is unfinished")).await;
-    desk.press("n h");
+    desk.press("n n h");
     desk.wait("its plan", 10, |text| text.contains("C  bring b to")).await;
     desk.press("C");
     assert!(desk.text().contains("cluster sim is protected: a change needs a reason"), "{}", desk.text());

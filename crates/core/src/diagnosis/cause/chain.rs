@@ -6,21 +6,21 @@ use std::time::Duration;
 
 use super::own_causes;
 use super::suspect::{Cause, Event, Link, Suspect, UsedService, Weight};
-use super::trouble::{AT_ONCE, Deploy, RECENT, SLACK, Trouble, VERY_RECENT};
+use super::trouble::{AT_ONCE, Trouble, VERY_RECENT};
+use crate::history::Write;
 use crate::swarm::host_names::HostName;
 use crate::swarm::postmortem::Topic;
 use crate::swarm::{
     GroupKey, HealthState, REPLICAS, STACK, Service, ServiceMode, SpecDifference, Task, TaskState, has_started,
 };
 use crate::time::Time;
+use crate::timeline::limits::{CERTAIN_DEPLOY, SLACK, UNATTENDED};
 use crate::world::{RootRemedy, ServiceEventKind, World};
 
 /// The most services that are looked at for one diagnosis.
 const VISITS: usize = 32;
 /// How long a client may go on after what it uses has changed.
 const JUST_BEFORE: Duration = Duration::from_secs(300);
-/// The time within which two updates are one deploy.
-const TOGETHER: Duration = Duration::from_secs(10);
 
 #[derive(Default)]
 pub(super) struct Chain<'a> {
@@ -95,7 +95,7 @@ impl<'a> Chain<'a> {
                 found.push(stopped(world, service, own));
             } else if let Some(trouble) = Trouble::of(world, service).filter(is_down) {
                 let suspects = self.suspects(&trouble);
-                let is_mutual = named_by(world, service).any(|other| self.is_on_path(other));
+                let is_mutual = world.used_by(service).any(|other| self.is_on_path(other));
                 let has_own_cause = suspects.first().is_some_and(|first| first.weight >= Weight::Coincides);
                 let remedy = blames_deploy(&suspects).then_some(RootRemedy::RollBack);
                 match suspects.into_iter().next() {
@@ -116,8 +116,7 @@ impl<'a> Chain<'a> {
                 found.push(running(world, service, own));
                 if link != Link::Network {
                     // A proxy stays up without what is behind it.
-                    further =
-                        self.behind(world, service, named_by(world, service).map(|other| (other, link)).collect());
+                    further = self.behind(world, service, world.used_by(service).map(|other| (other, link)).collect());
                     further.extend(removed(world, service, None));
                     further.retain(|one| !matches!(one.event, Event::Nothing));
                 }
@@ -152,13 +151,13 @@ fn has_returned(trouble: &Trouble<'_>, used: &UsedService<'_>) -> bool {
     };
     let mut tasks = trouble.world.tasks(&service.id).iter().filter(|task| task.desired <= TaskState::Running);
     // Tasks that were made before the trouble may have waited for a node.
-    let late_start = tasks.clone().filter_map(|task| task.since).min().filter(|up| up.since(trouble.began) > TOGETHER);
+    let late_start =
+        tasks.clone().filter_map(|task| task.since).min().filter(|up| up.since(trouble.began) > CERTAIN_DEPLOY);
     let Some(at) = (!trouble.is_after(at)).then_some(at).or(late_start) else { return false };
     let delay = trouble.service.restart_delay;
     let failed_until_then = failed.since.is_some_and(|end| at.since(end) <= AT_ONCE + delay);
     // A task is created before its restart delay.
-    let started =
-        Time(failed.created.unwrap_or_default().0.saturating_add(delay.as_millis().try_into().unwrap_or(i64::MAX)));
+    let started = failed.created.unwrap_or_default().after(delay);
     let was_not_up = |task: &Task| match task.since {
         Some(up) if task.state == TaskState::Running => started.since(up) <= SLACK,
         since => started.since(since.unwrap_or(at)) <= AT_ONCE,
@@ -184,15 +183,10 @@ pub(super) fn scaled_neighbour<'a>(trouble: &Trouble<'a>) -> Option<(&'a Service
         .max_by_key(|(.., at)| *at)
 }
 
-/// Iterates over the services that the spec of a client names.
-pub(super) fn named_by<'a>(world: &'a World, client: &'a Service) -> impl Iterator<Item = &'a Service> {
-    client.names.hosts.iter().flat_map(|name| world.answering(client, name)).filter(|other| other.id != client.id)
-}
-
 /// Returns the services that a failing one uses, the surest first.
 fn links<'a>(trouble: &Trouble<'a>) -> Vec<(&'a Service, Link)> {
     let Trouble { world, service, .. } = *trouble;
-    let mut found: BTreeMap<_, _> = named_by(world, service).map(|other| (&other.name, (other, Link::Spec))).collect();
+    let mut found: BTreeMap<_, _> = world.used_by(service).map(|other| (&other.name, (other, Link::Spec))).collect();
     for name in trouble.last_words().iter().flat_map(|words| words.hosts.iter()) {
         for other in world.answering(service, name).filter(|other| other.id != service.id) {
             // In another error, a word such as `worker` may be just a word.
@@ -229,7 +223,7 @@ fn running<'a>(world: &'a World, service: &'a Service, used: UsedService<'a>) ->
     let tasks = world.tasks(&service.id).iter().filter(|task| task.desired == TaskState::Running);
     // While one task stayed, the service did not restart.
     let started = tasks.filter_map(|task| task.created).min();
-    match (Deploy::last(world, service), started.zip(service.created)) {
+    match (Write::last(world, service), started.zip(service.created)) {
         (Some(deploy), _) if started.is_none_or(|at| at.since(deploy.at) <= JUST_BEFORE) => {
             let remedy = service.rollback().is_none().then_some(RootRemedy::RollBack);
             UsedService { at: Some(deploy.at), event: Event::Changed(deploy), remedy, ..used }
@@ -301,13 +295,13 @@ fn weigh(trouble: &Trouble<'_>, used: &UsedService<'_>, names_one: bool) -> Opti
     let is_named = used.link == Link::LastWords;
     let is_off_topic = !is_named && (names_one || !matches!(trouble.topic(), Topic::Peer | Topic::NoError));
     let deployed = trouble.deploy.as_ref().map(|deploy| deploy.at).or(trouble.service.created).unwrap_or_default();
-    let is_latest = used.at.is_some_and(|at| deployed.since(at) <= TOGETHER) || trouble.failed_before_deploy();
+    let is_latest = used.at.is_some_and(|at| deployed.since(at) <= CERTAIN_DEPLOY) || trouble.failed_before_deploy();
     let limit = if !trouble.is_start_forgotten {
         JUST_BEFORE
     } else if is_named {
         Duration::MAX
     } else {
-        RECENT
+        UNATTENDED
     };
     let fits = is_latest && used.at.is_some_and(|at| trouble.is_after(at) && trouble.began.since(at) <= limit);
     let last_failure = trouble.failures.first().and_then(|task| task.since);

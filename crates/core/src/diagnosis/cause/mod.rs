@@ -13,7 +13,7 @@ mod words;
 
 pub use queries::{queries, watch_queries};
 pub(crate) use ranking::{breaks_others, is_innocent};
-pub use ranking::{causes, is_suspect_node, outgrows_memory_limit, root_to_mend};
+pub use ranking::{causes, is_suspect_node, outgrows_memory_limit, root_to_mend, way_back};
 pub use symptom::{Symptom, short_error};
 
 use self::suspect::{Cause, Weight};

@@ -3,14 +3,13 @@
 use std::time::Duration;
 
 use super::suspect::{Cause, DeployRecord, Suspect, Weight};
-use super::trouble::{AT_ONCE, RECENT, Trouble, VERY_RECENT};
+use super::trouble::{AT_ONCE, Trouble, VERY_RECENT};
 use crate::swarm::postmortem::Topic;
 use crate::swarm::reason::{Reason, missing_bind_source, reports_full_disk, reports_out_of_memory};
 use crate::swarm::{HealthState, Task, TaskState};
 use crate::time::Time;
-
-/// The time that a task may need to start and fail.
-const START: Duration = Duration::from_secs(10);
+use crate::timeline::Run;
+use crate::timeline::limits::{SETTLED, UNATTENDED};
 
 pub(super) fn find<'a>(trouble: &Trouble<'a>) -> Vec<Suspect<'a>> {
     let Trouble { world, service, health, .. } = *trouble;
@@ -94,7 +93,7 @@ fn deploy<'a>(trouble: &Trouble<'a>, lacks_memory: bool) -> Option<Suspect<'a>> 
         return is_possible.then_some(Suspect { weight, cause: Cause::FirstDeploy { is_known } });
     };
     let record = if trouble.failed_before_deploy() { DeployRecord::FailedBefore } else { record(trouble, deploy.at) };
-    let is_recent = trouble.began.since(deploy.at) <= RECENT;
+    let is_recent = trouble.began.since(deploy.at) <= UNATTENDED;
     let mut edited = deploy.edits.iter().flat_map(|edit| &edit.names);
     let is_named = trouble.last_words().is_some_and(|words| edited.any(|name| words.variables.contains(name)));
     let leaks = lacks_memory && !deploy.edits.iter().any(|edit| edit.path.contains("/Resources"));
@@ -126,23 +125,24 @@ fn failed_from_the_start(trouble: &Trouble<'_>) -> bool {
         return trouble
             .service
             .created
-            .is_some_and(|created| trouble.began.since(created) < START.max(first.lifetime()));
+            .is_some_and(|created| trouble.began.since(created) < SETTLED.max(first.lifetime()));
     }
     let is_alike =
         |next: &&Task| next.id != first.id && next.series() == first.series() && first.lifetime() <= next.lifetime();
-    never_came_up(first) || first.lifetime() < START || trouble.failures.iter().any(is_alike)
-}
-
-fn never_came_up(task: &Task) -> bool {
-    task.state == TaskState::Rejected || task.message == "starting"
+    trouble.run_of(first).is_some_and(Run::never_came_up)
+        || first.lifetime() < SETTLED
+        || trouble.failures.iter().any(is_alike)
 }
 
 fn record(trouble: &Trouble<'_>, deployed: Time) -> DeployRecord {
-    let (service, quiet) = (trouble.service, trouble.began.since(deployed));
+    let (service, quiet) = (trouble.service, trouble.quiet_time(deployed));
     let is_of_deploy = |task: &&Task| task.created.is_some_and(|created| created.since(deployed) < AT_ONCE);
     if quiet < AT_ONCE
         || trouble.is_taken_back
-        || trouble.failures.last().is_some_and(|first| never_came_up(first) && is_of_deploy(first))
+        || trouble
+            .failures
+            .last()
+            .is_some_and(|first| trouble.run_of(first).is_some_and(Run::never_came_up) && is_of_deploy(first))
     {
         return DeployRecord::FailedAtOnce;
     }

@@ -5,12 +5,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::chain::{Chain, blames_deploy, named_by};
+use super::chain::{Chain, blames_deploy};
 use super::suspect::{Cause, Event, Link, Suspect, UsedService, Weight};
 use super::trouble::Trouble;
-use crate::swarm::Service;
+use crate::history::{TargetSearch, whole_way_back};
+use crate::image::registry::Facts;
 use crate::swarm::id::{NodeId, ServiceId};
 use crate::swarm::postmortem::Topic;
+use crate::swarm::{GroupKey, Service};
 use crate::world::{Causes, Root, RootRemedy, World};
 
 /// The most services that are compared.
@@ -73,6 +75,11 @@ pub fn root_to_mend<'a>(world: &'a World, victim: &'a Service) -> Option<(&'a Se
     }
     let (root, remedy) = root_among(&rank(&Trouble::of(world, victim)?))?;
     Some((root, remedy?))
+}
+
+/// Finds the default rollback target of a service.
+pub fn way_back(world: &World, facts: &Facts, group: &GroupKey, service: &Service) -> TargetSearch {
+    whole_way_back(world, facts, group, service, breaks_others(world, service))
 }
 
 /// Returns whether a service fails for a better suspect than its revision, with which the trouble did not begin.
@@ -153,7 +160,7 @@ fn shared_nodes(world: &World, ranked: &[(Vec<Suspect<'_>>, Trouble<'_>)]) -> BT
 }
 
 fn are_unrelated(one: &Trouble<'_>, other: &Trouble<'_>) -> bool {
-    let uses = |client: &Service, used: &Service| named_by(one.world, client).any(|named| named.id == used.id);
+    let uses = |client: &Service, used: &Service| one.world.used_by(client).any(|named| named.id == used.id);
     let new_image = |trouble: &Trouble<'_>| trouble.deploy.as_ref().is_some_and(|deploy| deploy.images.is_some());
     let shares_release = new_image(one) && new_image(other) && one.service.image() == other.service.image();
     one.service.id != other.service.id
@@ -168,7 +175,7 @@ fn fail_alike(one: &Trouble<'_>, other: &Trouble<'_>) -> bool {
     let is_of_surroundings = |trouble: &Trouble<'_>| {
         matches!(trouble.topic(), Topic::Peer | Topic::Disk) || !trouble.failures[0].exited_with_error()
     };
-    let apart = one.began.since(other.began).max(other.began.since(one.began));
+    let apart = one.began.apart(other.began);
     let began_together = !one.is_start_forgotten && !other.is_start_forgotten && apart <= TOGETHER;
     began_together || own.error == its.error || (is_of_surroundings(one) && is_of_surroundings(other))
 }

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use super::trouble::Deploy;
+use crate::history::Write;
 use crate::swarm::postmortem::StaleVolume;
 use crate::swarm::{Node, Service};
 use crate::time::Time;
@@ -41,13 +41,13 @@ pub(super) struct Suspect<'a> {
 }
 
 pub(super) enum Cause<'a> {
-    Deploy(Deploy<'a>, DeployRecord),
+    Deploy(Write<'a>, DeployRecord),
     /// It is known to have failed since it was created, or may have.
     FirstDeploy {
         is_known: bool,
     },
     /// The revision that this deploy replaced.
-    EarlierRevision(Deploy<'a>),
+    EarlierRevision(Write<'a>),
     Service(UsedService<'a>),
     /// Failures have this node in common.
     Node(&'a Node),
@@ -101,7 +101,7 @@ pub(super) enum Link {
 }
 
 pub(super) enum Event<'a> {
-    Changed(Deploy<'a>),
+    Changed(Write<'a>),
     Restarted,
     /// It started anew during the trouble, which that may have ended.
     Returned,

@@ -3,10 +3,11 @@
 use super::trouble::Trouble;
 use crate::swarm::id::NodeId;
 use crate::swarm::reason::{Reason, reports_exit, reports_full_disk};
-use crate::swarm::{Health, HealthState, NodeState, Service, TaskState};
+use crate::swarm::{HealthState, NodeState, Service, TaskState};
 use crate::text::name_list::counted;
 use crate::text::sanitize::clean;
 use crate::time::Time;
+use crate::timeline::Health;
 use crate::world::World;
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]

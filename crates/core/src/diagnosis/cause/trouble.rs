@@ -3,82 +3,30 @@
 use std::cmp::Reverse;
 use std::time::Duration;
 
-use crate::reference::same;
+use crate::history::Write;
 use crate::swarm::postmortem::{LastWords, Postmortem, Topic};
-use crate::swarm::{
-    FailureAction, Health, HealthState, NodeState, SETTLED, Service, SpecDifference, Task, TaskState, UpdateState,
-    has_crashed,
-};
+use crate::swarm::{FailureAction, HealthState, Service, Task, TaskState, UpdateState};
 use crate::time::Time;
-use crate::world::{ServiceEventKind, World};
+use crate::timeline::limits::{RECENT, SLACK, UNATTENDED};
+use crate::timeline::{Health, Run, Timeline};
+use crate::world::World;
 
-/// By how much the times of one event differ between a service, its tasks and their nodes.
-pub(super) const SLACK: Duration = Duration::from_secs(3);
-/// For how long an event stays a suspect if the engine has forgotten the first failure.
-pub(super) const RECENT: Duration = Duration::from_secs(3600);
-/// The same for a suspect of which only the time speaks.
+/// For how long an event stays a suspect if only the time speaks of it.
 pub(super) const VERY_RECENT: Duration = Duration::from_secs(900);
 /// The time after an event within which a failure came with it.
 pub(super) const AT_ONCE: Duration = Duration::from_secs(25);
-/// The time before the newest failure in which others belong to it.
-const SERIES: Duration = Duration::from_secs(600);
-
-/// An update that gave a service another revision.
-#[derive(Clone, Debug)]
-pub(super) struct Deploy<'a> {
-    pub at: Time,
-    /// The images before and after it, if they differ.
-    pub images: Option<(&'a str, &'a str)>,
-    pub edits: Vec<SpecDifference>,
-}
-
-impl<'a> Deploy<'a> {
-    /// Any later write overwrites the previous spec. Then tasks may still show the deploy, or the engine's events.
-    pub(super) fn last(world: &'a World, service: &'a Service) -> Option<Self> {
-        if service.has_new_revision() {
-            let edits = service.previous_differs.iter().filter(|part| part.replaces_tasks()).cloned().collect();
-            return Some(Self::new(service.last_update()?, &service.previous.as_ref()?.image, service.image(), edits));
-        }
-        if service.rollback().is_some() {
-            return None;
-        }
-        let (own, others): (Vec<&Task>, Vec<&Task>) =
-            world.tasks(&service.id).iter().partition(|task| service.is_revision_of(task));
-        if let Some(old) = others.into_iter().max_by_key(|task| task.created) {
-            return Self::between(
-                old,
-                own.into_iter().filter(|task| task.created > old.created).min_by_key(|task| task.created)?,
-            );
-        }
-        world.service_events().iter().rev().find_map(|event| match &event.kind {
-            ServiceEventKind::Image { from, to } if event.service == service.id && same(to, service.image()) => {
-                Some(Self::new(event.at, from, to, Vec::new()))
-            }
-            _ => None,
-        })
-    }
-
-    fn between(old: &'a Task, new: &'a Task) -> Option<Self> {
-        let edits =
-            new.parts.as_ref().zip(old.parts.as_ref()).map(|(new, old)| new.differences(old)).unwrap_or_default();
-        Some(Self::new(new.created?, &old.image, &new.image, edits))
-    }
-
-    fn new(at: Time, from: &'a str, to: &'a str, edits: Vec<SpecDifference>) -> Self {
-        Self { at, images: (from != to).then_some((from, to)), edits }
-    }
-}
 
 pub(super) struct Trouble<'a> {
     pub world: &'a World,
     pub service: &'a Service,
     pub health: &'a Health,
+    pub timeline: Timeline<'a>,
     /// The newest first.
     pub failures: Vec<&'a Task>,
     pub began: Time,
     /// Set if it may have begun before: the engine keeps five tasks of a slot.
     pub is_start_forgotten: bool,
-    pub deploy: Option<Deploy<'a>>,
+    pub deploy: Option<Write<'a>>,
     /// Set if the failures are those of a revision that the service no longer has.
     pub is_replaced: bool,
     /// Set if it is known to have returned to the revision before that one.
@@ -91,15 +39,14 @@ impl<'a> Trouble<'a> {
         let health = world.health(&service.id)?;
         let (tasks, now) = (world.tasks(&service.id), world.heard?);
         let is_wrong = health.state.is_trouble();
+        let timeline = world.timeline(service);
         let mut failures: Vec<&Task> =
-            tasks.iter().filter(|task| task.failed() || has_crashed(service, task)).collect();
-        // A task whose node lost a label did nothing wrong, and its log explains nothing.
-        failures.retain(|task| !task.was_evicted());
+            timeline.runs.iter().filter(|run| run.has_failed()).map(|run| run.task).collect();
         failures.sort_by_key(|task| Reverse(task.since));
         let newest = failures.first().copied();
         let last = newest.and_then(|task| task.since).unwrap_or_default();
         if !is_wrong
-            && (now.since(last) >= SERIES || matches!(health.state, HealthState::Finished | HealthState::Stopped))
+            && (now.since(last) >= RECENT || matches!(health.state, HealthState::Finished | HealthState::Stopped))
         {
             return None;
         }
@@ -107,15 +54,15 @@ impl<'a> Trouble<'a> {
         failures.retain(|task| {
             let is_meant =
                 replaced.map_or(service.is_revision_of(task), |one| one.image == task.image && one.rest == task.rest);
-            is_meant && task.since.is_some_and(|at| last.since(at) < SERIES && !(is_wrong && Some(at) < health.since))
+            is_meant && task.since.is_some_and(|at| last.since(at) < RECENT && !(is_wrong && Some(at) < health.since))
         });
         let first = failures.last().copied();
         let own = tasks.iter().filter(|task| service.is_revision_of(task)).min_by_key(|task| task.created);
         let is_taken_back = replaced.is_some() && (service.rollback().is_some() || own?.created < first?.created);
         let deploy = match replaced {
-            Some(_) if is_taken_back => Deploy::between(own?, first?),
-            Some(_) => Deploy::between(first?, own?),
-            None => Deploy::last(world, service),
+            Some(_) if is_taken_back => Write::between(own?, first?),
+            Some(_) => Write::between(first?, own?),
+            None => Write::last(world, service),
         };
         let (began, is_start_forgotten) = if is_wrong {
             (health.since.unwrap_or(now), health.since_is_least || health.since.is_none())
@@ -130,6 +77,7 @@ impl<'a> Trouble<'a> {
             world,
             service,
             health,
+            timeline,
             failures,
             began,
             is_start_forgotten,
@@ -146,7 +94,7 @@ impl<'a> Trouble<'a> {
 
     /// Returns whether the service is new, and the engine has forgotten whether it ever worked.
     pub(super) fn may_never_have_worked(&self) -> bool {
-        let is_new = self.service.created.is_some_and(|created| self.began.since(created) <= RECENT);
+        let is_new = self.service.created.is_some_and(|created| self.began.since(created) <= UNATTENDED);
         is_new && self.is_start_forgotten && self.deploy.is_none()
     }
 
@@ -186,21 +134,12 @@ impl<'a> Trouble<'a> {
 
     /// Returns the tasks with the failing revision that have clearly outlived the newest failure.
     pub(super) fn survivors(&self) -> Vec<&'a Task> {
-        let Some(failed) = self.failures.first().filter(|task| self.service.is_revision_of(task)) else {
-            return Vec::new();
-        };
-        let (needed, now) = (SETTLED.max(2 * failed.lifetime()), self.world.heard.unwrap_or_default());
-        let mut tasks: Vec<&Task> = self.world.tasks(&self.service.id).iter().collect();
-        tasks.retain(|task| {
-            task.state == TaskState::Running && !task.is_stopping() && self.service.is_revision_of(task)
-        });
-        tasks.retain(|task| task.since.is_some_and(|since| now.since(since) >= needed));
-        // A task keeps its last state when its node goes down.
-        tasks.retain(|task| {
-            let node = task.node.as_ref().and_then(|id| self.world.nodes.get(id));
-            node.is_none_or(|node| node.state != NodeState::Down)
-        });
-        tasks
+        let is_failing = self.failures.first().is_some_and(|task| self.service.is_revision_of(task));
+        self.timeline.survivors().filter(|_| is_failing).collect()
+    }
+
+    pub(super) fn run_of(&self, task: &Task) -> Option<&Run<'a>> {
+        self.timeline.runs.iter().find(|run| run.task.id == task.id)
     }
 
     /// Returns whether the engine completed the deploy, which it would not have if tasks had failed as soon as they do now.
@@ -216,6 +155,26 @@ impl<'a> Trouble<'a> {
 
     /// Returns whether the revision before its deploy was failing when that came.
     pub(super) fn failed_before_deploy(&self) -> bool {
-        self.deploy.as_ref().is_some_and(|deploy| self.world.crash_just_before(self.service, deploy.at).is_some())
+        let Some(deploy) = &self.deploy else { return false };
+        let listed =
+            self.timeline.runs.iter().filter(|run| run.has_crashed() && !run.has_lasted).map(|run| run.task.since);
+        let remembered =
+            self.world.task_log(&self.service.id).remembered.iter().filter(|known| known.clue.is_failure());
+        let shortly_before = deploy.at.before(AT_ONCE + self.service.restart_delay)..deploy.at;
+        listed.chain(remembered.map(|known| known.clue.at)).flatten().any(|at| shortly_before.contains(&at))
+    }
+
+    /// Returns for how long the revision of a deploy can have run before the trouble. Its tasks may have waited for old ones to stop.
+    pub(super) fn quiet_time(&self, deployed: Time) -> Duration {
+        let own =
+            self.timeline.runs.iter().filter(|run| run.is_current && run.task.created >= Some(deployed.before(SLACK)));
+        let first =
+            own.min_by_key(|run| run.task.created).filter(|run| run.task.created <= Some(deployed.after(SLACK)));
+        let wait = match first {
+            Some(run) if run.has_failed() => run.task.lifetime().saturating_sub(run.uptime.at_least),
+            Some(run) if run.is_running() => run.task.lifetime(),
+            _ => Duration::ZERO,
+        };
+        self.began.since(deployed).saturating_sub(wait.min(Task::AWAITED_STOP))
     }
 }

@@ -5,9 +5,10 @@ use std::collections::BTreeSet;
 use super::chain::scaled_neighbour;
 use super::ranking::causes;
 use super::suspect::{Cause, DeployRecord, Event, Link, UsedService};
-use super::trouble::{Deploy, Trouble};
+use super::trouble::Trouble;
 use crate::diagnosis::{DiagnosisSuspect, NextStep, Remedy, SuspectKind};
-use crate::history::{RunVerdict, describe_edits, last_good, revisions};
+use crate::history::Write;
+use crate::history::{describe_edits, last_good, revisions};
 use crate::image::registry::{Fact, FactQuery, Facts, LookupError};
 use crate::reference::{ImageRef, apart};
 use crate::swarm::{Availability, GroupKey, Node, NodeState, Task};
@@ -15,6 +16,7 @@ use crate::text::name_list::join_names;
 use crate::text::sanitize::{clean, quoted};
 use crate::text::size::memory;
 use crate::time::{Time, span};
+use crate::timeline::RunVerdict;
 use crate::world::{RootRemedy, World};
 
 pub(super) struct Worded {
@@ -95,7 +97,7 @@ pub(super) fn spare_node(node: &Node) -> NextStep {
     }
 }
 
-impl Deploy<'_> {
+impl Write<'_> {
     /// Returns the words after "changed" or "deploy"; `lead` stands before edits that came without another image.
     fn describe(&self, lead: &str) -> String {
         let edits = describe_edits(&self.edits);
@@ -232,7 +234,7 @@ impl Trouble<'_> {
         })
     }
 
-    fn own_deploy(&self, deploy: &Deploy<'_>, record: DeployRecord) -> Worded {
+    fn own_deploy(&self, deploy: &Write<'_>, record: DeployRecord) -> Worded {
         let name = &self.service.name;
         let (what, next) = if self.is_taken_back {
             ("the undone update", mend_root(name, None))

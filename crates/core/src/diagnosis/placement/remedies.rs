@@ -4,15 +4,15 @@ use std::mem::discriminant;
 
 use super::last_nodes::{LastNodes, demanded_id};
 use super::{JudgedNode, NodeVerdict, PlacementInput, is_global};
-use crate::diagnosis::cause::is_suspect_node;
-use crate::history::{TargetSearch, node_conditions, way_back};
+use crate::diagnosis::cause::{is_suspect_node, way_back};
+use crate::history::{TargetSearch, node_conditions};
 use crate::image::registry::Facts;
 use crate::plan::NodeLabels;
 use crate::reference::short;
 use crate::swarm::id::{NodeId, ServiceId};
 use crate::swarm::{
-    GroupKey, GroupKind, Node, NodeState, OwnTasks, Refusal, ResourceKind, Service, Shortage, TaskState, impossible,
-    member_of, share_slot,
+    GroupKey, GroupKind, Node, NodeState, OwnTasks, Refusal, ResourceKind, Service, Shortage, impossible, member_of,
+    share_slot,
 };
 use crate::text::name_list::join_names;
 use crate::text::sanitize::{clean, quoted};
@@ -152,7 +152,7 @@ impl<'a> RemedySearch<'a> {
     fn has_old_task(&self, judged: &JudgedNode<'_>) -> bool {
         let mut tasks = self.input.world.tasks(&self.service.id).iter();
         tasks.any(|old| {
-            let runs = old.state == TaskState::Running && old.desired == TaskState::Running;
+            let runs = old.is_up();
             let is_replaced = self.input.waiting.iter().any(|new| share_slot(self.service, old, new));
             runs && is_replaced && old.node.as_ref() == Some(&judged.node.id)
         })

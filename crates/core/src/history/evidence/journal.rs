@@ -1,6 +1,6 @@
 //! What changes and recorded deploys show.
 
-use super::{Clues, ProvenRun};
+use super::Clues;
 use crate::change::{ChangeState, OperatorCommand};
 use crate::finding::Code;
 use crate::history::revision::Revision;
@@ -8,40 +8,48 @@ use crate::history::service_steps::{CandidateSource, unit_of};
 use crate::journal::ChangeEntry;
 use crate::plan::{ImageRecord, PlacedImageStep, Replaced, RewriteEnd, Step, StepState};
 use crate::reference::same;
-use crate::swarm::{GroupKey, Service, SpecCopy, Task, has_crashed};
+use crate::swarm::reason::Fault;
+use crate::swarm::{GroupKey, Service, SpecCopy};
 use crate::time::Time;
+use crate::timeline::{Clue, Sign, Timeline};
 use crate::world::World;
 
 impl Clues<'_> {
-    pub(super) fn add_journal_of_image(&mut self) {
+    pub(super) fn add_journal_of_image(&mut self, timeline: &Timeline<'_>) {
         let Self { world, group, service, image, .. } = *self;
         let mut sightings = world.history(group).sightings();
         if let Some(last) = sightings.find(|seen| seen.service_id == service.id && same(image, &seen.places.image)) {
-            self.runs.push(ProvenRun::seen(last.at));
+            self.found.push(Clue::seen(last.at));
         }
-        match journal_says(world, group, service, image) {
-            Some((JournalVerdict::Ran, at)) => self.runs.push(ProvenRun::seen(at)),
-            Some((JournalVerdict::Failed, at)) => self.failures.push(at),
-            Some((JournalVerdict::Lacked, at)) => self.missing.push(at),
-            None => {}
-        }
+        self.found.extend(journal_says(world, group, timeline, image));
         // The engine forgets failed tasks, and the image that a rollback replaced needs no change of its own.
         for (fared, at) in replaced(world, group, service, image) {
-            self.runs.extend(fared.ran.then(|| ProvenRun::seen(None)));
-            self.failures.extend(fared.failed.then_some(at));
+            self.found.extend(fared.ran.then(|| Clue::seen(None)));
+            self.found.extend(fared.failed.then_some(Clue::failed_change(at)));
         }
     }
 
-    /// Drops the failures that had a better suspect when a rollback replaced the image all the same.
-    pub(super) fn excuse_replaced(&mut self) {
+    /// Returns when a rollback replaced the image although its failures had a better suspect.
+    pub(super) fn excused_until(&self) -> Option<Time> {
+        self.world.history(self.group).newest_first().find_map(|entry| {
+            let plan = &entry.record.as_ref()?.plan;
+            let is_replaced = same(self.image, &plan.image_step(&self.service.id)?.image.from.image);
+            entry.slot.written.filter(|_| is_replaced && plan.finds(Code::OtherCause, &self.service.name))
+        })
+    }
+
+    /// Returns from when the image ran with an edit that a failed change was warned of. That change made the engine forget the edit.
+    pub(super) fn edited_since(&self) -> Option<Time> {
         let Self { world, group, service, image, .. } = *self;
-        for entry in world.history(group).newest_first() {
-            let Some(plan) = entry.record.as_ref().map(|record| &record.plan) else { continue };
-            let Some(placed) = plan.image_step(&service.id) else { continue };
-            if same(image, &placed.image.from.image) && plan.finds(Code::OtherCause, &service.name) {
-                return self.failures.retain(|at| at.is_none() || *at > entry.slot.written);
-            }
+        if same(image, service.image()) && world.has_warned_of_edit(service) {
+            return Some(Time::default());
         }
+        world.history(group).newest_first().find_map(|entry| {
+            let plan = &entry.record.as_ref()?.plan;
+            let placed = plan.image_step(&service.id).filter(|placed| same(image, &placed.image.to.image))?;
+            let has_failed = entry.step_state(placed.at) != StepState::Done;
+            Some(entry.slot.created.filter(|_| has_failed && plan.finds(Code::OtherEdit, &service.name)))
+        })?
     }
 
     pub(super) fn add_journal_of_revision(&mut self, revision: &Revision) {
@@ -49,7 +57,7 @@ impl Clues<'_> {
         let history = world.history(group);
         if let Some(last) = history.sightings().find(|seen| seen.service_id == service.id && revision.is_seen_in(seen))
         {
-            self.runs.push(ProvenRun::seen(last.at));
+            self.found.push(Clue::seen(last.at));
         }
         for entry in history.newest_first() {
             let Ok(Some((step, state))) = unit_of(world, group, entry, service) else { continue };
@@ -60,14 +68,14 @@ impl Clues<'_> {
                 .filter(|rewrite| is_it(&step.from.image, &rewrite.from))
                 .and_then(|rewrite| rewrite.origin_worked)
             {
-                Some(true) => return self.runs.push(ProvenRun::seen(entry.slot.created)),
-                Some(false) => return self.failures.push(entry.slot.created),
+                Some(true) => return self.found.push(Clue::seen(entry.slot.created)),
+                Some(false) => return self.found.push(Clue::failed_change(entry.slot.created)),
                 None => {}
             }
             let brought_it = match step.restore() {
                 _ if step.rewrite.is_some() => rewrite.is_some_and(|rewrite| is_it(&step.to.image, &rewrite.to)),
                 Some(restore) if restore.origin_failed && revision.is(&step.from.image, &restore.from.copy) => {
-                    return self.failures.push(entry.slot.created);
+                    return self.found.push(Clue::failed_change(entry.slot.created));
                 }
                 Some(restore) => revision.is(&step.to.image, &restore.to.copy),
                 // A change knows a spec by the hash of all of it, which only the previous spec can be compared with.
@@ -78,7 +86,7 @@ impl Clues<'_> {
                 }
             };
             if brought_it && state == StepState::Done && was_watched(entry) {
-                return self.runs.push(ProvenRun::seen(entry.slot.created));
+                return self.found.push(Clue::seen(entry.slot.created));
             }
         }
     }
@@ -104,23 +112,9 @@ fn replaced<'a>(
     steps.filter(|(of, _)| *of.id == service.id && same(text, &of.from.image)).map(|(of, began)| (of.fared, began))
 }
 
-/// The outcome of a change to an image in a service.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum JournalVerdict {
-    Ran,
-    Failed,
-    /// The nodes could not get the image.
-    Lacked,
-}
-
-/// Returns the outcome of the newest change to this image that tells something about it in a service, and when it began;
-/// `None` if no change does.
-fn journal_says(
-    world: &World,
-    group: &GroupKey,
-    service: &Service,
-    text: &str,
-) -> Option<(JournalVerdict, Option<Time>)> {
+/// Returns what the newest change to an image shows about it, among those that show anything.
+fn journal_says(world: &World, group: &GroupKey, timeline: &Timeline<'_>, text: &str) -> Option<Clue> {
+    let service = timeline.service;
     let mut lacked = None;
     for entry in world.history(group).newest_first() {
         let Some(plan) = entry.record.as_ref().map(|record| &record.plan) else { continue };
@@ -147,26 +141,18 @@ fn journal_says(
             state => state,
         };
         match (entry.step_state(at), change) {
-            (StepState::Done, _) if tasks > 0 && was_watched(entry) => return Some((JournalVerdict::Ran, began)),
+            (StepState::Done, _) if tasks > 0 && was_watched(entry) => return Some(Clue::seen(began)),
             _ if plan.finds(Code::OtherEdit, &service.name) || entry.slot.labels.is_refused(at) => {}
             // Of a change that the operator took back or left in part, a step can have failed on its way back.
             (StepState::Failed | StepState::RolledBack, ChangeState::Failed) if is_culprit => {
-                let failures = failures_since(world, service, text, began);
-                if failures.is_empty() || !failures.iter().all(|task| task.spares_its_image()) {
-                    return Some((JournalVerdict::Failed, began));
-                }
-                if failures.iter().any(|task| task.lacked_its_image()) {
-                    lacked = lacked.or(Some((JournalVerdict::Lacked, began)));
+                match timeline.fault(text, began) {
+                    None | Some(Fault::Program) => return Some(Clue::failed_change(began)),
+                    Some(Fault::Registry) => lacked = lacked.or(Some(Clue { at: began, sign: Sign::NoImage })),
+                    Some(Fault::Spec | Fault::Node) => {}
                 }
             }
             _ => {}
         }
     }
     lacked
-}
-
-/// Returns the tasks with an image that were created since then, and failed or crashed.
-fn failures_since<'a>(world: &'a World, service: &Service, image: &str, since: Option<Time>) -> Vec<&'a Task> {
-    let tasks = world.tasks(&service.id).iter().filter(|task| same(image, &task.image) && task.created >= since);
-    tasks.filter(|task| task.failed() || has_crashed(service, task)).collect()
 }

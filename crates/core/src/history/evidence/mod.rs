@@ -1,214 +1,105 @@
-//! What worked: the one judge of a service's images and revisions. Each source adds its clues, and [`Clues::weigh`] decides.
+//! Gathers the clues about a service's images and revisions, from its timeline and the journal.
 
 mod journal;
+mod outages;
 mod provenance;
 mod rolled_back;
-mod tasks;
 
 use std::collections::BTreeMap;
-use std::time::Duration;
 
 pub(crate) use provenance::{claimed_by, is_known_beside_journal};
 pub use rolled_back::{Reversal, RolledBack};
-pub(crate) use tasks::{did_run, run_time};
 
-use super::revision::{Revision, RunVerdict};
+use super::revision::Revision;
 use super::service_steps::CandidateSource;
-use crate::diagnosis::cause::is_innocent;
 use crate::plan::{PlacedImageStep, StepState};
 use crate::reference::same;
-use crate::swarm::{GroupKey, GroupKind, HealthState, SETTLED, Service, Task, TaskState};
-use crate::time::{Time, age};
+use crate::swarm::{GroupKey, GroupKind, HealthState, Service, Task};
+use crate::timeline::limits::SETTLED;
+use crate::timeline::{Clue, Evidence, RunState, RunVerdict, Workload};
 use crate::world::World;
-
-/// The evidence about an image or a revision in a service.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
-pub struct Evidence {
-    pub verdict: RunVerdict,
-    /// The longest proven run; `None` without one, or if its length is not known.
-    pub longest: Option<Duration>,
-    /// Set if the image ran, and failed after its last proven run.
-    pub failed_last: bool,
-    /// Set if the only proof is that the image runs in another instance of the same database.
-    pub in_sibling: bool,
-    /// Set if a node could not get the image after its last run. It may be gone, or its registry may not have answered.
-    pub was_missing: bool,
-    /// Set if a task outlived the failures, although its life may have been a wait. In an outage that is enough to go by.
-    pub likely_ran: bool,
-}
-
-impl Evidence {
-    /// Returns whether the image is proven to have run, did not fail afterwards, and was not missing on a node.
-    pub fn is_good(&self) -> bool {
-        self.verdict == RunVerdict::Ran && !self.failed_last && !self.was_missing
-    }
-
-    /// Returns whether a task is known to have lasted, and none failed afterwards. A change may be done after a second.
-    pub(crate) fn ran_healthy(&self) -> bool {
-        self.is_good() && self.longest.is_some()
-    }
-
-    /// Returns whether the image failed: always, or after its last proven run.
-    pub fn has_failed(&self) -> bool {
-        self.verdict == RunVerdict::FailedHere || self.failed_last
-    }
-
-    /// Describes the evidence in a clause, such as "ran here (at least 41d)".
-    pub fn describe(&self) -> String {
-        let span = self.longest.map(|span| format!(" (at least {})", age(span))).unwrap_or_default();
-        match self.verdict {
-            RunVerdict::Ran if self.in_sibling => "runs in another db node of this database".to_owned(),
-            RunVerdict::Ran if self.failed_last => format!("ran here{span} and failed afterwards"),
-            RunVerdict::Ran => format!("ran here{span}"),
-            RunVerdict::FailedHere => "failed here".to_owned(),
-            RunVerdict::NotKnown => "not known to have run here".to_owned(),
-        }
-    }
-}
-
-/// A run of a task, or of a whole service, that is proven.
-struct ProvenRun {
-    length: Option<Duration>,
-    until: Option<Time>,
-    /// Set if no failure of the same image outweighs the run.
-    conclusive: bool,
-}
-
-impl ProvenRun {
-    /// Between two observations something else may have run: they prove that it ran, and not for how long.
-    fn seen(at: Option<Time>) -> Self {
-        Self { length: None, until: at, conclusive: false }
-    }
-}
 
 struct Clues<'a> {
     world: &'a World,
     group: &'a GroupKey,
     service: &'a Service,
     image: &'a str,
-    runs: Vec<ProvenRun>,
-    likely_ran: bool,
-    failures: Vec<Option<Time>>,
-    /// When nodes could not get the image.
-    missing: Vec<Option<Time>>,
+    found: Vec<Clue>,
 }
 
-impl<'a> Clues<'a> {
-    fn new(world: &'a World, group: &'a GroupKey, service: &'a Service, image: &'a str) -> Self {
-        Self {
-            world,
-            group,
-            service,
-            image,
-            runs: Vec::new(),
-            likely_ran: false,
-            failures: Vec::new(),
-            missing: Vec::new(),
-        }
-    }
-
-    /// What the service has now is not marked by failures that have a better suspect.
-    fn excuse_failures(&mut self) {
-        if !self.failures.is_empty() && is_innocent(self.world, self.service) {
-            self.failures.clear();
-        }
-    }
-
-    fn is_empty(&self) -> bool {
-        self.runs.is_empty() && self.failures.is_empty() && self.missing.is_empty()
-    }
-
-    /// What fails after a long run may fail because something else is wrong. What fails without one has failed by itself.
-    fn weigh(&self) -> Evidence {
-        let Self { runs, failures, missing, .. } = self;
-        let is_proven = runs.iter().any(|run| run.conclusive);
-        // Nodes that could not get an image say nothing against one that ran.
-        let verdict = if self.is_empty() {
-            RunVerdict::NotKnown
-        } else if runs.is_empty() || !(is_proven || failures.is_empty()) {
-            RunVerdict::FailedHere
-        } else {
-            RunVerdict::Ran
-        };
-        let ended = runs.iter().filter(|run| run.conclusive).filter_map(|run| run.until).max();
-        Evidence {
-            verdict,
-            longest: if verdict == RunVerdict::Ran { runs.iter().filter_map(|run| run.length).max() } else { None },
-            failed_last: is_proven && failures.iter().flatten().max() > ended.as_ref(),
-            in_sibling: false,
-            was_missing: missing.iter().max() > runs.iter().map(|run| &run.until).max(),
-            likely_ran: self.likely_ran,
+impl Clues<'_> {
+    /// Drops the failures of tasks that have another explanation.
+    fn excuse(&mut self) {
+        if self.found.iter().any(Clue::is_failure) {
+            let outages = outages::Outages::around(self.world, self.service);
+            let until = self.excused_until();
+            self.found
+                .retain(|clue| !clue.is_failure() || clue.at.is_none_or(|at| Some(at) > until && !outages.explain(at)));
         }
     }
 }
 
 /// Returns the evidence about an image, by text or digest, with whatever templates it had.
 pub fn evidence(world: &World, group: &GroupKey, service: &Service, image: &str) -> Evidence {
-    let mut clues = Clues::new(world, group, service, image);
-    clues.add_tasks_of_image();
-    if same(image, service.image()) {
-        clues.excuse_failures();
+    let mut clues = Clues { world, group, service, image, found: Vec::new() };
+    let timeline = world.timeline(service);
+    let mut listed = timeline.clues();
+    listed.retain(|(task, _)| same(image, &task.image));
+    let remembered = world.task_log(&service.id).remembered.iter().filter(|known| same(image, &known.image));
+    clues.found.extend(listed.iter().map(|(_, clue)| *clue).chain(remembered.map(|known| known.clue)));
+    let edited = clues.edited_since();
+    clues.found.retain(|clue| clue.concerns_image() && !(clue.is_failure() && edited.is_some() && clue.at >= edited));
+    clues.excuse();
+    // The tasks of a service that is well may not have been read.
+    if same(image, service.image()) && has_settled(world, service) {
+        clues.found.push(Clue::seen(world.heard));
     }
-    clues.excuse_replaced();
-    clues.add_journal_of_image();
-    if clues.is_empty() && runs_in_sibling(world, group, service, image) {
-        return Evidence { verdict: RunVerdict::Ran, in_sibling: true, ..clues.weigh() };
-    }
-    clues.weigh()
+    clues.add_journal_of_image(&timeline);
+    let in_sibling = clues.found.is_empty() && runs_in_sibling(world, group, service, image);
+    clues.found.extend(in_sibling.then_some(Clue::seen(None)));
+    Evidence { in_sibling, ..Evidence::weigh(&clues.found) }
 }
 
-/// Returns the evidence about a revision with these tasks. Older clues count only where the newer ones say nothing.
+/// Returns the evidence about a revision, with the clues of its listed tasks. The journal counts only where tasks say nothing.
 pub(super) fn of_revision(
     world: &World,
     group: &GroupKey,
     service: &Service,
     revision: &Revision,
-    tasks: &[&Task],
+    found: Vec<Clue>,
 ) -> Evidence {
     let image = &revision.places.image;
-    let mut clues = Clues::new(world, group, service, image);
-    clues.add_tasks_of_revision(tasks);
-    if revision.source == CandidateSource::Now {
-        clues.excuse_failures();
-    }
-    clues.excuse_replaced();
-    if clues.is_empty() && revision.source != CandidateSource::Now {
-        match world.memory().was_well(&service.id, &revision.text, image) {
-            Some(true) => clues.runs.push(ProvenRun::seen(None)),
-            Some(false) => clues.failures.push(None),
-            None => clues.add_journal_of_revision(revision),
-        }
-        if clues.is_empty()
-            && let Some(crash) = service.last_update().and_then(|at| world.crash_just_before(service, at))
-            && revision.is_of(crash)
-            && tasks.iter().all(|task| task.id != crash.id)
-        {
-            clues.add_tasks_of_revision(&[crash]);
-            clues.excuse_replaced();
-        }
-        if clues.is_empty() && !same(image, service.image()) && failed_here(world, group, service, image) {
-            clues.failures.push(None);
+    let mut clues = Clues { world, group, service, image, found };
+    let remembered = world.task_log(&service.id).remembered.iter();
+    let remembered =
+        remembered.filter(|known| known.template.as_deref() == Some(&revision.text) && same(image, &known.image));
+    clues.found.extend(remembered.map(|known| known.clue));
+    clues.excuse();
+    if clues.found.is_empty() && revision.source != CandidateSource::Now {
+        clues.add_journal_of_revision(revision);
+        if clues.found.is_empty() && !same(image, service.image()) && failed_here(world, group, service, image) {
+            clues.found.push(Clue::failed_change(None));
         }
     }
-    clues.weigh()
+    Evidence::weigh(&clues.found)
 }
 
 /// Returns whether another instance of the same database runs the image well: all of them run the same program on copies
 /// of the same data.
 fn runs_in_sibling(world: &World, group: &GroupKey, service: &Service, image: &str) -> bool {
     let mut others = world.members(group).filter(|other| other.id != service.id && same(image, other.image()));
-    let now = world.heard.unwrap_or_default();
-    let settled = |other: &Service| {
-        let since = world.health(&other.id).and_then(|health| health.since);
-        since.is_some_and(|since| now.since(since) >= SETTLED) && has_tasks(world, other)
-    };
-    group.kind == GroupKind::Database && others.any(|other| is_well(world, other) && settled(other))
+    group.kind == GroupKind::Database && others.any(|other| has_settled(world, other))
 }
 
-/// Returns whether tasks of a service run, or ran to their end: a service that wants none is well, and proves nothing.
-fn has_tasks(world: &World, service: &Service) -> bool {
-    world.health(&service.id).is_some_and(|health| health.running > 0 || health.state == HealthState::Finished)
+/// Returns whether a server has been well for the settle time. One that wants no task proves nothing.
+fn has_settled(world: &World, service: &Service) -> bool {
+    let settled = world.heard.map(|now| now.before(SETTLED));
+    world.health(&service.id).is_some_and(|health| {
+        health.state == HealthState::Ok
+            && health.workload == Workload::Server
+            && health.fresh > 0
+            && health.since <= settled
+    })
 }
 
 fn is_well(world: &World, service: &Service) -> bool {
@@ -234,18 +125,16 @@ pub(crate) fn last_healthy(world: &World, group: &GroupKey, service: &Service) -
     if is_well(world, service) {
         return Some(service.image().to_owned());
     }
-    let now = world.heard.unwrap_or_default();
+    let timeline = world.timeline(service);
     let well = |image: &str| {
         let past = evidence(world, group, service, image);
         !past.has_failed() && !past.was_missing
     };
-    let newest = |proven: bool| {
-        let stopped = |task: &Task| task.state == TaskState::Shutdown && task.exit_code.is_some();
-        let ended = |task: &&Task| if proven { run_time(task, service, now).is_some() } else { stopped(task) };
+    let newest = |tasks: Vec<&Task>| {
         // Thousands of tasks can have one image, whose evidence reads all of them.
         let mut known = BTreeMap::new();
-        let tasks = world.tasks(&service.id).iter().filter(ended);
-        let tasks = tasks.filter(|task| *known.entry(task.image.as_str()).or_insert_with(|| well(&task.image)));
+        let tasks =
+            tasks.into_iter().filter(|task| *known.entry(task.image.as_str()).or_insert_with(|| well(&task.image)));
         tasks.max_by_key(|task| task.since.or(task.created)).map(|task| task.image.to_string())
     };
     let of_journal = || {
@@ -261,7 +150,12 @@ pub(crate) fn last_healthy(world: &World, group: &GroupKey, service: &Service) -
     let state = world.health(&service.id).map(|health| health.state);
     let rests = matches!(state, Some(HealthState::Stopped | HealthState::NodeDown | HealthState::Unknown));
     let spec = || (rests && well(service.image())).then(|| service.image().to_owned());
-    newest(true).or_else(of_journal).or_else(spec).or_else(previous).or_else(|| newest(false))
+    let stopped = timeline.runs.iter().filter(|run| run.state == RunState::Stopped && run.task.had_its_image());
+    newest(timeline.proven_tasks().collect())
+        .or_else(of_journal)
+        .or_else(spec)
+        .or_else(previous)
+        .or_else(|| newest(stopped.map(|run| run.task).collect()))
 }
 
 #[cfg(test)]
@@ -269,7 +163,8 @@ mod tests {
     use super::*;
     use crate::change::ChangeState;
     use crate::sample;
-    use crate::swarm::ServiceMode;
+    use crate::swarm::{ServiceMode, TaskState};
+    use crate::time::Time;
     use crate::world::Observation;
 
     fn world(service: &Service, tasks: Vec<Task>) -> World {

@@ -29,7 +29,8 @@ pub(crate) fn is_known_beside_journal(
         || previous
         || sibling
         || world.tasks(&service.id).iter().any(|task| is(&task.image))
-        || world.memory().longest_run(&service.id, text).is_some()
+        || world.task_log(&service.id).remembered.iter().any(|known| is(&known.image))
+        || world.replaced_images(&service.id).any(|(image, _)| is(image))
         || history.known_here().any(|(id, image)| *id == service.id && is(image))
     {
         return Ok(true);

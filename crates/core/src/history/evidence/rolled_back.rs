@@ -5,13 +5,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::evidence;
 use crate::change::ChangeState;
 use crate::history::docker_rollback::DockerRollback;
-use crate::history::revision::RunVerdict;
 use crate::history::service_steps::unread;
 use crate::image::registry::FactQuery;
 use crate::plan::{Rewrite, StepState};
 use crate::reference::{Digest, ImageRef};
 use crate::swarm::reason::Fault;
-use crate::swarm::{GroupKey, RollbackOrigin, Service, has_crashed};
+use crate::swarm::{GroupKey, RollbackOrigin, Service};
+use crate::timeline::RunVerdict;
 use crate::world::World;
 
 /// Why a service no longer has an image.
@@ -92,12 +92,12 @@ impl RolledBack {
                 _ => {}
             }
         }
+        let timeline = world.timeline(service);
         words.retain(|image, word| {
-            *word != Some(Reversal::AfterFailure) || !failed_for_its_node(world, group, service, image)
+            *word != Some(Reversal::AfterFailure) || timeline.fault(image, None) != Some(Fault::Node)
         });
-        let crashed =
-            world.tasks(&service.id).iter().filter(|task| task.image != service.image() && has_crashed(service, task));
-        for image in crashed.map(|task| task.image.as_str()).collect::<BTreeSet<_>>() {
+        let crashed = timeline.runs.iter().filter(|run| run.task.image != service.image() && run.has_crashed());
+        for image in crashed.map(|run| run.task.image.as_str()).collect::<BTreeSet<_>>() {
             if evidence(world, group, service, image).verdict == RunVerdict::FailedHere {
                 words.entry(image).or_default().get_or_insert(Reversal::Replaced);
             }
@@ -118,10 +118,4 @@ impl RolledBack {
     pub fn task_query(world: &World, service: &Service) -> Option<FactQuery> {
         (service.previous.is_some() && !world.knows_history(&service.id)).then(|| FactQuery::Tasks(service.id.clone()))
     }
-}
-
-/// Returns whether a node kept a task with this image from running, and no failure counts against the image itself.
-fn failed_for_its_node(world: &World, group: &GroupKey, service: &Service, image: &str) -> bool {
-    let mut failed = world.tasks(&service.id).iter().filter(|task| task.image == image && task.failed());
-    failed.any(|task| task.reason().fault() == Fault::Node) && !evidence(world, group, service, image).has_failed()
 }

@@ -4,7 +4,7 @@ use std::cmp::Ordering;
 use std::collections::BTreeSet;
 
 use crate::finding::{Code, FindingWithoutSubject, Severity};
-use crate::history::{evidence, last_healthy, ran_here, run_time};
+use crate::history::{evidence, last_healthy, ran_here};
 use crate::image::registry::{Fact, FactQuery, FactSource, ImageInfo};
 use crate::plan::{PlacedImageStep, StepState};
 use crate::planner::check::image_check_input::{ImageCheckInput, ImageCheckReason};
@@ -147,8 +147,7 @@ impl<'a> Comparison<'a> {
     /// Returns whether the earlier image is known to have run on this service's data, however it fared afterwards.
     fn has_run(&self) -> bool {
         let (world, group, service, image) = (self.case.world, self.case.group, self.service, &self.before.text);
-        let now = world.heard.unwrap_or_default();
-        let mut tasks = world.tasks(&service.id).iter().filter(|task| same(image, &task.image));
+        let mut remembered = world.task_log(&service.id).remembered.iter();
         let is_of =
             |placed: &PlacedImageStep<'_>| placed.step.effect.restarts > 0 && same(image, &placed.image.to.image);
         let was_done = world.history(group).newest_first().any(|entry| {
@@ -158,8 +157,8 @@ impl<'a> Comparison<'a> {
         (same(image, service.image()) && world.state(&service.id) == HealthState::Ok)
             || was_done
             || ran_here(world, group, service, image)
-            || world.memory().longest_run(&service.id, image).is_some()
-            || tasks.any(|task| run_time(task, service, now).is_some())
+            || remembered.any(|known| known.clue.is_proof() && same(image, &known.image))
+            || world.timeline(service).proven_tasks().any(|task| same(image, &task.image))
     }
 
     /// Returns the queries for the descriptions of both images.

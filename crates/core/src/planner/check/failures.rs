@@ -4,7 +4,7 @@ use super::image_check_input::{ImageCheckInput, ImageCheckReason};
 use crate::finding::{Code, Finding, FindingWithoutSubject, Severity};
 use crate::history::{Reversal, RolledBack, evidence, failed_here};
 use crate::reference::same;
-use crate::swarm::{GroupKey, GroupKind, HealthState, Service, Task, has_crashed, member_of};
+use crate::swarm::{GroupKey, GroupKind, HealthState, Service, member_of};
 use crate::text::hint::Hint;
 use crate::text::name_list::join_names;
 use crate::world::World;
@@ -86,10 +86,10 @@ fn has_failed(case: &ImageCheckInput<'_>, texts: &[String], service: &Service) -
 /// Returns whether the image of a failing service may be why it fails: a container of it ended. A node that rejects a task,
 /// such as for a missing folder, or cannot get the image, never started one.
 fn is_to_blame(world: &World, service: &Service) -> bool {
-    let crashed =
-        |task: &&Task| same(&task.image, service.image()) && has_crashed(service, task) && !task.spares_its_image();
-    let now = world.heard.unwrap_or_default();
-    !world.without_other_edits(&service.id, world.tasks(&service.id), now, crashed).is_empty()
+    let timeline = world.timeline(service);
+    let mut clues = timeline.clues().into_iter().filter(|(task, _)| service.is_revision_of(task));
+    timeline.runs.iter().any(|run| run.is_current && run.has_crashed())
+        && clues.any(|(_, clue)| clue.is_failure() && clue.concerns_image())
 }
 
 /// Names a service for the operator of a group: `n2`, or `n2 of database/storefront` in another group.

@@ -1,7 +1,7 @@
 //! Warnings that a plan may not address why a service fails, or may cost its way back.
 
 use crate::finding::{Code, Finding, Severity};
-use crate::history::{RunVerdict, describe_edits, is_failing, last_good, offered, revisions};
+use crate::history::{describe_edits, is_failing, last_good, offered, revisions};
 use crate::plan::{ImageStep, Step};
 use crate::planner::about;
 use crate::reference::{same, short};
@@ -9,6 +9,7 @@ use crate::swarm::{GroupKey, HealthState, Service, UpdateState};
 use crate::text::hint::{Control, Hint};
 use crate::text::name_list::plural;
 use crate::text::sanitize::{clean, quoted};
+use crate::timeline::RunVerdict;
 use crate::world::{OtherEdit, World};
 
 /// Says that only the operator can undo an edit.

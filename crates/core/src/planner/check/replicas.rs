@@ -13,6 +13,7 @@ use crate::swarm::{
 use crate::text::hint::{Control, Hint};
 use crate::text::sanitize::clean;
 use crate::time::Time;
+use crate::timeline::Timeline;
 use crate::world::World;
 
 /// The largest number of new tasks that are placed to find out whether they fit.
@@ -29,7 +30,7 @@ pub(crate) fn check(group: &GroupKey, service: &Service, from: u64, to: u64, wor
 pub fn rollout(service: &Service, tasks: &[Task], to: u64, now: Time) -> Option<FindingWithoutSubject> {
     // However its last run went, stopping a one-shot that has no task left neither starts nor ends one.
     let stops_nothing = to == 0 && one_shot::may_end(service) && tasks.iter().all(|task| task.state.is_over());
-    if one_shot::is_paused_by_its_end(service, tasks) || (stops_nothing && service.is_rollout_paused()) {
+    if Timeline::of_tasks(service, tasks).is_paused_by_its_end() || (stops_nothing && service.is_rollout_paused()) {
         return None;
     }
     let name = clean(&service.name);

@@ -3,7 +3,6 @@
 use std::time::Duration;
 
 use crate::plan::Step;
-use crate::planner::check::planned_update::one_shot;
 use crate::swarm::databases::patroni::NEW_PRIMARY;
 use crate::swarm::{Service, UpdatePolicy};
 use crate::world::World;
@@ -24,7 +23,7 @@ pub(super) fn batches(policy: &UpdatePolicy, tasks: u64) -> u32 {
 
 /// Estimates the time until the tasks of a step run. `service` is its service, with the policy that the step goes by.
 pub(super) fn estimate(step: &Step, service: Option<&Service>, world: &World) -> Duration {
-    let start = service.and_then(|service| world.memory().last_start(&service.id)).unwrap_or_default().max(START);
+    let start = service.and_then(|service| world.task_log(&service.id).last_start).unwrap_or_default().max(START);
     if step.stage() != crate::plan::Stage::Services {
         return Duration::ZERO;
     }
@@ -49,7 +48,7 @@ pub(super) fn estimate(step: &Step, service: Option<&Service>, world: &World) ->
 /// Returns how long the engine watches the last new task of a step.
 pub(super) fn monitor_period(step: &Step, service: Option<&Service>, world: &World) -> Option<Duration> {
     let service = step.image().and(service)?;
-    let runs_once = service.mode.is_job() || one_shot::has_finished(service, world.tasks(&service.id));
+    let runs_once = service.mode.is_job() || world.timeline(service).has_finished();
     (step.effect.restarts > 0 && !runs_once).then_some(service.policy.monitor)
 }
 

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use super::runs_none;
 use crate::finding::{Code, Finding};
-use crate::history::{RunVerdict, evidence};
+use crate::history::evidence;
 use crate::image::registry::{FactQuery, LookupError};
 use crate::image::version_tags::VersionTags;
 use crate::plan::{
@@ -23,6 +23,7 @@ use crate::reference::{ImageRef, digest_of, short};
 use crate::swarm::{EditableFields, FailureAction, PORTS, Service, ServiceMode, Task, TaskState, member_of};
 use crate::text::size::size;
 use crate::time::{age, span};
+use crate::timeline::RunVerdict;
 use crate::world::World;
 
 /// The place of the note on a delay: the notes before it, on restarts and downtime, are shown as a paragraph of their own.
@@ -148,7 +149,7 @@ fn note_undo(input: &Inputs<'_>, step: &mut Step, service: &Service, others_foll
         };
         return step.notes.push(note.to_owned());
     }
-    let runs_again = service.mode.is_job() || one_shot::has_finished(service, input.world.tasks(&service.id));
+    let runs_again = service.mode.is_job() || input.world.timeline(service).has_finished();
     let is_restart = input.kind == PlanKind::Redeploy && step.image().is_some_and(|image| image.from == image.to);
     if (step.rewrite().is_some() || is_restart) && !runs_again {
         return step.notes.push("if it fails, pinnace restores its present spec".to_owned());
@@ -239,7 +240,7 @@ fn downtime_note(input: &Inputs<'_>, service: &Service, target: &EditableFields,
         return format!("starts after {pull}");
     }
     let stop = age(service.stop_grace);
-    let took = input.world.memory().last_start(&service.id).filter(|took| took.as_secs() > 0);
+    let took = input.world.task_log(&service.id).last_start.filter(|took| took.as_secs() > 0);
     let took = took.map(|took| format!(", last time {}", age(took))).unwrap_or_default();
     let of = if service.mode == ServiceMode::Replicated(1) { "" } else { " of each task" };
     format!("downtime{of}: a stop of ≤ {stop}, {pull}, and the start{took}")
@@ -310,7 +311,7 @@ fn delay_of(input: &Inputs<'_>, draft: &Draft<'_>, step: &Step) -> Option<Rollou
     let batches = batches(policy, step.effect.restarts);
     // A change does not wait for the delay after the last batch. The end of a one-shot cuts the monitor time short.
     let waits = batches.saturating_sub(1);
-    let is_one_shot = one_shot::has_finished(service, input.world.tasks(&service.id));
+    let is_one_shot = input.world.timeline(service).has_finished();
     let monitor = if is_one_shot { Duration::ZERO } else { policy.monitor };
     let least = policy.delay.saturating_mul(waits).saturating_add(monitor);
     let is_delayed = step.action.is_active() && batches > 0 && !policy.delay.is_zero();

@@ -279,7 +279,8 @@ mod tests {
     use super::*;
     use crate::admission::{Consent, plan_needs};
     use crate::change::{ChangeRecord, ChangeState};
-    use crate::history::{TargetSearch, way_back};
+    use crate::diagnosis::cause::way_back;
+    use crate::history::TargetSearch;
     use crate::image::registry::Facts;
     use crate::journal::{ChangeSlot, SlotContent};
     use crate::plan::{Goal, PlanKind, PlanOptions, RollbackChoice};

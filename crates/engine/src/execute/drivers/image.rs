@@ -17,6 +17,7 @@ use pinnace_core::text::hint::Hint;
 use pinnace_core::text::name_list::plural;
 use pinnace_core::text::problem::Problem;
 use pinnace_core::time::span;
+use pinnace_core::timeline::RepairWatch;
 
 use super::service::{self, Aim, Reading, ServiceMemory};
 use super::spec_edit::watch::{Watch, WatchEnd};
@@ -30,6 +31,7 @@ use crate::execute::run::{ChangeRun, Turn};
 pub(crate) struct ImageMemory {
     service: ServiceMemory,
     gates: Gates,
+    repair: RepairWatch,
 }
 
 impl SpecEditor for ImageStep {
@@ -136,7 +138,11 @@ impl SpecEditor for ImageStep {
     }
 
     fn begin_watch(&self, _: &ChangeRun, watch: &mut Watch<'_>, known: Option<BTreeSet<String>>) -> ImageMemory {
-        ImageMemory { service: ServiceMemory::new(known), gates: Gates::of(watch.turn.step) }
+        ImageMemory {
+            service: ServiceMemory::new(known),
+            gates: Gates::of(watch.turn.step),
+            repair: RepairWatch::default(),
+        }
     }
 
     async fn observe(&self, run: &mut ChangeRun, watch: &mut Watch<'_>, memory: &mut ImageMemory) -> Option<WatchEnd> {
@@ -151,6 +157,15 @@ impl SpecEditor for ImageStep {
         let aim =
             Aim { image: self.toward(direction), scaling: None, since: memory.service.since(seen.rollout_start()) };
         let look = memory.service.take_in(watch, &seen, aim);
+        let repair = look.timeline().repair_watch();
+        if repair > memory.repair
+            && direction == Direction::Forward
+            && step.needs_settling()
+            && look.failure().is_none()
+        {
+            memory.repair = repair;
+            watch.outlive(run, repair);
+        }
         let verdict = match step.canary() {
             Some(canary) if direction == Direction::Forward && !run.progress.hold(at).is_released() => {
                 assess_canary(&look, canary.tasks)
@@ -160,7 +175,7 @@ impl SpecEditor for ImageStep {
         let mut sight = Sight { revision: &seen.revision, look, verdict, proof: Proof::default() };
         let ruled = memory.gates.after(run, watch, &mut sight).await;
         let Sight { verdict, proof, .. } = sight;
-        service::show(run, watch, &look, &verdict, |task| look.is_fresh(task));
+        service::show(run, watch, &look, &verdict, |task| look.is_fresh(task) && (look.is_new(task) || !task.failed()));
         if let Err(end) = ruled {
             return end;
         }

@@ -92,7 +92,7 @@ impl ChangeRun {
         let tasks = self.cluster.docker.tasks_of(&service.id).await;
         let has_old = tasks.iter().flatten().any(|task| {
             let is_old = task.image != service.image() || task.rest.as_deref() != Some(&service.template);
-            is_old && task.state == TaskState::Running && task.desired == TaskState::Running
+            is_old && task.is_up()
         });
         if !is_over && (has_old || tasks.is_err()) {
             return Ok(Some("would continue the rollout, and replace tasks that still run"));

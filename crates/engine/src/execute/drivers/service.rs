@@ -18,6 +18,8 @@ use pinnace_core::swarm::reason::Reason;
 use pinnace_core::swarm::{FailureAction, Node, Task, TaskState, TemplateParts, UntouchedHash, nodes_by_id};
 use pinnace_core::text::problem::Problem;
 use pinnace_core::time::Time;
+use pinnace_core::timeline::Setting;
+use pinnace_core::timeline::limits::SLACK;
 
 use super::spec_edit::watch::{Watch, WatchEnd};
 use super::spec_edit::{Preparation, RETRY, Revision, TRIES};
@@ -118,6 +120,7 @@ pub(crate) struct Reading {
     template: Option<Arc<TemplateParts>>,
     /// Its time, by the boot clock.
     pub now: Duration,
+    at: Time,
 }
 
 impl Reading {
@@ -144,6 +147,7 @@ impl Reading {
                 tasks,
                 nodes: nodes_by_id(nodes),
                 now: docker.clock().boottime(),
+                at: docker.clock().now(),
             },
         };
         run.trouble("");
@@ -210,7 +214,7 @@ impl ServiceMemory {
     /// Returns from when tasks belong to an update that another process posted at about this time: the engine records its start
     /// shortly before or after it creates the first task.
     pub(crate) fn since(&self, posted: Option<Time>) -> Option<Time> {
-        if self.posted { None } else { Some(Time(posted?.0 - 2000)) }
+        if self.posted { None } else { Some(posted?.before(SLACK)) }
     }
 
     /// Remembers the tasks that are up and the first failure, and returns the reading in the form that is judged.
@@ -223,7 +227,7 @@ impl ServiceMemory {
         let look = ServiceObservation {
             service: &seen.revision.service,
             tasks: &seen.tasks,
-            nodes: &seen.nodes,
+            setting: Setting::at(seen.at, &seen.nodes),
             spot: seen.revision.fields(watch.turn),
             direction: watch.turn.direction,
             target: aim.image,

@@ -5,7 +5,7 @@ use std::time::Duration;
 use pinnace_core::change::{HoldState, Wait};
 use pinnace_core::plan::{Direction, GateWait};
 use pinnace_core::rollout::{ServiceObservation, Verdict};
-use pinnace_core::swarm::{Probe, ProbeAnswer, TaskState};
+use pinnace_core::swarm::{Probe, ProbeAnswer};
 use pinnace_core::text::hint::Hint;
 use pinnace_core::text::problem::Problem;
 
@@ -113,7 +113,7 @@ impl ProbeGate {
         look: &ServiceObservation<'_>,
         tasks: Vec<String>,
     ) -> Result<Round, LeaseLost> {
-        let running = look.tasks.iter().filter(|task| task.desired == TaskState::Running && task.state == task.desired);
+        let running = look.tasks.iter().filter(|task| task.is_up());
         let mut asked = tasks.clone();
         asked.extend(running.filter(|task| !look.is_fresh(task)).take(CONTROLS).map(|task| task.id.clone()));
         let job = Job {

@@ -1,13 +1,12 @@
 //! The keys of a row in trouble: the remedy first, and only what helps now. The help has the others.
 
-use pinnace_core::swarm::Health;
-
 use super::FooterKey;
 use crate::action::{Action, KeyContext};
 use crate::app::State;
 use crate::model::selection::Selection;
 use crate::screens::fleet::marked_actions::has_marks;
 use crate::screens::remedy;
+use pinnace_core::timeline::Health;
 
 const HELPFUL: [Action; 13] = [
     Action::Rollback,

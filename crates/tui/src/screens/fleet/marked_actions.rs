@@ -2,8 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use pinnace_core::diagnosis::cause::way_back;
 use pinnace_core::finding::Severity;
-use pinnace_core::history::{TargetSearch, way_back};
+use pinnace_core::history::TargetSearch;
 use pinnace_core::image::registry::FactQuery;
 use pinnace_core::plan::{DriftResolution, Goal, RedeployImage, ReplicaTarget, Scope};
 use pinnace_core::planner::forbids_scaling;

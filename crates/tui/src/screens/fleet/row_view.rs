@@ -188,17 +188,18 @@ pub(crate) fn lines(
     theme: &Theme,
     columns: &FleetColumns<'_>,
 ) -> Vec<Line<'static>> {
+    let quiet = if model.world().is_checking { "still checking" } else { "all healthy" };
     match row {
         FleetRow::Cluster(row) => vec![cluster_line(row, model, fleet, theme, (columns.room, columns.services))],
         FleetRow::Group(row) => vec![group(row, model, theme, columns)],
         FleetRow::Service(row) => service(row, model, theme, columns),
         FleetRow::HiddenServices { services, .. } => {
-            let text = format!("… {services} more {}, all healthy", plural(*services, "service"));
+            let text = format!("… {services} more {}, {quiet}", plural(*services, "service"));
             vec![plain_line(theme, columns.room, LEAD, StyleRole::Dim, &text)]
         }
         FleetRow::HiddenGroups { groups, services } => {
             let text = format!(
-                "… {services} more {} in {groups} {}, all healthy",
+                "… {services} more {} in {groups} {}, {quiet}",
                 plural(*services, "service"),
                 plural(*groups, "group")
             );
@@ -608,7 +609,8 @@ fn others(world: &World) -> Vec<(StyleRole, String)> {
     let wanted = world.services.len() + world.count(HealthState::Missing) - world.count(HealthState::Stopped);
     let healthy = world.count(HealthState::Ok) + world.count(HealthState::Finished);
     let down = world.nodes.values().filter(|node| node.state == NodeState::Down).count();
-    let mut parts = vec![(StyleRole::Text, format!("{healthy} of {wanted} {} healthy", plural(wanted, "service")))];
+    let word = if world.is_checking { "being checked" } else { "healthy" };
+    let mut parts = vec![(StyleRole::Text, format!("{healthy} of {wanted} {} {word}", plural(wanted, "service")))];
     if down > 0 {
         parts.push((StyleRole::Failing, format!("{down} {} down", plural(down, "node"))));
     }

@@ -4,13 +4,14 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use pinnace_core::history;
 use pinnace_core::history::returned::{RollbackDecision, rolled_back_images};
-use pinnace_core::history::{RunVerdict, evidence, failed_here};
+use pinnace_core::history::{evidence, failed_here};
 use pinnace_core::image::registry::tags::{self, CandidateInput, ProposalInput, ProposedImage, TagCandidate};
 use pinnace_core::image::registry::{FactQuery, POSTGRES, VersionManifest};
 use pinnace_core::pins::{PinDoc, PinScope, covers};
 use pinnace_core::plan::Step;
 use pinnace_core::reference::ImageRef;
 use pinnace_core::swarm::{GroupKey, Service, is_postgres};
+use pinnace_core::timeline::RunVerdict;
 
 use crate::model::clusters::ClusterState;
 use crate::widgets::tag_list::{CompletionState, PartialRef};

@@ -107,7 +107,10 @@ fn a_paused_update_whose_tasks_keep_crashing_is_said_to_crash() {
         let mut state = night(120, 30);
         let crashed = |one: One, seconds| one.task("stg-1", TaskState::Failed, seconds, "task: non-zero exit (3)");
         let one = One::new("mail", "r.example/app:2", 1).update(UpdateState::Paused, "update paused", 300);
-        let one = [200, 130, 60].into_iter().fold(one, crashed).task("stg-1", TaskState::Running, newest, "");
+        let mut one = [200, 130, 60].into_iter().fold(one, crashed).task("stg-1", TaskState::Running, newest, "");
+        for task in one.tasks.iter_mut().filter(|task| task.failed()) {
+            task.created = task.since.map(|end| end.before(std::time::Duration::from_secs(70)));
+        }
         see(&mut state, "staging", NOW, seen(vec![one], vec![node("stg-1", Role::Manager)], Vec::new()));
         press(&mut state, "| | f");
         let text = lines_of(&state).join("\n");

@@ -17,6 +17,7 @@ use crate::swarm::{
 use crate::text::hint::Hint;
 use crate::text::sanitize::quoted;
 use crate::time::Time;
+use crate::timeline::Timeline;
 use crate::world::World;
 
 /// An update whose circumstances are checked.
@@ -137,7 +138,7 @@ pub fn nodes(service: &Service, candidates: &[&Node]) -> Option<FindingWithoutSu
 
 pub(crate) fn rollout(service: &Service, tasks: &[Task], back: bool, now: Time) -> Option<FindingWithoutSubject> {
     let (what, hint) = match service.update.as_ref()?.state {
-        _ if one_shot::is_paused_by_its_end(service, tasks) => return None,
+        _ if Timeline::of_tasks(service, tasks).is_paused_by_its_end() => return None,
         UpdateState::Updating if is_left_over(service, tasks, now) => return None,
         UpdateState::Updating | UpdateState::RollbackStarted if back => ("is running", "go on: the rollback ends it"),
         UpdateState::Updating | UpdateState::RollbackStarted => {
@@ -156,7 +157,7 @@ fn reruns(service: &Service, tasks: &[Task]) -> Option<FindingWithoutSubject> {
         "it is a job: the change runs it again from the start"
     } else if service.restart == RestartCondition::None {
         "it never restarts: the change runs it again"
-    } else if one_shot::has_finished(service, tasks) {
+    } else if Timeline::of_tasks(service, tasks).has_finished() {
         "it has run to its end: the change runs it again"
     } else {
         return None;

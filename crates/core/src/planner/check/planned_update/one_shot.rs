@@ -5,52 +5,15 @@
 
 use crate::finding::{Code, FindingWithoutSubject, Severity};
 use crate::swarm::rollout_end::monitor_time;
-use crate::swarm::{FailureAction, RestartCondition, Service, Task, TaskState, tasks_by_slot};
+use crate::swarm::{FailureAction, RestartCondition, Service, Task};
 use crate::text::sanitize::quoted;
 use crate::time::span;
+use crate::timeline::{Timeline, Workload};
 
-/// Returns whether a task of the service that exits with code 0 is not started again. Jobs have no rollouts, and are left out.
+/// Returns whether a task of the service that exits with code 0 is not started again at once. Jobs have no rollouts, and are left out.
 pub(crate) fn may_end(service: &Service) -> bool {
-    service.restart != RestartCondition::Any && !service.mode.is_job()
-}
-
-/// Returns the newest task of each slot that the service still has.
-fn newest<'t>(service: &Service, tasks: &'t [Task]) -> impl Iterator<Item = &'t Task> {
-    let slots = tasks_by_slot(service, tasks).into_iter().filter_map(|slot| slot.first().copied());
-    slots.filter(|task| task.desired != TaskState::Remove)
-}
-
-/// Returns whether the last task of a slot has completed, and nothing shows that it was a server's.
-fn has_completed(service: &Service, tasks: &[Task]) -> bool {
-    newest(service, tasks).any(|task| task.state == TaskState::Complete && service.server_sign(task, tasks).is_none())
-}
-
-/// Returns whether the service is a one-shot that has run: a task of it completed, and none runs.
-pub(crate) fn has_finished(service: &Service, tasks: &[Task]) -> bool {
-    may_end(service) && has_completed(service, tasks) && newest(service, tasks).all(|task| task.state.is_over())
-}
-
-/// Returns whether a service is a job or a one-shot, such as a migration, also if its last run failed or still goes on.
-pub(crate) fn runs_once(service: &Service, tasks: &[Task]) -> bool {
-    if !may_end(service) {
-        return service.mode.is_job();
-    }
-    let is_end_of_run = |task: &Task| {
-        task.state.is_over() && task.state != TaskState::Shutdown && service.server_sign(task, tasks).is_none()
-    };
-    tasks.iter().any(|task| task.state == TaskState::Complete && is_end_of_run(task))
-        || (service.restart == RestartCondition::None && tasks.iter().all(is_end_of_run))
-}
-
-/// Returns whether the engine's `paused` only stands for the end of a one-shot: every slot has run the present template, or
-/// still does, so that an edit has nothing to resume.
-pub fn is_paused_by_its_end(service: &Service, tasks: &[Task]) -> bool {
-    let is_done =
-        |task: &Task| matches!(task.state, TaskState::Running | TaskState::Complete) && service.is_up_to_date(task);
-    service.is_rollout_paused()
-        && may_end(service)
-        && has_completed(service, tasks)
-        && newest(service, tasks).all(is_done)
+    (service.restart != RestartCondition::Any || Workload::of_spec(service) != Some(Workload::Server))
+        && !service.mode.is_job()
 }
 
 /// Returns what the engine does when the new tasks end within the monitor time; `None` if it lets them end.
@@ -62,7 +25,7 @@ fn reaction(service: &Service) -> Option<&FailureAction> {
 
 /// Predicts what the engine will do with the end of a one-shot's new tasks; `None` for other services, and if it does nothing.
 pub(crate) fn forecast(service: &Service, tasks: &[Task], restarts: u64) -> Option<String> {
-    let is_finished = has_finished(service, tasks);
+    let is_finished = Timeline::of_tasks(service, tasks).has_finished();
     // Many servers have `on-failure`: only a finished run shows a one-shot.
     if !is_finished && service.restart != RestartCondition::None {
         return None;
@@ -81,7 +44,7 @@ pub(crate) fn forecast(service: &Service, tasks: &[Task], restarts: u64) -> Opti
 
 /// Warns that the engine will take back the update of a one-shot that ends quickly.
 pub(super) fn rolls_back(service: &Service, tasks: &[Task]) -> Option<FindingWithoutSubject> {
-    if reaction(service) != Some(&FailureAction::Rollback) || !has_finished(service, tasks) {
+    if reaction(service) != Some(&FailureAction::Rollback) || !Timeline::of_tasks(service, tasks).has_finished() {
         return None;
     }
     let message = format!(

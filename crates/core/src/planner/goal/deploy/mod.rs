@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 
 use super::{image_step, service_step};
 use crate::finding::{Code, Finding, Severity};
-use crate::history::{RunVerdict, is_failing, last_step_on, revisions, unread};
+use crate::history::{is_failing, last_step_on, revisions, unread};
 use crate::pins;
 use crate::pins::PinScope;
 use crate::plan::{
@@ -26,6 +26,7 @@ use crate::planner::{Draft, Inputs, about, ignored_labels};
 use crate::swarm::{Database, EditableFields, FailureAction, GroupKey, MOUNTS, Service, ServiceMode, member_of};
 use crate::text::name_list::join_names;
 use crate::text::sanitize::{clean, quoted};
+use crate::timeline::RunVerdict;
 
 pub(crate) fn deploy(input: &Inputs<'_>, draft: &mut Draft<'_>, proposal: &Proposal) {
     resources(input, draft, proposal);

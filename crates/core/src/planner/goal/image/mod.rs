@@ -8,11 +8,11 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use crate::history::landings;
+use crate::image::registry::FactQuery;
 use crate::plan::{
     CandidateNode, CredentialOrigin, CredentialPolicy, ImageStep, Pace, PaceChoice, PlanKind, Step, StepAction,
     StepKind, TaskImpact, UpdateOrderOption, edits, forbids_start_first, has_start_first, with_order,
 };
-use crate::planner::check::planned_update::one_shot;
 use crate::planner::goal::image::leftover_hold::without_leftover_hold;
 use crate::planner::goal::rollback::parts::ChosenParts;
 use crate::planner::{Draft, Inputs, check};
@@ -110,7 +110,7 @@ fn pace(
     };
     let choice = PaceChoice { all_at_once: input.options.rollback.all_at_once, start_first };
     // A one-shot that has run has no tasks to replace.
-    if one_shot::has_finished(service, input.world.tasks(&service.id)) {
+    if input.world.timeline(service).has_finished() {
         return None;
     }
     let pace = Pace::of(service, choice)?;
@@ -131,7 +131,7 @@ fn pace(
 
 /// Returns the nodes that the step's tasks may run on; empty before the service's task history is
 /// known.
-fn lands(input: &Inputs<'_>, draft: &Draft<'_>, service: &Service, image: &str) -> Vec<CandidateNode> {
+fn lands(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service, image: &str) -> Vec<CandidateNode> {
     if !input.world.knows_history(&service.id) {
         return Vec::new();
     }
@@ -142,6 +142,10 @@ fn lands(input: &Inputs<'_>, draft: &Draft<'_>, service: &Service, image: &str) 
         let places = input.image_places.get_or_init(|| crate::history::ImagePlaces::of(input.world, input.group));
         places.landings(input.world, service, image)
     };
+    if image != service.image() && nodes.iter().any(|node| node.until.is_some() && node.node == input.world.engine.host)
+    {
+        draft.want(input, FactQuery::Local(image.to_owned()));
+    }
     check::local_images::confirmed(nodes, input.world, input.facts, image)
 }
 

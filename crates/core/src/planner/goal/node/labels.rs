@@ -12,7 +12,7 @@ use crate::planner::drain_forecast::{DrainForecast, keeps_failing, queries, task
 use crate::planner::goal::node::{edit_step, miss_image, missing_node};
 use crate::planner::{Draft, Inputs};
 use crate::swarm::id::NodeId;
-use crate::swarm::{GroupKey, Node, NodeLoads, OwnTasks, Service, ServiceMode, TaskState, satisfies};
+use crate::swarm::{GroupKey, Node, NodeLoads, OwnTasks, Service, ServiceMode, Task, TaskState, satisfies};
 use crate::text::name_list::join_names;
 use crate::text::sanitize::clean;
 use crate::world::World;
@@ -126,8 +126,7 @@ fn arrivals(world: &World, node: &Node, labelled: &Node) -> Vec<TaskForecast> {
             why: why.to_owned(),
             returns_with: None,
             is_last: false,
-            was_failing: keeps_failing(world, service)
-                && world.tasks(&service.id).iter().any(|task| task.failed() && !task.was_evicted()),
+            was_failing: keeps_failing(world, service) && world.tasks(&service.id).iter().any(Task::failed),
             member: String::new(),
             other_instances: None,
             leaves: Vec::new(),

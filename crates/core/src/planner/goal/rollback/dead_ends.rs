@@ -1,7 +1,7 @@
 //! Why a rollback leaves services as they are. These findings are on the services that stay down, which decides the exit code.
 
 use crate::finding::{Code, Finding, Severity};
-use crate::history::{DockerRollback, RunVerdict, is_mended_by_docker, revisions};
+use crate::history::{DockerRollback, is_mended_by_docker, revisions};
 use crate::plan::Scope;
 use crate::planner::Inputs;
 use crate::planner::check::other_causes::copy_is_gone;
@@ -10,6 +10,7 @@ use crate::swarm::id::ChangeId;
 use crate::swarm::{HealthState, Service};
 use crate::text::hint::Hint;
 use crate::text::sanitize::quoted;
+use crate::timeline::RunVerdict;
 
 /// A part of a rollback's scope that does not go back.
 pub(super) struct DeadEnd {

@@ -12,8 +12,8 @@ use std::collections::BTreeSet;
 use crate::diagnosis::cause::is_innocent;
 use crate::finding::{Code, Finding, Severity};
 use crate::history::{
-    CandidateSource, DockerRollback, RollbackTarget, RunVerdict, claimed_by, describe_edits, evidence,
-    is_known_beside_journal, queries, undoes_rollback,
+    CandidateSource, DockerRollback, RollbackTarget, claimed_by, describe_edits, evidence, is_known_beside_journal,
+    queries, undoes_rollback,
 };
 use crate::image::registry::FactQuery;
 use crate::plan::{RollbackChoice, Scope, Step, StepAction, StepParts};
@@ -34,6 +34,7 @@ use crate::planner::{Draft, Inputs, about, check};
 use crate::reference::{ImageRef, is_named, same, short};
 use crate::swarm::{Database, STACK_IMAGE, Service, member_of};
 use crate::text::hint::{Control, Hint};
+use crate::timeline::RunVerdict;
 
 /// Services with what they go back to.
 type Targets = Vec<(Service, RollbackTarget)>;

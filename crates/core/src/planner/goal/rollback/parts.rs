@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use crate::finding::{Code, Finding, Severity};
 use crate::history::{
-    CandidateSource, Revision, RollbackTarget, RunVerdict, field_word, is_failing, offered, part_words, revisions,
+    CandidateSource, Revision, RollbackTarget, field_word, is_failing, offered, part_words, revisions,
 };
 use crate::image::registry::FactQuery;
 use crate::plan::{PlannedPart, Restore, RestoreEnd, StepParts};
@@ -16,6 +16,7 @@ use crate::swarm::{
 };
 use crate::text::hint::Control;
 use crate::text::sanitize::clean;
+use crate::timeline::RunVerdict;
 
 /// What a rollback does to a service of which more than the image differs.
 pub(crate) struct ChosenParts {

@@ -1,15 +1,14 @@
 //! The services that a rollback without a named target is about, and what each of them goes back to.
 
 use std::collections::BTreeMap;
-use std::time::Duration;
 
 use super::Targets;
 use super::dead_ends::{DeadEnd, DeadEndCause};
-use crate::diagnosis::cause::{breaks_others, is_innocent, root_to_mend};
+use crate::diagnosis::cause::{breaks_others, is_innocent, root_to_mend, way_back};
 use crate::finding::{Code, Severity};
 use crate::history::{
-    NewestDeploy, RollbackTarget, RunVerdict, TargetSearch, has_own_trouble, image_way_back, is_mended_by_docker,
-    journal_way, last_resort, revisions, way_back, were_deployed_together,
+    NewestDeploy, RollbackTarget, TargetSearch, Together, has_own_trouble, image_way_back, is_mended_by_docker,
+    journal_way, last_resort, revisions,
 };
 use crate::image::registry::FactQuery;
 use crate::plan::Scope;
@@ -22,13 +21,11 @@ use crate::swarm::id::ChangeId;
 use crate::swarm::{Database, GroupKey, GroupKind, HealthState, Service, member_of};
 use crate::text::hint::{Control, Hint};
 use crate::text::name_list::join_names;
+use crate::timeline::RunVerdict;
+use crate::timeline::limits::RECENT;
 use crate::world::RootRemedy;
 use crate::world::exposure::Exposure;
 
-/// The time within which the updates of healthy services count as the last one of their group.
-const TOGETHER: Duration = Duration::from_secs(600);
-/// The time within which a healthy service counts as deployed with a failing one.
-const SAME_DEPLOY: Duration = Duration::from_secs(120);
 /// The most services that a finding names.
 const NAMED: usize = 6;
 
@@ -85,7 +82,7 @@ pub(crate) fn is_spared(input: &Inputs<'_>, draft: &mut Draft<'_>, scope: &Scope
     if one_shot::may_end(service) {
         draft.want_history(input, service);
     }
-    one_shot::runs_once(service, input.world.tasks(&service.id))
+    input.world.timeline(service).may_be_job()
 }
 
 fn try_previous_spec(
@@ -99,13 +96,15 @@ fn try_previous_spec(
     if is_spared(input, draft, scope, service) || is_mended_by_docker(input.world, input.group, service) {
         return None;
     }
-    let previous = way.revision.as_deref()?;
+    let previous = way.revision.as_deref();
+    let is_rolled_back = previous.is_some_and(|previous| previous.is_rolled_back);
     // Only whoever names one service may mean to undo its rollback.
-    if previous.is_rolled_back && *scope == Scope::Group && input.group.kind != GroupKind::Service {
+    if is_rolled_back && *scope == Scope::Group && input.group.kind != GroupKind::Service {
         return None;
     }
-    let has_lost_parts =
-        previous.verdict == RunVerdict::FailedHere && !previous.is_rolled_back && service.previous_template.is_some();
+    let has_lost_parts = previous.is_some_and(|previous| previous.verdict == RunVerdict::FailedHere)
+        && !is_rolled_back
+        && service.previous_template.is_some();
     let hint = |name: &str| {
         if has_lost_parts {
             copy_is_gone()
@@ -117,7 +116,9 @@ fn try_previous_spec(
                 + " what it had"
         }
     };
-    let message = "no earlier revision is known to work; this plan tries the previous spec, as Docker's rollback would";
+    let target =
+        if previous.is_some() { "the previous spec, as Docker's rollback would" } else { "the previous image" };
+    let message = format!("no earlier revision is known to work; this plan tries {target}");
     draft.findings.push(about(service, Severity::Warning, Code::NoWayBack, message).service_hint(hint));
     Some((service.clone(), way))
 }
@@ -348,18 +349,14 @@ fn same_deploy(
     if service.previous.is_none() || service.rollback().is_some() {
         return None;
     }
-    let at = service.last_update()?;
-    let mut times = failing.iter().filter(|(_, way)| way.undoes.is_none()).filter_map(|(other, _)| other.last_update());
-    times.find(|other| other.since(at).max(at.since(*other)) <= SAME_DEPLOY)?;
+    // A rollback that nobody reads beforehand must not undo an earlier deploy.
+    let needed = if input.options.rollback.failed.is_empty() { Together::Possibly } else { Together::Certainly };
+    let mut others = failing.iter().filter(|(_, way)| way.undoes.is_none()).map(|(other, _)| other);
+    others.clone().find(|other| service.last_update() >= other.last_update().map(|at| at.before(RECENT)))?;
     draft.want_history(input, service);
+    others.find(|other| Together::of_services(input.world, input.group, service, other) >= needed)?;
     let all = revisions(input.world, input.group, service);
-    // If the same file was deployed again, no previous spec shows the difference any more.
-    let is_changed = service.previous_template.is_some()
-        || service.previous.as_ref().is_some_and(|old| old.image != service.image())
-        || failing.iter().any(|(other, _)| {
-            !other.has_new_revision() && were_deployed_together(input.world, input.group, service, other)
-        });
-    all.get(1).filter(|previous| is_changed && previous.verdict != RunVerdict::FailedHere).map(RollbackTarget::from)
+    all.get(1).filter(|previous| previous.verdict != RunVerdict::FailedHere).map(RollbackTarget::from)
 }
 
 /// Returns the targets that ran immediately before what runs now.
@@ -413,7 +410,7 @@ fn immediately_before(
     if found.iter().any(|(service, _)| in_trouble(input, service)) {
         found.retain(|(service, _)| in_trouble(input, service));
     } else if let Some(last) = found.iter().filter_map(|(_, way)| way.at).max() {
-        found.retain(|(_, way)| way.at.is_none_or(|at| last.since(at) < TOGETHER));
+        found.retain(|(_, way)| way.at.is_none_or(|at| last.since(at) < RECENT));
     }
     if found.is_empty() && draft.wants.is_empty() {
         let (cause, services) = match stands.into_values().next_back() {

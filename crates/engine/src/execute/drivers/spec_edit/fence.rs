@@ -8,9 +8,9 @@
 use std::time::Duration;
 
 use pinnace_core::plan::{Direction, EditedObject, StepState};
-use pinnace_core::planner::check::planned_update::one_shot;
 use pinnace_core::rollout::EditedFieldsState;
 use pinnace_core::swarm::{PartsHash, Task, TaskState, UpdateState};
+use pinnace_core::timeline::Timeline;
 
 use super::{RETRY, Revision, SpecEditor, read};
 use crate::docker::Docker;
@@ -105,6 +105,6 @@ async fn not_to_be_fenced(docker: &Docker, object: EditedObject<'_>) -> Option<&
         return None;
     }
     let tasks = docker.tasks_of(&service.id).await;
-    let is_over = tasks.is_ok_and(|tasks| one_shot::is_paused_by_its_end(service, &tasks));
+    let is_over = tasks.is_ok_and(|tasks| Timeline::of_tasks(service, &tasks).is_paused_by_its_end());
     (!is_over).then_some("has a paused rollout, and an update would resume it: finish the change instead")
 }

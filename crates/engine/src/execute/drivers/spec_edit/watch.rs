@@ -8,6 +8,7 @@ use pinnace_core::change::{ChangeEventKind, OperatorCommand, Question, StepPhase
 use pinnace_core::plan::{Direction, StepState};
 use pinnace_core::rollout::{EditedFieldsState, Verdict};
 use pinnace_core::text::problem::Problem;
+use pinnace_core::timeline::RepairWatch;
 
 use super::Revision;
 use crate::execute::lease::LeaseLost;
@@ -196,6 +197,17 @@ impl<'a> Watch<'a> {
             rest: None,
             wait: Since { value: None, since: now },
             asked: false,
+        }
+    }
+
+    /// Watches for as long as the crashes before the step demand, unless the operator chose the time.
+    pub(crate) fn outlive(&mut self, run: &mut ChangeRun, repair: RepairWatch) {
+        if run.options.chosen.settle_seconds.is_none() {
+            self.settle = repair.length(self.settle);
+        }
+        let doubt = repair.doubt(self.settle);
+        if doubt.is_some() || self.settle > run.options.settle {
+            run.emit(ChangeEventKind::Repairs { unit: self.turn.at, watch: self.settle, doubt });
         }
     }
 

@@ -55,6 +55,9 @@ impl<'a> ChangeView<'a> {
             ChangeState::Partial if is_of_nodes => {
                 ("Partial: some nodes were changed", "press R to plan the way back, or D for the cause")
             }
+            ChangeState::Done if self.seen.progress.is_too_early() => {
+                ("Too early to tell whether that helped", "press esc to close")
+            }
             // Its way back would bring the image that it replaced, which failed as a rule.
             ChangeState::Done
                 if is_removal

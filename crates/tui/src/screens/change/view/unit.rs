@@ -11,6 +11,7 @@ use pinnace_core::swarm::logs::LogOrigin;
 use pinnace_core::text::problem::Problem;
 use pinnace_core::text::sanitize::clean;
 use pinnace_core::time::age;
+use pinnace_core::timeline::RepairWatch;
 use ratatui::text::Line;
 
 use crate::action::KeyContext;
@@ -86,6 +87,9 @@ impl ChangeView<'_> {
         }
         if let Some(checked) = step.checked.as_ref().filter(|_| step.state == StepState::Done) {
             self.below(StyleRole::Text, checked, lines);
+            step.doubt.iter().for_each(|doubt| self.below(StyleRole::Warning, doubt, lines));
+        } else if let Some(watch) = step.watch.filter(|_| step.state == StepState::Updating) {
+            self.below(StyleRole::Dim, &RepairWatch::describe(watch), lines);
         }
         if (word == IN_DOUBT || word == UNFOLLOWED || (word == "held" && comparison.is_none()))
             && let Some(now) = planned.and_then(|planned| self.present(planned))

@@ -189,6 +189,7 @@ pub(crate) fn add_group(page: &mut DetailLines<'_>, model: &Model, fleet: &Fleet
     let stopped = world.members(group).filter(|service| world.state(&service.id) == HealthState::Stopped).count();
     let stopped = if stopped == 0 { String::new() } else { format!(", {stopped} stopped") };
     let (role, text) = match troubled {
+        0 if world.is_checking => (StyleRole::Text, format!("{count} {}, still checking", plural(count, "service"))),
         0 => (StyleRole::Text, format!("{count} {}, none unhealthy{stopped}", plural(count, "service"))),
         _ => (StyleRole::Failing, format!("{troubled} of {count} {} unhealthy{stopped}", plural(count, "service"))),
     };

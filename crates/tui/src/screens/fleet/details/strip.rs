@@ -120,7 +120,7 @@ fn of_service(
 
 /// Describes how many tasks of a service run, and on which nodes: `2 of 3 run on mgr-1, wrk-2 · `; empty if none runs.
 fn running_on(world: &World, service: &ServiceId) -> String {
-    let is_up = |task: &&Task| task.desired == TaskState::Running && task.state == TaskState::Running;
+    let is_up = |task: &&Task| task.is_up();
     let up: Vec<_> = world.tasks(service).iter().filter(is_up).collect();
     let hosts: BTreeSet<String> = up.iter().map(|task| tasks::host(world, task)).collect();
     let desired = world.health(service).map_or(0, |health| health.desired);

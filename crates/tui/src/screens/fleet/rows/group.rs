@@ -12,9 +12,10 @@ use pinnace_core::pins;
 use pinnace_core::pins::PinDoc;
 use pinnace_core::plan::Step;
 use pinnace_core::swarm::id::ServiceId;
-use pinnace_core::swarm::{GroupKey, GroupKind, Health, HealthState, Service, is_postgres};
+use pinnace_core::swarm::{GroupKey, GroupKind, HealthState, Service, is_postgres};
 use pinnace_core::text::sanitize::clean;
 use pinnace_core::time::Time;
+use pinnace_core::timeline::Health;
 
 use crate::model::changes;
 use crate::screens::fleet::order::{FleetOrder, ServiceLoss};

@@ -9,9 +9,10 @@ use pinnace_core::image::registry::Fact;
 use pinnace_core::journal::ChangeEntry;
 use pinnace_core::pins::{PinDoc, PinScope};
 use pinnace_core::plan::{Step, StepAction, StepState, Values};
-use pinnace_core::swarm::{GroupKey, GroupKind, Health, HealthState, Service, member_of};
+use pinnace_core::swarm::{GroupKey, GroupKind, HealthState, Service, member_of};
 use pinnace_core::text::sanitize::clean;
 use pinnace_core::time::Time;
+use pinnace_core::timeline::Health;
 use pinnace_core::world::{ConnectionState, World};
 
 use crate::model::badges::{Badge, badges};

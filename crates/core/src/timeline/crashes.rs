@@ -1,12 +1,12 @@
 //! Crashes in figures: how many, how often, and how they ended.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::time::Duration;
 
-use super::{HealthInput, LOOP_WINDOW, RECOVERED};
+use super::Timeline;
+use super::limits::{RECENT, SETTLED};
+use crate::swarm::HealthCheck;
 use crate::swarm::reason::{Reason, exit_code, reports_out_of_memory};
-use crate::swarm::task::{TaskSlotKey, slot_key};
-use crate::swarm::{HealthCheck, RestartCondition, Service, Task, TaskState};
 use crate::text::size::memory;
 use crate::time::{Time, span};
 
@@ -35,9 +35,6 @@ pub struct CrashSeries {
     /// The crashes in the last hour, whatever image and template the tasks had.
     pub last_hour: CrashCount,
 }
-
-/// By how much the times between crashes may differ, however short they are: a start takes longer on a busy node.
-const JITTER: Duration = Duration::from_secs(10);
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct CrashCount {
@@ -132,25 +129,6 @@ impl CrashSeries {
     }
 }
 
-/// Returns whether a task has the service's current image and template, so that its end says something about what the
-/// service is now.
-pub(super) fn is_current(service: &Service, task: &Task) -> bool {
-    task.image == service.image()
-        && task.rest.as_ref().is_none_or(|rest| **rest == service.template)
-        && task.places.force_count() == service.places.force_count()
-}
-
-/// Returns whether a task ended on its own, although the swarm wanted it to run.
-pub(crate) fn has_crashed(service: &Service, task: &Task) -> bool {
-    (task.state == TaskState::Failed && !task.was_interrupted())
-        || (task.state == TaskState::Complete && service.restart == RestartCondition::Any && !service.mode.is_job())
-}
-
-/// Returns whether a task of the present image and template ended on its own, although the swarm wanted it to run.
-pub(super) fn is_crash(service: &Service, task: &Task) -> bool {
-    has_crashed(service, task) && is_current(service, task)
-}
-
 /// Returns the mean time between two crashes in the same place. A mean over a run that went well, or for a place with a
 /// single crash, would describe none of them: then it is `None`.
 fn interval(places: impl Iterator<Item = Vec<Time>>) -> Option<Duration> {
@@ -164,183 +142,53 @@ fn interval(places: impl Iterator<Item = Vec<Time>>) -> Option<Duration> {
         }
     }
     let (shortest, longest) = (intervals.iter().min()?, intervals.iter().max()?);
-    let is_regular = *longest <= (*shortest * 2).max(*shortest + JITTER);
+    let is_regular = *longest <= (*shortest * 2).max(*shortest + SETTLED);
     let mean = intervals.iter().sum::<Duration>() / u32::try_from(intervals.len()).ok()?;
     is_regular.then_some(mean)
 }
 
-impl HealthInput<'_> {
-    /// Returns the newest crashes; `None` if there is none.
-    pub(super) fn crashes(&self) -> Option<CrashSeries> {
-        // Another image or template between two crashes ended the first series.
-        let mut replaced: BTreeMap<TaskSlotKey<'_>, Option<Time>> = BTreeMap::new();
-        for other in self.tasks.iter().filter(|task| !self.is_current(task)) {
-            let newest = replaced.entry(slot_key(self.service, other)).or_default();
-            *newest = (*newest).max(other.created);
-        }
-        let is_later =
-            |task: &&Task| replaced.get(&slot_key(self.service, task)).is_none_or(|other| task.created >= *other);
-        let crashes = || self.tasks.iter().filter(|task| is_crash(self.service, task)).filter(is_later);
-        let newest = crashes().max_by_key(|task| task.since)?;
+impl CrashSeries {
+    /// Sums up the newest crashes; `None` if there is none.
+    pub(super) fn of(timeline: &Timeline<'_>) -> Option<Self> {
+        // Another revision between two crashes ended the first series.
+        let slots =
+            timeline.slots().map(|slot| slot.iter().take_while(|run| run.is_current).filter(|run| run.has_crashed()));
+        let newest = slots.clone().flatten().max_by_key(|run| run.task.since)?.task;
         let last = newest.since?;
-        let mut places: BTreeMap<TaskSlotKey<'_>, Vec<Time>> = BTreeMap::new();
-        let (mut first, mut exits) = (last, BTreeSet::new());
-        for task in crashes() {
-            let Some(since) = task.since.filter(|since| last.since(*since) < LOOP_WINDOW) else { continue };
-            places.entry(slot_key(self.service, task)).or_default().push(since);
-            // A task that ran for days before its end says nothing about the length of the series.
-            let start = task.created.filter(|created| since.since(*created) < LOOP_WINDOW);
-            first = first.min(start.unwrap_or(since)).min(since);
-            exits.extend(task.exit_code.or_else(|| exit_code(&task.error)));
-        }
-        let (many, count) = (places.len() as u64, places.values().map(Vec::len).sum::<usize>() as u64);
-        let first_crash = places.values().flatten().min().copied()?;
-        let every = interval(places.into_values());
-        // Likewise one that ran for longer than the interval.
-        let lead = first_crash.since(first).min(every.unwrap_or(LOOP_WINDOW));
-        Some(CrashSeries {
+        let slots = slots.map(|runs| runs.map(|run| run.task).filter(|task| task.since > Some(last.before(RECENT))));
+        let tasks = slots.clone().flatten();
+        let mut ends: Vec<Vec<Time>> = slots.map(|tasks| tasks.filter_map(|task| task.since).collect()).collect();
+        ends.retain(|ends| !ends.is_empty());
+        let first_crash = *ends.iter().flatten().min()?;
+        let places = ends.len() as u64;
+        let every = interval(ends.into_iter());
+        // A task that ran for longer than the interval says nothing about the length of the series.
+        let start = tasks.clone().filter(|task| task.lifetime() < RECENT).filter_map(|task| task.created).min();
+        let lead = first_crash.since(start.unwrap_or(first_crash)).min(every.unwrap_or(RECENT));
+        let count = tasks.clone().count() as u64;
+        Some(Self {
             count,
-            places: many,
+            places,
             within: last.since(first_crash) + lead,
             every,
-            exits,
+            exits: tasks.filter_map(|task| task.exit_code.or_else(|| exit_code(&task.error))).collect(),
             error: newest.error.to_string(),
-            memory_limit: self.service.memory_limit,
+            memory_limit: timeline.service.memory_limit,
             is_out_of_memory: reports_out_of_memory(&newest.error),
-            health_check: self.service.health_check.at_end_of(newest),
+            health_check: timeline.service.health_check.after(newest.lifetime()),
             last_hour: CrashCount { count, is_complete: false },
         })
     }
 }
 
-/// The run time from which a task had run well: its end began the trouble, and is no part of an earlier series of crashes.
-const STEADY: Duration = Duration::from_secs(600);
-/// The time after the creation of a service within which its first tasks are made.
-const FIRST: Duration = Duration::from_secs(10);
-/// The number of tasks that the engine keeps of a slot by default.
-const FULL_HISTORY: usize = 5;
-
-/// The least run time of a task that ran well, beside others that failed much sooner.
-const WELL: Duration = Duration::from_secs(20);
-
-/// Returns about how long an ended task ran: it was created before the restart delay.
-pub(super) fn run_time(service: &Service, task: &Task) -> Duration {
-    task.lifetime().saturating_sub(service.restart_delay)
-}
-
-/// Returns whether a crashed task, by its place in a slot, lived far longer than the failures after it or, while there are none,
-/// than the two before it. Tasks that leak live about equally long.
-fn ran_well(service: &Service, tasks: &[&Task], at: usize) -> bool {
-    let task = tasks[at];
-    let run = run_time(service, task);
-    if run < WELL || !is_crash(service, task) || task.message == "starting" {
-        return false;
-    }
-    let failed_run = |other: &&Task| {
-        let has_failed = (other.failed() || has_crashed(service, other)) && is_current(service, other);
-        has_failed.then(|| run_time(service, other))
-    };
-    let later = tasks[..at].iter().filter_map(failed_run).max();
-    let quick = later.or_else(|| tasks[at + 1..].iter().filter_map(failed_run).take(2).max());
-    quick.is_some_and(|quick| run >= quick * 3)
-}
-
-/// Returns the crashes of a slot since it last ran well, newest first.
-pub(super) fn last_crashes<'t>(service: &Service, tasks: &[&'t Task]) -> Vec<&'t Task> {
-    let mut crashes: Vec<&Task> = Vec::new();
-    for (at, task) in tasks.iter().copied().enumerate() {
-        if task.state == TaskState::Shutdown && run_time(service, task) >= RECOVERED {
-            break;
-        }
-        if !is_crash(service, task) {
-            continue;
-        }
-        let newest = crashes.first().and_then(|newest| newest.since);
-        if newest.zip(task.since).is_some_and(|(newest, end)| newest.since(end) >= LOOP_WINDOW) {
-            break;
-        }
-        crashes.push(task);
-        if ran_well(service, tasks, at) {
-            break;
-        }
-    }
-    crashes
-}
-
-/// Returns whether a task has run clearly longer than those that crashed before it, which are given newest first.
-pub(super) fn has_outlived(service: &Service, task: &Task, crashes: &[&Task], now: Time) -> bool {
-    // The first of several may have run for hours before the trouble began.
-    let repeated = crashes.iter().take(crashes.len().saturating_sub(1).max(1));
-    let gaps = crashes
-        .windows(2)
-        .filter_map(|pair| Some(pair[0].since?.since(pair[1].since?).saturating_sub(service.restart_delay)));
-    let longest = repeated.map(|crash| run_time(service, crash)).chain(gaps).max().unwrap_or_default();
-    task.state == TaskState::Running && task.since.is_none_or(|since| now.since(since) >= RECOVERED.max(longest * 2))
-}
-
-/// The earliest time at which a service is known to have been in its present trouble.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct TroubleStart {
-    pub at: Time,
-    /// Set if it may have begun before: the engine forgets tasks, five a slot.
-    pub is_least: bool,
-}
-
-/// Returns the beginning of what goes wrong with a service's tasks; `None` if they do not show it.
-/// `slots` has the tasks of each slot, newest first.
-pub(crate) fn trouble_start(service: &Service, slots: &[Vec<&Task>], now: Time) -> Option<TroubleStart> {
-    let troubled = slots.iter().filter(|tasks| {
-        !tasks.first().is_some_and(|newest| has_outlived(service, newest, &last_crashes(service, tasks), now))
-    });
-    let mut starts: Vec<TroubleStart> = troubled.filter_map(|tasks| of_slot(service, tasks, now)).collect();
-    if starts.is_empty() {
-        // A pause outlasts the failures that caused it.
-        starts.extend(slots.iter().filter_map(|tasks| of_slot(service, tasks, now)));
-    }
-    let at = starts.iter().map(|start| start.at).min()?;
-    Some(TroubleStart { at, is_least: starts.iter().any(|start| start.is_least) })
-}
-
-/// Goes back from the newest task of a slot to the last one that ran well, or had another spec.
-fn of_slot(service: &Service, tasks: &[&Task], now: Time) -> Option<TroubleStart> {
-    let mut began = None;
-    for (at, task) in tasks.iter().enumerate() {
-        let ended_alone = task.state.is_failure() || is_crash(service, task);
-        let ran_until = if ended_alone { task.since } else { Some(now) };
-        let began_to_run = if ended_alone { task.created } else { task.since };
-        let is_steady = ran_until.zip(began_to_run).is_some_and(|(until, from)| until.since(from) >= STEADY);
-        let was_stopped = !ended_alone && (task.state.is_over() || task.desired > TaskState::Running);
-        // One that was stopped with its node before it ran for long is no sign that the service was well.
-        let lived = if task.state.is_over() { task.since.unwrap_or(now) } else { now };
-        if was_stopped && is_current(service, task) && task.created.is_some_and(|created| lived.since(created) < STEADY)
-        {
-            continue;
-        }
-        if was_stopped || !is_current(service, task) || (task.state == TaskState::Running && is_steady) {
-            return began.map(|at| TroubleStart { at, is_least: false });
-        }
-        if ended_alone {
-            began = task.since.or(began);
-            if is_steady || ran_well(service, tasks, at) {
-                return began.map(|at| TroubleStart { at, is_least: false });
-            }
-        } else if task.state != TaskState::Running {
-            began = task.created.or(began);
-        }
-    }
-    let oldest = tasks.last().and_then(|task| task.created);
-    // In a full history, the oldest task may be the successor of one that crashed at once.
-    let limit = if tasks.len() < FULL_HISTORY { FIRST } else { Duration::from_secs(1) };
-    let is_first = oldest.zip(service.created).is_some_and(|(task, service)| task.since(service) < limit);
-    began.map(|at| TroubleStart { at, is_least: !is_first })
-}
-
 #[cfg(test)]
 mod tests {
+    use std::collections::BTreeMap;
+
     use super::*;
     use crate::sample;
-    use crate::swarm::task::tasks_by_slot;
-    use crate::swarm::{Health, STUCK, ServiceMode, assess};
+    use crate::swarm::{Service, ServiceMode, Task, TaskState};
+    use crate::timeline::Health;
 
     /// Returns the health of a service whose tasks ended so many seconds ago, each with its slot and exit code. Each task
     /// was created 20 s before its end; a new one starts.
@@ -355,7 +203,7 @@ mod tests {
         };
         let mut tasks: Vec<Task> = ends.iter().enumerate().map(end).collect();
         tasks.push(sample::task("new", service, "a", TaskState::Starting, 1));
-        assess(service, &tasks, &BTreeMap::new(), sample::NOW, STUCK)
+        sample::health(service, &tasks, &BTreeMap::new())
     }
 
     #[test]
@@ -412,7 +260,7 @@ mod tests {
         };
         let crash = |nth| ended(nth, &service, TaskState::Failed);
         let tasks = [crash(1), crash(2), ended(4, &good, TaskState::Shutdown), crash(8), crash(9)];
-        let crashes = assess(&service, &tasks, &BTreeMap::new(), sample::NOW, STUCK).crashes.unwrap();
+        let crashes = sample::health(&service, &tasks, &BTreeMap::new()).crashes.unwrap();
         assert_eq!((crashes.count, crashes.every.map(|every| every.as_secs())), (2, Some(10)));
     }
 
@@ -426,7 +274,7 @@ mod tests {
         };
         let template = Task { rest: Some(crate::swarm::UntouchedHash("other".into()).into()), ..crash(&service, 30) };
         let tasks = [crash(&before, 50), template, crash(&service, 10)];
-        let health = assess(&service, &tasks, &BTreeMap::new(), sample::NOW, STUCK);
+        let health = sample::health(&service, &tasks, &BTreeMap::new());
         assert_eq!(health.crashes.unwrap().count, 1);
     }
 
@@ -467,7 +315,7 @@ mod tests {
             ..sample::task(&at.to_string(), service, "a", state.clone(), 0)
         };
         let tasks: Vec<Task> = tasks.iter().enumerate().map(task).collect();
-        let start = trouble_start(service, &tasks_by_slot(service, &tasks), sample::NOW)?;
+        let start = sample::timeline(service, &tasks).onset()?;
         Some(((sample::NOW.0 - start.at.0) / 1000, start.is_least))
     }
 
@@ -512,6 +360,6 @@ mod tests {
             ..sample::task(node, &job, node, state, since)
         };
         let tasks = [task("a", TaskState::Failed, 5000, 4900), task("b", TaskState::Running, 4899, 4890)];
-        assert_eq!(trouble_start(&job, &tasks_by_slot(&job, &tasks), sample::NOW), None, "it runs well since");
+        assert_eq!(sample::timeline(&job, &tasks).onset(), None, "it runs well since");
     }
 }

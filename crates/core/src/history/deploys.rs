@@ -1,10 +1,9 @@
-//! The newest deploy of a stack: a change of pinnace, or the updates that another client made together.
+//! Which writes were one deploy: a change of pinnace, or the updates that another client made together.
 //!
 //! `docker stack deploy` writes every service, changed or not, and so overwrites the previous specs of the deploy before. The time of
 //! that one is then known only from tasks.
 
 use std::collections::BTreeSet;
-use std::time::Duration;
 
 use super::candidates::replaced_targets;
 use super::docker_rollback::DockerRollback;
@@ -12,15 +11,90 @@ use crate::change::ChangeState;
 use crate::image::registry::FactQuery;
 use crate::journal::ChangeEntry;
 use crate::plan::StepState;
+use crate::reference::same;
 use crate::swarm::id::ChangeId;
-use crate::swarm::{GroupKey, STACK_IMAGE, Service};
+use crate::swarm::{GroupKey, STACK_IMAGE, Service, SpecDifference, Task};
 use crate::time::Time;
-use crate::world::World;
+use crate::timeline::limits::{CERTAIN_DEPLOY, POSSIBLE_DEPLOY, RECENT};
+use crate::world::{ServiceEventKind, World};
 
-/// The time within which updates are one deploy.
-const TOGETHER: Duration = Duration::from_secs(10);
-/// The same for those that a stack deploy is known to have made: it asks a registry before each.
-const ONE_STACK_DEPLOY: Duration = Duration::from_secs(600);
+/// An update that gave a service another revision.
+#[derive(Clone, Debug)]
+pub(crate) struct Write<'a> {
+    pub at: Time,
+    /// The images before and after it, if they differ.
+    pub images: Option<(&'a str, &'a str)>,
+    pub edits: Vec<SpecDifference>,
+}
+
+impl<'a> Write<'a> {
+    /// Any later write overwrites the previous spec. Then tasks may still show the deploy, or the engine's events.
+    pub fn last(world: &'a World, service: &'a Service) -> Option<Self> {
+        if service.has_new_revision() {
+            let edits = service.previous_differs.iter().filter(|part| part.replaces_tasks()).cloned().collect();
+            return Some(Self::new(service.last_update()?, &service.previous.as_ref()?.image, service.image(), edits));
+        }
+        if service.rollback().is_some() {
+            return None;
+        }
+        let (own, others): (Vec<&Task>, Vec<&Task>) =
+            world.tasks(&service.id).iter().partition(|task| service.is_revision_of(task));
+        if let Some(old) = others.into_iter().max_by_key(|task| task.created) {
+            return Self::between(
+                old,
+                own.into_iter().filter(|task| task.created > old.created).min_by_key(|task| task.created)?,
+            );
+        }
+        world.service_events().iter().rev().find_map(|event| match &event.kind {
+            ServiceEventKind::Image { from, to } if event.service == service.id && same(to, service.image()) => {
+                Some(Self::new(event.at, from, to, Vec::new()))
+            }
+            _ => None,
+        })
+    }
+
+    pub fn between(old: &'a Task, new: &'a Task) -> Option<Self> {
+        let edits =
+            new.parts.as_ref().zip(old.parts.as_ref()).map(|(new, old)| new.differences(old)).unwrap_or_default();
+        Some(Self::new(new.created?, &old.image, &new.image, edits))
+    }
+
+    fn new(at: Time, from: &'a str, to: &'a str, edits: Vec<SpecDifference>) -> Self {
+        Self { at, images: (from != to).then_some((from, to)), edits }
+    }
+}
+
+/// Whether two writes by other clients were one deploy. Docker does not say.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Together {
+    No,
+    Possibly,
+    Certainly,
+}
+
+impl Together {
+    /// Decides by their times. The writes to other services of the stack may fill the pause between them.
+    pub fn of_writes(one: Time, other: Time, others: impl IntoIterator<Item = Time>) -> Self {
+        if one.apart(other) <= CERTAIN_DEPLOY {
+            return Self::Certainly;
+        }
+        let between = others.into_iter().filter(|at| (one.min(other)..one.max(other)).contains(at));
+        let mut times: Vec<Time> = between.chain([one, other]).collect();
+        times.sort();
+        if times.windows(2).all(|pair| pair[1].since(pair[0]) <= CERTAIN_DEPLOY) {
+            Self::Certainly
+        } else if one.apart(other) <= POSSIBLE_DEPLOY {
+            Self::Possibly
+        } else {
+            Self::No
+        }
+    }
+
+    /// Decides whether a service got its revision in the deploy of another.
+    pub fn of_services(world: &World, group: &GroupKey, service: &Service, other: &Service) -> Self {
+        Update::of(world, group, service).goes_with(&Update::of(world, group, other), world.members(group))
+    }
+}
 
 #[derive(Default)]
 pub(crate) struct NewestDeploy<'a> {
@@ -78,7 +152,9 @@ impl<'a> NewestDeploy<'a> {
         updates.retain(|update| update.at >= ended);
         let Some(newest) = updates.iter().max_by_key(|update| update.at) else { return Ok(deploy) };
         deploy = Self::default();
-        for update in updates.iter().filter(|update| update.goes_with(newest)) {
+        for update in
+            updates.iter().filter(|update| update.goes_with(newest, world.members(group)) == Together::Certainly)
+        {
             if update.is_taken_back {
                 deploy.taken_back.push(update.service);
             } else if update.has_new_image {
@@ -106,12 +182,6 @@ impl<'a> NewestDeploy<'a> {
         deploy.is_proposed = plan.deploy.is_some() && !entry.left_nothing() && plan.changes_services();
         (deploy.is_proposed || deploy.updated.len() + deploy.taken_back.len() > 0).then_some(deploy)
     }
-}
-
-/// Returns whether one deploy gave two services their revisions, as far as their tasks show that.
-pub(crate) fn were_deployed_together(world: &World, group: &GroupKey, one: &Service, other: &Service) -> bool {
-    let [one, other] = [one, other].map(|service| Update::of(world, group, service));
-    !one.is_taken_back && one.goes_with(&other) && other.goes_with(&one)
 }
 
 impl<'a> Update<'a> {
@@ -151,9 +221,38 @@ impl<'a> Update<'a> {
             && !self.service.is_forced()
     }
 
-    fn goes_with(&self, newest: &Self) -> bool {
-        let limit = if self.is_by_stack_deploy() && newest.is_by_stack_deploy() { ONE_STACK_DEPLOY } else { TOGETHER };
-        let is_near = newest.at.zip(self.at).is_none_or(|(newest, own)| newest.since(own) <= limit);
-        is_near && (newest.is_overwritten() || !self.is_overwritten())
+    fn goes_with<'w>(&self, other: &Self, stack: impl Iterator<Item = &'w Service>) -> Together {
+        let Some((own, others)) = self.at.zip(other.at) else { return Together::Possibly };
+        if self.is_overwritten() && !other.is_overwritten() {
+            return Together::No;
+        }
+        // A second stack deploy would have overwritten the previous specs of the first.
+        if self.is_by_stack_deploy() && other.is_by_stack_deploy() && own.apart(others) <= RECENT {
+            return Together::Certainly;
+        }
+        match Together::of_writes(own, others, stack.filter_map(Service::last_update)) {
+            // The write that overwrote it may have been that deploy.
+            Together::Possibly if self.is_overwritten() => Together::No,
+            together => together,
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn writes_are_one_deploy_by_the_pauses_between_them() {
+        for (later, others, expected) in [
+            (10, &[][..], Together::Certainly),
+            (20, &[], Together::Possibly),
+            (25, &[8, 16, 500], Together::Certainly),
+            (120, &[8, 16], Together::Possibly),
+            (121, &[60], Together::No),
+        ] {
+            let others = others.iter().map(|seconds: &i64| Time(seconds * 1000));
+            assert_eq!(Together::of_writes(Time(0), Time(later * 1000), others), expected, "{later} s");
+        }
     }
 }

@@ -2,10 +2,10 @@
 //!
 //! The world keeps that task, and the engine client its template, so that a rollback that was offered stays possible.
 
+use super::limits::SETTLED;
+use crate::swarm::{Task, TaskState};
 use std::collections::HashMap;
 use std::time::Duration;
-
-use super::{SETTLED, Task, TaskState};
 
 /// The time for which it is offered after the engine listed it last.
 pub const ENDANGERED_KEPT: Duration = Duration::from_secs(3600);

@@ -1,0 +1,62 @@
+//! When a service may have failed for want of one that its spec names. Such failures say nothing about its revision.
+
+use std::ops::RangeInclusive;
+
+use crate::history::deploys::Write;
+use crate::swarm::{HealthState, Service};
+use crate::time::Time;
+use crate::timeline::limits::{POSSIBLE_DEPLOY, RECENT, SLACK, USUAL_START};
+use crate::timeline::{Timeline, Workload};
+use crate::world::{ServiceEventKind, World};
+
+const EVER: Time = Time(i64::MAX);
+
+#[derive(Default)]
+pub(super) struct Outages<'a> {
+    periods: Vec<RangeInclusive<Time>>,
+    /// The used services that are up now. Their tasks show when they were not.
+    recovered: Vec<Timeline<'a>>,
+}
+
+impl<'a> Outages<'a> {
+    pub fn around(world: &'a World, client: &'a Service) -> Self {
+        let mut outages = Self::default();
+        let deployed = Write::last(world, client).map(|write| write.at).or(client.created).unwrap_or_default();
+        for used in world.used_by(client) {
+            let Some(health) = world.health(&used.id).filter(|health| health.workload == Workload::Server) else {
+                continue;
+            };
+            let mut stopped = None;
+            for event in world.service_events().iter().filter(|event| event.service == used.id) {
+                match event.kind {
+                    ServiceEventKind::Scaled { to: 0, .. } => stopped = Some(event.at),
+                    ServiceEventKind::Scaled { from: 0, .. } => {
+                        let began = stopped.take().unwrap_or(event.at.before(RECENT));
+                        outages.periods.push(began..=event.at.after(USUAL_START));
+                    }
+                    _ => {}
+                }
+            }
+            let timeline = world.timeline(used);
+            let serves = timeline.runs.iter().any(|run| run.is_running() && run.has_lasted);
+            if health.state == HealthState::Stopped || (health.state.is_trouble() && !serves) {
+                let began = if health.since_is_least { Some(deployed) } else { stopped.or(health.since) };
+                // What was down long before the deploy did not keep the earlier revision from working.
+                outages
+                    .periods
+                    .extend(began.filter(|at| deployed.since(*at) < RECENT).map(|at| at.before(SLACK)..=EVER));
+            } else {
+                outages.recovered.push(timeline);
+            }
+            // A later release of it may run, and yet not serve.
+            let released = Write::last(world, used).filter(|write| write.at.since(deployed) > POSSIBLE_DEPLOY);
+            outages.periods.extend(released.map(|write| write.at..=EVER));
+        }
+        outages
+    }
+
+    pub fn explain(&self, failure: Time) -> bool {
+        self.periods.iter().any(|period| period.contains(&failure))
+            || self.recovered.iter().any(|used| used.was_down(failure))
+    }
+}

@@ -1,0 +1,312 @@
+//! All that is kept of the tasks of one service: those that Docker lists, and what the forgotten ones showed.
+
+use std::cmp::Reverse;
+use std::collections::{HashMap, HashSet};
+use std::mem::discriminant;
+use std::sync::Arc;
+use std::time::Duration;
+
+use arcstr::ArcStr;
+
+use super::endangered::{ENDANGERED_KEPT, endangered_task, has_failed_since};
+use super::limits::{SLACK, USUAL_START};
+use super::{Clue, CrashCount, Setting, Timeline};
+use crate::swarm::{Service, Task, TaskState, UntouchedHash, tasks_by_slot};
+use crate::time::Time;
+
+/// The most clues that are remembered; about three belong to a revision.
+const CLUES: usize = 24;
+/// The number of tasks from which assessing them again delays a key noticeably.
+const MANY: usize = 500;
+const MINUTE: i64 = 60_000;
+const HOUR: i64 = 60 * MINUTE;
+
+#[derive(Clone, Debug, Default)]
+pub(crate) struct TaskLog {
+    /// The running ones, or all once the history was read.
+    pub tasks: Vec<Task>,
+    pub history_at: Option<Time>,
+    pub listed_at: Time,
+    pub remembered: Vec<RememberedClue>,
+    /// How long the last task that was seen starting took to run.
+    pub last_start: Option<Duration>,
+    /// The [`endangered_task`], and when it was listed last.
+    endangered: Option<(Box<Task>, Time)>,
+    /// The number of crashes until `counted_until`, by minute. The later ones are still listed.
+    crashes: Vec<(i64, u64)>,
+    counted_until: Time,
+    /// The time since which no task can have been missed.
+    watched_since: Time,
+}
+
+#[derive(Clone, Debug)]
+pub(crate) struct RememberedClue {
+    pub image: ArcStr,
+    pub template: Option<Arc<UntouchedHash>>,
+    pub clue: Clue,
+}
+
+impl RememberedClue {
+    /// Returns whether it says all that another one does.
+    fn covers(&self, other: &Self) -> bool {
+        let kind = |clue: &Clue| (discriminant(&clue.sign), clue.is_proof(), clue.concerns_image());
+        (&self.image, &self.template, kind(&self.clue)) == (&other.image, &other.template, kind(&other.clue))
+            && self.clue.at >= other.clue.at
+            && self.clue.uptime() >= other.clue.uptime()
+    }
+}
+
+impl TaskLog {
+    pub fn timeline<'a>(&'a self, service: &'a Service, setting: Setting<'a>) -> Timeline<'a> {
+        Timeline::new(service, &self.tasks, Setting { listed_at: self.listed_at, ..setting })
+    }
+
+    /// Returns whether a long history repeats the one that was read a moment ago.
+    pub fn is_repeated_by(&self, listed: &[Task], now: Time) -> bool {
+        let is_same = |(known, listed): (&Task, &Task)| {
+            (&known.id, &known.state, &known.desired, &known.node, &known.error, &known.message)
+                == (&listed.id, &listed.state, &listed.desired, &listed.node, &listed.error, &listed.message)
+        };
+        listed.len() >= MANY
+            && listed.len() == self.tasks.len()
+            && self.history_at.is_some_and(|at| now.since(at) < USUAL_START)
+            && self.tasks.iter().zip(listed).all(is_same)
+    }
+
+    /// Takes in the whole history, and returns whether it follows the last one without a gap.
+    pub fn put_history(&mut self, service: &Service, mut listed: Vec<Task>, setting: Setting<'_>) -> bool {
+        // The engine client chooses by the times as they were listed.
+        self.keep_endangered(&listed, setting.now);
+        self.complete(service, &mut listed);
+        // The engine removes the oldest first: if one that was known is still there, no newer one is missing.
+        let known: HashSet<&str> = self.tasks.iter().map(|task| task.id.as_str()).collect();
+        let is_continued = listed.iter().any(|task| task.state.is_over() && known.contains(task.id.as_str()));
+        for slot in tasks_by_slot(service, &listed) {
+            if self.history_at.is_none() || !slot.iter().any(|task| known.contains(task.id.as_str())) {
+                let oldest = slot.last().and_then(|task| task.created);
+                self.watched_since = self.watched_since.max(oldest.unwrap_or_default());
+            }
+        }
+        self.history_at = Some(setting.now);
+        self.replace(service, listed, setting);
+        is_continued
+    }
+
+    /// Takes in the tasks that should run, and returns whether they have changed.
+    pub fn put_running(&mut self, service: &Service, mut listed: Vec<Task>, setting: Setting<'_>) -> bool {
+        self.complete(service, &mut listed);
+        // What is being removed is in no such list. While it runs, the history is read again.
+        let is_kept = |task: &&Task| match task.desired {
+            TaskState::Running => false,
+            TaskState::Remove => task.state == TaskState::Running,
+            _ => true,
+        };
+        let by_id: HashMap<&str, &Task> = listed.iter().map(|task| (task.id.as_str(), task)).collect();
+        let mut replaced = self.tasks.iter().filter(|task| !is_kept(task));
+        if replaced.clone().count() == listed.len() && replaced.all(|task| by_id.get(task.id.as_str()) == Some(&task)) {
+            self.listed_at = setting.now;
+            return false;
+        }
+        let kept = self.tasks.iter().filter(is_kept).filter(|task| !by_id.contains_key(task.id.as_str()));
+        let mut tasks: Vec<Task> = kept.cloned().collect();
+        tasks.append(&mut listed);
+        self.replace(service, tasks, setting);
+        true
+    }
+
+    /// Takes in that a spec is replaced. If its rollout was over, the tasks whose templates were not read have its template.
+    pub fn note_update(&mut self, old: &Service, at: Option<Time>) {
+        if old.is_rollout_paused() || old.update.as_ref().is_some_and(|update| update.state.is_in_progress()) {
+            return;
+        }
+        let template = Arc::new(old.template.clone());
+        for task in self.tasks.iter_mut().filter(|task| task.since < at && task.is_up()) {
+            task.rest.get_or_insert_with(|| Arc::clone(&template));
+        }
+    }
+
+    /// Replaces the list, and remembers what the next one no longer shows.
+    fn replace(&mut self, service: &Service, mut next: Vec<Task>, setting: Setting<'_>) {
+        next.shrink_to_fit();
+        let before = std::mem::replace(&mut self.tasks, next);
+        let listed_at = std::mem::replace(&mut self.listed_at, setting.now);
+        let is_up: HashMap<&str, bool> = self.tasks.iter().map(|task| (task.id.as_str(), task.is_up())).collect();
+        let is_gone = |task: &Task| is_up.get(task.id.as_str()).is_none_or(|is_up| task.is_up() && !is_up);
+        if !before.iter().any(is_gone) {
+            return;
+        }
+        let timeline = Timeline::new(service, &before, Setting { listed_at, ..setting });
+        for (task, clue) in timeline.clues().into_iter().filter(|(task, _)| is_gone(task)) {
+            let clue = RememberedClue { image: task.image.clone(), template: task.rest.clone(), clue };
+            if !self.remembered.iter().any(|known| known.covers(&clue)) {
+                self.remembered.retain(|known| !clue.covers(known));
+                self.remembered.reserve_exact(1);
+                self.remembered.push(clue);
+            }
+        }
+        self.remembered.drain(..self.remembered.len().saturating_sub(CLUES));
+
+        // While an engine starts, its tasks can be missing for a moment. So crashes are counted up to a time, not one by one.
+        let crashed = timeline.runs.iter().filter(|run| run.has_crashed()).map(|run| run.task);
+        let Some(until) = crashed.clone().filter(|task| is_gone(task)).filter_map(|task| task.since).max() else {
+            return;
+        };
+        for at in crashed.filter_map(|task| task.since).filter(|at| self.counted_until < *at && *at <= until) {
+            match self.crashes.iter_mut().rfind(|(minute, _)| *minute == at.0 / MINUTE) {
+                Some((_, count)) => *count += 1,
+                None => self.crashes.push((at.0 / MINUTE, 1)),
+            }
+        }
+        self.counted_until = self.counted_until.max(until);
+        self.crashes.retain(|(minute, _)| *minute >= (setting.now.0 - HOUR) / MINUTE);
+    }
+
+    /// Counts the crashes in the last hour, of any revision.
+    pub fn last_hour(&self, timeline: &Timeline<'_>) -> CrashCount {
+        let since = Time(timeline.setting.now.0 - HOUR);
+        let forgotten = self.crashes.iter().filter(|(minute, _)| *minute >= since.0 / MINUTE).map(|(_, count)| count);
+        let is_counted = |at: Option<Time>| at > Some(since.max(self.counted_until));
+        let listed = timeline.runs.iter().filter(|run| run.has_crashed() && is_counted(run.task.since)).count();
+        CrashCount { count: forgotten.sum::<u64>() + listed as u64, is_complete: self.watched_since <= since }
+    }
+
+    fn keep_endangered(&mut self, tasks: &[Task], now: Time) {
+        let kept = self.endangered(now).filter(|kept| !has_failed_since(kept, tasks));
+        match endangered_task(tasks.iter())
+            .filter(|task| kept.is_none_or(|kept| kept.created <= task.created || kept.id == task.id))
+        {
+            Some(task) => self.endangered = Some((Box::new(task.clone()), now)),
+            None if kept.is_none() => self.endangered = None,
+            None => {}
+        }
+    }
+
+    /// Returns the task whose template this process holds, even if the engine has forgotten it.
+    pub fn endangered(&self, now: Time) -> Option<&Task> {
+        let (task, listed) = self.endangered.as_ref()?;
+        (now.since(*listed) < ENDANGERED_KEPT).then_some(task)
+    }
+
+    /// Adds to listed tasks what was known of them. The engine writes new times after an election, and for ended tasks after
+    /// their engine was restarted (seen on 28.5). So the first time that was seen counts, and none is later than it can be.
+    pub fn complete(&mut self, service: &Service, tasks: &mut [Task]) {
+        let known: HashMap<&str, &Task> = self.tasks.iter().map(|task| (task.id.as_str(), task)).collect();
+        let successors = successor_times(tasks);
+        for (task, successor) in tasks.iter_mut().zip(successors) {
+            task.since = task.since.into_iter().chain(latest_since(service, task, successor)).min();
+            let Some(known) = known.get(task.id.as_str()) else { continue };
+            if task.rest.is_none() {
+                (task.rest, task.parts) = (known.rest.clone(), known.parts.clone());
+            }
+            if known.state == task.state {
+                task.since = task.since.into_iter().chain(known.since).min();
+            } else if known.state == TaskState::Starting && task.is_up() {
+                self.last_start = task.since.zip(known.since).map(|(up, began)| up.since(began));
+            }
+        }
+    }
+}
+
+/// Returns the latest time at which a task can have come into its state; `None` if nothing limits it.
+fn latest_since(service: &Service, task: &Task, successor: Option<Time>) -> Option<Time> {
+    if task.state == TaskState::Running {
+        // A rollout is complete once all its tasks run.
+        return service.update.as_ref()?.completed.filter(|completed| task.created.is_some_and(|at| at < *completed));
+    }
+    // It was told to stop when its successor was made.
+    let told = successor.filter(|_| task.state.is_over() && !service.policy.start_first)?;
+    Some(told.after(service.stop_grace + SLACK))
+}
+
+/// Returns for each task when the next one of its series was created.
+fn successor_times(tasks: &[Task]) -> Vec<Option<Time>> {
+    let mut newest_first: Vec<(usize, &Task)> = tasks.iter().enumerate().collect();
+    newest_first.sort_by_key(|(_, task)| (task.series(), Reverse(task.created)));
+    let mut times = vec![None; tasks.len()];
+    for (&(next_at, next), &(at, task)) in newest_first.iter().zip(newest_first.iter().skip(1)) {
+        if next.series() == task.series() {
+            times[at] = if next.created > task.created { next.created } else { times[next_at] };
+        }
+    }
+    times
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeMap;
+
+    use super::*;
+    use crate::sample;
+    use crate::swarm::TaskState;
+    use crate::world::{Observation, World};
+
+    const EVERY: i64 = 30;
+
+    /// Returns the five tasks that the engine still knows when the crash with this number just happened.
+    fn history(service: &Service, newest: i64) -> Vec<Task> {
+        let crash = |nth: i64| {
+            let at = Time(sample::NOW.0 + nth * EVERY * 1000);
+            Task {
+                desired: TaskState::Shutdown,
+                created: Some(Time(at.0 - EVERY * 1000)),
+                since: Some(at),
+                ..sample::task(&format!("t{nth}"), service, "a", TaskState::Failed, 0)
+            }
+        };
+        ((newest - 4).max(0)..=newest).map(crash).collect()
+    }
+
+    /// Returns the count after the histories at these crashes were read.
+    fn counted(read: impl Iterator<Item = i64>) -> CrashCount {
+        let service = sample::service("web", "r/web:1");
+        let mut world = World::default();
+        world.apply(Observation::Services(vec![service.clone()]), sample::NOW);
+        for newest in read {
+            let now = Time(sample::NOW.0 + newest * EVERY * 1000 + 500);
+            world.apply(Observation::Tasks { service: service.id.clone(), tasks: history(&service, newest) }, now);
+        }
+        world.health(&service.id).unwrap().crashes.as_ref().unwrap().last_hour
+    }
+
+    #[test]
+    fn a_loop_is_counted_beyond_what_the_engine_remembers() {
+        let count = |count, is_complete| CrashCount { count, is_complete };
+        assert_eq!(counted([40].into_iter()), count(5, false), "one look knows five");
+        assert_eq!(counted((0..=40).step_by(4)), count(41, false), "watched, but not for an hour");
+        assert_eq!(counted((0..=200).step_by(4)), count(121, true), "watched throughout");
+        assert_eq!(counted((0..=200).step_by(20)), count(31, false), "most of them were missed");
+    }
+
+    #[test]
+    fn a_successor_is_the_next_younger_task_of_the_same_slot() {
+        let service = sample::service("web", "r/web:1");
+        let task = |(slot, created): (u64, Option<i64>)| Task {
+            slot: Some(slot),
+            created: created.map(Time),
+            ..sample::task("t", &service, "a", TaskState::Failed, 0)
+        };
+        let tasks = [(1, Some(5)), (2, Some(6)), (1, Some(9)), (1, Some(5)), (1, None), (1, Some(7))].map(task);
+        let expected = [Some(7), None, None, Some(7), Some(5), Some(9)].map(|at| at.map(Time));
+        assert_eq!(super::successor_times(&tasks), expected);
+    }
+
+    fn last_hour(service: &Service, lists: &[&[Task]]) -> u64 {
+        let (mut log, nodes) = (TaskLog::default(), BTreeMap::new());
+        let setting = Setting::at(sample::NOW, &nodes);
+        for tasks in lists {
+            log.put_history(service, tasks.to_vec(), setting);
+        }
+        log.last_hour(&log.timeline(service, setting)).count
+    }
+
+    #[test]
+    fn each_crash_counts_once_whatever_follows() {
+        let (old, new) = (sample::service("web", "r/web:1"), sample::service("web", "r/web:2"));
+        let five = history(&old, 4);
+        assert_eq!(last_hour(&old, &[&five, &five[3..], &five]), 5, "some were missing for a moment");
+        let six = [&five[..], &history(&new, 5)[4..]].concat();
+        assert_eq!(last_hour(&new, &[&five, &six]), 6, "an update takes none back");
+        assert_eq!(last_hour(&new, &[&six[4..]]), 2);
+        assert_eq!(last_hour(&new, &[&six, &[sample::task("well", &new, "a", TaskState::Running, 5)]]), 6);
+    }
+}

@@ -1,0 +1,70 @@
+//! How long tasks are watched that replace tasks which crashed.
+
+use std::time::Duration;
+
+use super::limits::{PATIENCE, SETTLED, SLACK, time_to_outlive};
+use super::{Timeline, Workload};
+use crate::time::span;
+
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub struct RepairWatch {
+    /// After how long those tasks crashed; zero if none did.
+    crash_time: Duration,
+}
+
+impl Timeline<'_> {
+    /// Finds the crashes, of any revision, that the running tasks have not outlived yet.
+    pub fn repair_watch(&self) -> RepairWatch {
+        let crash_times = self.slots().filter(|_| self.workload == Workload::Server).filter_map(|slot| {
+            let at = slot.iter().position(|run| run.is_current && run.is_running())?;
+            let crashes = slot[at + 1..].iter().take_while(|run| !run.has_lasted).filter(|run| run.has_crashed());
+            crashes.map(|run| run.crash_time).max().filter(|time| slot[at].uptime.at_least < time_to_outlive(*time))
+        });
+        RepairWatch { crash_time: crash_times.max().unwrap_or_default() }
+    }
+}
+
+impl RepairWatch {
+    /// Returns for how long the tasks have to stay up, unless the operator has chosen a time. A settle time of zero watches nothing.
+    pub fn length(self, settle: Duration) -> Duration {
+        let needed = time_to_outlive(self.crash_time);
+        if needed > SETTLED && !settle.is_zero() { settle.max(needed.min(PATIENCE)) } else { settle }
+    }
+
+    pub fn describe(length: Duration) -> String {
+        format!("earlier tasks crashed; watching the new ones for {}", span(length))
+    }
+
+    /// Says why tasks that stayed up for this long prove nothing yet. Whoever shortens the settle time gives up seeing the crashes
+    /// within it.
+    pub fn doubt(self, watched: Duration) -> Option<String> {
+        (self.crash_time >= SETTLED && !watched.is_zero() && watched < self.crash_time + SLACK)
+            .then(|| format!("too early to tell: earlier tasks crashed only after {}", span(self.crash_time)))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::sample;
+
+    #[test]
+    fn a_repair_is_watched_until_it_has_outlived_the_crashes() {
+        let service = sample::service("web", "r/web:1");
+        for (before, seconds, is_too_early) in [
+            ("old-stopped:900", 10, false),
+            ("old-crashed:1 old-crashed:1", 10, false),
+            ("old-crashed:25 old-crashed:25 old-stopped:20", 50, false),
+            ("old-crashed:90 old-crashed:90", 120, false),
+            ("old-crashed:200 old-crashed:200", 120, true),
+            ("old-crashed:86400", 10, false),
+            ("old-crashed:25 old-crashed:25 old-stopped:900", 10, false),
+            ("old-unhealthy:90 old-unhealthy:90", 10, false),
+        ] {
+            let tasks = sample::story(&service, &format!("{before} running:1"));
+            let watch = sample::timeline(&service, &tasks).repair_watch();
+            let length = watch.length(SETTLED);
+            assert_eq!((length.as_secs(), watch.doubt(length).is_some()), (seconds, is_too_early), "{before}");
+        }
+    }
+}

@@ -1,0 +1,215 @@
+//! What one task means: how it stands or ended, and for how long its program was up.
+
+use std::time::Duration;
+
+use super::limits::{KEPT_TASKS, RECENT, SETTLED, SLACK, USUAL_START};
+use super::{Setting, Timeline, Workload};
+use crate::swarm::reason::{Fault, Reason, reports_out_of_memory};
+use crate::swarm::{NodeState, RestartCondition, Service, Task, TaskState};
+use crate::time::Time;
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum RunState {
+    /// The swarm wants it to start, now or after a delay.
+    Waiting,
+    Running,
+    /// It ended with exit code 0, as it was meant to.
+    Completed,
+    /// The swarm stopped it, or is doing so.
+    Stopped,
+    /// Its node is down, so nobody knows whether it runs.
+    Lost,
+    /// Its node or engine ended it, which says nothing about its revision.
+    Displaced(Reason),
+    NeverStarted(Reason),
+    /// Its program ended by itself or failed its health check. For a server, exit code 0 is a crash too.
+    Crashed,
+}
+
+/// Docker keeps only when a task was created and when it ended, so what it waited for in between has to be inferred.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Bounds {
+    pub at_least: Duration,
+    pub at_most: Duration,
+}
+
+#[derive(Clone, Copy, Debug)]
+pub struct Run<'a> {
+    pub task: &'a Task,
+    pub state: RunState,
+    /// Exact while it runs. Afterwards both bounds include the pull of its image.
+    pub uptime: Bounds,
+    /// Set if it has the revision of the spec.
+    pub is_current: bool,
+    /// Set if it completed, or outlived the crashes of its revision.
+    pub has_lasted: bool,
+    /// The longest time after which a task of its revision is known to have crashed.
+    pub crash_time: Duration,
+}
+
+impl<'a> Run<'a> {
+    /// Interprets one of the tasks of a slot, which are given newest first. Whether it has lasted depends on the other slots too.
+    pub(super) fn new(timeline: &Timeline<'a>, slot: &[&'a Task], at: usize) -> Self {
+        let Timeline { service, workload, tasks, setting, .. } = *timeline;
+        let task = slot[at];
+        let state = match task.state {
+            TaskState::Complete if workload == Workload::Server => RunState::Crashed,
+            TaskState::Complete => RunState::Completed,
+            TaskState::Failed if died_with_its_node(task, tasks, setting) => RunState::Displaced(Reason::ContainerLost),
+            TaskState::Failed | TaskState::Rejected => match task.reason() {
+                reason if reason.is_displacement() => RunState::Displaced(reason),
+                reason if reason.fault() == Fault::Program && task.state == TaskState::Failed => RunState::Crashed,
+                reason => RunState::NeverStarted(reason),
+            },
+            _ if task.state.is_over() => RunState::Stopped,
+            _ if setting.node(task).is_some_and(|node| node.state == NodeState::Down) => RunState::Lost,
+            _ if task.is_stopping() => RunState::Stopped,
+            TaskState::Running => RunState::Running,
+            _ => RunState::Waiting,
+        };
+        let uptime = uptime(service, state, slot, at, setting.listed_at).unwrap_or_default();
+        let is_current = service.is_revision_of(task);
+        Self { task, state, uptime, is_current, has_lasted: false, crash_time: Duration::ZERO }
+    }
+
+    pub fn is_running(&self) -> bool {
+        self.state == RunState::Running
+    }
+
+    pub fn has_crashed(&self) -> bool {
+        self.state == RunState::Crashed
+    }
+
+    pub fn has_failed(&self) -> bool {
+        matches!(self.state, RunState::Crashed | RunState::NeverStarted(_))
+    }
+
+    pub fn is_displaced(&self) -> bool {
+        matches!(self.state, RunState::Displaced(_))
+    }
+
+    /// Returns whether it failed before its program started, or before its health check passed.
+    pub(crate) fn never_came_up(&self) -> bool {
+        match self.state {
+            RunState::Crashed => match self.task.reason() {
+                Reason::NotStarted | Reason::UnknownUser => true,
+                Reason::Unhealthy => self.task.message != "started",
+                _ => self.task.message == "starting",
+            },
+            state => matches!(state, RunState::NeverStarted(_)),
+        }
+    }
+
+    pub(super) fn shares_revision(&self, other: &Self) -> bool {
+        (self.is_current && other.is_current)
+            || (&self.task.image, &self.task.rest) == (&other.task.image, &other.task.rest)
+    }
+}
+
+/// Returns whether a task was killed when its engine restarted, which reports that as it connects again. If another was
+/// killed shortly before, the program is the likelier cause: it may use up the memory of its machines.
+fn died_with_its_node(task: &Task, tasks: &[Task], setting: Setting<'_>) -> bool {
+    let was_killed = |task: &Task| task.state == TaskState::Failed && matches!(task.exit_code, Some(137 | 143 | 255));
+    if !was_killed(task) || task.was_unhealthy() || reports_out_of_memory(&task.error) {
+        return false;
+    }
+    let Some((node, end)) = setting.node(task).zip(task.since) else { return false };
+    let returns = setting.node_returns.iter().filter(|event| event.node == node.id).map(|event| event.at);
+    // A short restart leaves no event, only a write to the node. Networks and labels cause those too, and programs exit with 255.
+    let written = node.written.filter(|_| task.exit_code != Some(255));
+    let shortly_before = Some(end.before(RECENT))..Some(end.before(SETTLED));
+    returns.chain(written).any(|at| Some(at) > task.created && at.apart(end) <= SETTLED)
+        && !tasks
+            .iter()
+            .any(|other| was_killed(other) && other.image == task.image && shortly_before.contains(&other.since))
+}
+
+fn uptime(service: &Service, state: RunState, slot: &[&Task], at: usize, listed_at: Time) -> Option<Bounds> {
+    let task = slot[at];
+    let had_container = task.exit_code.is_some() || task.state == TaskState::Running;
+    let replaced = at.checked_sub(1).and_then(|next| slot[next].created);
+    let end = match state {
+        RunState::Running => {
+            let up = listed_at.since(task.since?);
+            return Some(Bounds { at_least: up, at_most: up });
+        }
+        // The clock of its node was wrong, but its successor was created when it ended.
+        RunState::Crashed if task.since == task.created && task.restart_limit.is_none() => replaced?,
+        RunState::Completed | RunState::Crashed => task.since?,
+        RunState::Displaced(_) if had_container => task.since?,
+        RunState::Lost if had_container => replaced.or(task.since)?.before(USUAL_START),
+        RunState::Stopped if had_container && task.error.is_empty() => {
+            // The time that it takes to stop proves nothing.
+            let told = replaced.filter(|_| !service.policy.start_first);
+            told.into_iter().chain(task.since.filter(|_| task.state.is_over())).min().unwrap_or(listed_at)
+        }
+        _ => return None,
+    };
+    let created = task.created?;
+    let restart_delay = if service.restart == RestartCondition::None { Duration::ZERO } else { service.restart_delay };
+    let (known_wait, possible_wait) = match slot.get(at + 1) {
+        Some(before) if before.ended_by_itself() && before.places == task.places => (restart_delay, Duration::ZERO),
+        Some(_) if service.policy.start_first => (Duration::ZERO, Duration::ZERO),
+        Some(_) => {
+            let stops = slot[at + 1..].iter().filter_map(|old| if old.lingers() { Some(listed_at) } else { old.since });
+            (stops.max()?.since(created).min(Task::AWAITED_STOP), Duration::ZERO)
+        }
+        None if is_first(service, task, slot.len()) => (Duration::ZERO, Duration::ZERO),
+        None => (Duration::ZERO, restart_delay + service.stop_grace.min(Task::AWAITED_STOP)),
+    };
+    let at_most = end.since(created).saturating_sub(known_wait);
+    Some(Bounds { at_least: at_most.saturating_sub(possible_wait), at_most })
+}
+
+/// Returns whether the oldest of so many tasks of a slot came with its service, so that Docker has forgotten none.
+pub(super) fn is_first(service: &Service, oldest: &Task, listed: usize) -> bool {
+    // In a full history, it may be the successor of one that crashed at once.
+    let limit = if listed < KEPT_TASKS { SETTLED } else { SLACK / 3 };
+    oldest.created.zip(service.created).is_some_and(|(task, service)| task.since(service) < limit)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::sample;
+    use crate::timeline::{NodeReturn, Timeline};
+
+    #[test]
+    fn uptime_leaves_out_what_a_task_waited_for() {
+        let service = sample::service("web", "r/web:1");
+        // Of the last task but one.
+        for (story, seconds) in [
+            ("old-stopped:900 crashed:7 running:1", [7, 7]),
+            ("old-stopped:900+30 crashed:7 running:1", [7, 7]),
+            ("crashed:2 crashed:7 running:1", [7, 7]),
+            ("old-stopped:900 stopped:7+10 running:1", [7, 7]),
+            // What came before is forgotten: a restart delay or a stop, perhaps.
+            ("crashed:20 running:1", [5, 20]),
+            ("old-stopped:900 no-image:60 running:1", [0, 0]),
+        ] {
+            let tasks = sample::story(&service, story);
+            let Bounds { at_least, at_most } = sample::timeline(&service, &tasks).runs[1].uptime;
+            assert_eq!([at_least.as_secs(), at_most.as_secs()], seconds, "{story}");
+        }
+    }
+
+    #[test]
+    fn a_task_that_ended_when_its_node_returned_did_not_crash() {
+        let service = sample::service("web", "r/web:1");
+        let nodes = crate::swarm::nodes_by_id(vec![sample::node("a")]);
+        for (story, returned, is_displaced) in [
+            ("killed:60", 2, true),
+            ("killed:60", 40, false),
+            ("crashed:60", 2, false),
+            ("unhealthy:60", 2, false),
+            ("killed:60 killed:60", 2, false),
+        ] {
+            let node_returns =
+                &[NodeReturn { node: "a-id".into(), at: sample::NOW.before(Duration::from_secs(returned)) }];
+            let tasks = sample::story(&service, story);
+            let timeline =
+                Timeline::new(&service, &tasks, Setting { node_returns, ..Setting::at(sample::NOW, &nodes) });
+            assert_eq!(timeline.runs[0].is_displaced(), is_displaced, "{story}, {returned} s");
+        }
+    }
+}

@@ -1,0 +1,180 @@
+//! Servers, jobs and periodic services. Docker reports every exit with code 0 as `complete`, so only the spec and the lengths of
+//! the runs tell whether a task was meant to end.
+
+use super::limits::{LONGEST_JOB, PATIENCE, SETTLED, SHORTEST_PERIOD, UNATTENDED};
+use crate::reference::ImageRef;
+use crate::reference::product::Product;
+use crate::swarm::safety_labels::WORKLOAD_LABEL;
+use crate::swarm::{HealthCheck, RestartCondition, Service, ServiceMode, Task, TaskState, share_slot};
+use crate::time::{Time, span};
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Workload {
+    /// It works while its tasks stay up.
+    Server,
+    /// It works when it has completed.
+    Job,
+    /// It works unless its last run failed. Nobody waits for the next one.
+    Periodic,
+}
+
+impl Workload {
+    pub(super) fn of(service: &Service, tasks: &[Task], now: Time) -> Self {
+        if let Some(workload) = Self::of_spec(service) {
+            return workload;
+        }
+        let is_meant = |task: &Task| server_sign(service, task, tasks, now).is_none();
+        let completed = tasks.iter().filter(|task| task.state == TaskState::Complete);
+        let (present, earlier): (Vec<&Task>, Vec<&Task>) = completed.partition(|task| service.is_revision_of(task));
+        let ends_by_itself = if present.is_empty() {
+            // The broken release of a server may have exited with 0 too.
+            earlier.into_iter().any(|task| is_meant(task) && !has_served_beside(service, task, tasks, now))
+        } else {
+            present.into_iter().any(is_meant)
+        };
+        match service.restart {
+            _ if !ends_by_itself => Self::Server,
+            RestartCondition::Any => Self::Periodic,
+            _ => Self::Job,
+        }
+    }
+
+    /// Returns what the spec says; `None` if only the tasks can tell.
+    pub fn of_spec(service: &Service) -> Option<Self> {
+        let is_scheduled = service.label("swarm.cronjob.enable") == Some("true")
+            || (service.mode == ServiceMode::Replicated(0) && service.restart == RestartCondition::None);
+        let restarts_at_once = service.restart == RestartCondition::Any && service.restart_delay < SHORTEST_PERIOD;
+        match service.declared_workload() {
+            Some("periodic") => Some(Self::Periodic),
+            Some("job") => Some(Self::Job),
+            None if is_scheduled => Some(Self::Periodic),
+            _ if service.mode.is_job() => Some(Self::Job),
+            Some(_) => Some(Self::Server),
+            None => (restarts_at_once || !service.names.ports.is_empty()).then_some(Self::Server),
+        }
+    }
+}
+
+/// Returns whether an earlier task had to be stopped, or a later one has run for far longer.
+fn has_served_beside(service: &Service, completed: &Task, tasks: &[Task], now: Time) -> bool {
+    tasks.iter().any(|task| match task.state {
+        TaskState::Shutdown if service.restart != RestartCondition::Any => {
+            task.created < completed.created && task.lifetime() >= SETTLED
+        }
+        TaskState::Running => task.since.is_some_and(|up| now.since(up) >= UNATTENDED.max(2 * completed.lifetime())),
+        _ => false,
+    })
+}
+
+/// Returns why a task that ended should have kept running; `None` if nothing says so.
+pub(super) fn server_sign(service: &Service, ended: &Task, tasks: &[Task], now: Time) -> Option<String> {
+    // The engine has no error for a container that it stopped as unhealthy, if that exits with 0 (seen on 28.5).
+    let is_restarted = service.restart == RestartCondition::Any;
+    let life = if is_restarted { ended.lifetime().saturating_sub(service.restart_delay) } else { ended.lifetime() };
+    if matches!(service.health_check.after(life), HealthCheck::Defined { .. }) {
+        return Some("its health check may have stopped it".to_owned());
+    }
+    if service.declared_workload() == Some("server") {
+        return Some(format!("`{WORKLOAD_LABEL}` says that it is a server"));
+    }
+    if !service.names.ports.is_empty() {
+        return Some("it publishes a port".to_owned());
+    }
+    // With a command of its own, the image of a server may make a dump or a migration.
+    let image = ImageRef::parse(&ended.image).ok().filter(|_| !service.own_command);
+    if let Some(product) = image.as_ref().and_then(Product::of_image) {
+        return Some(format!("it runs {}", product.name));
+    }
+    if life >= LONGEST_JOB {
+        return Some(format!("it had been up for {}", span(life)));
+    }
+    // The other signs rest on lives, which would include the restart delay.
+    if is_restarted {
+        return None;
+    }
+    let earlier = tasks.iter().filter(|task| share_slot(service, task, ended) && task.created < ended.created);
+    if let Some(before) = earlier.filter(|task| task.exit_code.is_some()).max_by_key(|task| task.created)
+        && before.state == TaskState::Shutdown
+        && before.lifetime() >= UNATTENDED
+    {
+        return Some(format!("the task before it was up for {}", span(before.lifetime())));
+    }
+    // What is never restarted may take much longer on one node than on another.
+    let limit = if service.restart == RestartCondition::None { UNATTENDED } else { PATIENCE };
+    let gone = now.since(ended.since?);
+    let runs_on = tasks.iter().any(|task| task.is_up() && task.image == ended.image && task.since <= ended.since);
+    (runs_on && gone >= limit).then(|| format!("its other tasks have run on for {}", span(gone)))
+}
+
+#[cfg(test)]
+mod tests {
+    use std::time::Duration;
+
+    use super::*;
+    use crate::sample;
+    use crate::time::Time;
+
+    #[test]
+    fn the_workload_and_its_state() {
+        use Workload::{Job, Periodic, Server};
+        let always = sample::service("web", "r/web:1");
+        let retried = Service { restart: RestartCondition::OnFailure, ..always.clone() };
+        let once = Service { restart: RestartCondition::None, ..always.clone() };
+        let daily = Service { restart_delay: Duration::from_secs(86_400), ..always.clone() };
+        let labelled = |key: &str, value: &str| Service { labels: [(key.into(), value.into())].into(), ..once.clone() };
+        for (service, story, workload, state) in [
+            (&always, "exited:5 waiting:1", Server, "restarting"),
+            (&retried, "running:60", Server, "ok"),
+            (&retried, "exited:5", Job, "finished"),
+            (&retried, "crashed:5 exited:5", Job, "finished"),
+            (&once, "old-exited:5 running:60", Job, "ok"),
+            (&once, "old-exited:5 crashed:900", Job, "failing"),
+            (&once, "old-exited:5 old-stopped:60 running:5", Job, "ok"),
+            (&retried, "stopped:60 old-exited:1 running:5", Server, "ok"),
+            (&retried, "old-exited:1 running:4000", Server, "ok"),
+            (&daily, "exited:5 exited:5 waiting:5000", Periodic, "finished"),
+            (&daily, "exited:5 crashed:5 waiting:5000", Periodic, "failing"),
+            (&daily, "crashed:5 exited:5 waiting:5", Periodic, "finished"),
+            (&daily, "running:60", Server, "ok"),
+            (&Service { mode: ServiceMode::Replicated(0), ..once.clone() }, "exited:5", Periodic, "stopped"),
+            (&labelled("swarm.cronjob.enable", "true"), "running:60", Periodic, "ok"),
+            (&labelled("pinnace.workload", " Job"), "running:60", Job, "ok"),
+            (&labelled("pinnace.workload", "server"), "exited:5", Server, "failing"),
+        ] {
+            let health = sample::health(service, &sample::story(service, story), &[].into());
+            assert_eq!((health.workload, health.state.label()), (workload, state), "{story}");
+        }
+    }
+
+    #[test]
+    fn what_tells_a_server_from_a_one_shot() {
+        let plain = Service { restart: RestartCondition::OnFailure, ..sample::service("web", "r/web:1") };
+        let health_check = HealthCheck::Defined { fails_after: Duration::from_secs(90) };
+        let checked = Service { health_check, ..plain.clone() };
+        let mut published = plain.clone();
+        published.names.ports =
+            crate::swarm::PublishedPort::of_endpoint(&serde_json::json!({ "Ports": [{ "TargetPort": 80 }] }));
+        let ended = |state, lived: i64, ago: i64| Task {
+            created: Some(Time(sample::NOW.0 - (lived + ago) * 1000)),
+            exit_code: Some(0),
+            ..sample::task(&ago.to_string(), &plain, "a", state, ago)
+        };
+        for (service, lived, before, is_server) in [
+            (&plain, 7200, None, false),
+            (&plain, 86_400, None, true),
+            (&checked, 100, None, true),
+            (&checked, 5, None, false),
+            (&published, 5, None, true),
+            (&plain, 5, Some((TaskState::Shutdown, 7200)), true),
+            (&plain, 5, Some((TaskState::Shutdown, 600)), false),
+            (&plain, 5, Some((TaskState::Complete, 7200)), false),
+        ] {
+            let mut tasks = vec![ended(TaskState::Complete, lived, 10)];
+            tasks.extend(before.map(|(state, lived)| ended(state, lived, 20)));
+            assert_eq!(server_sign(service, &tasks[0], &tasks, sample::NOW).is_some(), is_server, "{tasks:#?}");
+        }
+        let postgres = Task { image: "postgres:17".into(), ..ended(TaskState::Complete, 5, 10) };
+        assert_eq!(server_sign(&plain, &postgres, &[], sample::NOW).as_deref(), Some("it runs PostgreSQL"));
+        assert_eq!(server_sign(&Service { own_command: true, ..plain.clone() }, &postgres, &[], sample::NOW), None);
+    }
+}

@@ -1,0 +1,47 @@
+//! What nodes were seen to run. That outlasts the tasks, and their services.
+
+use std::collections::BTreeMap;
+
+use crate::swarm::Task;
+use crate::swarm::id::NodeId;
+use crate::time::Time;
+
+#[derive(Clone, Debug, Default)]
+pub(crate) struct NodeUses(BTreeMap<NodeId, NodeUse>);
+
+#[derive(Clone, Debug, Default)]
+struct NodeUse {
+    /// When the newest task that came there was created.
+    newest_task: Option<Time>,
+    /// By digest.
+    images: BTreeMap<String, ImageUse>,
+}
+
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct ImageUse {
+    /// When a container of it was seen last.
+    pub last: Time,
+    pub has_run: bool,
+}
+
+impl NodeUses {
+    pub(super) fn learn(&mut self, tasks: &[Task], now: Time) {
+        for task in tasks {
+            let Some(node) = task.node.clone().map(|id| self.0.entry(id).or_default()) else { continue };
+            node.newest_task = node.newest_task.max(task.created.filter(|_| task.is_on_its_node()));
+            if let Some((_, digest)) = task.image.split_once('@').filter(|_| task.had_its_image()) {
+                let image = node.images.entry(digest.to_owned()).or_default();
+                image.last = image.last.max(task.since.filter(|_| task.state.is_over()).unwrap_or(now));
+                image.has_run |= task.has_running_container();
+            }
+        }
+    }
+
+    pub(crate) fn newest_task(&self, node: &NodeId) -> Option<Time> {
+        self.0.get(node)?.newest_task
+    }
+
+    pub(crate) fn image(&self, node: &NodeId, digest: &str) -> Option<ImageUse> {
+        self.0.get(node)?.images.get(digest).copied()
+    }
+}

@@ -1,0 +1,114 @@
+//! Rollbacks and waits that depend on how tasks are interpreted.
+
+use super::*;
+use crate::scripts::keys::Desk;
+
+const USES_REDIS: &str = "env = ['REDIS_URL=redis://redis:6379']\nuses = { variable = 'REDIS_URL', logs = 'node' }";
+
+async fn tag(swarm: &Swarm, name: &str) -> String {
+    swarm.spec(name).await.split("\"Image\":").nth(1).unwrap().split(['@', ':']).nth(2).unwrap().to_owned()
+}
+
+fn scale(swarm: &Swarm, name: &str, replicas: u64) {
+    edit(swarm, name, &json!({ "Mode": { "Replicated": { "Replicas": replicas } } }));
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_repair_is_done_only_after_the_known_crashes() {
+    for (life, target, options, exit, seconds) in [
+        (25, "run", &[][..], 0, 50),
+        (25, "exit-after:25:1", &[], 1, 25),
+        (25, "run", &["--settle", "5"], 5, 5),
+        (200, "run", &[], 5, 120),
+        (200, "run", &["--settle", "210"], 0, 210),
+    ] {
+        let images = [("1", "run"), ("2", &format!("exit-after:{life}:1")), ("3", target)];
+        let swarm = swarm(&images, &[service("api", "1", "")]);
+        release(&swarm, "s_api", "2");
+        pass(2 * life + 15).await;
+        let pin = format!("--pin=api={HUB}/app:3");
+        let said = swarm.at("node-1").run(&[&["apply", "s", &pin, "--ack"], options].concat()).await.exit(exit);
+        assert!((seconds..seconds + 30).contains(&said.took.as_secs()), "{said:?}");
+        assert_eq!(said.has("too early to tell"), exit == 5, "{said:?}");
+        if life == 200 {
+            ask(&swarm, &["wait", "s"]).await.exit(exit);
+            ask(&swarm, &["wait", "s", "--settle", "600"]).await.exit(0);
+        }
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn crashes_for_want_of_a_database_do_not_count_against_a_release() {
+    for (recovery, verdict) in [(0, "unknown"), (30, "unknown"), (400, "ran")] {
+        let swarm = swarm(&[("1", "run"), ("2", "run")], &[service("redis", "1", ""), service("api", "1", USES_REDIS)]);
+        scale(&swarm, "s_redis", 0);
+        pass(100).await;
+        scale(&swarm, "s_redis", 1);
+        pass(recovery).await;
+        release(&swarm, "s_api", "2");
+        pass(3600).await;
+        assert_eq!(result(&swarm, "s_api", "1").await, verdict, "{recovery} s");
+        if recovery > 0 {
+            swarm.at("node-1").run(&["rollback", "s_api", "--ack"]).await.exit(0);
+            assert_eq!(tag(&swarm, "s_api").await, "1");
+        }
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_slow_stop_does_not_shift_the_blame_to_a_neighbour() {
+    for (grace, later) in [(10, 10), (30, 10), (55, 3), (30, 100)] {
+        let api = format!(
+            "env = ['REDIS_URL=redis://redis:6379']\nspec.TaskTemplate.ContainerSpec.StopGracePeriod = {grace}000000000"
+        );
+        let images = [("1", "stubborn"), ("2", "exit:0"), ("7", "run"), ("8", "run")];
+        let swarm = swarm(&images, &[service("redis", "7", ""), service("api", "1", &api)]);
+        release(&swarm, "s_redis", "8");
+        pass(1).await;
+        release(&swarm, "s_api", "2");
+        pass(grace + later).await;
+        let said = swarm.at("node-1").run(&["rollback", "s", "--ack"]).await;
+        assert_eq!([tag(&swarm, "s_api").await, tag(&swarm, "s_redis").await], ["1", "8"], "{grace} {later}: {said:?}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn only_an_operator_rolls_back_what_was_possibly_the_same_deploy() {
+    let (unasked, asked) = (["wait", "s", "--rollback"], ["rollback", "s", "--whole-deploy"]);
+    for (pause, verb, expected) in [(3, unasked, "1"), (90, unasked, "2"), (90, asked, "1"), (150, asked, "2")] {
+        let swarm =
+            swarm(&[("1", "run"), ("2", "run"), ("bad", "exit:1")], &[service("a", "1", ""), service("b", "1", "")]);
+        release(&swarm, "s_a", "2");
+        pass(pause).await;
+        release(&swarm, "s_b", "bad");
+        pass(5).await;
+        let said = swarm.at("node-1").run(&verb).await;
+        assert_eq!([tag(&swarm, "s_a").await, tag(&swarm, "s_b").await], [expected, "1"], "{pause} s: {said:?}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_change_waits_for_the_end_of_a_migration() {
+    for (end, is_done) in [("exit-after:40:0", true), ("exit-after:40:1", false)] {
+        let once = "spec.TaskTemplate.RestartPolicy.Condition = 'none'";
+        let swarm = swarm(&[("1", "oneshot"), ("2", end)], &[service("migrate", "1", once)]);
+        let said = swarm.at("node-1").run(&["apply", "s", &format!("--pin=migrate={HUB}/app:2"), "--ack"]).await;
+        assert!((said.code == Some(0)) == is_done && said.took.as_secs() >= 40, "{said:?}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn no_frame_calls_a_crash_loop_healthy() {
+    let mut services: Vec<String> = (0..30).map(|nth| service(&format!("a{nth}"), "1", "")).collect();
+    services.push(service("z", "1", ""));
+    let swarm = swarm(&[("1", "run"), ("2", "exit-after:20:1")], &services);
+    release(&swarm, "s_z", "2");
+    pass(85).await;
+    let operator = swarm.at("node-1");
+    let mut desk = Desk::open(&operator, (80, 24));
+    let frames = desk.frames().await;
+    let headers: Vec<&str> = frames.iter().filter_map(|frame| frame.lines().next()).collect();
+    assert!(headers.iter().all(|line| !line.contains("healthy")), "{headers:#?}");
+    assert!(headers.iter().any(|line| line.contains("checking 31 services")), "{headers:#?}");
+    assert!(desk.text().contains("crash-loop") && !desk.text().contains("checking"), "{}", desk.text());
+}
