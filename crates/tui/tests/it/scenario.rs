@@ -19,7 +19,8 @@ use pinnace_tui::model::clusters::ClusterId;
 use pinnace_tui::msg::{ArrivedMsg, Effect, Msg};
 use pinnace_tui::screens::fleet::rows::FleetRowId;
 
-use crate::fixture::{NOW, One, PG, bad_night, change, console, lines_of, pinned, press, seen, six_nodes};
+use crate::fixture::{NOW, One, PG, bad_night, change, console, pinned, press, seen, six_nodes};
+use crate::pictures::screens::lines_of;
 
 pub const GOOD: &str = PG;
 pub const WRONG: &str = "ghcr.io/pgedge/pgedge-postgres:18.3-spock5.0.6-standard-2";
