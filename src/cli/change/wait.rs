@@ -80,8 +80,7 @@ pub async fn run(cli: &CliContext, args: &WaitArgs) -> Result<Exit, Failure> {
     if rows.is_empty() {
         return Err(usage(format!("{group} has no service to wait for"), "deploy it first"));
     }
-    let tasks = rows.keys().cloned().map(FactQuery::Tasks).collect();
-    session.cluster.learn(&tasks, &mut world, &mut Facts::default()).await?;
+    read_timelines(&session, &mut world, &rows).await?;
     let services: Vec<&Service> = rows.keys().filter_map(|id| world.services.get(id)).collect();
     let mut deploy = AwaitedDeploy::new(&world, &services, settle, clock.now());
 
@@ -106,7 +105,7 @@ pub async fn run(cli: &CliContext, args: &WaitArgs) -> Result<Exit, Failure> {
             tokio::time::sleep(LOOK).await;
             let read = async {
                 let mut world = session.world().await?;
-                session.cluster.learn(&tasks, &mut world, &mut Facts::default()).await?;
+                read_timelines(&session, &mut world, &rows).await?;
                 Ok::<_, Failure>(world)
             };
             match read.await {
@@ -163,6 +162,13 @@ pub async fn run(cli: &CliContext, args: &WaitArgs) -> Result<Exit, Failure> {
         Outcome::TooEarly => Exit::Partial,
         Outcome::Open | Outcome::Failed => Exit::Trouble,
     })
+}
+
+async fn read_timelines(session: &Session, world: &mut World, rows: &BTreeMap<ServiceId, Row>) -> Result<(), Failure> {
+    let tasks = rows.keys().filter(|id| !world.knows_history(id)).cloned().map(FactQuery::Tasks);
+    // The return of a node may explain a failure.
+    let events = world.afflicted().any(|service| rows.contains_key(&service.id)).then_some(FactQuery::EngineEvents);
+    Ok(session.cluster.learn(&tasks.chain(events).collect(), world, &mut Facts::default()).await?)
 }
 
 /// Adds the probe to the standing of a service, and words the result.

@@ -222,7 +222,7 @@ impl<'a> Update<'a> {
     }
 
     fn goes_with<'w>(&self, other: &Self, stack: impl Iterator<Item = &'w Service>) -> Together {
-        let Some((own, others)) = self.at.zip(other.at) else { return Together::Possibly };
+        let Some((own, others)) = self.at.zip(other.at) else { return Together::No };
         if self.is_overwritten() && !other.is_overwritten() {
             return Together::No;
         }

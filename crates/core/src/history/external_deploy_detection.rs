@@ -62,7 +62,7 @@ pub fn record(id: &ChangeId, group: &GroupKey, world: &World, sightings: &[Exter
 
 /// Returns whether a service has run without trouble for the settle time; a task that has just started may still fail.
 fn is_stable(world: &World, service: &Service, now: Time, settled: Duration) -> bool {
-    let Some(health) = world.health(&service.id) else { return false };
+    let Some(health) = world.health(&service.id).filter(|_| !world.is_checking) else { return false };
     let since = health.since.or(service.updated);
     health.state == HealthState::Ok
         && health.workload == Workload::Server

@@ -38,7 +38,7 @@ pub struct AwaitedDeploy {
 }
 
 struct Awaited {
-    /// The tasks that ended before the deploy.
+    /// The tasks that ended before the deploy, or were outlived before the wait.
     known: BTreeSet<String>,
     /// The start of a rollback that belongs to an earlier deploy.
     earlier_rollback: Option<Time>,
@@ -58,33 +58,17 @@ impl AwaitedDeploy {
             let is_meant = is_rolling
                 || written.is_some_and(|at| Together::of_writes(at.min(newest), newest, writes()) != Together::No);
             let timeline = world.timeline(service);
-            let since = match world.state(&service.id) {
-                // It has outlived whatever failed.
-                HealthState::Ok | HealthState::Finished => Some(now),
-                // What is not run again stays as it ended.
-                _ if is_meant || timeline.workload != Workload::Server => {
-                    service.last_update().map(|at| at.before(SLACK))
-                }
-                _ => Some(now),
-            };
-            // Only the engine's count tells a completed task of a job from one of its earlier runs.
-            let is_finished = world.state(&service.id) == HealthState::Finished;
+            let deployed = service.last_update().map(|at| at.before(SLACK));
+            let has_outlived = matches!(world.state(&service.id), HealthState::Ok | HealthState::Finished);
+            // What is not run again stays as it ended.
+            let counts_failures = !has_outlived && (is_meant || timeline.workload != Workload::Server);
             let is_earlier = |run: &&Run<'_>| match run.state {
-                RunState::Completed => {
-                    !is_finished && run.task.created < service.last_update().map(|at| at.before(SLACK))
-                }
-                _ => run.task.state.is_over() && run.task.since <= since,
+                RunState::Completed => run.task.created < deployed,
+                _ => run.task.state.is_over() && (!counts_failures || run.task.since < deployed),
             };
             let known = timeline.runs.iter().filter(is_earlier).map(|run| run.task.id.clone()).collect();
-            (
-                service.id.clone(),
-                Awaited {
-                    known,
-                    earlier_rollback: service.last_update().filter(|_| !is_meant),
-                    is_starting: true,
-                    repair: RepairWatch::default(),
-                },
-            )
+            let earlier_rollback = service.last_update().filter(|_| !is_meant);
+            (service.id.clone(), Awaited { known, earlier_rollback, is_starting: true, repair: RepairWatch::default() })
         };
         Self { settle, is_settle_chosen: false, began: now, services: services.iter().map(awaited).collect() }
     }
@@ -140,6 +124,8 @@ impl AwaitedDeploy {
         let settle = if self.is_settle_chosen { self.settle } else { awaited.repair.length(self.settle) };
         let state = world.state(id);
         let standing = match if is_new { assess_start(&look, others_start) } else { assess_image(&look) } {
+            // Only the engine counts the completed tasks of a job without those of its earlier runs.
+            _ if service.mode.is_job() && state == HealthState::Finished => Standing::Completed,
             // Nothing more will happen, or only in the next period.
             Verdict::Pending(_) if let Some(task) = timeline.final_failure().filter(|_| !look.may_be_rolling()) => {
                 Standing::Failed(look.describe(task).why)

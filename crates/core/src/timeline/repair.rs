@@ -22,6 +22,15 @@ impl Timeline<'_> {
         });
         RepairWatch { crash_time: crash_times.max().unwrap_or_default() }
     }
+
+    /// Predicts by how much the watch over tasks that replace the present ones will exceed the default settle time.
+    pub(crate) fn extra_watch(&self) -> Duration {
+        let open =
+            self.incidents().into_iter().filter(|incident| self.workload == Workload::Server && !incident.is_over());
+        let crash_time =
+            open.filter_map(|incident| Some(incident.crashes().next()?.crash_time)).max().unwrap_or_default();
+        RepairWatch { crash_time }.length(SETTLED).saturating_sub(SETTLED)
+    }
 }
 
 impl RepairWatch {
@@ -65,6 +74,8 @@ mod tests {
             let watch = sample::timeline(&service, &tasks).repair_watch();
             let length = watch.length(SETTLED);
             assert_eq!((length.as_secs(), watch.doubt(length).is_some()), (seconds, is_too_early), "{before}");
+            let planned = sample::story(&service, &before.replace("old-", ""));
+            assert_eq!(SETTLED + sample::timeline(&service, &planned).extra_watch(), length, "{before}");
         }
     }
 }

@@ -94,7 +94,7 @@ fn runs_in_sibling(world: &World, group: &GroupKey, service: &Service, image: &s
 /// Returns whether a server has been well for the settle time. One that wants no task proves nothing.
 fn has_settled(world: &World, service: &Service) -> bool {
     let settled = world.heard.map(|now| now.before(SETTLED));
-    world.health(&service.id).is_some_and(|health| {
+    world.health(&service.id).filter(|_| !world.is_checking).is_some_and(|health| {
         health.state == HealthState::Ok
             && health.workload == Workload::Server
             && health.fresh > 0

@@ -43,6 +43,7 @@ pub(super) fn estimate(step: &Step, service: Option<&Service>, world: &World) ->
         .saturating_add(policy.delay.saturating_mul(batches.saturating_sub(1)))
         .saturating_add(monitor)
         .saturating_add(of_member(step))
+        .saturating_add(world.timeline(service).extra_watch())
 }
 
 /// Returns how long the engine watches the last new task of a step.
