@@ -8,9 +8,8 @@ use crate::finding::Severity;
 use crate::plan::{ImageStep, Plan, StepAction};
 use crate::planner::{PlanDraft, moved};
 use crate::settings::{ConfigWarning, Settings, WriteProtection};
-use crate::swarm::id::ChangeId;
-use crate::text::name_list::plural;
-use crate::text::sanitize::clean;
+use crate::swarm::ChangeId;
+use crate::text::{clean, plural};
 use crate::world::World;
 
 /// A change that the operator wants to make.

@@ -4,9 +4,7 @@ use std::cmp::Ordering;
 
 use serde::{Deserialize, Serialize};
 
-use super::question::{OpenQuestion, OperatorCommand, Question};
-use super::wait::Wait;
-use crate::change::state::ChangeState;
+use crate::change::{ChangeState, OpenQuestion, OperatorCommand, Question, Wait};
 use crate::plan::{Direction, Step, StepState};
 use crate::swarm::postmortem::OutputLine;
 use crate::swarm::{TaskState, has_started};
@@ -26,13 +24,15 @@ pub struct ChangeEvent {
 }
 
 /// A phase of applying one step, in order of execution.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, strum::IntoStaticStr)]
 #[serde(rename_all = "kebab-case")]
+#[strum(serialize_all = "kebab-case")]
 pub enum StepPhase {
     /// A repeated look-up of the image. It is skipped for an image that ran in the service before, and for
     /// a step that is being put back.
     Verify,
     /// A comparison of the service and its nodes with the plan.
+    #[strum(serialize = "recheck")]
     Check,
     /// The POST of the edited spec.
     Update,
@@ -64,13 +64,7 @@ impl StepPhase {
 
     /// Returns the phase's word in JSON.
     pub fn as_str(self) -> &'static str {
-        match self {
-            Self::Verify => "verify",
-            Self::Check => "recheck",
-            Self::Update => "update",
-            Self::Converge => "converge",
-            Self::Settle => "settle",
-        }
+        self.into()
     }
 }
 

@@ -1,9 +1,6 @@
 //! The next step of a change, a pure function of plan, progress and mode.
 
-use super::policy::{ExecutionPolicy, OnFailure};
-use super::progress::Progress;
-use super::question::{OperatorCommand, Question};
-use crate::change::state::ChangeState;
+use crate::change::{ChangeState, ExecutionPolicy, OnFailure, OperatorCommand, Progress, Question};
 use crate::plan::{Direction, Inverse, Plan, Stage, Step, StepState};
 
 /// The next step of a change; steps are given by their index in the plan.

@@ -3,16 +3,14 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use super::HoldState;
-use super::event::{ChangeEvent, ChangeEventKind, StepPhase, TaskLine};
-use super::question::{Concern, OpenQuestion, OperatorCommand, Question};
-use super::wait::Wait;
-use crate::change::state::ChangeState;
+use super::{
+    ChangeEvent, ChangeEventKind, ChangeState, Concern, HoldState, OpenQuestion, OperatorCommand, Question, StepPhase,
+    TaskLine, Wait,
+};
 use crate::plan::{Direction, NoWayBack, Plan, PlannedGate, Step, StepState};
 use crate::swarm::has_started;
 use crate::swarm::postmortem::OutputLine;
-use crate::text::hint::Hint;
-use crate::text::problem::Problem;
+use crate::text::{Hint, Problem};
 use crate::time::Time;
 
 /// The number of lines of a task's log that a step keeps.

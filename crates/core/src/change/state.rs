@@ -1,12 +1,15 @@
 //! The states of a change and of its holds.
 
 use serde::{Deserialize, Serialize};
+use strum::{EnumString, IntoStaticStr};
 
 /// The state of a change, as its slot stores it.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize, IntoStaticStr, EnumString)]
 #[serde(rename_all = "lowercase")]
+#[strum(serialize_all = "lowercase")]
 pub enum ChangeState {
     /// An owner holds the change.
+    #[default]
     Running,
     /// Released unfinished; any manager may resume the change.
     Detached,
@@ -16,27 +19,20 @@ pub enum ChangeState {
     Failed,
     /// Rolled back on an operator's order.
     #[serde(rename = "undone")]
+    #[strum(serialize = "undone")]
     RolledBackByUser,
     /// Partial: the change ended, and steps have the new spec that should not have it, or not all steps
     /// have it.
     #[serde(rename = "left")]
+    #[strum(serialize = "left")]
     Partial,
     /// Abandoned: the change was closed before it began.
     #[serde(rename = "void")]
+    #[strum(serialize = "void")]
     Abandoned,
 }
 
 impl ChangeState {
-    const ALL: [(Self, &'static str); 7] = [
-        (Self::Running, "running"),
-        (Self::Detached, "detached"),
-        (Self::Done, "done"),
-        (Self::Failed, "failed"),
-        (Self::RolledBackByUser, "undone"),
-        (Self::Partial, "left"),
-        (Self::Abandoned, "void"),
-    ];
-
     /// Returns the state's word for screens and JSON. Stored slots have other words for three states.
     pub fn label(self) -> &'static str {
         match self {
@@ -49,12 +45,12 @@ impl ChangeState {
 
     /// Returns the state's name as a slot stores it.
     pub fn as_str(self) -> &'static str {
-        Self::ALL.iter().find(|(state, _)| *state == self).map_or("running", |(_, word)| word)
+        self.into()
     }
 
     /// Returns the state of a name; `None` if the name is unknown.
     pub fn from_word(word: &str) -> Option<Self> {
-        Self::ALL.iter().find(|(_, w)| *w == word).map(|(state, _)| *state)
+        word.parse().ok()
     }
 
     /// Returns whether the state is terminal. A terminal slot is never written again.

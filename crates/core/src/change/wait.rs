@@ -101,7 +101,8 @@ pub enum Successor {
     },
 }
 
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, derive_more::Display)]
+#[display("{host}, which does not respond ({})", state.as_ref().map_or("gone", NodeState::as_str))]
 pub struct SilentNode {
     pub host: String,
     /// `None` if it left the swarm.
@@ -247,11 +248,5 @@ impl fmt::Display for Successor {
             Self::In { state: TaskState::Preparing, host } => write!(out, "{host} is pulling its image"),
             Self::In { state, host } => write!(out, "its successor is {state} on {host}"),
         }
-    }
-}
-
-impl fmt::Display for SilentNode {
-    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(out, "{}, which does not respond ({})", self.host, self.state.as_ref().map_or("gone", NodeState::as_str))
     }
 }

@@ -268,13 +268,7 @@ mod tests {
     #[test]
     fn each_line_of_the_last_output_is_masked() {
         use crate::swarm::logs::{LogOrigin, LoggedTask, StyledText};
-        let task = LoggedTask {
-            id: String::new(),
-            service: String::new(),
-            member: String::new(),
-            slot: None,
-            node: String::new(),
-        };
+        let task = LoggedTask::default();
         let line = LogEntry {
             at: None,
             task: task.into(),

@@ -58,7 +58,8 @@ pub enum SuspectKind {
 }
 
 /// The next step in a [`Diagnosis`].
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, derive_more::Display)]
+#[display("{text}{}{command}", if command.is_empty() { "" } else { ": " })]
 pub struct NextStep {
     /// The instruction.
     pub text: String,
@@ -111,11 +112,5 @@ impl Diagnosis {
         }
         lines.extend(self.next.as_ref().map(|next| ("next", next.to_string())));
         lines
-    }
-}
-
-impl std::fmt::Display for NextStep {
-    fn fmt(&self, formatter: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        write!(formatter, "{}{}{}", self.text, if self.command.is_empty() { "" } else { ": " }, self.command)
     }
 }

@@ -1,11 +1,10 @@
 //! The list of all findings: the meaning, an example, the remedy and the public source of each.
 
-use std::fmt;
-
 macro_rules! codes {
     ($($variant:ident = $name:literal, $severity:literal: $meaning:literal; $example:literal; $do:literal; $source:literal;)*) => {
         /// The stable codes of all findings; the documentation of a variant is its meaning.
-        #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+        #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, derive_more::Display)]
+        #[display("{}", self.name())]
         pub enum Code { $(#[doc = $meaning] $variant,)* }
 
         impl Code {
@@ -660,12 +659,6 @@ impl Code {
             self.remedy(),
             self.source()
         )
-    }
-}
-
-impl fmt::Display for Code {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(self.name())
     }
 }
 

@@ -8,12 +8,12 @@ use std::fmt;
 pub use code::Code;
 use serde::{Deserialize, Serialize};
 
-use crate::text::hint::Hint;
-use crate::text::sanitize::quoted;
+use crate::text::{Hint, quoted};
 
 /// The severity of a finding; the order of the variants is the display order.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, derive_more::Display)]
 #[serde(rename_all = "lowercase")]
+#[display(rename_all = "lowercase")]
 pub enum Severity {
     /// A problem that blocks its step, or the whole plan.
     Error,
@@ -21,16 +21,6 @@ pub enum Severity {
     Warning,
     /// A fact that is worth knowing.
     Info,
-}
-
-impl fmt::Display for Severity {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(match self {
-            Self::Error => "error",
-            Self::Warning => "warning",
-            Self::Info => "info",
-        })
-    }
 }
 
 /// One finding about an image, a pin or a plan, with its hint.

@@ -7,8 +7,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use crate::history::service_steps::unread;
-use crate::history::{CandidateSource, RollbackTarget, evidence, nodes_that_ran, steps};
+use crate::history::{CandidateSource, RollbackTarget, evidence, nodes_that_ran, steps, unread};
 use crate::image::registry::{Fact, FactQuery, Facts, LookupError, tags};
 use crate::journal::ExternalEventKind;
 use crate::plan::StepState;
@@ -150,13 +149,7 @@ pub(super) fn replaced_targets(world: &World, group: &GroupKey, service: &Servic
     let mut traces = traces(world, group, service, world.heard.unwrap_or_default());
     traces.retain(|trace| !same(&trace.places.image, service.image()));
     traces.sort_by_key(|trace| std::cmp::Reverse(trace.until));
-    let target = |trace: RunEvidence| RollbackTarget {
-        places: trace.places,
-        source: trace.source,
-        undoes: None,
-        at: trace.until,
-        revision: None,
-    };
+    let target = |trace: RunEvidence| RollbackTarget::of_image(trace.places, trace.source, trace.until);
     traces.into_iter().map(target).collect()
 }
 
@@ -258,17 +251,9 @@ fn offered(service: &Service, facts: &Facts, known: &[RollbackCandidate]) -> Vec
             return None;
         }
         let platforms = facts.image(&image.text).known().and_then(|fact| fact.platforms.as_deref());
-        Some(RollbackCandidate {
-            places: with_image(&service.places, &text, platforms),
-            digest: tag.digest,
-            source: CandidateSource::Registry,
-            last: tag.created,
-            fared: ImageRunOutcome::Never,
-            nodes: Vec::new(),
-            is_now: false,
-            is_rolled_back: false,
-            copy: EngineCopy::Unknown,
-        })
+        let places = with_image(&service.places, &text, platforms);
+        let candidate = RollbackCandidate::new(places, CandidateSource::Registry, tag.created, ImageRunOutcome::Never);
+        Some(RollbackCandidate { digest: tag.digest, ..candidate })
     };
     // To roll back, an older version is more likely meant than a newer one.
     let present = runs.tag.as_deref().unwrap_or_default();
@@ -351,19 +336,29 @@ impl RunEvidence {
         let nodes = nodes_that_ran(world, group, text);
         RollbackCandidate {
             digest,
-            source: self.source,
-            last: self.until,
-            fared,
             nodes,
             is_now,
-            is_rolled_back: false,
-            places: self.places,
-            copy: EngineCopy::Unknown,
+            ..RollbackCandidate::new(self.places, self.source, self.until, fared)
         }
     }
 }
 
 impl RollbackCandidate {
+    fn new(places: EditableFields, source: CandidateSource, last: Option<Time>, fared: ImageRunOutcome) -> Self {
+        let copy = EngineCopy::Unknown;
+        Self {
+            places,
+            digest: None,
+            source,
+            last,
+            fared,
+            nodes: Vec::new(),
+            is_now: false,
+            is_rolled_back: false,
+            copy,
+        }
+    }
+
     pub fn describe_outcome(&self) -> String {
         if self.is_rolled_back && !self.fared.has_failed() { "rolled back".to_owned() } else { self.fared.describe() }
     }
@@ -416,13 +411,16 @@ impl Pullable {
 }
 
 /// The outcome of an image's run in a service.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, strum::IntoStaticStr)]
+#[strum(serialize_all = "kebab-case")]
 pub enum ImageRunOutcome {
     /// The image runs now, in a service that needs no attention.
+    #[strum(serialize = "running")]
     Runs,
     /// The image ran; holds the longest run time, if known.
     Ran(Option<Duration>),
     /// The image runs in another instance of the same database; nothing else is known.
+    #[strum(serialize = "runs-in-sibling")]
     InSibling,
     /// The image ran, and failed after its last run; holds the longest run time, if known.
     RanThenFailed(Option<Duration>),
@@ -433,22 +431,14 @@ pub enum ImageRunOutcome {
     /// The service had the image, but the outcome is not known.
     Unknown,
     /// Nothing shows that the service had the image. The engine may have forgotten it.
+    #[strum(serialize = "never-ran")]
     Never,
 }
 
 impl ImageRunOutcome {
     /// Returns the word that JSON uses.
     pub fn label(self) -> &'static str {
-        match self {
-            Self::Runs => "running",
-            Self::Ran(_) => "ran",
-            Self::InSibling => "runs-in-sibling",
-            Self::RanThenFailed(_) => "ran-then-failed",
-            Self::Failed => "failed",
-            Self::NeverStarted => "never-started",
-            Self::Unknown => "unknown",
-            Self::Never => "never-ran",
-        }
+        self.into()
     }
 
     /// Returns the run time; `None` if the image did not run or the time is not known.
@@ -598,31 +588,12 @@ pub(super) mod tests {
         }
 
         fn plan(&self, unit: Step) -> Plan {
-            Plan {
-                v: 1,
-                id: String::new(),
-                created: sample::NOW,
-                swarm: String::new(),
-                group: self.group.clone(),
-                parent: self.seq - 1,
-                kind: self.kind,
-                api: String::new(),
-                pins_before: None,
-                pins_after: None,
-                accepts: Vec::new(),
-                ends_hold: None,
-                deploy: None,
-                concurrent: Vec::new(),
-                steps: vec![unit],
-                findings: Vec::new(),
-                extra: serde_json::Map::new(),
-            }
+            Plan { parent: self.seq - 1, steps: vec![unit], ..Plan::empty(self.group.clone(), self.kind, sample::NOW) }
         }
 
         pub fn slot(&self, change: &ChangeId, hours_ago: i64, state: StepState) -> ChangeSlot {
             let labels = SlotContent {
                 group: self.group.to_string(),
-                owner: String::new(),
                 beat: 1,
                 state: match state {
                     StepState::Done => ChangeState::Done,
@@ -630,13 +601,8 @@ pub(super) mod tests {
                     _ => ChangeState::Failed,
                 },
                 units: vec![state],
-                post: None,
-                by: String::new(),
-                why: String::new(),
                 at: Some(at(hours_ago)),
-                summary: String::new(),
-                home: String::new(),
-                extra: std::collections::BTreeMap::new(),
+                ..SlotContent::default()
             };
             ChangeSlot {
                 config: change.to_owned().to_string(),

@@ -5,8 +5,7 @@ use super::steps;
 use crate::journal::ExternalEventKind;
 use crate::plan::StepState;
 use crate::reference::same;
-use crate::swarm::id::ChangeId;
-use crate::swarm::{GroupKey, Service};
+use crate::swarm::{ChangeId, GroupKey, Service};
 use crate::time::Time;
 use crate::world::World;
 

@@ -1,9 +1,7 @@
 //! The rollback that Docker itself made last in a service, after a failed update or for `docker service rollback`. The engine shows it
 //! until the next write to the service.
 
-use super::edit_description::describe_edits;
-use super::revision::Revision;
-use super::service_steps::CandidateSource;
+use crate::history::{CandidateSource, Revision, describe_edits};
 use crate::journal::ChangeEntry;
 use crate::plan::StepState;
 use crate::reference::{apart, same};

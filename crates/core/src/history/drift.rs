@@ -2,15 +2,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::in_force;
 use super::service_steps::unit_of;
-use crate::history::{known, steps};
+use super::{in_force, known, steps};
 use crate::image::registry::FactQuery;
 use crate::pins::{MANIFEST, PinDoc, PinScope, means};
 use crate::plan::StepState;
 use crate::reference::{ImageRef, digest_of, same};
-use crate::swarm::id::ServiceId;
-use crate::swarm::{DATABASE, EditableFields, GroupKey, RollbackOrigin, Service};
+use crate::swarm::{DATABASE, EditableFields, GroupKey, RollbackOrigin, Service, ServiceId};
 use crate::time::Time;
 use crate::world::World;
 

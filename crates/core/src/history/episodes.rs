@@ -5,12 +5,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use super::TimelineEntry;
-use crate::history::Together;
+use super::{TimelineEntry, Together};
 use crate::journal::{ExternalEvent, ExternalEventKind, is_well};
 use crate::plan::NodeAction;
-use crate::swarm::id::ServiceId;
-use crate::swarm::{GroupKey, GroupKind, HealthState};
+use crate::swarm::{GroupKey, GroupKind, HealthState, ServiceId};
 use crate::text::name_list::counted;
 use crate::time::Time;
 

@@ -8,10 +8,9 @@ use serde_json::Value;
 use crate::change::ChangeRecord;
 use crate::image::registry::FactQuery;
 use crate::journal::{ExternalDeploy, GroupHistory};
-use crate::plan::{FIRST_VERSION, PlacedImageStep, Plan, PlanKind, StepState, UnknownKeys};
+use crate::plan::{FIRST_VERSION, PlacedImageStep, Plan, PlanKind, StepState};
 use crate::reference::digest_of;
-use crate::swarm::id::{ChangeId, ServiceId};
-use crate::swarm::{EditableFields, GroupKey, HealthState, Service, member_of};
+use crate::swarm::{ChangeId, EditableFields, GroupKey, HealthState, Service, ServiceId, member_of};
 use crate::time::Time;
 use crate::timeline::Workload;
 use crate::world::World;
@@ -38,23 +37,11 @@ pub fn sighting(world: &World, service: &Service, now: Time, by: &str) -> Extern
 pub fn record(id: &ChangeId, group: &GroupKey, world: &World, sightings: &[ExternalDeploy]) -> ChangeRecord {
     let first = sightings.first();
     let plan = Plan {
-        v: FIRST_VERSION,
-        id: String::new(),
-        created: first.and_then(|one| one.at).unwrap_or_default(),
         swarm: world.engine.swarm.clone(),
-        group: group.clone(),
         parent: world.history(group).parent(),
-        kind: PlanKind::ExternalDeploy,
         api: world.engine.api.clone(),
-        pins_before: None,
-        pins_after: None,
-        accepts: Vec::new(),
-        ends_hold: None,
-        deploy: None,
-        concurrent: Vec::new(),
         steps: sightings.iter().map(ExternalDeploy::unit).collect(),
-        findings: Vec::new(),
-        extra: UnknownKeys::new(),
+        ..Plan::empty(group.clone(), PlanKind::ExternalDeploy, first.and_then(|one| one.at).unwrap_or_default())
     };
     let by = first.map(|one| Value::from(one.by.as_str())).unwrap_or_default();
     ChangeRecord { v: FIRST_VERSION, change: id.to_owned(), plan, extra: [("by".to_owned(), by)].into_iter().collect() }

@@ -15,8 +15,7 @@ use crate::journal::{
     ChangeEntry, EventAspect, EventTime, ExternalEvent, ExternalEventKind, KnownEvents, ServiceAction,
 };
 use crate::plan::{SpecEdit, StepState, Target};
-use crate::swarm::id::NodeId;
-use crate::swarm::{AVAILABILITY, Availability, GroupKey, NODE_ROLE, Node, NodeState, Service, member_of};
+use crate::swarm::{AVAILABILITY, Availability, GroupKey, NODE_ROLE, Node, NodeId, NodeState, Service, member_of};
 use crate::time::Time;
 use crate::world::{FormerService, NodeEdit, Removal, World};
 

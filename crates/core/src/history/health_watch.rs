@@ -4,8 +4,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use crate::journal::{ExternalEvent, ExternalEventKind, is_well, unknown_events};
-use crate::swarm::id::ServiceId;
-use crate::swarm::{GroupKey, HealthState, Service, member_of};
+use crate::swarm::{GroupKey, HealthState, Service, ServiceId, member_of};
 use crate::time::Time;
 use crate::timeline::limits::SETTLED;
 use crate::timeline::{Health, Onset};

@@ -5,10 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::plan::{CandidateNode, PlacedImageStep, StepState};
 use crate::reference::{Digest, digest_of};
-use crate::swarm::id::ServiceId;
-use crate::swarm::{GroupKey, NodeNames, Service, Task, TaskState};
-use crate::text::name_list::join_names;
-use crate::text::sanitize::clean;
+use crate::swarm::{GroupKey, NodeNames, Service, ServiceId, Task, TaskState};
+use crate::text::{clean, join_names};
 use crate::time::{Time, age};
 use crate::world::World;
 

@@ -4,8 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::Serialize;
 
-use super::candidates::{ImageRunOutcome, earlier, queries};
-use super::service_steps::CandidateSource;
+use crate::history::{CandidateSource, ImageRunOutcome, earlier, queries};
 use crate::image::registry::{FactQuery, Facts};
 use crate::reference::ImageRef;
 use crate::swarm::{GroupKey, Service, TaskState};

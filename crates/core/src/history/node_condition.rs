@@ -7,9 +7,8 @@ use super::external_event_detection::{node_edits, value_left};
 use super::service_update::TOLERANCE;
 use crate::image::registry::FactQuery;
 use crate::journal::{ChangeEntry, ExternalEvent, ExternalEventKind, operator_name};
-use crate::swarm::id::NodeId;
-use crate::swarm::{AVAILABILITY, Availability, GroupKey, Node, NodeState};
-use crate::text::sanitize::clean;
+use crate::swarm::{AVAILABILITY, Availability, GroupKey, Node, NodeId, NodeState};
+use crate::text::clean;
 use crate::time::{Time, age};
 use crate::world::World;
 

@@ -5,8 +5,7 @@ use std::collections::BTreeMap;
 use super::rewrites::is_by_deploy;
 use super::service_update::{ServiceUpdate, TOLERANCE};
 use crate::journal::{ExternalEvent, ExternalEventKind, KnownEvents, ServiceAction};
-use crate::swarm::id::ServiceId;
-use crate::swarm::{GroupKey, GroupKind, REPLICAS, SpecDifference, member_of};
+use crate::swarm::{GroupKey, GroupKind, REPLICAS, ServiceId, SpecDifference, member_of};
 use crate::world::{ServiceEvent, ServiceEventKind, World};
 
 /// Returns those that no change explains, and that are neither `known` nor were `found` in the state of the swarm.

@@ -6,19 +6,16 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::revisions::revisions;
-use super::service_steps::unread;
 use crate::change::{ChangeState, OperatorCommand};
+use crate::history::{revisions, unread};
 use crate::image::registry::FactQuery;
 use crate::journal::{ChangeEntry, GroupHistory, operator_name};
 use crate::pins::{self, means};
 use crate::plan::{Acceptance, ImageStep, PlacedImageStep, Plan, PlanKind, Restore, StepAction, StepState};
 use crate::reference::tag::constancy;
 use crate::reference::{ImageRef, apart, same};
-use crate::swarm::id::{ChangeId, ServiceId};
-use crate::swarm::{GroupKey, PartsHash, Service, SpecContent, SpecCopy};
-use crate::text::name_list::join_names;
-use crate::text::sanitize::clean;
+use crate::swarm::{ChangeId, GroupKey, PartsHash, Service, ServiceId, SpecContent, SpecCopy};
+use crate::text::{clean, join_names};
 use crate::time::Time;
 use crate::world::World;
 

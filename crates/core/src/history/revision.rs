@@ -3,8 +3,7 @@
 
 use std::sync::Arc;
 
-use super::edit_description::part_words;
-use super::service_steps::CandidateSource;
+use crate::history::{CandidateSource, part_words};
 use crate::journal::ExternalDeploy;
 use crate::reference::{apart, same};
 use crate::swarm::{

@@ -2,10 +2,11 @@
 
 use std::cmp::Reverse;
 
-use super::candidates::{EngineCopy, ImageRunOutcome, ListedRevision, RollbackCandidate, earlier};
-use super::revision::{ID_DIGITS, ID_PREFIX, Revision};
-use super::revisions::{offered, revisions};
-use super::service_steps::CandidateSource;
+use super::revision::{ID_DIGITS, ID_PREFIX};
+use crate::history::{
+    CandidateSource, EngineCopy, ImageRunOutcome, ListedRevision, Revision, RollbackCandidate, earlier, offered,
+    revisions,
+};
 use crate::image::registry::Facts;
 use crate::journal::ExternalDeploy;
 use crate::reference::same;

@@ -5,10 +5,8 @@ use std::cmp::Reverse;
 use std::collections::HashMap;
 use std::sync::Arc;
 
-use super::docker_rollback::DockerRollback;
 use super::evidence::of_revision;
-use super::revision::Revision;
-use super::service_steps::CandidateSource;
+use crate::history::{CandidateSource, DockerRollback, Revision};
 use crate::reference::same;
 use crate::swarm::{GroupKey, HealthState, PORTS, PartDifference, Service, Task, TemplateParts, share_slot};
 use crate::time::Time;

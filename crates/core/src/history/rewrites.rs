@@ -2,10 +2,8 @@
 
 use std::time::Duration;
 
-use super::revision::Revision;
-use super::revisions::revisions;
-use super::rollback_target::RollbackTarget;
-use super::service_steps::{CandidateSource, undone, unit_of};
+use super::service_steps::{undone, unit_of};
+use crate::history::{CandidateSource, Revision, RollbackTarget, revisions};
 use crate::journal::{ChangeEntry, GroupHistory};
 use crate::plan::{DEPLOY_VERSION, ImageStep, PartChange, Plan, Step, StepState};
 use crate::swarm::{GroupKey, Service, SpecCopy};

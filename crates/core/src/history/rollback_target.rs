@@ -1,12 +1,9 @@
 //! What a service goes back to.
 
-use super::revision::Revision;
-use super::service_steps::CandidateSource;
-use crate::history::is_revision_id;
+use crate::history::{CandidateSource, Revision, is_revision_id};
 use crate::journal::GroupHistory;
 use crate::plan::RollbackChoice;
-use crate::swarm::EditableFields;
-use crate::swarm::id::ChangeId;
+use crate::swarm::{ChangeId, EditableFields};
 use crate::time::Time;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -20,6 +17,13 @@ pub struct RollbackTarget {
     pub at: Option<Time>,
     /// The revision that is restored as a whole; `None` if only the image is.
     pub revision: Option<Box<Revision>>,
+}
+
+impl RollbackTarget {
+    /// Creates a target that restores an image alone, and undoes no change.
+    pub(crate) fn of_image(places: EditableFields, source: CandidateSource, at: Option<Time>) -> Self {
+        Self { places, source, undoes: None, at, revision: None }
+    }
 }
 
 impl From<&Revision> for RollbackTarget {

@@ -9,8 +9,7 @@ use crate::image::registry::FactQuery;
 use crate::journal::{ChangeEntry, GroupHistory};
 use crate::pins::PinScope;
 use crate::plan::{ImageStep, SpecEdit, StepState};
-use crate::swarm::id::ChangeId;
-use crate::swarm::{EditableFields, GroupKey, PLACEMENT, PLATFORMS, Service, SpecField};
+use crate::swarm::{ChangeId, EditableFields, GroupKey, PLACEMENT, PLATFORMS, Service, SpecField};
 use crate::time::Time;
 use crate::world::World;
 

@@ -10,9 +10,9 @@ use crate::journal::{
 };
 use crate::plan::{ImageStep, PlacedImageStep, Replicas, Step, StepState};
 use crate::reference::same;
-use crate::swarm::id::{ChangeId, ServiceId};
 use crate::swarm::{
-    DATABASE, FORCE, GroupKey, REPLICAS, RollbackOrigin, STACK_IMAGE, Service, SpecDifference, member_of,
+    ChangeId, DATABASE, FORCE, GroupKey, REPLICAS, RollbackOrigin, STACK_IMAGE, Service, ServiceId, SpecDifference,
+    member_of,
 };
 use crate::time::Time;
 use crate::world::World;

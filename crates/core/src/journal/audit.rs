@@ -9,8 +9,7 @@ use super::slot::number_mistake;
 use super::{ChangeSlot, LABEL_GROUP, LABEL_V, LOG, RECORD, SLOT};
 use crate::change::ChangeRecord;
 use crate::plan::{PlanKind, VERSION};
-use crate::swarm::GroupKey;
-use crate::swarm::id::ChangeId;
+use crate::swarm::{ChangeId, GroupKey};
 use crate::time::Time;
 
 /// The size from which a log is larger than any that pinnace writes, in bytes.
@@ -365,17 +364,11 @@ mod tests {
     fn slot_with(seq: u64, state: ChangeState, edit: impl FnOnce(&mut BTreeMap<String, String>)) -> AuditedConfig {
         let labels = SlotContent {
             group: group().to_string(),
-            owner: String::new(),
             beat: 1,
             state,
             units: vec![StepState::Updating],
-            post: None,
             by: "ann on host-1".into(),
-            why: String::new(),
-            at: None,
-            summary: String::new(),
-            home: String::new(),
-            extra: BTreeMap::new(),
+            ..SlotContent::default()
         };
         let mut labels = labels.write(VERSION, &group().hash(), &change(seq));
         edit(&mut labels);
@@ -390,23 +383,11 @@ mod tests {
 
     fn record_of(seq: u64) -> ChangeRecord {
         let plan = Plan {
-            v: 1,
             id: "plan".into(),
-            created: Time(1_800_000_000_000),
             swarm: "swarm".into(),
-            group: group(),
             parent: seq - 1,
-            kind: PlanKind::Pin,
             api: "1.45".into(),
-            pins_before: None,
-            pins_after: None,
-            accepts: Vec::new(),
-            ends_hold: None,
-            deploy: None,
-            concurrent: Vec::new(),
-            steps: Vec::new(),
-            findings: Vec::new(),
-            extra: serde_json::Map::new(),
+            ..Plan::empty(group(), PlanKind::Pin, Time(1_800_000_000_000))
         };
         ChangeRecord { v: 1, change: change(seq).into(), plan, extra: serde_json::Map::new() }
     }

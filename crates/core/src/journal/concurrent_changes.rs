@@ -9,9 +9,8 @@ use crate::change::{ChangeRecord, Concern};
 use crate::finding::Code;
 use crate::journal::{ChangeSlot, SlotContent};
 use crate::plan::{Plan, Step};
-use crate::swarm::id::ServiceId;
-use crate::swarm::{Availability, GroupKey, GroupKind, Node, NodeState};
-use crate::text::sanitize::clean;
+use crate::swarm::{Availability, GroupKey, GroupKind, Node, NodeState, ServiceId};
+use crate::text::clean;
 
 /// A reason to ask before the next update: something that began since the plan was made.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -126,16 +125,10 @@ mod tests {
         let labels = SlotContent {
             group: plan.group.to_string(),
             owner: owner.to_owned(),
-            beat: 0,
             state,
             units: vec![StepState::Untouched; plan.steps.len()],
-            post: None,
             by: "ann".into(),
-            why: String::new(),
-            at: None,
-            summary: String::new(),
-            home: String::new(),
-            extra: [].into(),
+            ..SlotContent::default()
         };
         let written = labels.write(plan.v, &plan.group.hash(), "0199");
         ChangeSlot::read("config", 1, None, &slot_name(&plan.group, 1), &written).unwrap()

@@ -10,8 +10,7 @@ use serde_json::Value;
 use crate::change::ChangeRecord;
 use crate::plan::{ImageStep, PlanKind, SpecImage, Step, StepAction, StepKind, UnknownKeys, VERSION};
 use crate::reference::Digest;
-use crate::swarm::id::{ChangeId, ServiceId};
-use crate::swarm::{EditableFields, SpecField, UntouchedHash};
+use crate::swarm::{ChangeId, EditableFields, ServiceId, SpecField, UntouchedHash};
 use crate::time::Time;
 
 /// One external deploy: a service that was observed running well with its image.

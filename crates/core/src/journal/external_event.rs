@@ -6,8 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
-use crate::swarm::id::{NodeId, ServiceId};
-use crate::swarm::{GroupKey, HealthState, Service, SpecDifference};
+use crate::swarm::{GroupKey, HealthState, NodeId, Service, ServiceId, SpecDifference};
 use crate::time::{ClockOffset, SwarmTime, Time};
 
 /// One thing that happened in the cluster outside of all changes.

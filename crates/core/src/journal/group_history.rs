@@ -5,9 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::change::{ChangeRecord, ChangeState};
 use crate::journal::{ChangeSlot, ExternalDeploy, RECORD, STILL};
 use crate::plan::StepState;
-use crate::swarm::id::{ChangeId, ServiceId};
-use crate::text::name_list::join_names;
-use crate::text::sanitize::clean;
+use crate::swarm::{ChangeId, ServiceId};
+use crate::text::{clean, join_names};
 use crate::time::Time;
 
 impl ChangeSlot {

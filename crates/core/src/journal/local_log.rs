@@ -12,8 +12,7 @@ use serde_json::{Map, Value};
 use crate::change::{ChangeRecord, ChangeState};
 use crate::journal::{ChangeSlot, ExternalDeploy, ExternalEvent};
 use crate::plan::{Step, StepState};
-use crate::swarm::GroupKey;
-use crate::swarm::id::{ChangeId, ServiceId};
+use crate::swarm::{ChangeId, GroupKey, ServiceId};
 use crate::time::Time;
 
 /// The format version of the events that this program writes.
@@ -238,23 +237,12 @@ mod tests {
 
     fn record(change: &str) -> ChangeRecord {
         let plan = v1::Plan {
-            v: 1,
             id: "plan".into(),
-            created: Time(1_800_000_000_000),
             swarm: "swarm".into(),
-            group: group(),
             parent: 3,
-            kind: v1::PlanKind::Pin,
             api: "1.45".into(),
-            pins_before: None,
             pins_after: Some("image = \"pg:2\"\n".into()),
-            accepts: Vec::new(),
-            ends_hold: None,
-            deploy: None,
-            concurrent: Vec::new(),
-            steps: Vec::new(),
-            findings: Vec::new(),
-            extra: v1::UnknownKeys::new(),
+            ..v1::Plan::empty(group(), v1::PlanKind::Pin, Time(1_800_000_000_000))
         };
         ChangeRecord { v: 1, change: change.into(), plan, extra: v1::UnknownKeys::new() }
     }

@@ -53,7 +53,8 @@ pub const LABEL_SEEN: &str = "pinnace.seen";
 pub const RECORD_LIMIT: usize = 1_023_999;
 
 /// A POST that a slot announces before it is made, as `unit:index:direction`.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, derive_more::Display)]
+#[display("{unit}:{index}:{direction}")]
 pub struct UpdateIntent {
     /// The step's index in the plan.
     pub unit: usize,
@@ -74,16 +75,6 @@ impl UpdateIntent {
             _ => return None,
         };
         Some(Self { unit, index, direction })
-    }
-}
-
-impl std::fmt::Display for UpdateIntent {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        let direction = match self.direction {
-            Direction::Forward => "to",
-            Direction::Back => "back",
-        };
-        write!(f, "{}:{}:{direction}", self.unit, self.index)
     }
 }
 

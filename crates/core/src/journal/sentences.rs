@@ -4,8 +4,7 @@ use super::{ChangeSlot, SlotContent};
 use crate::change::{Concern, OpenQuestion, Question};
 use crate::finding::Code;
 use crate::plan::{Plan, StepState};
-use crate::swarm::GroupKey;
-use crate::swarm::id::ChangeId;
+use crate::swarm::{ChangeId, GroupKey};
 
 /// Reads a summary. Of its questions, only that of a hold decides anything.
 pub(super) fn question(labels: &SlotContent) -> Option<OpenQuestion> {

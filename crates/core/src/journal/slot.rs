@@ -6,8 +6,7 @@ use std::time::Duration;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-use super::temporary_policy::TemporaryPolicy;
-use super::{LABEL_GROUP, LABEL_V, SLOT, UpdateIntent};
+use super::{LABEL_GROUP, LABEL_V, SLOT, TemporaryPolicy, UpdateIntent};
 use crate::change::{ChangeRecord, ChangeState, PolicyChoice, Progress};
 use crate::plan::{Direction, FIRST_VERSION, GATED_VERSION, NodeAction, Plan, StepState, TAGGED_VERSION, VERSION};
 use crate::swarm::GroupKey;
@@ -16,7 +15,7 @@ use crate::text::sanitize::{clean, without_middle};
 use crate::time::{ClockOffset, SwarmTime, Time};
 
 /// The slot of a change: claim, order, progress and outcome.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct ChangeSlot {
     /// The id of the Docker config that stores the slot.
     pub config: String,
@@ -41,7 +40,7 @@ pub struct ChangeSlot {
 }
 
 /// The part of a slot that its owner writes, stored as labels of the config.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct SlotContent {
     /// The group's text, such as `stack/shop`.
     pub group: String,
@@ -271,13 +270,13 @@ impl ChangeSlot {
             config: config.to_owned(),
             index,
             created,
-            written: None,
-            clock_offset: ClockOffset::default(),
+
             seq,
             v,
             change: change.into(),
             group_hash: group_hash.to_owned(),
             labels: read,
+            ..Self::default()
         })
     }
 

@@ -5,8 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::finding::{Code, Finding, Severity};
 use crate::pins::{PinDoc, PinScope, names_of};
 use crate::swarm::GroupKey;
-use crate::text::name_list::join_names;
-use crate::text::sanitize::clean;
+use crate::text::{clean, join_names};
 use crate::world::World;
 
 /// The most pins that a finding names.

@@ -8,7 +8,7 @@ use crate::reference::tag::{PgEdgeTag, Version};
 use crate::swarm::{GroupKey, Service, is_postgres};
 use crate::world::World;
 
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub enum ImageOrigin {
     /// A pin that names an image.
     Pin(PinScope),
@@ -17,10 +17,11 @@ pub enum ImageOrigin {
     /// The version manifest, because the pin in force was cleared.
     FallBack,
     /// The service's current spec: no pin applies.
+    #[default]
     Runs,
 }
 
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct EffectiveImage {
     /// The image text; `None` if it is unknown.
     pub image: Option<String>,
@@ -67,13 +68,8 @@ pub fn effective(
     world: &World,
     facts: &Facts,
 ) -> EffectiveImage {
-    let plain = |image: &str, origin| EffectiveImage {
-        image: Some(image.to_owned()),
-        origin,
-        version: None,
-        problem: None,
-        asking: false,
-    };
+    let plain =
+        |image: &str, origin| EffectiveImage { image: Some(image.to_owned()), origin, ..EffectiveImage::default() };
     let origin = match doc.effective(group, service) {
         Some((key, text)) if text == MANIFEST => ImageOrigin::Manifest(key.clone()),
         Some((key, text)) => return plain(text, ImageOrigin::Pin(key.clone())),

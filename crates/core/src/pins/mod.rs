@@ -16,19 +16,21 @@ use serde::{Deserialize, Serialize};
 pub use text_edits::{clear, set, with_place_for};
 pub(crate) use text_edits::{edit_as_read, with_images_as_comments};
 
-use super::swarm::Service;
+use super::swarm::{GroupKey, GroupKind, Service, is_postgres, member_of};
 use crate::finding::{Code, Severity};
-use crate::swarm::{GroupKey, GroupKind, is_postgres, member_of};
 
 /// The scope of a pin, ordered by precedence, weakest first.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, derive_more::Display)]
 #[serde(rename_all = "kebab-case")]
 pub enum PinScope {
     /// The whole group: `image = …`.
+    #[display("the group's pin")]
     Group,
     /// One db node of a database: `[node.n1]`.
+    #[display("pin {_0}")]
     Member(String),
     /// One service: `[service.api]`.
+    #[display("pin of {_0}")]
     Service(String),
 }
 
@@ -43,16 +45,6 @@ impl PinScope {
             Self::Group => "image".to_owned(),
             Self::Member(name) => format!("[node.{}]", quoted(name)),
             Self::Service(name) => format!("[service.{}]", quoted(name)),
-        }
-    }
-}
-
-impl std::fmt::Display for PinScope {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        match self {
-            Self::Group => f.write_str("the group's pin"),
-            Self::Member(name) => write!(f, "pin {name}"),
-            Self::Service(name) => write!(f, "pin of {name}"),
         }
     }
 }

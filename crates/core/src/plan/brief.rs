@@ -4,9 +4,8 @@ use super::{ImageStep, Plan, PlanKind, Remark, Step, StepAction, Values};
 use crate::finding::{Code, Finding, Severity};
 use crate::reference::{ImageRef, image_at, short, without_digest};
 use crate::swarm::GroupKind;
-use crate::text::name_list::{join_names, plural};
-use crate::text::sanitize::clean;
 use crate::text::sentence::capitalised;
+use crate::text::{clean, grouped_as_met, join_names, plural};
 
 /// The most remarks that are shown; the details have all notes.
 const REMARKS: usize = 6;
@@ -118,13 +117,8 @@ impl Plan {
 
     /// Returns the remarks of all steps, each once, the risks first. They name their services if the plan has several.
     pub fn remarks(&self) -> Vec<Remark> {
-        let mut all: Vec<(&Remark, Vec<&str>)> = Vec::new();
-        for (step, remark) in self.active().flat_map(|(_, step)| step.remarks.iter().map(move |one| (step, one))) {
-            match all.iter_mut().find(|(known, _)| *known == remark) {
-                Some((_, names)) => names.push(&step.member),
-                None => all.push((remark, vec![&step.member])),
-            }
-        }
+        let remarks = self.active().flat_map(|(_, step)| step.remarks.iter().map(|one| (one, step.member.as_str())));
+        let mut all = grouped_as_met(remarks);
         all.sort_by_key(|(remark, _)| !remark.is_risk);
         let has_several = self.active().nth(1).is_some();
         let mut remarks = Vec::new();

@@ -1,9 +1,7 @@
 //! A deploy or a hotfix in one line.
 
-use crate::plan::steps::object::Stage;
-use crate::plan::{PartChange, Plan, Step};
-use crate::text::name_list::join_names;
-use crate::text::sanitize::clean;
+use crate::plan::{PartChange, Plan, Stage, Step};
+use crate::text::{clean, join_names};
 
 impl Plan {
     pub fn is_hotfix(&self) -> bool {

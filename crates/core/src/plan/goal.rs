@@ -5,12 +5,10 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use super::proposal::Proposal;
-use super::{NodeAction, NodeLabels};
+use super::{NodeAction, NodeLabels, Proposal};
 use crate::pins::PinScope;
-use crate::swarm::id::{ChangeId, NodeId};
-use crate::swarm::{GroupKey, Service, member_of};
-use crate::text::sanitize::clean;
+use crate::swarm::{ChangeId, GroupKey, NodeId, Service, member_of};
+use crate::text::clean;
 
 /// The operator's request, from which a plan is made.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

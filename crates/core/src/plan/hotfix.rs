@@ -1,8 +1,7 @@
 //! An edit of one variable or limit of a service, as an operator types it. No error repeats what may be a variable's value.
 
 use crate::text::redacted::Redacted;
-use crate::text::sanitize::clean;
-use crate::text::size;
+use crate::text::{clean, size};
 
 /// The longest `NAME=VALUE` that Linux hands to a program, in bytes.
 const LONGEST: usize = 128 * 1024 - 1;

@@ -6,20 +6,20 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use sha2::{Digest as _, Sha256};
 
-use super::steps::image::ImageStep;
-use super::steps::{Inverse, Step, StepAction, StepForm, StepKind, Target, UnknownKeys};
-use super::stored;
+use super::steps::StepForm;
+use super::{
+    DEPLOY_VERSION, FIRST_VERSION, ImageStep, Inverse, Step, StepAction, StepKind, Target, UnknownKeys, stored,
+};
 use crate::finding::{Code, Finding, Guess, Severity};
 use crate::pins;
-use crate::plan::format::{DEPLOY_VERSION, FIRST_VERSION};
-use crate::swarm::id::{ChangeId, ServiceId};
-use crate::swarm::{GroupKey, Service, SpecCopy};
+use crate::swarm::{ChangeId, GroupKey, Service, ServiceId, SpecCopy};
 use crate::text::hash::{hex, sorted_hash};
 use crate::time::Time;
 
 /// The purpose of a plan.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, strum::IntoStaticStr)]
 #[serde(rename_all = "lowercase")]
+#[strum(serialize_all = "kebab-case")]
 pub enum PlanKind {
     /// An edit of the pins.
     Pin,
@@ -32,9 +32,11 @@ pub enum PlanKind {
     Scale,
     /// An edit of nodes: whether they take tasks, or their role; since format version 2.
     #[serde(rename = "node")]
+    #[strum(serialize = "node")]
     Nodes,
     /// No change: a record of external deploys.
     #[serde(rename = "seen")]
+    #[strum(serialize = "external")]
     ExternalDeploy,
 }
 
@@ -50,14 +52,7 @@ impl PlanKind {
 
     /// Returns the kind's word in JSON.
     pub fn as_str(self) -> &'static str {
-        match self {
-            Self::Pin => "pin",
-            Self::Rollback => "rollback",
-            Self::Redeploy => "redeploy",
-            Self::Scale => "scale",
-            Self::Nodes => "node",
-            Self::ExternalDeploy => "external",
-        }
+        self.into()
     }
 }
 
@@ -136,6 +131,29 @@ pub struct PlacedImageStep<'a> {
 }
 
 impl Plan {
+    /// Creates a plan without steps, in the first format.
+    pub(crate) fn empty(group: GroupKey, kind: PlanKind, created: Time) -> Self {
+        Self {
+            v: FIRST_VERSION,
+            id: String::new(),
+            created,
+            swarm: String::new(),
+            group,
+            parent: 0,
+            kind,
+            api: String::new(),
+            pins_before: None,
+            pins_after: None,
+            steps: Vec::new(),
+            accepts: Vec::new(),
+            ends_hold: None,
+            concurrent: Vec::new(),
+            deploy: None,
+            findings: Vec::new(),
+            extra: UnknownKeys::new(),
+        }
+    }
+
     /// Returns whether the plan changes neither a service nor the pins, and accepts nothing.
     pub fn has_nothing_to_do(&self) -> bool {
         self.steps.iter().all(|step| step.action == StepAction::None)

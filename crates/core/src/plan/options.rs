@@ -8,8 +8,7 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
-use crate::swarm::id::ServiceId;
-use crate::swarm::{EditableFields, Service, SpecField, TaskPair, shared_database};
+use crate::swarm::{EditableFields, Service, ServiceId, SpecField, TaskPair, shared_database};
 
 /// The operator's options for a plan. They are part of its input: other options give another plan.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]

@@ -2,11 +2,8 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::steps::Step;
-use super::steps::object::ObjectStep;
-use super::steps::rewrite::Rewrite;
-use crate::swarm::id::ServiceId;
-use crate::swarm::{Service, ServiceMode, SpecContent};
+use crate::plan::{ObjectStep, Rewrite, Step};
+use crate::swarm::{Service, ServiceId, ServiceMode, SpecContent};
 
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Proposal {

@@ -4,8 +4,9 @@
 use serde::{Deserialize, Serialize};
 
 use super::stored::Unit;
-use super::{Goal, Plan, PlanOptions, RollbackChoice, identity};
-use crate::plan::format::{DEPLOY_VERSION, FIRST_VERSION, TAGGED_VERSION, VERSION};
+use super::{
+    DEPLOY_VERSION, FIRST_VERSION, Goal, Plan, PlanOptions, RollbackChoice, TAGGED_VERSION, VERSION, identity,
+};
 use crate::text::hash::sorted_hash;
 
 /// A saved plan, with the input that it was made from.

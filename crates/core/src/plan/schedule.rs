@@ -3,11 +3,9 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use super::steps::object::Stage;
-use super::{Plan, Step};
-use crate::swarm::id::NodeId;
-use crate::text::name_list::{join_names, plural};
-use crate::text::sanitize::clean;
+use super::{Plan, Stage, Step};
+use crate::swarm::NodeId;
+use crate::text::{clean, join_names, plural};
 use crate::time::span;
 
 impl Plan {
@@ -21,9 +19,7 @@ impl Plan {
         }
         lines
     }
-}
 
-impl Plan {
     /// Says which services go together: `in this order: db, then api, web together`; `None` if no two do.
     pub fn describe_waves(&self) -> Option<String> {
         let steps: Vec<&Step> =

@@ -1,10 +1,8 @@
 //! A plan in one line: for the journal, the history and the screens.
 
-use super::steps::node::task_forecast::at_most;
-use super::{Plan, PlanKind, Step, StepAction, Values};
+use super::{Plan, PlanKind, Step, StepAction, Values, at_most};
 use crate::reference::{ImageRef, image_at};
-use crate::text::name_list::{join_names, plural};
-use crate::text::sanitize::clean;
+use crate::text::{clean, grouped_as_met, join_names, plural};
 
 impl Plan {
     /// Describes the plan: `update pg:17.10 on n1, n2`, or `… on 3 services of n1`.
@@ -28,7 +26,7 @@ impl Plan {
                 Some(_) => format!("{} {to}", step.action.as_str()),
             }
         };
-        let lines = members_by(self.active().map(|(_, step)| step), what);
+        let lines = grouped_as_met(self.active().map(|(_, step)| (what(step), step.member.as_str())));
         if lines.is_empty() {
             return self.describe_without_steps();
         }
@@ -125,7 +123,7 @@ impl Plan {
         let is_last = |(at, step): &(usize, &Step)| {
             !self.active().any(|(later, other)| later > *at && other.target() == step.target())
         };
-        let lines = members_by(self.active().filter(is_last).map(|(_, step)| step), |step| step.label().to_owned());
+        let lines = grouped_as_met(self.active().filter(is_last).map(|(_, step)| (step.label(), step.member.as_str())));
         lines.iter().map(|(what, members)| format!("{what} {}", members.join(", "))).collect::<Vec<_>>().join("; ")
     }
 }
@@ -145,22 +143,6 @@ fn leaving(steps: &[&Step]) -> String {
         (0, start) => format!("{start} {} to start", plural(usize::try_from(start).unwrap_or(2), "task")),
         (_, start) => format!("{most}{stop} {noun} to stop, {start} to start"),
     }
-}
-
-/// Groups the members of steps by what happens to them, in the order of the plan.
-fn members_by<'a>(
-    steps: impl Iterator<Item = &'a Step>,
-    what: impl Fn(&Step) -> String,
-) -> Vec<(String, Vec<&'a str>)> {
-    let mut lines: Vec<(String, Vec<&str>)> = Vec::new();
-    for step in steps {
-        let what = what(step);
-        match lines.iter_mut().find(|(known, _)| *known == what) {
-            Some((_, members)) => members.push(&step.member),
-            None => lines.push((what, vec![&step.member])),
-        }
-    }
-    lines
 }
 
 #[cfg(test)]

@@ -3,16 +3,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::finding::Finding;
-use crate::image::registry;
-use crate::image::registry::FactQuery;
-use crate::pins;
-use crate::pins::PinDoc;
+use crate::image::registry::{self, FactQuery};
+use crate::pins::{self, PinDoc};
 use crate::plan::{Acceptance, DeploySource, Step};
 use crate::planner::Inputs;
 use crate::swarm::databases::control_plane::ManagedDatabase;
 use crate::swarm::databases::{DatabaseQuery, DatabaseReport};
-use crate::swarm::id::ServiceId;
-use crate::swarm::{EditableFields, Port, Service};
+use crate::swarm::{EditableFields, Port, Service, ServiceId};
 
 #[derive(Default)]
 pub(crate) struct Draft<'a> {

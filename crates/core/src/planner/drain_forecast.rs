@@ -9,10 +9,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::image::registry::FactQuery;
 use crate::plan::{OtherInstances, TaskFate, TaskForecast};
 use crate::planner::goal::image::matches_target;
-use crate::swarm::id::{NodeId, ServiceId};
 use crate::swarm::{
-    GroupKey, HealthState, Node, NodeLoads, NodeState, OwnTasks, ROLE, Service, ServiceMode, Task, TaskState,
-    UpdateState, is_postgres, listed, member_of, satisfies, share_slot,
+    GroupKey, HealthState, Node, NodeId, NodeLoads, NodeState, OwnTasks, ROLE, Service, ServiceId, ServiceMode, Task,
+    TaskState, UpdateState, is_postgres, listed, member_of, satisfies, share_slot,
 };
 use crate::time::{Time, age};
 use crate::world::World;

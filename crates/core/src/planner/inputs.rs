@@ -13,8 +13,7 @@ use crate::plan::{
 };
 use crate::planner::check::image_check_input::{ImageCheckInput, ImageCheckReason};
 use crate::reference::ImageRef;
-use crate::swarm::id::ChangeId;
-use crate::swarm::{GroupKey, GroupKind, Node, NodeNames, Service, member_of};
+use crate::swarm::{ChangeId, GroupKey, GroupKind, Node, NodeNames, Service, member_of};
 use crate::time::Time;
 use crate::world::World;
 use crate::{pinning, pins};

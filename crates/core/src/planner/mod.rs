@@ -67,13 +67,8 @@ pub fn plan(goal: &Goal, options: &PlanOptions, world: &World, facts: &Facts, no
     conclusion::conclude(input, &mut draft);
 
     let mut plan = Plan {
-        v: 0,
-        id: String::new(),
-        created: now,
         swarm: world.engine.swarm.clone(),
-        group: input.group.clone(),
         parent: input.history.parent(),
-        kind: input.kind,
         api: world.engine.api.clone(),
         pins_before: input.pins_before.clone(),
         pins_after: draft.pins_after,
@@ -83,7 +78,7 @@ pub fn plan(goal: &Goal, options: &PlanOptions, world: &World, facts: &Facts, no
         deploy: draft.source,
         concurrent,
         findings: gathered(draft.findings),
-        extra: serde_json::Map::new(),
+        ..Plan::empty(input.group.clone(), input.kind, now)
     };
     plan.use_oldest_format();
     plan.id = identity(&plan);
@@ -207,29 +202,22 @@ mod tests {
         let change = format!("change-{seq}");
         let labels = SlotContent {
             group: plan.group.to_string(),
-            owner: String::new(),
             beat: 1,
             state,
             units: units.clone(),
-            post: None,
             by: "root".into(),
-            why: String::new(),
             at: Some(sample::NOW),
-            summary: String::new(),
-            home: String::new(),
-            extra: std::collections::BTreeMap::new(),
+            ..SlotContent::default()
         };
         let slot = ChangeSlot {
             config: change.clone(),
             index: 1,
-            created: None,
-            written: None,
-            clock_offset: crate::time::ClockOffset::default(),
             seq,
             v: 1,
             change: change.clone().into(),
             group_hash: plan.group.hash(),
             labels,
+            ..ChangeSlot::default()
         };
         world.apply(Observation::ChangeSlot(Box::new(slot)), sample::NOW);
         let record =

@@ -7,14 +7,13 @@ pub mod product;
 pub(crate) mod release;
 pub mod tag;
 
-use std::fmt;
-
+use derive_more::Display;
 use serde::{Deserialize, Serialize};
 
 use crate::text::sanitize::clean;
 
 /// A content digest, `sha256:` and 64 hexadecimal digits: the identity of an image within a repository.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, Display, derive_more::Into)]
 #[serde(try_from = "String", into = "String")]
 pub struct Digest(String);
 
@@ -41,12 +40,6 @@ impl Digest {
     }
 }
 
-impl fmt::Display for Digest {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.0)
-    }
-}
-
 impl TryFrom<String> for Digest {
     type Error = String;
     fn try_from(text: String) -> Result<Self, String> {
@@ -54,14 +47,9 @@ impl TryFrom<String> for Digest {
     }
 }
 
-impl From<Digest> for String {
-    fn from(digest: Digest) -> Self {
-        digest.0
-    }
-}
-
 /// The platform of a node or an image, in the spelling of registries (`amd64`, not `x86_64`).
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, Display)]
+#[display("{os}/{architecture}")]
 pub struct Platform {
     /// The operating system: `linux`, `windows`.
     pub os: String,
@@ -91,12 +79,6 @@ impl Platform {
     }
 }
 
-impl fmt::Display for Platform {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}/{}", self.os, self.architecture)
-    }
-}
-
 /// A mistake in a reference, with its position.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{message}")]
@@ -110,7 +92,8 @@ pub struct RefError {
 ///
 /// The text stays as written; host and path are canonical, so that `nginx`, `docker.io/nginx` and
 /// `index.docker.io/library/nginx` name one repository.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Display)]
+#[display("{text}")]
 pub struct ImageRef {
     /// The text as written, without surrounding whitespace.
     pub text: String,
@@ -225,12 +208,6 @@ impl ImageRef {
             (None, Some(digest)) => format!("{name}@{}", digest.short()),
             (None, None) => name.to_owned(),
         }
-    }
-}
-
-impl fmt::Display for ImageRef {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.text)
     }
 }
 

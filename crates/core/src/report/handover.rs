@@ -48,7 +48,7 @@ impl Period {
 }
 
 /// A handover. Each item is a sentence of plain text.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
 pub struct Handover {
     pub cluster: String,
     pub since: Time,
@@ -114,12 +114,8 @@ impl Handover {
             since: period.since,
             until: period.now,
             wrong: wrong(world, facts, only, period),
-            changed: Vec::new(),
-            weights: Vec::new(),
-            rolled_back: Vec::new(),
             open: open(world, only, period),
-            unwatched: Vec::new(),
-            logs: BTreeMap::new(),
+            ..Self::default()
         };
         let mut entries = incident_timeline(world, only);
         entries.retain(|entry| entry.until() >= Some(period.since));

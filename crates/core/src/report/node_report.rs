@@ -8,11 +8,11 @@ use crate::history::{ConditionOrigin, NodeCondition, node_conditions};
 use crate::image::registry::FactQuery;
 use crate::plan::{NodeAction, Step, Target, TaskFate, TaskForecast};
 use crate::planner::{DrainForecast, drain_queries, tasks_on};
-use crate::swarm::id::{NodeId, ServiceId};
 use crate::swarm::{
-    Availability, GroupKey, HealthState, ManagerVotes, Node, NodeState, Service, ServiceMode, Task, TaskState,
+    Availability, GroupKey, HealthState, ManagerVotes, Node, NodeId, NodeState, Service, ServiceId, ServiceMode, Task,
+    TaskState,
 };
-use crate::text::sanitize::clean;
+use crate::text::clean;
 use crate::time::Time;
 use crate::timeline::Health;
 use crate::world::World;

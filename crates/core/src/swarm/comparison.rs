@@ -4,9 +4,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use super::ProbeAnswer;
-use crate::swarm::id::ServiceId;
-use crate::swarm::{Service, Task, TaskState};
+use super::{ProbeAnswer, Service, ServiceId, Task, TaskState};
 use crate::time::Time;
 
 /// The longest time over which log lines are counted.

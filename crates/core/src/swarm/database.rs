@@ -4,8 +4,7 @@
 use super::{Clustering, ROLE, Service, is_postgres, member_of};
 use crate::reference::ImageRef;
 use crate::reference::product::Product;
-use crate::text::problem::Problem;
-use crate::text::sanitize::clean;
+use crate::text::{Problem, clean};
 
 /// A bind mount or a named volume that the tasks of a service write to.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -168,7 +167,7 @@ fn has_data_variable(service: &Service) -> bool {
 }
 
 fn product_in(mount: &WritableMount) -> Option<&'static Product> {
-    Product::of_data_directory(&mount.target).filter(|product| product.is_database)
+    Product::all_of_data_directory(&mount.target).next().filter(|product| product.is_database)
 }
 
 /// Describes the database that two tasks of a service would both write to; `None` if it is none, or each has its own data.

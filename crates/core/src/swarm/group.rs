@@ -1,7 +1,5 @@
 //! Groups and members: the steps of display and of change.
 
-use std::fmt;
-
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use sha2::{Digest as _, Sha256};
 
@@ -28,7 +26,8 @@ pub(crate) const STACK_IMAGE: &str = "com.docker.stack.image";
 pub const ROLE: &str = "pinnace.role";
 
 /// The kinds of groups; a service belongs to exactly one group.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, strum::IntoStaticStr)]
+#[strum(serialize_all = "kebab-case")]
 pub enum GroupKind {
     /// The services with the same pgEdge database id.
     Database,
@@ -37,23 +36,20 @@ pub enum GroupKind {
     /// A single service that belongs to no database and no stack.
     Service,
     /// The swarm's nodes. No service belongs to them, but their changes share one history.
+    #[strum(serialize = "swarm")]
     Nodes,
 }
 
 impl GroupKind {
     /// Returns the kind's word, the part before the slash in a group's text.
     pub fn as_str(self) -> &'static str {
-        match self {
-            Self::Database => "database",
-            Self::Stack => "stack",
-            Self::Service => "service",
-            Self::Nodes => "swarm",
-        }
+        self.into()
     }
 }
 
 /// The identity of a group; its text form is `database/ID`, `stack/NAME`, `service/NAME` or `swarm/nodes`.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, derive_more::Display)]
+#[display("{}/{name}", kind.as_str())]
 pub struct GroupKey {
     pub kind: GroupKind,
     /// The database's id, or the stack's or service's name.
@@ -91,12 +87,6 @@ impl GroupKey {
     /// Returns the first 20 hexadecimal digits of the SHA-256 of the group's text, which name the group in the journal.
     pub fn hash(&self) -> String {
         hex(&Sha256::digest(self.to_string().as_bytes()))[..20].to_owned()
-    }
-}
-
-impl fmt::Display for GroupKey {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}/{}", self.kind.as_str(), self.name)
     }
 }
 

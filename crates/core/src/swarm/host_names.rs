@@ -1,13 +1,12 @@
 //! The words in a spec or a log line that may be host names. They are kept as short hashes: a value of a variable may be secret.
 
-use std::fmt;
-
 /// Parts of the names of variables whose value names no host, unless it is a URL.
 const NO_HOST: [&str; 5] = ["PASS", "SECRET", "TOKEN", "_KEY", "USER"];
 /// The most words that are kept of one spec or line.
 const MOST: usize = 256;
 
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, derive_more::Debug)]
+#[debug("..")]
 pub(crate) struct HostName(u32);
 
 impl HostName {
@@ -17,12 +16,6 @@ impl HostName {
                 (hash ^ u32::from(byte.to_ascii_lowercase())).wrapping_mul(0x0100_0193)
             }),
         )
-    }
-}
-
-impl fmt::Debug for HostName {
-    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        formatter.write_str("..")
     }
 }
 

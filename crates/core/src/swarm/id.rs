@@ -2,28 +2,21 @@
 //! for it. They read as text, and are stored as plain strings.
 
 use std::borrow::Borrow;
-use std::fmt;
-use std::ops::Deref;
 
 use arcstr::ArcStr;
+use derive_more::{Deref, Display};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 macro_rules! id_type {
     ($(#[$doc:meta])* $name:ident) => {
         $(#[$doc])*
-        #[derive(Clone, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
+        #[derive(Clone, Default, PartialEq, Eq, PartialOrd, Ord, Hash, derive_more::Debug, Deref, Display)]
+        #[deref(forward)]
+        #[debug("{_0:?}")]
         pub struct $name(ArcStr);
 
         impl $name {
             pub fn as_str(&self) -> &str {
-                &self.0
-            }
-        }
-
-        impl Deref for $name {
-            type Target = str;
-
-            fn deref(&self) -> &str {
                 &self.0
             }
         }
@@ -49,18 +42,6 @@ macro_rules! id_type {
         impl PartialEq<&str> for $name {
             fn eq(&self, text: &&str) -> bool {
                 self.0 == **text
-            }
-        }
-
-        impl fmt::Display for $name {
-            fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-                self.0.fmt(formatter)
-            }
-        }
-
-        impl fmt::Debug for $name {
-            fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-                self.0.fmt(formatter)
             }
         }
 

@@ -48,6 +48,7 @@ pub use group::{COMPONENT, DATABASE, DB_NODE, GroupKey, GroupKind, HOST, ROLE, S
 pub(crate) use group::{SERVICE_ID, STACK_IMAGE};
 pub use health_check::HealthCheck;
 pub use health_state::HealthState;
+pub(crate) use id::{ChangeId, NodeId, ServiceId};
 pub(crate) use manager_votes::ManagerVotes;
 pub use placement::{
     EnginePlugin, NodeDescription, NodeLoads, OwnTasks, Refusal, ResourceKind, Resources, Shortage, TaskNeeds,
@@ -70,7 +71,6 @@ pub(crate) use tasks_ended_by_scaling::scale_down;
 
 use super::time::{ClockOffset, Time};
 use crate::reference::Platform;
-use crate::swarm::id::{NodeId, ServiceId};
 
 /// One node of the swarm, from `/nodes`.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -273,7 +273,7 @@ impl EditableFields {
 
 /// A SHA-256 over the key-sorted JSON of a spec without its editable fields image, platforms and force counter.
 /// It stays equal as long as nothing else in the spec is edited.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct UntouchedHash(pub String);
 
 /// The rules by which a spec chooses nodes, besides its platforms.

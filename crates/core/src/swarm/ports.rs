@@ -57,15 +57,10 @@ impl fmt::Display for PublishedPort {
 }
 
 /// A port that only one service can have: on a node, or in the routing mesh.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, derive_more::Display)]
+#[display("{number}/{protocol}")]
 pub struct Port {
     pub number: u64,
     /// The protocol, such as `tcp`.
     pub protocol: String,
-}
-
-impl fmt::Display for Port {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}/{}", self.number, self.protocol)
-    }
 }

@@ -1,7 +1,5 @@
 //! What a task left behind. It is kept in memory only.
 
-use std::fmt;
-
 use super::host_names::{HostName, HostNames};
 use crate::swarm::id::NodeId;
 
@@ -22,17 +20,12 @@ pub struct Postmortem {
     pub stale_volume: Option<StaleVolume>,
 }
 
-#[derive(Clone, PartialEq, Eq)]
+#[derive(Clone, PartialEq, Eq, derive_more::Debug)]
+#[debug("..")]
 pub struct OutputLine {
     pub at: Option<Time>,
     pub text: String,
     pub is_error: bool,
-}
-
-impl fmt::Debug for OutputLine {
-    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        formatter.write_str("..")
-    }
 }
 
 /// A volume that a node has with other options than the spec gives it.
@@ -44,7 +37,8 @@ pub struct StaleVolume {
 }
 
 /// The telling line of a log, masked, and what it said before that.
-#[derive(Clone, PartialEq, Eq)]
+#[derive(Clone, PartialEq, Eq, derive_more::Debug)]
+#[debug("..")]
 pub struct LastWords {
     pub text: String,
     pub(crate) topic: Topic,
@@ -53,12 +47,6 @@ pub struct LastWords {
     pub(crate) variables: Vec<String>,
     /// The hosts that may not have resolved, each as it may be shown.
     pub(crate) unresolved: Vec<(HostName, String)>,
-}
-
-impl fmt::Debug for LastWords {
-    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        formatter.write_str("..")
-    }
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

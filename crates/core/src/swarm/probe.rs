@@ -82,10 +82,13 @@ impl fmt::Display for Probe {
 }
 
 /// What one task answered.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, derive_more::Display)]
 pub enum ProbeAnswer {
+    #[display("status {_0}")]
     Status(u16),
+    #[display("connects")]
     Connects,
+    #[display("no answer")]
     Silent,
 }
 
@@ -101,16 +104,6 @@ impl ProbeAnswer {
             failing_for >= start_time.unwrap_or(Probe::GRACE)
         } else {
             rounds >= CLEAR || failing_for >= Probe::GRACE
-        }
-    }
-}
-
-impl fmt::Display for ProbeAnswer {
-    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::Status(status) => write!(out, "status {status}"),
-            Self::Connects => out.write_str("connects"),
-            Self::Silent => out.write_str("no answer"),
         }
     }
 }

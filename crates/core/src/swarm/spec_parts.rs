@@ -3,7 +3,6 @@
 //! Specs are compared part by part, because clients reorder variables and write empty values differently.
 
 use std::collections::BTreeMap;
-use std::fmt;
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
@@ -43,7 +42,8 @@ impl PartKey {
 }
 
 /// The hash of one value. It is never stored or logged: a short password could be guessed from it.
-#[derive(Clone, Copy, PartialEq, Eq)]
+#[derive(Clone, Copy, PartialEq, Eq, derive_more::Debug)]
+#[debug("..")]
 pub struct Fingerprint([u8; 16]);
 
 impl Fingerprint {
@@ -51,12 +51,6 @@ impl Fingerprint {
     pub fn of(text: &str) -> Self {
         let digest = Sha256::digest(text.as_bytes());
         Self(std::array::from_fn(|at| digest[at]))
-    }
-}
-
-impl fmt::Debug for Fingerprint {
-    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        formatter.write_str("..")
     }
 }
 

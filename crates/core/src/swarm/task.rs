@@ -7,8 +7,9 @@ use std::time::Duration;
 use arcstr::ArcStr;
 
 use super::reason::{Reason, reports_exit, reports_failed_start};
-use super::{EditableFields, Resources, Service, ServiceMode, TaskState, TemplateParts, UntouchedHash};
-use crate::swarm::id::{NodeId, ServiceId};
+use super::{
+    EditableFields, NodeId, Resources, Service, ServiceId, ServiceMode, TaskState, TemplateParts, UntouchedHash,
+};
 use crate::time::Time;
 
 /// The limit of the replacements of a task that ends or is stopped with its node.
@@ -101,9 +102,7 @@ impl Task {
     pub fn series(&self) -> (&str, Option<u64>, Option<&str>) {
         (&self.service, self.slot, self.node.as_deref().filter(|_| self.slot.is_none()))
     }
-}
 
-impl Task {
     /// Returns what the engine adds to the state of an ended task: its message, unless it repeats the state, and the exit
     /// code.
     pub fn end_note(&self) -> String {

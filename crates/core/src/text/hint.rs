@@ -1,8 +1,9 @@
 //! What an operator can do next. Verbs, logs and the journal get commands and flags; the console gets its own keys.
 
 use std::fmt;
-use std::ops::{Add, Deref};
+use std::ops::Add;
 
+use derive_more::{Deref, Display, Into};
 use serde::{Deserialize, Serialize};
 
 /// What a key of the console does. The keymap decides which key that is.
@@ -49,9 +50,12 @@ pub enum HintPiece {
 }
 
 /// A hint, put together with `+`. As a string, and when it is stored, it is the text for verbs.
-#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, Serialize, Deserialize, Display, Deref, Into)]
 #[serde(transparent)]
+#[display("{text}")]
 pub struct Hint {
+    #[deref(forward)]
+    #[into]
     text: String,
     /// `None` if the console shows the same text.
     #[serde(skip)]
@@ -140,12 +144,6 @@ impl From<Control> for Hint {
     }
 }
 
-impl From<Hint> for String {
-    fn from(hint: Hint) -> Self {
-        hint.text
-    }
-}
-
 impl<T: Into<Self>> Add<T> for Hint {
     type Output = Self;
 
@@ -160,19 +158,5 @@ impl Add<Hint> for &str {
 
     fn add(self, next: Hint) -> Hint {
         Hint::from(self) + next
-    }
-}
-
-impl Deref for Hint {
-    type Target = str;
-
-    fn deref(&self) -> &str {
-        &self.text
-    }
-}
-
-impl fmt::Display for Hint {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.text)
     }
 }

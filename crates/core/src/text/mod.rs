@@ -1,6 +1,7 @@
 //! Text that comes from outside, and text that is written for people.
 
 pub mod fuzzy;
+pub(crate) mod grouping;
 pub mod hash;
 pub mod hint;
 pub(crate) mod mask;
@@ -14,3 +15,9 @@ pub mod sentence;
 pub mod size;
 pub mod source_text;
 pub mod toml_entry;
+
+pub(crate) use grouping::{grouped, grouped_as_met};
+pub(crate) use hint::{Control, Hint};
+pub(crate) use name_list::{join_names, plural};
+pub(crate) use problem::Problem;
+pub(crate) use sanitize::{clean, quoted};

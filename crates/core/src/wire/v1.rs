@@ -22,8 +22,7 @@ pub use crate::plan::{
     UnknownKeys,
 };
 use crate::reference::Digest;
-use crate::swarm::SpecDifference;
-use crate::swarm::id::ChangeId;
+use crate::swarm::{ChangeId, SpecDifference};
 use crate::time::Time;
 
 /// The output of `pinnace status --json`.

@@ -82,15 +82,7 @@ impl<'a> Chain<'a> {
             }
             self.visited.push(service);
             let mut further = Vec::new();
-            let own = UsedService {
-                name: &service.name,
-                service: Some(service),
-                event: Event::Nothing,
-                at: None,
-                through: Vec::new(),
-                link,
-                remedy: None,
-            };
+            let own = UsedService { service: Some(service), ..UsedService::new(&service.name, Event::Nothing, link) };
             if service.mode == ServiceMode::Replicated(0) {
                 found.push(stopped(world, service, own));
             } else if let Some(trouble) = Trouble::of(world, service).filter(is_down) {
@@ -247,15 +239,7 @@ fn removed<'a>(world: &'a World, client: &Service, trouble: Option<&Trouble<'_>>
             });
             if (is_said || client.names.hosts.contains(name)) && world.answering(client, name).next().is_none() {
                 let link = if is_said { Link::LastWords } else { Link::Spec };
-                found.push(UsedService {
-                    name: &event.name,
-                    service: None,
-                    event: Event::Removed,
-                    at: Some(event.at),
-                    through: Vec::new(),
-                    link,
-                    remedy: None,
-                });
+                found.push(UsedService { at: Some(event.at), ..UsedService::new(&event.name, Event::Removed, link) });
             }
         }
     }
@@ -277,15 +261,7 @@ fn gone<'a>(trouble: &Trouble<'a>) -> Vec<UsedService<'a>> {
         });
         let (name, event) = removal.map_or((shown, Event::Absent), |removal| (&removal.name, Event::Removed));
         let at = removal.map(|removal| removal.at);
-        found.push(UsedService {
-            name,
-            service: None,
-            event,
-            at,
-            through: Vec::new(),
-            link: Link::LastWords,
-            remedy: None,
-        });
+        found.push(UsedService { at, ..UsedService::new(name, event, Link::LastWords) });
     }
     found
 }

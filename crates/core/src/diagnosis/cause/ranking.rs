@@ -10,9 +10,8 @@ use super::suspect::{Cause, Event, Link, Suspect, UsedService, Weight};
 use super::trouble::Trouble;
 use crate::history::{TargetSearch, whole_way_back};
 use crate::image::registry::Facts;
-use crate::swarm::id::{NodeId, ServiceId};
 use crate::swarm::postmortem::Topic;
-use crate::swarm::{GroupKey, Service};
+use crate::swarm::{GroupKey, NodeId, Service, ServiceId};
 use crate::world::{Causes, Root, RootRemedy, World};
 
 /// The most services that are compared.

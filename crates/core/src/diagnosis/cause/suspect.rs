@@ -92,6 +92,12 @@ pub(super) struct UsedService<'a> {
     pub remedy: Option<RootRemedy>,
 }
 
+impl<'a> UsedService<'a> {
+    pub fn new(name: &'a str, event: Event<'a>, link: Link) -> Self {
+        Self { name, service: None, event, at: None, through: Vec::new(), link, remedy: None }
+    }
+}
+
 /// What shows that one service uses another, the weakest first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Link {

@@ -1,11 +1,10 @@
 //! What the engine shows of a service's trouble, in one line.
 
 use super::trouble::Trouble;
-use crate::swarm::id::NodeId;
 use crate::swarm::reason::{Reason, reports_exit, reports_full_disk};
-use crate::swarm::{HealthState, NodeState, Service, TaskState};
+use crate::swarm::{HealthState, NodeId, NodeState, Service, TaskState};
+use crate::text::clean;
 use crate::text::name_list::counted;
-use crate::text::sanitize::clean;
 use crate::time::Time;
 use crate::timeline::Health;
 use crate::world::World;

@@ -3,18 +3,16 @@
 use std::collections::BTreeSet;
 
 use super::chain::scaled_neighbour;
-use super::ranking::causes;
 use super::suspect::{Cause, DeployRecord, Event, Link, UsedService};
 use super::trouble::Trouble;
+use crate::diagnosis::cause::causes;
 use crate::diagnosis::{DiagnosisSuspect, NextStep, Remedy, SuspectKind};
-use crate::history::Write;
-use crate::history::{describe_edits, last_good, revisions};
+use crate::history::{Write, describe_edits, last_good, revisions};
 use crate::image::registry::{Fact, FactQuery, Facts, LookupError};
 use crate::reference::{ImageRef, apart};
 use crate::swarm::{Availability, GroupKey, Node, NodeState, Task};
-use crate::text::name_list::join_names;
-use crate::text::sanitize::{clean, quoted};
 use crate::text::size::memory;
+use crate::text::{clean, join_names, quoted};
 use crate::time::{Time, span};
 use crate::timeline::RunVerdict;
 use crate::world::{RootRemedy, World};

@@ -45,7 +45,8 @@ impl fmt::Display for PlacementCondition {
     }
 }
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, strum::IntoStaticStr)]
+#[strum(serialize_all = "kebab-case")]
 pub enum ConditionState {
     Met,
     Refused,
@@ -56,11 +57,7 @@ pub enum ConditionState {
 impl ConditionState {
     /// Returns the word that JSON uses.
     pub fn label(self) -> &'static str {
-        match self {
-            Self::Met => "met",
-            Self::Refused => "refused",
-            Self::Unknown => "unknown",
-        }
+        self.into()
     }
 }
 

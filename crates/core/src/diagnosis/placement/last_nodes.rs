@@ -5,11 +5,9 @@ use std::time::Duration;
 
 use super::{JudgedNode, PlacementInput};
 use crate::journal::ExternalEventKind;
-use crate::swarm::id::NodeId;
 use crate::swarm::reason::reports_failed_start;
-use crate::swarm::{Node, NodeState, Task, TaskState, share_slot, tasks_by_slot};
-use crate::text::name_list::join_names;
-use crate::text::sanitize::clean;
+use crate::swarm::{Node, NodeId, NodeState, Task, TaskState, share_slot, tasks_by_slot};
+use crate::text::{clean, join_names};
 use crate::world::World;
 use crate::world::exposure::Exposure;
 

@@ -15,13 +15,12 @@ use std::mem::discriminant;
 pub use conditions::{ConditionState, NodeConditionCheck, PlacementCondition};
 pub use remedies::{PlacementRemedy, RemedyAction};
 
-use crate::swarm::id::{NodeId, ServiceId};
 use crate::swarm::{
-    HealthState, Node, NodeLoads, NodeNames, NodeState, OwnTasks, Refusal, Service, ServiceMode, Shortage, Task,
-    TaskState,
+    HealthState, Node, NodeId, NodeLoads, NodeNames, NodeState, OwnTasks, Refusal, Service, ServiceId, ServiceMode,
+    Shortage, Task, TaskState,
 };
-use crate::text::name_list::{counted, plural};
-use crate::text::sanitize::quoted;
+use crate::text::name_list::counted;
+use crate::text::{plural, quoted};
 use crate::world::World;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -79,7 +78,8 @@ pub struct NodeSuitability {
     pub counted_by: Option<usize>,
 }
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, strum::IntoStaticStr)]
+#[strum(serialize_all = "kebab-case")]
 pub enum NodeVerdict {
     /// The node meets all conditions.
     Fits,
@@ -96,13 +96,7 @@ pub enum NodeVerdict {
 impl NodeVerdict {
     /// Returns the word that JSON and screens use.
     pub fn label(self) -> &'static str {
-        match self {
-            Self::Fits => "fits",
-            Self::Unknown => "unknown",
-            Self::Refused => "refused",
-            Self::NoTask => "no-task",
-            Self::HasTask => "has-task",
-        }
+        self.into()
     }
 }
 

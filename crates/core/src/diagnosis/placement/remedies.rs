@@ -9,13 +9,11 @@ use crate::history::{TargetSearch, node_conditions};
 use crate::image::registry::Facts;
 use crate::plan::NodeLabels;
 use crate::reference::short;
-use crate::swarm::id::{NodeId, ServiceId};
 use crate::swarm::{
-    GroupKey, GroupKind, Node, NodeState, OwnTasks, Refusal, ResourceKind, Service, Shortage, impossible, member_of,
-    share_slot,
+    GroupKey, GroupKind, Node, NodeId, NodeState, OwnTasks, Refusal, ResourceKind, Service, ServiceId, Shortage,
+    impossible, member_of, share_slot,
 };
-use crate::text::name_list::join_names;
-use crate::text::sanitize::{clean, quoted};
+use crate::text::{clean, join_names, quoted};
 
 /// The most nodes that are named for one remedy.
 const MOST: usize = 3;

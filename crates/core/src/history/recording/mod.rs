@@ -14,8 +14,7 @@ use crate::history::{EventSearch, HealthWatch, search_events};
 use crate::image::registry::{Fact, FactQuery, Facts};
 use crate::journal::{ExternalEvent, unknown_events};
 use crate::settings::WriteProtection;
-use crate::swarm::id::{ChangeId, ServiceId};
-use crate::swarm::{HealthState, Probe};
+use crate::swarm::{ChangeId, HealthState, Probe, ServiceId};
 use crate::time::Time;
 use crate::world::{ConnectionState, Observation, World};
 

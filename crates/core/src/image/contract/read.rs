@@ -1,21 +1,19 @@
 //! The parser for contract files. It rejects a contract with any mistake: an ignored rule would count as kept.
 
-use std::fmt;
-
 use toml::de::{DeTable, DeValue};
 
 use super::{CommandRule, Contract, Glob, MetadataRule, UserRule};
 use crate::reference::Platform;
-use crate::text::sanitize::clean;
-use crate::text::size;
 use crate::text::source_text::SourceText;
 use crate::text::toml_entry::{TomlEntry, read_each};
+use crate::text::{clean, size};
 
 const KEYS: &str = "use `description`, `tag`, `immutable`, `platforms`, `size`, `command`, `user`, `base`, `[labels]`, `[annotations]` or `[files]`";
 const FILE_KEYS: &str = "use `required`, `forbidden` or `only` in `[files]`";
 
 /// A mistake in a contract file, with its position.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, derive_more::Display)]
+#[display("line {line}, column {column}: {message}")]
 pub struct ContractError {
     /// The line, counted from 1.
     pub line: usize,
@@ -24,12 +22,6 @@ pub struct ContractError {
     pub message: String,
     /// The way to correct it; may be empty.
     pub hint: String,
-}
-
-impl fmt::Display for ContractError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "line {}, column {}: {}", self.line, self.column, self.message)
-    }
 }
 
 /// Parses a contract; `name` is its file name without `.toml`.

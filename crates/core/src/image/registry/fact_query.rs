@@ -2,9 +2,8 @@
 //!
 //! Each query has one state, its [`Fact`](super::Fact) in [`Facts`](super::Facts): unknown, asked, known or failed.
 
-use crate::swarm::GroupKey;
-use crate::swarm::id::{ChangeId, ServiceId};
 use crate::swarm::secret_reference::SecretKind;
+use crate::swarm::{ChangeId, GroupKey, ServiceId};
 use crate::time::Time;
 
 /// A query that must be answered before a plan or a check is complete.

@@ -5,14 +5,14 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::signature::{SignatureQuery, Signed, TrustRule};
-use super::{Fact, FactQuery, FactSource, ImageInfo, LookupError, PackageList, RateLimit, ResolvedImage, Tags};
+use super::{
+    Fact, FactQuery, FactSource, ImageInfo, LookupError, PackageList, RateLimit, ResolvedImage, Tags, VersionManifest,
+};
 use crate::image::contract::{Contract, Contracts};
-use crate::image::registry::VersionManifest;
 use crate::reference::{Digest, ImageRef, digest_of};
 use crate::swarm::databases::{DatabaseQuery, DatabaseReport, Effort};
-use crate::swarm::id::ServiceId;
-use crate::swarm::{Checkup, Comparison, ComparisonQuery, ControlPlaneSettings, GroupKey};
-use crate::text::problem::Problem;
+use crate::swarm::{Checkup, Comparison, ComparisonQuery, ControlPlaneSettings, GroupKey, ServiceId};
+use crate::text::Problem;
 use crate::time::Time;
 
 /// The delay before a failed query about the swarm, or a comparison, is sent again.

@@ -4,7 +4,6 @@
 //! (`server/internal/orchestrator/swarm`, `github.com/pgEdge/control-plane`).
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
@@ -54,27 +53,19 @@ impl VersionEntry {
     }
 }
 
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, derive_more::Display)]
 #[serde(rename_all = "lowercase", tag = "from", content = "at")]
 pub enum VersionManifestOrigin {
     /// A local file, by its path.
+    #[display("file {_0}")]
     File(String),
     /// A URL that this process has fetched.
     Url(String),
     /// The copy on disk of what a URL answered an earlier process.
+    #[display("{_0}, cached on disk")]
     Cache(String),
+    #[display("built in")]
     BuiltIn,
-}
-
-impl fmt::Display for VersionManifestOrigin {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::File(path) => write!(f, "file {path}"),
-            Self::Url(url) => f.write_str(url),
-            Self::Cache(url) => write!(f, "{url}, cached on disk"),
-            Self::BuiltIn => f.write_str("built in"),
-        }
-    }
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -111,11 +102,10 @@ pub enum VersionManifestError {
     },
 }
 
-#[derive(Deserialize)]
+#[derive(Default, Deserialize)]
+#[serde(default)]
 struct VersionManifestBody {
-    #[serde(default)]
     schema_version: i64,
-    #[serde(default)]
     images: BTreeMap<String, Vec<VersionEntryBody>>,
 }
 

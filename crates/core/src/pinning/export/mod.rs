@@ -20,20 +20,22 @@ use crate::pinning::{EffectiveImage, ImageOrigin, effective};
 use crate::pins::{self, PinDoc};
 use crate::plan::{PartChange, Plan, PlanKind, Scope, Step, StepAction};
 use crate::reference::ImageRef;
-use crate::swarm::id::ServiceId;
-use crate::swarm::{GroupKey, GroupKind, STACK_IMAGE, Service, member_of};
-use crate::text::sanitize::{clean, quoted};
+use crate::swarm::{GroupKey, GroupKind, STACK_IMAGE, Service, ServiceId, member_of};
+use crate::text::{clean, grouped_as_met, quoted};
 use crate::world::World;
 
 /// The format of a permanent fix.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, derive_more::Display)]
 #[serde(rename_all = "kebab-case")]
 pub enum FixFormat {
     /// JSON: a part of a database's spec for pgEdge's API.
+    #[display("for pgEdge's API")]
     PgedgeApi,
     /// YAML: lines of a stack file.
+    #[display("for the stack file")]
     StackFile,
     /// Shell: `docker service update` commands.
+    #[display("as a docker command")]
     Docker,
 }
 
@@ -45,16 +47,6 @@ impl FixFormat {
             GroupKind::Stack => Self::StackFile,
             GroupKind::Service | GroupKind::Nodes => Self::Docker,
         }
-    }
-}
-
-impl std::fmt::Display for FixFormat {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.write_str(match self {
-            Self::PgedgeApi => "for pgEdge's API",
-            Self::StackFile => "for the stack file",
-            Self::Docker => "as a docker command",
-        })
     }
 }
 
@@ -197,18 +189,15 @@ impl<'a> FixInput<'a> {
 
     fn fix(&self) -> Option<PermanentFix> {
         let (mut kept, mut notes) = (Vec::new(), Vec::new());
-        let mut out: Vec<(&'static str, Vec<String>)> = Vec::new();
+        let mut out = Vec::new();
         for service in self.world.members(self.group).filter(|service| self.scope.holds(service)) {
             match self.kept(service) {
                 Ok(one) => kept.push(one),
                 Err(Omission::Unwished) => {}
-                Err(Omission::Out(why)) => match out.iter_mut().find(|(known, _)| *known == why) {
-                    Some((_, names)) => names.push(clean(&service.name)),
-                    None => out.push((why, vec![clean(&service.name)])),
-                },
+                Err(Omission::Out(why)) => out.push((why, clean(&service.name))),
             }
         }
-        for (why, names) in out {
+        for (why, names) in grouped_as_met(out) {
             notes.push(format!("left out ({why}): {}", names.join(", ")));
         }
         let by_tag: Vec<_> = kept.iter().filter(|one| !one.by_manifest && one.image.digest.is_none()).collect();

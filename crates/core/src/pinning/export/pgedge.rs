@@ -3,7 +3,7 @@
 //! `orchestrator_opts` of a db node replace those of the database as a whole object. So an image that all db
 //! nodes share is set at the database, and a db node has its own options only if its image differs.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use serde::Serialize;
 
@@ -12,7 +12,7 @@ use crate::pinning::export::{ExportedService, FixInput, RenderedFix};
 use crate::pins::PinScope;
 use crate::reference::tag::{PgEdgeTag, Version};
 use crate::swarm::{SERVICE_ID, Service, is_postgres, member_of};
-use crate::text::sanitize::clean;
+use crate::text::{clean, grouped};
 
 #[derive(Default, Serialize)]
 struct DatabaseSpec {
@@ -73,10 +73,7 @@ struct DatabaseNodeImage<'a> {
 /// Formats the part of the spec; an empty text if it would set nothing.
 pub(super) fn fragment(source: &FixInput<'_>, kept: &[ExportedService<'_>]) -> RenderedFix {
     let (mut spec, mut holds, mut notes) = (DatabaseSpec::default(), Vec::new(), Vec::new());
-    let mut found: BTreeMap<String, Vec<&ExportedService<'_>>> = BTreeMap::new();
-    for one in kept.iter().filter(|one| is_postgres(one.service)) {
-        found.entry(member_of(one.service)).or_default().push(one);
-    }
+    let found = grouped(kept.iter().filter(|one| is_postgres(one.service)).map(|one| (member_of(one.service), one)));
     let mut members = Vec::new();
     for (name, of_node) in found {
         let Some(first) = of_node.first() else { continue };

@@ -1,17 +1,14 @@
 //! The gates of a step as its plan states them, and what they wait for. The engine has a file for each, which asks it.
 
-use std::fmt;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use super::{Step, StepAction};
+use crate::plan::{Step, StepAction};
 use crate::swarm::databases::labelled::LabelledMember;
 use crate::swarm::databases::patroni::{MemberRule, MemberService, NEW_PRIMARY};
-use crate::swarm::id::{NodeId, ServiceId};
-use crate::swarm::{Probe, ProbeAnswer};
-use crate::text::name_list::join_names;
-use crate::text::sanitize::clean;
+use crate::swarm::{NodeId, Probe, ProbeAnswer, ServiceId};
+use crate::text::{clean, join_names};
 use crate::time::span;
 
 /// Something that decides whether a step may begin, or is done.
@@ -144,62 +141,30 @@ impl Step {
     }
 }
 
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, derive_more::Display)]
 pub enum GateWait {
-    Pulls {
-        open: Vec<String>,
-        all: usize,
-    },
+    #[display("pulling on {}; {} of {all} done", join_names(open, 4), all - open.len())]
+    Pulls { open: Vec<String>, all: usize },
     /// What a cluster lacks, as its members say.
+    #[display("{_0}")]
     Cluster(String),
-    Switchover {
-        from: String,
-        to: String,
-    },
-    NewPrimary {
-        member: String,
-        time: Duration,
-    },
+    #[display("switchover from {from} to {to}")]
+    Switchover { from: String, to: String },
+    #[display("watching the new primary {member} for {}", span(*time))]
+    NewPrimary { member: String, time: Duration },
     /// `is_undecided` is set if the old tasks give the same answer.
-    Probe {
-        probe: Probe,
-        answer: ProbeAnswer,
-        is_undecided: bool,
-    },
-    ProbeNotAsked {
-        error: String,
-    },
-    OldServer {
-        host: String,
-    },
-    TwoServers {
-        host: String,
-    },
+    #[display("probe {probe} of a new task: {answer}")]
+    Probe { probe: Probe, answer: ProbeAnswer, is_undecided: bool },
+    #[display("the probe cannot be asked: {error}")]
+    ProbeNotAsked { error: String },
+    #[display("waiting for the old task on {host} to stop: both would write to its database")]
+    OldServer { host: String },
+    #[display("two servers run on one database; waiting for the old task on {host} to stop")]
+    TwoServers { host: String },
 }
 
 impl GateWait {
     pub(crate) fn is_stuck(&self) -> bool {
         matches!(self, Self::Probe { is_undecided: true, .. } | Self::ProbeNotAsked { .. })
-    }
-}
-
-impl fmt::Display for GateWait {
-    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::Pulls { open, all } => {
-                write!(out, "pulling on {}; {} of {all} done", join_names(open, 4), all - open.len())
-            }
-            Self::Cluster(lack) => out.write_str(lack),
-            Self::Switchover { from, to } => write!(out, "switchover from {from} to {to}"),
-            Self::NewPrimary { member, time } => write!(out, "watching the new primary {member} for {}", span(*time)),
-            Self::Probe { probe, answer, .. } => write!(out, "probe {probe} of a new task: {answer}"),
-            Self::ProbeNotAsked { error } => write!(out, "the probe cannot be asked: {error}"),
-            Self::OldServer { host } => {
-                write!(out, "waiting for the old task on {host} to stop: both would write to its database")
-            }
-            Self::TwoServers { host } => {
-                write!(out, "two servers run on one database; waiting for the old task on {host} to stop")
-            }
-        }
     }
 }

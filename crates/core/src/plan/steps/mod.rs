@@ -13,20 +13,14 @@ pub mod unknown;
 
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
+use strum::IntoStaticStr;
 
-use self::image::ImageStep;
-use self::node::NodeStep;
-use self::scale::ScaleStep;
-use self::unknown::UnknownStep;
-use super::edits::SpecEdit;
-use crate::plan::Direction;
-use crate::plan::format::{GATED_VERSION, TAGGED_VERSION};
+use crate::plan::{Direction, GATED_VERSION, ImageStep, NodeStep, ScaleStep, SpecEdit, TAGGED_VERSION, UnknownStep};
 use crate::reference::Digest;
 use crate::swarm::databases::control_plane::Delegation;
 use crate::swarm::databases::patroni::{MemberRule, PlannedRole};
-use crate::swarm::id::{NodeId, ServiceId};
-use crate::swarm::{Node, RollbackOrigin, Service, UntouchedHash};
-use crate::text::sanitize::clean;
+use crate::swarm::{Node, NodeId, RollbackOrigin, Service, ServiceId, UntouchedHash};
+use crate::text::clean;
 use crate::time::{SwarmTime, Time};
 
 /// Keys that a newer version wrote and this version does not know; they are kept.
@@ -470,10 +464,13 @@ impl Step {
 }
 
 /// Whether a step is taken, and in which role.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, IntoStaticStr)]
 #[serde(rename_all = "lowercase")]
+#[strum(serialize_all = "kebab-case")]
 pub enum StepAction {
     /// No change; the service stays as it is.
+    #[default]
+    #[strum(serialize = "no change")]
     None,
     /// A rollback to what the service had before. Stored edits of pins and redeploys can have it too, for an image that ran
     /// before: they are updates.
@@ -499,17 +496,12 @@ impl StepAction {
 
     /// Returns the action's label for display.
     pub fn label(self) -> &'static str {
-        match self {
-            Self::None => "no change",
-            Self::Rollback => "rollback",
-            Self::Update => "update",
-            Self::Blocked => "blocked",
-        }
+        self.into()
     }
 }
 
 /// An image reference with its digest, if that is known.
-#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct SpecImage {
     /// The reference that is, or will be, in the spec.
     pub image: String,
@@ -532,10 +524,10 @@ pub struct TaskImpact {
     /// The number of tasks that already match the target and keep running.
     pub stays: u64,
     /// The number of tasks that are added; since format version 2.
-    #[serde(default, skip_serializing_if = "is_zero")]
+    #[serde(default, skip_serializing_if = "is_default")]
     pub starts: u64,
     /// The number of tasks that end without a successor; since format version 2.
-    #[serde(default, skip_serializing_if = "is_zero")]
+    #[serde(default, skip_serializing_if = "is_default")]
     pub ends: u64,
     /// Set if the engine may keep some of the tasks that are counted as replaced.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
@@ -579,10 +571,9 @@ impl TaskImpact {
     }
 }
 
-/// Used by serde, which passes a reference.
-#[expect(clippy::trivially_copy_pass_by_ref, reason = "the signature that serde wants")]
-fn is_zero(value: &u64) -> bool {
-    *value == 0
+/// Tells serde which values to leave out.
+pub(super) fn is_default<T: Default + PartialEq>(value: &T) -> bool {
+    *value == T::default()
 }
 
 /// A node that may run a step's tasks.

@@ -2,9 +2,10 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::rewrite::ChangeRow;
-use super::{Describe, EditedObject, HeldValues, Inverse, Step, StepAction, StepKind, Target, Values};
-use crate::plan::StepState;
+use super::Describe;
+use crate::plan::{
+    ChangeRow, EditedObject, HeldValues, Inverse, Step, StepAction, StepKind, StepState, Target, Values,
+};
 use crate::reference::ImageRef;
 use crate::swarm::id::ServiceId;
 use crate::text::sanitize::{clean, quoted};
@@ -33,8 +34,9 @@ pub enum ObjectStep {
 }
 
 /// What a stack has beside its services.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, strum::IntoStaticStr)]
 #[serde(rename_all = "lowercase")]
+#[strum(serialize_all = "kebab-case")]
 pub enum Resource {
     Network,
     Secret,
@@ -43,11 +45,7 @@ pub enum Resource {
 
 impl Resource {
     pub fn word(self) -> &'static str {
-        match self {
-            Self::Network => "network",
-            Self::Secret => "secret",
-            Self::Config => "config",
-        }
+        self.into()
     }
 }
 

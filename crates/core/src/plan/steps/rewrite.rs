@@ -4,9 +4,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::scale::Replicas;
-use super::{Step, StepKind};
-use crate::plan::{Direction, SpecEdit};
+use crate::plan::{Direction, Replicas, SpecEdit, Step, StepKind};
 use crate::swarm::{IMAGE, MODE, PLATFORMS, PORTS, PartKey, SpecCopy};
 use crate::text::name_list::join_parts;
 use crate::text::sanitize::clean;

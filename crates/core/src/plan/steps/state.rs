@@ -67,13 +67,15 @@ impl StepState {
 }
 
 /// The direction of a POST: forward to the plan's target, or back to the original values.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize, derive_more::Display)]
 pub enum Direction {
     /// Forward to the target.
     #[default]
     #[serde(rename = "to")]
+    #[display("to")]
     Forward,
     /// Back to the original values.
     #[serde(rename = "back")]
+    #[display("back")]
     Back,
 }

@@ -50,9 +50,3 @@ pub(super) struct Care {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub health_check: Option<bool>,
 }
-
-impl Care {
-    pub(super) fn is_empty(&self) -> bool {
-        *self == Self::default()
-    }
-}

@@ -10,19 +10,12 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use serde_json::{Value, json};
 
 use self::format_3::{Care, PREFIXED_KINDS};
-use super::edits::SpecEdit;
-use super::steps::gate::PlannedGate;
-use super::steps::image::pace::Pace;
-use super::steps::image::{CredentialOrigin, ImageStep};
-use super::steps::node::NodeStep;
-use super::steps::node::task_forecast::{TaskForecast, risks};
-use super::steps::revision::StepParts;
-use super::steps::scale::ScaleStep;
-use super::steps::unknown::UnknownStep;
-use super::steps::{
-    CandidateNode, DelegatedStep, ImageRecord, SpecImage, Step, StepAction, StepForm, StepKind, TaskImpact, UnknownKeys,
+use super::steps::StepForm;
+use crate::plan::{
+    CandidateNode, CredentialOrigin, DEPLOY_VERSION, DelegatedStep, FIRST_VERSION, GATED_VERSION, ImageRecord,
+    ImageStep, NodeStep, Pace, PlannedGate, ScaleStep, SpecEdit, SpecImage, Step, StepAction, StepKind, StepParts,
+    TAGGED_VERSION, TaskForecast, TaskImpact, UnknownKeys, UnknownStep, risks,
 };
-use crate::plan::format::{DEPLOY_VERSION, FIRST_VERSION, GATED_VERSION, TAGGED_VERSION};
 use crate::swarm::databases::control_plane::Delegation;
 use crate::swarm::databases::patroni::MemberRule;
 use crate::swarm::{REPLICAS, UntouchedHash};
@@ -38,22 +31,14 @@ enum UnitObject {
     Node,
 }
 
-impl UnitObject {
-    /// Used by serde, which passes a reference.
-    #[expect(clippy::trivially_copy_pass_by_ref, reason = "the signature that serde wants")]
-    fn is_service(&self) -> bool {
-        *self == Self::Service
-    }
-}
-
 /// A stored step. docs/json.md describes the keys.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[expect(clippy::struct_excessive_bools, reason = "each is a key of its own in the format")]
 pub(super) struct Unit {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     kind: Option<String>,
     /// For a node, `service` and `service_id` are its host name and id, and the images are empty.
-    #[serde(default, skip_serializing_if = "UnitObject::is_service")]
+    #[serde(default, skip_serializing_if = "super::steps::is_default")]
     object: UnitObject,
     service: String,
     service_id: String,
@@ -104,7 +89,7 @@ pub(super) struct Unit {
     rewrite: Option<Box<super::Rewrite>>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     operation: Option<super::ObjectStep>,
-    #[serde(default, skip_serializing_if = "Care::is_empty")]
+    #[serde(default, skip_serializing_if = "super::steps::is_default")]
     care: Care,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     patroni: Vec<MemberRule>,
@@ -140,20 +125,15 @@ fn tag(step: &Step) -> Option<String> {
     }
 }
 
-impl Step {
-    /// Returns whether the control plane takes part in the step, or a gate of format 3 that must not be left out.
-    fn has_party(&self) -> bool {
-        format_3::prefixed(kind(self), self).is_some()
-    }
-}
-
 /// Returns the oldest format whose programs do the same with a step as this one.
 pub(super) fn oldest_format(step: &Step) -> u32 {
+    // The control plane takes part in the step, or a gate of format 3 that must not be left out.
+    let has_party = format_3::prefixed(kind(step), step).is_some();
     if step.wave.is_some() || step.labels_node() || step.image().is_some_and(ImageStep::restores_settings) {
         DEPLOY_VERSION
     } else if !step.gates.iter().all(format_3::holds) {
         GATED_VERSION
-    } else if step.has_party() || step.image().is_some_and(ImageStep::needs_format_3) {
+    } else if has_party || step.image().is_some_and(ImageStep::needs_format_3) {
         TAGGED_VERSION
     } else {
         FIRST_VERSION
@@ -205,7 +185,6 @@ impl From<&Step> for Unit {
         let fared = service.map(|service| service.fared).unwrap_or_default();
         let mut common = Self {
             kind: tag(step),
-            object: UnitObject::Service,
             service: step.name.clone(),
             service_id: step.target().id().unwrap_or_default().to_owned(),
             member: step.member.clone(),
@@ -217,29 +196,18 @@ impl From<&Step> for Unit {
             effect: step.effect,
             edits: step.edits().to_vec(),
             rest: step.spec().map_or_else(|| UntouchedHash(String::new()), |spec| spec.rest.clone()),
-            engine_rolls_back: false,
-            credentials: CredentialOrigin::Stored,
             notes: step.notes.clone(),
             lands: service.map(|service| service.lands.to_vec()).unwrap_or_default(),
-            unchecked: None,
             from_ran: fared.ran,
             from_failed: fared.failed,
-            undoes_rollback: false,
-            changes_data: false,
-            no_way_back: None,
-            tasks: Vec::new(),
-            parts: None,
-            pace: None,
-            care: Care::default(),
             seconds: step.seconds,
             monitor_seconds: step.monitor_seconds,
             wave: step.wave,
             rewrite: step.rewrite().cloned().map(Box::new),
             operation: step.object().cloned(),
-            patroni: Vec::new(),
-            gates: None,
             control_plane: step.via().cloned().map(Box::new),
             extra: step.extra.clone(),
+            ..Self::default()
         };
         if step.form == StepForm::Gated {
             common.gates = Some(step.gates.clone());

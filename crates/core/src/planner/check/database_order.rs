@@ -2,8 +2,7 @@
 
 use crate::finding::{Code, Finding, FindingWithoutSubject, Severity};
 use crate::swarm::{FailureAction, Service, ServiceMode, Task, TaskPair, shared_database};
-use crate::text::hint::Control;
-use crate::text::sanitize::quoted;
+use crate::text::{Control, quoted};
 use crate::world::World;
 
 /// Reports what can start a second server on a database's data. `starts_first` is the order of this update.

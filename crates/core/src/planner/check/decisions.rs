@@ -6,8 +6,7 @@ use crate::plan::{PartChange, ProposedService, Replicas, Rewrite, ServiceFate};
 use crate::planner::check::Checked;
 use crate::planner::{Draft, Inputs, about};
 use crate::swarm::{GroupKind, Service};
-use crate::text::hint::{Control, Hint};
-use crate::text::sanitize::quoted;
+use crate::text::{Control, Hint, quoted};
 
 pub(super) fn check(input: &Inputs<'_>, draft: &Draft<'_>) -> Checked {
     let mut checked = Checked::default();

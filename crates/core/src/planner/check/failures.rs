@@ -5,8 +5,7 @@ use crate::finding::{Code, Finding, FindingWithoutSubject, Severity};
 use crate::history::{Reversal, RolledBack, evidence, failed_here};
 use crate::reference::same;
 use crate::swarm::{GroupKey, GroupKind, HealthState, Service, member_of};
-use crate::text::hint::Hint;
-use crate::text::name_list::join_names;
+use crate::text::{Hint, join_names};
 use crate::world::World;
 
 /// The most services that a message names.

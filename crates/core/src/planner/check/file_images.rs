@@ -3,8 +3,7 @@
 use crate::finding::{Code, Severity};
 use crate::history::{RolledBack, last_step_on};
 use crate::image::registry::{FactQuery, LookupError};
-use crate::pins;
-use crate::pins::PinDoc;
+use crate::pins::{self, PinDoc};
 use crate::plan::ServiceFate;
 use crate::planner::check::similar_stack::similar_stack;
 use crate::planner::check::stack_file::FileImage;

@@ -8,6 +8,7 @@ use crate::image::registry::{Facts, ImageInfo, ResolvedImage};
 use crate::pins::PinDoc;
 use crate::reference::ImageRef;
 use crate::swarm::{GroupKey, Service, member_of};
+use crate::text::grouping::grouped_as_met;
 use crate::world::World;
 
 /// The reason why the services would run the image.
@@ -67,14 +68,7 @@ impl<'a> ImageCheckInput<'a> {
 
     /// Applies a check to each service and returns the findings. Services with the same result share one finding.
     pub fn each(&self, look: impl Fn(&Service) -> Option<FindingWithoutSubject>) -> Vec<Finding> {
-        let mut found: Vec<(FindingWithoutSubject, Vec<&Service>)> = Vec::new();
-        for service in &self.services {
-            let Some(said) = look(service) else { continue };
-            match found.iter_mut().find(|(known, _)| *known == said) {
-                Some((_, services)) => services.push(service),
-                None => found.push((said, vec![service])),
-            }
-        }
+        let found = grouped_as_met(self.services.iter().filter_map(|service| Some((look(service)?, *service))));
         found.into_iter().map(|(said, services)| said.about(&services, self.world)).collect()
     }
 }

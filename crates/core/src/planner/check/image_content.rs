@@ -1,13 +1,12 @@
 //! Checks of an image's contents: contract, command and base image.
 
-use std::collections::BTreeMap;
-
 use crate::finding::{Code, Finding, FindingWithoutSubject, Severity};
 use crate::image::contract::{PlatformImage, violations};
 use crate::image::registry::{BaseStatus, Fact, FactSource, Facts, ImageInfo, base_verdict};
 use crate::planner::check::image_check_input::ImageCheckInput;
 use crate::reference::ImageRef;
 use crate::swarm::Service;
+use crate::text::grouping::grouped;
 
 /// The annotation that holds an image's title (OCI image-spec, annotations).
 const TITLE: &str = "org.opencontainers.image.title";
@@ -55,14 +54,10 @@ fn no_command(case: &ImageCheckInput<'_>, about: &ImageInfo) -> Vec<Finding> {
 /// need the layers and are left to `pinnace inspect`.
 fn contract(case: &ImageCheckInput<'_>, about: Option<&ImageInfo>) -> Vec<Finding> {
     let Some(doc) = case.pins() else { return Vec::new() };
-    let mut by_contract: BTreeMap<String, Vec<&Service>> = BTreeMap::new();
-    for service in &case.services {
-        if let Some(name) = doc.rules_for(case.group, service).contract {
-            by_contract.entry(name).or_default().push(service);
-        }
-    }
+    let contracts =
+        case.services.iter().filter_map(|service| Some((doc.rules_for(case.group, service).contract?, *service)));
     let mut found = Vec::new();
-    for (name, services) in by_contract {
+    for (name, services) in grouped(contracts) {
         let mut report = |severity, message: String, hint: &str| {
             let finding = FindingWithoutSubject::new(severity, Code::ContractBroken, message, hint);
             found.push(finding.about(&services, case.world));

@@ -42,16 +42,14 @@ use images_by_pin::pinned_images;
 pub(crate) use room::ReplacementOrder;
 
 use crate::finding::{Finding, Severity};
-use crate::history::in_force;
-use crate::history::service_steps::unread;
+use crate::history::{in_force, unread};
 use crate::image::failure;
 use crate::image::registry::{Fact, FactQuery, FactSource, Facts, base_verdict, is_answered};
 use crate::pinning::ImageOrigin;
 use crate::pins::{MANIFEST, PinDoc, PinScope};
 use crate::planner::{Draft, Inputs};
 use crate::reference::ImageRef;
-use crate::swarm::id::ChangeId;
-use crate::swarm::{GroupKey, Service, is_postgres};
+use crate::swarm::{ChangeId, GroupKey, Service, is_postgres};
 use crate::world::World;
 
 /// What a check found, and what it has to know to be complete.

@@ -7,10 +7,10 @@ use crate::plan::{NodeAction, OtherInstances, Step, TaskFate, TaskForecast};
 use crate::planner::check::Checked;
 use crate::planner::{Draft, Inputs};
 use crate::reference::short;
-use crate::swarm::manager_votes::ManagerVotes;
-use crate::swarm::{Database, GroupKey, Node, NodeState, Role, Service, ServiceMode, admits, candidates, member_of};
-use crate::text::problem::Problem;
-use crate::text::sanitize::clean;
+use crate::swarm::{
+    Database, GroupKey, ManagerVotes, Node, NodeState, Role, Service, ServiceMode, admits, candidates, member_of,
+};
+use crate::text::{Problem, clean};
 use crate::world::exposure::Exposure;
 
 /// The way of a removed node's machine back into the swarm.

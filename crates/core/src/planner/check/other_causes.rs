@@ -6,9 +6,7 @@ use crate::plan::{ImageStep, Step};
 use crate::planner::about;
 use crate::reference::{same, short};
 use crate::swarm::{GroupKey, HealthState, Service, UpdateState};
-use crate::text::hint::{Control, Hint};
-use crate::text::name_list::plural;
-use crate::text::sanitize::{clean, quoted};
+use crate::text::{Control, Hint, clean, plural, quoted};
 use crate::timeline::RunVerdict;
 use crate::world::{OtherEdit, World};
 

@@ -1,13 +1,13 @@
 //! Findings about the text of a pin document: what cannot be read, and names that mean no service or one service twice.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use super::{SpannedFinding, members};
 use crate::finding::{Code, Finding, Severity};
 use crate::pins::{self, PinDoc, PinScope};
 use crate::swarm::{GroupKey, GroupKind};
-use crate::text::name_list::{first_names, join_names};
-use crate::text::sanitize::clean;
+use crate::text::name_list::first_names;
+use crate::text::{clean, grouped, join_names};
 use crate::world::World;
 
 /// The most lines that a finding names.
@@ -22,10 +22,7 @@ fn mistakes(doc: &PinDoc, before: &PinDoc) -> Vec<SpannedFinding> {
     let unknown = before.slips.iter().filter(|slip| slip.code == Code::PinUnknown);
     let in_force: BTreeSet<&str> = unknown.map(|slip| slip.message.as_str()).collect();
     // Equal mistakes become one finding in a plan, so they share a subject that stays short.
-    let mut lines: BTreeMap<&str, Vec<String>> = BTreeMap::new();
-    for slip in &doc.slips {
-        lines.entry(&slip.message).or_default().push(slip.line.to_string());
-    }
+    let lines = grouped(doc.slips.iter().map(|slip| (slip.message.as_str(), slip.line.to_string())));
     let finding = |slip: &pins::PinError| {
         let severity = if in_force.contains(slip.message.as_str()) { Severity::Warning } else { slip.severity };
         let lines = lines.get(slip.message.as_str()).map_or(&[][..], Vec::as_slice);

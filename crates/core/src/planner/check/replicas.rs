@@ -10,8 +10,7 @@ use crate::swarm::{
     COMPONENT, GroupKey, GroupKind, Node, NodeLoads, NodeNames, OwnTasks, STACK_IMAGE, Service, Task, TaskPair,
     UpdateState, admits, is_postgres, listed, shared_database,
 };
-use crate::text::hint::{Control, Hint};
-use crate::text::sanitize::clean;
+use crate::text::{Control, Hint, clean};
 use crate::time::Time;
 use crate::timeline::Timeline;
 use crate::world::World;

@@ -7,8 +7,7 @@ use crate::finding::{Code, FindingWithoutSubject, Severity};
 use crate::swarm::{
     Availability, EditableFields, Node, NodeLoads, OwnTasks, Refusal, Service, ServiceMode, UpdateState, admits, listed,
 };
-use crate::text::hint::{Control, Hint};
-use crate::text::sanitize::quoted;
+use crate::text::{Control, Hint, quoted};
 use crate::world::World;
 
 /// The way in which an update replaces the tasks of a service.

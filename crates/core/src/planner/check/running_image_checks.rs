@@ -1,17 +1,16 @@
 //! Checks of running images, pinned or not: existence in the registry, newer builds and versions, drift.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
-use super::{data_step, removed_secrets, tags, versions};
+use super::{data_step, image_content, removed_secrets, tags, versions};
 use crate::finding::{Code, Finding, FindingWithoutSubject, Severity};
 use crate::history::drift;
 use crate::image::registry::{Fact, FactQuery, FactSource, Facts, ImageInfo, LookupError, base_verdict};
 use crate::pins::PinDoc;
 use crate::planner::check::image_check_input::{ImageCheckInput, ImageCheckReason};
-use crate::planner::check::image_content;
 use crate::reference::{ImageRef, apart};
 use crate::swarm::{GroupKey, Service, ServiceMode, is_postgres};
-use crate::text::hint::Control;
+use crate::text::{Control, grouped};
 use crate::world::World;
 
 /// Returns whether a service runs permanently. Jobs and services with 0 replicas are not checked.
@@ -23,10 +22,8 @@ fn runs(service: &Service) -> bool {
 /// `check::document`.
 pub fn check(group: &GroupKey, in_force: &PinDoc, world: &World, facts: &Facts) -> Vec<Finding> {
     let mut found = Vec::new();
-    let mut images: BTreeMap<&str, Vec<&Service>> = BTreeMap::new();
-    for service in world.members(group).filter(|service| runs(service)) {
-        images.entry(service.image()).or_default().push(service);
-    }
+    let images =
+        grouped(world.members(group).filter(|service| runs(service)).map(|service| (service.image(), service)));
     for (text, services) in images {
         let Ok(image) = ImageRef::parse(text) else { continue };
         let case = ImageCheckInput { group, services, world, facts, image: &image, by: ImageCheckReason::Back };

@@ -10,8 +10,7 @@ use crate::planner::interruptions::{How, Interruption, interruptions};
 use crate::planner::{Draft, Inputs, NAMED, about};
 use crate::swarm::safety_labels::{DATA_LABEL, DISPOSABLE, STEP_DOWN_LABEL};
 use crate::swarm::{Database, Service, ServiceMode, is_postgres};
-use crate::text::name_list::join_names;
-use crate::text::sanitize::{clean, quoted};
+use crate::text::{clean, join_names, quoted};
 use crate::world::World;
 use crate::world::exposure::{Ballot, Exposure, Voters};
 

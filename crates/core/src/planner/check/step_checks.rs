@@ -3,18 +3,17 @@
 use super::image_check_input::ImageCheckReason;
 use super::planned_update::PlannedUpdate;
 use super::{
-    ReplacementOrder, data_step, database_order, other_causes, planned_update, removed_secrets, replicas, versions,
+    Checked, ReplacementOrder, data_step, database_order, other_causes, planned_update, removed_secrets, replicas,
+    versions,
 };
 use crate::finding::{Code, Finding, FindingWithoutSubject, Severity};
 use crate::history::redone;
 use crate::image::registry::{FactQuery, Facts};
 use crate::plan::{ImageStep, PaceMeans, PlanKind, Step, StepAction, has_start_first};
-use crate::planner::check::Checked;
 use crate::planner::{Draft, Inputs};
 use crate::reference::{ImageRef, same};
 use crate::swarm::{GroupKind, HealthState, NodeLoads, STACK_IMAGE, Service};
-use crate::text::hint::Hint;
-use crate::text::sanitize::quoted;
+use crate::text::{Hint, quoted};
 
 pub(super) fn check(input: &Inputs<'_>, draft: &Draft<'_>) -> Checked {
     let mut checked = Checked::default();

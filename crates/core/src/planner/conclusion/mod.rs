@@ -7,10 +7,9 @@ pub(super) mod overrides;
 
 use std::collections::BTreeSet;
 
-use super::check;
+use super::{Draft, Inputs, check};
 use crate::finding::{Code, Severity};
 use crate::plan::{PlanKind, StepAction};
-use crate::planner::{Draft, Inputs};
 use crate::reference::ImageRef;
 use crate::swarm::Service;
 use crate::world::World;

@@ -15,8 +15,7 @@ use crate::reference::{ImageRef, digest_of, without_digest};
 use crate::swarm::databases::control_plane::{Delegation, ImageLayout, ManagedDatabase};
 use crate::swarm::databases::{DatabaseReport, Effort, Respondent};
 use crate::swarm::{EditableFields, GroupKind, SERVICE_ID, Service, is_postgres, member_of};
-use crate::text::hint::{Control, Hint};
-use crate::text::problem::Problem;
+use crate::text::{Control, Hint, Problem};
 
 fn direct() -> Hint {
     Control::Via.or("--via direct") + " updates the services themselves"

@@ -14,11 +14,8 @@ use crate::plan::{
 };
 use crate::planner::check::replicas;
 use crate::planner::{Draft, Inputs};
-use crate::swarm::id::ChangeId;
-use crate::swarm::{NodeLoads, REPLICAS, Service, ServiceMode, Task, member_of, scale_down};
-use crate::text::hint::Control;
-use crate::text::name_list::{join_names, plural};
-use crate::text::sanitize::clean;
+use crate::swarm::{ChangeId, NodeLoads, REPLICAS, Service, ServiceMode, Task, member_of, scale_down};
+use crate::text::{Control, clean, join_names, plural};
 use crate::time::age;
 
 /// The most nodes or slots that a note names.
@@ -344,29 +341,22 @@ mod tests {
         let change = format!("change-{seq}");
         let labels = SlotContent {
             group: plan.group.to_string(),
-            owner: String::new(),
             beat: 1,
             state,
             units: vec![step],
-            post: None,
             by: "root".into(),
-            why: String::new(),
             at: Some(sample::NOW),
-            summary: String::new(),
-            home: String::new(),
-            extra: BTreeMap::new(),
+            ..SlotContent::default()
         };
         let slot = ChangeSlot {
             config: change.clone(),
             index: 1,
-            created: None,
-            written: None,
-            clock_offset: crate::time::ClockOffset::default(),
             seq,
             v: plan.v,
             change: change.clone().into(),
             group_hash: plan.group.hash(),
             labels,
+            ..ChangeSlot::default()
         };
         world.apply(Observation::ChangeSlot(Box::new(slot)), sample::NOW);
         let record = ChangeRecord {

@@ -11,10 +11,9 @@ use crate::swarm::databases::patroni::{
     members_at_any_scale,
 };
 use crate::swarm::databases::{DatabaseReport, Effort, Respondent, Situation};
-use crate::swarm::id::ServiceId;
 use crate::swarm::safety_labels::PATRONI_LABEL;
-use crate::swarm::{GroupKey, Service, ServiceMode, member_of};
-use crate::text::name_list::join_names;
+use crate::swarm::{GroupKey, Service, ServiceId, ServiceMode, member_of};
+use crate::text::join_names;
 
 /// A member that a step stops.
 struct Stopped<'a> {

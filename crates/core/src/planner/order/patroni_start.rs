@@ -9,10 +9,9 @@ use crate::journal::ChangeEntry;
 use crate::plan::{PlanKind, PlannedGate, Remark, Step, StepState};
 use crate::planner::interruptions::{How, interruptions};
 use crate::planner::{Draft, Inputs, NAMED};
+use crate::swarm::ServiceId;
 use crate::swarm::databases::patroni::{MemberService, PlannedRole, members_at_any_scale};
-use crate::swarm::id::ServiceId;
-use crate::text::name_list::join_names;
-use crate::text::sanitize::{clean, quoted};
+use crate::text::{clean, join_names, quoted};
 use crate::world::exposure::{Ballot, Exposure};
 
 /// A step that a change has begun.

@@ -4,10 +4,9 @@ use crate::finding::{Code, Finding, Severity};
 use crate::plan::{Canary, NoWayBack, PlannedGate, Pull, Replaced, Step, StepAction};
 use crate::planner::{Draft, Inputs, about};
 use crate::reference::ImageRef;
-use crate::swarm::id::NodeId;
 use crate::swarm::safety_labels::{self, PROBE_LABEL};
-use crate::swarm::{Database, HealthCheck, MemberRole, Probe, Service, TaskState, admits, candidates};
-use crate::text::name_list::plural;
+use crate::swarm::{Database, HealthCheck, MemberRole, NodeId, Probe, Service, TaskState, admits, candidates};
+use crate::text::plural;
 
 /// Returns why a step can have no canary of so many tasks.
 pub fn forbids_canary(step: &Step, service: &Service, tasks: u64) -> Option<String> {

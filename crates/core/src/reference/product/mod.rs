@@ -104,12 +104,7 @@ impl Product {
         PRODUCTS.iter().find(|product| product.names.iter().any(is_named))
     }
 
-    /// Returns the product that keeps its data in a folder of a container, or in a parent of it.
-    pub(crate) fn of_data_directory(mount_target: &str) -> Option<&'static Self> {
-        Self::all_of_data_directory(mount_target).next()
-    }
-
-    /// Returns each product that keeps its data there: a fork keeps the folder of its origin.
+    /// Returns each product that keeps its data in a folder of a container, or in a parent of it: a fork keeps the folder of its origin.
     pub(crate) fn all_of_data_directory(mount_target: &str) -> impl Iterator<Item = &'static Self> {
         PRODUCTS.iter().filter(move |product| product.keeps_data_in(mount_target))
     }
@@ -298,7 +293,7 @@ mod tests {
             ("/data/db", Some("MongoDB")),
             ("/data", None),
         ] {
-            assert_eq!(Product::of_data_directory(target).map(|product| product.name), name, "{target}");
+            assert_eq!(Product::all_of_data_directory(target).next().map(|product| product.name), name, "{target}");
         }
     }
 }

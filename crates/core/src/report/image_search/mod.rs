@@ -4,15 +4,13 @@
 mod matching;
 
 use std::collections::BTreeSet;
-use std::fmt;
 
 use matching::{ImageMatch, match_image};
 
 use crate::history::{deploy_origin, known};
 use crate::image::registry::{Fact, FactQuery, Facts, is_answered};
 use crate::reference::{Digest, ImageRef, RefError};
-use crate::swarm::GroupKey;
-use crate::swarm::id::ChangeId;
+use crate::swarm::{ChangeId, GroupKey};
 use crate::time::Time;
 use crate::world::World;
 
@@ -41,7 +39,8 @@ pub struct ImageUse {
     pub detail: String,
 }
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, strum::IntoStaticStr)]
+#[strum(serialize_all = "kebab-case")]
 pub enum ImageUseState {
     /// Tasks run it.
     Running,
@@ -54,11 +53,7 @@ pub enum ImageUseState {
 impl ImageUseState {
     /// Returns the word for JSON and people.
     pub fn label(self) -> &'static str {
-        match self {
-            Self::Running => "running",
-            Self::NotRunning => "not-running",
-            Self::Earlier => "earlier",
-        }
+        self.into()
     }
 }
 
@@ -226,17 +221,20 @@ fn newer_build(image: &str, facts: &Facts, wants: &mut BTreeSet<FactQuery>) -> N
     }
 }
 
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, derive_more::Display)]
 pub enum SearchSubject {
     /// An image by its digest: that of an index, or of one of its images.
     Digest(Digest),
     /// An image by the first digits of its digest, as screens show them.
+    #[display("@{_0}")]
     DigestStart(String),
     /// The images of a repository, or of one tag.
     Image(ImageRef),
     /// The images that are built on a base image.
+    #[display("the base image {_0}")]
     Base(ImageRef),
     /// The images that contain a package.
+    #[display("the package {name}{}", version.as_ref().map(|version| format!(" {version}")).unwrap_or_default())]
     Package {
         /// The name, as the package manager writes it.
         name: String,
@@ -276,19 +274,6 @@ impl SearchSubject {
         let split = text.char_indices().skip(1).filter(|(_, c)| *c == '@').last();
         let (name, version) = split.map_or((text, None), |(at, _)| (&text[..at], Some(&text[at + 1..])));
         Self::Package { name: name.to_owned(), version: version.map(str::to_owned) }
-    }
-}
-
-impl fmt::Display for SearchSubject {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::Digest(digest) => write!(f, "{digest}"),
-            Self::DigestStart(start) => write!(f, "@{start}"),
-            Self::Image(image) => write!(f, "{image}"),
-            Self::Base(image) => write!(f, "the base image {image}"),
-            Self::Package { name, version: None } => write!(f, "the package {name}"),
-            Self::Package { name, version: Some(version) } => write!(f, "the package {name} {version}"),
-        }
     }
 }
 

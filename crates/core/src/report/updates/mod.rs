@@ -19,8 +19,7 @@ use crate::planner::check::running_image_checks;
 use crate::reference::product::release_lines::{changes_data, is_one_way};
 use crate::reference::tag::constancy;
 use crate::reference::{Digest, ImageRef};
-use crate::swarm::id::ServiceId;
-use crate::swarm::{GroupKey, Service};
+use crate::swarm::{GroupKey, Service, ServiceId};
 use crate::time::Time;
 use crate::world::World;
 

@@ -1,7 +1,5 @@
 //! Any clustered service, by the labels `pinnace.ready` and `pinnace.step-down`: when a member may stop.
 
-use std::fmt;
-
 use serde::{Deserialize, Serialize};
 
 use super::Situation;
@@ -27,11 +25,14 @@ pub struct NamedMember {
 }
 
 /// How the command of a member ended. Its output is not read, because it may hold secrets.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, derive_more::Display)]
 pub enum CommandAnswer {
+    #[display("exits with {_0}")]
     Exit(i64),
+    #[display("has no task to run in")]
     NoTask,
     /// Why the command did not run to its end.
+    #[display("cannot be run: {_0}")]
     NotAsked(String),
 }
 
@@ -51,16 +52,6 @@ impl CommandAnswer {
     /// Returns whether the member is known not to work. One that cannot be asked neither passes nor fails.
     pub fn fails(&self) -> bool {
         !self.passes() && !matches!(self, Self::NotAsked(_))
-    }
-}
-
-impl fmt::Display for CommandAnswer {
-    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::Exit(code) => write!(out, "exits with {code}"),
-            Self::NoTask => out.write_str("has no task to run in"),
-            Self::NotAsked(why) => write!(out, "cannot be run: {why}"),
-        }
     }
 }
 

@@ -11,8 +11,7 @@ use serde_json::Value;
 use self::control_plane::ManagedDatabase;
 use self::patroni::{MemberService, Survey};
 pub use self::situation::Situation;
-use crate::swarm::GroupKey;
-use crate::swarm::id::ServiceId;
+use crate::swarm::{GroupKey, ServiceId};
 
 /// A question about the database of a group.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]

@@ -13,10 +13,8 @@ pub(crate) use constraint::compared_value;
 pub use resources::{EnginePlugin, NodeDescription, ResourceKind, Resources, Shortage, TaskNeeds};
 use serde_json::Value;
 
-use super::{EditableFields, Node, PLATFORMS, Service, Task, TaskState};
-use crate::swarm::Port;
-use crate::swarm::id::{NodeId, ServiceId};
-use crate::text::name_list::join_names;
+use super::{EditableFields, Node, NodeId, PLATFORMS, Port, Service, ServiceId, Task, TaskState};
+use crate::text::{grouped, join_names};
 
 /// Returns the nodes that satisfy a service's constraints, ready or not.
 pub fn candidates<'a>(service: &Service, nodes: impl Iterator<Item = &'a Node>) -> Vec<&'a Node> {
@@ -357,10 +355,7 @@ impl NodeLoads<'_> {
 /// Lists refusals with the nodes that they concern: `node-1, node-2 (port 80/tcp in use)`.
 pub(crate) fn listed(refusals: &[(&Node, Refusal)]) -> String {
     const MOST: usize = 3;
-    let mut by_reason: BTreeMap<String, Vec<&str>> = BTreeMap::new();
-    for (node, refusal) in refusals {
-        by_reason.entry(refusal.to_string()).or_default().push(&node.hostname);
-    }
+    let by_reason = grouped(refusals.iter().map(|(node, refusal)| (refusal.to_string(), node.hostname.as_str())));
     let part = |(reason, mut names): (String, Vec<&str>)| {
         names.sort_unstable();
         format!("{} ({reason})", join_names(&names, MOST))
@@ -393,10 +388,8 @@ mod tests {
             reserved: Resources { memory: 5 << 29, ..Resources::default() },
             plugins: vec![("Log".into(), "gelf".into()), ("Network".into(), "weave".into())],
             ports: vec![Port { number: 5432, protocol: "tcp".into() }],
-            has_preferences: false,
             max_per_node: 1,
-            local_data: Vec::new(),
-            cluster_volumes: Vec::new(),
+            ..TaskNeeds::default()
         };
         service
     }

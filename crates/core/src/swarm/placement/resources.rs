@@ -1,7 +1,6 @@
 //! Resources that nodes offer and tasks reserve, and what else a task needs of its node.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::fmt;
 
 use crate::swarm::Port;
 use crate::text::size::memory;
@@ -113,17 +112,12 @@ impl ResourceKind {
     }
 }
 
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, derive_more::Display)]
+#[display("{} short", kind.describe(*by))]
 pub struct Shortage {
     pub kind: ResourceKind,
     /// The missing amount, in the unit of its kind.
     pub by: u64,
-}
-
-impl fmt::Display for Shortage {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{} short", self.kind.describe(self.by))
-    }
 }
 
 /// A plugin of an engine, by type and name: `Volume`, `local`.

@@ -65,7 +65,7 @@ pub struct InspectPlatformImage {
 }
 
 /// The base image in [`ImageInspectOutput`].
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct InspectBase {
     /// The state: `up-to-date`, `outdated` or `unknown`.
     pub state: String,

@@ -45,13 +45,8 @@ impl InspectionInput<'_> {
 }
 
 fn base(base: BaseStatus) -> v1::InspectBase {
-    let unknown = |why: String| v1::InspectBase {
-        state: "unknown".to_owned(),
-        name: None,
-        digest: None,
-        since: None,
-        why: Some(why),
-    };
+    let unknown =
+        |why: String| v1::InspectBase { state: "unknown".to_owned(), why: Some(why), ..v1::InspectBase::default() };
     let told = |state: &str, name, digest, since| v1::InspectBase {
         state: state.to_owned(),
         name: Some(name),

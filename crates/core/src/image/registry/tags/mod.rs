@@ -496,6 +496,11 @@ mod tests {
         found.iter().map(|candidate| candidate.tag.as_str()).collect()
     }
 
+    fn listing<'a>(repository: &'a str, names: &'a [String], facts: &'a Facts) -> CandidateInput<'a> {
+        let names = Some(names);
+        CandidateInput { repository, names, is_cut: false, runs: &[], ran: &[], failed: &[], proposals: &[], facts }
+    }
+
     #[test]
     fn the_manifest_then_the_family_that_runs_then_all_others() {
         let attached = [format!("sha256-{}.sig", "a".repeat(64)), format!("sha256-{}", "b".repeat(64))];
@@ -510,14 +515,11 @@ mod tests {
             proposals(&manifest(), POSTGRES, &ProposalInput { runs: runs.first(), ..ProposalInput::default() });
         let facts = Facts::default();
         let mut source = CandidateInput {
-            repository: PG,
-            names: Some(&names),
-            is_cut: false,
             runs: &runs,
             ran: &[image(&format!("{PG}:17.8-spock5.0.5-standard-1"))],
             failed: &[image(&format!("{PG}:17.10-spock5.0.10-debug-1"))],
             proposals: &proposals,
-            facts: &facts,
+            ..listing(PG, &names, &facts)
         };
         let found = candidates(&source);
         assert_eq!(
@@ -565,16 +567,7 @@ mod tests {
         known(&mut facts, "reg.example/web", &["stable", "edge"], '3', 3000);
         let runs = [image(&format!("reg.example/web:1@{}", digest('2')))];
         let ran = [image(&format!("reg.example/web:old@{}", digest('3')))];
-        let source = CandidateInput {
-            repository: "reg.example/web",
-            names: Some(&names),
-            is_cut: false,
-            runs: &runs,
-            ran: &ran,
-            failed: &[],
-            proposals: &[],
-            facts: &facts,
-        };
+        let source = CandidateInput { runs: &runs, ran: &ran, ..listing("reg.example/web", &names, &facts) };
         let found = candidates(&source);
         let told: Vec<_> = found.iter().map(|it| (it.tag.as_str(), it.also.join(" "), it.here)).collect();
         assert_eq!(
@@ -647,16 +640,8 @@ mod tests {
         let mut facts = Facts::default();
         known(&mut facts, "reg.example/mirror/pg", &["17.9-spock5.0.6-standard-2"], '1', 1);
         known(&mut facts, PG, &["17.9-spock5.0.6-standard-2"], '1', 1);
-        let source = CandidateInput {
-            repository: "reg.example/mirror/pg",
-            names: Some(&names),
-            is_cut: false,
-            runs: &runs,
-            ran: &[],
-            failed: &[],
-            proposals: &proposals,
-            facts: &facts,
-        };
+        let source =
+            CandidateInput { runs: &runs, proposals: &proposals, ..listing("reg.example/mirror/pg", &names, &facts) };
         let found = candidates(&source);
         let told: Vec<_> = found.iter().map(|it| (it.text.as_str(), it.here, it.listed)).collect();
         assert_eq!(
@@ -697,16 +682,7 @@ mod tests {
             let mut listed = names(expected);
             listed.sort();
             for runs in [vec![], vec![image(&format!("{repository}:latest"))]] {
-                let source = CandidateInput {
-                    repository,
-                    names: Some(&listed),
-                    is_cut: false,
-                    runs: &runs,
-                    ran: &[],
-                    failed: &[],
-                    proposals: &[],
-                    facts: &facts,
-                };
+                let source = CandidateInput { runs: &runs, ..listing(repository, &listed, &facts) };
                 assert_eq!(tags(&candidates(&source)).join(" "), expected);
             }
         }
@@ -736,29 +712,11 @@ mod tests {
         ];
         for runs in ["10.10.0", "2021.12.16"] {
             let runs = [image(&format!("reg.example/web:{runs}"))];
-            let source = CandidateInput {
-                repository: "reg.example/web",
-                names: Some(&listed),
-                is_cut: false,
-                runs: &runs,
-                ran: &[],
-                failed: &[],
-                proposals: &[],
-                facts: &facts,
-            };
+            let source = CandidateInput { runs: &runs, ..listing("reg.example/web", &listed, &facts) };
             assert_eq!(tags(&candidates(&source)), expected);
         }
         let ubuntu = names("22.04 22.10 24.04 20.04");
-        let source = CandidateInput {
-            repository: "ubuntu",
-            names: Some(&ubuntu),
-            is_cut: false,
-            runs: &[],
-            ran: &[],
-            failed: &[],
-            proposals: &[],
-            facts: &facts,
-        };
+        let source = listing("ubuntu", &ubuntu, &facts);
         assert_eq!(tags(&candidates(&source)), ["24.04", "22.10", "22.04", "20.04"]);
     }
 
@@ -766,16 +724,7 @@ mod tests {
     fn letters_in_order_match_and_neighbours_are_better() {
         let facts = Facts::default();
         let names = names("17.10-spock5.0.9-standard-1 17.9-spock5.0.6-standard-2 16.9-spock5-debug-1 latest");
-        let source = CandidateInput {
-            repository: PG,
-            names: Some(&names),
-            is_cut: false,
-            runs: &[],
-            ran: &[],
-            failed: &[],
-            proposals: &[],
-            facts: &facts,
-        };
+        let source = listing(PG, &names, &facts);
         let found = candidates(&source);
         let named = |typed: &str, whole: bool| -> Vec<&str> {
             matching(&found, typed, whole).into_iter().map(|at| found[at].tag.as_str()).collect()
@@ -793,16 +742,7 @@ mod tests {
     fn a_tag_that_is_none_is_not_proposed() {
         let facts = Facts::default();
         let names = ["1.0".to_owned(), "1\" # ".to_owned(), "a b".to_owned(), "../x".to_owned()];
-        let input = CandidateInput {
-            repository: "r/x",
-            names: Some(&names),
-            is_cut: false,
-            runs: &[],
-            ran: &[],
-            failed: &[],
-            proposals: &[],
-            facts: &facts,
-        };
+        let input = listing("r/x", &names, &facts);
         assert_eq!(tags(&candidates(&input)), ["1.0"]);
     }
 

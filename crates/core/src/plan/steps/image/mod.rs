@@ -4,24 +4,21 @@ pub mod pace;
 
 use serde::{Deserialize, Serialize};
 
-use self::pace::{Pace, PaceMeans};
-use super::revision::{Restore, StepParts};
-use super::rewrite::{PartChange, Rewrite};
-use super::{
-    CandidateNode, DelegatedStep, Describe, EditedObject, HeldValues, ImageRecord, Inverse, SpecChange, SpecImage,
-    Step, StepAction, StepKind, StepService, Target, Values,
+use super::Describe;
+use crate::plan::{
+    CandidateNode, DelegatedStep, Direction, EditedObject, HeldValues, ImageRecord, Inverse, Pace, PaceMeans,
+    PartChange, Restore, Rewrite, SpecChange, SpecEdit, SpecImage, Step, StepAction, StepKind, StepParts, StepService,
+    Target, Values,
 };
-use crate::plan::Direction;
-use crate::plan::edits::SpecEdit;
 use crate::reference::digest_of;
-use crate::swarm::id::ServiceId;
 use crate::swarm::{
-    ComparisonQuery, HOLD_DELAY, MODE, ROLLBACK_POLICY, STACK_IMAGE_LABEL, TEMPLATE, UPDATE_POLICY, UntouchedHash,
+    ComparisonQuery, HOLD_DELAY, MODE, ROLLBACK_POLICY, STACK_IMAGE_LABEL, ServiceId, TEMPLATE, UPDATE_POLICY,
+    UntouchedHash,
 };
-use crate::text::sanitize::{clean, quoted};
+use crate::text::{clean, quoted};
 
 /// The data of a step about an image. A service that stays as it is has such a step without edits.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct ImageStep {
     pub service: ServiceId,
     /// The image that the service runs now.
@@ -88,25 +85,7 @@ impl ImageStep {
 
     /// Creates a step without edits, of which nothing else is known.
     pub fn new(service: ServiceId, from: SpecImage, to: SpecImage, rest: UntouchedHash) -> Self {
-        Self {
-            service,
-            from,
-            to,
-            edits: Vec::new(),
-            rest,
-            fared: ImageRecord::default(),
-            engine_rolls_back: false,
-            credentials: CredentialOrigin::Stored,
-            lands: Vec::new(),
-            unchecked: None,
-            undoes_rollback: false,
-            changes_data: false,
-            no_way_back: None,
-            parts: None,
-            rewrite: None,
-            pace: None,
-            health_check: None,
-        }
+        Self { service, from, to, rest, ..Self::default() }
     }
 
     /// Returns the two ends of a step that restores a template.

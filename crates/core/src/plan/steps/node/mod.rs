@@ -6,17 +6,13 @@ pub(crate) mod task_forecast;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use self::labels::NodeLabels;
-use self::task_forecast::{TaskFate, TaskForecast, at_most};
-use super::{
-    Describe, EditedObject, HeldValues, Inverse, SpecChange, Step, StepAction, StepKind, Target, TaskImpact, TaskWords,
-    Values,
+use super::Describe;
+use crate::plan::{
+    Direction, EditedObject, HeldValues, Inverse, NodeLabels, SpecChange, SpecEdit, Step, StepAction, StepKind, Target,
+    TaskFate, TaskForecast, TaskImpact, TaskWords, Values, at_most,
 };
-use crate::plan::Direction;
-use crate::plan::edits::SpecEdit;
-use crate::swarm::id::{NodeId, ServiceId};
-use crate::swarm::{AVAILABILITY, NODE_ROLE, Node, UntouchedHash, WHOLE_NODE};
-use crate::text::sanitize::{clean, quoted};
+use crate::swarm::{AVAILABILITY, NODE_ROLE, Node, NodeId, ServiceId, UntouchedHash, WHOLE_NODE};
+use crate::text::{clean, quoted};
 
 /// The data of a step on a node. A node that is drained with others is paused first, by a step of its own.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -158,8 +154,9 @@ impl Step {
     }
 }
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, strum::IntoStaticStr)]
 #[serde(rename_all = "kebab-case")]
+#[strum(serialize_all = "kebab-case")]
 pub enum NodeAction {
     /// The node takes no tasks, and those on it move to other nodes.
     Drain,
@@ -181,14 +178,7 @@ impl NodeAction {
 
     /// Returns the action's word, for verbs and for display.
     pub fn label(self) -> &'static str {
-        match self {
-            Self::Drain => "drain",
-            Self::Pause => "pause",
-            Self::Activate => "activate",
-            Self::Promote => "promote",
-            Self::Demote => "demote",
-            Self::Remove => "remove",
-        }
+        self.into()
     }
 
     /// Returns a sentence about the action, for lists to pick from.

@@ -6,10 +6,8 @@ use serde::{Deserialize, Serialize};
 
 use crate::plan::Step;
 use crate::reference::{digest_of, short};
-use crate::swarm::GroupKey;
-use crate::swarm::id::ServiceId;
-use crate::text::name_list::join_names;
-use crate::text::sanitize::clean;
+use crate::swarm::{GroupKey, ServiceId};
+use crate::text::{clean, join_names};
 
 /// The most services that a line names.
 const NAMED: usize = 8;

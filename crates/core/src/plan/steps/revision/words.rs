@@ -1,7 +1,6 @@
 //! The words for the parts of a rollback, for verbs and screens.
 
-use super::PlannedPart;
-use crate::plan::{ImageStep, Step};
+use crate::plan::{ImageStep, PlannedPart, Step};
 use crate::text::sanitize::clean;
 
 impl PlannedPart {

@@ -2,15 +2,13 @@
 
 use serde_json::Value;
 
-use super::{
-    CandidateNode, Describe, EditedObject, HeldValues, ImageRecord, Inverse, SpecChange, SpecImage, Step, StepAction,
-    StepKind, StepService, Target, TaskWords, Values,
+use super::Describe;
+use crate::plan::{
+    CandidateNode, Direction, EditedObject, HeldValues, ImageRecord, Inverse, SpecChange, SpecEdit, SpecImage, Step,
+    StepAction, StepKind, StepService, Target, TaskWords, Values,
 };
-use crate::plan::Direction;
-use crate::plan::edits::SpecEdit;
-use crate::swarm::id::ServiceId;
-use crate::swarm::{ServiceMode, UntouchedHash};
-use crate::text::sanitize::quoted;
+use crate::swarm::{ServiceId, ServiceMode, UntouchedHash};
+use crate::text::quoted;
 
 /// The data of a step that sets the number of replicas.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -8,14 +8,12 @@ use std::collections::BTreeMap;
 use crate::finding::{Code, Finding, FindingWithoutSubject, Severity};
 use crate::planner::check::{ReplacementOrder, room};
 use crate::reference::is_equivalent;
-use crate::swarm::id::NodeId;
 use crate::swarm::rollout_end::is_left_over;
 use crate::swarm::{
-    Availability, COMPONENT, EditableFields, FailureAction, GroupKey, GroupKind, Node, NodeLoads, NodeState,
+    Availability, COMPONENT, EditableFields, FailureAction, GroupKey, GroupKind, Node, NodeId, NodeLoads, NodeState,
     RestartCondition, STACK_IMAGE, Service, ServiceMode, Task, UpdateState, candidates, impossible,
 };
-use crate::text::hint::Hint;
-use crate::text::sanitize::quoted;
+use crate::text::{Hint, quoted};
 use crate::time::Time;
 use crate::timeline::Timeline;
 use crate::world::World;

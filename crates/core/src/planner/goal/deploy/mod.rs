@@ -8,8 +8,7 @@ use std::collections::BTreeMap;
 use super::{image_step, service_step};
 use crate::finding::{Code, Finding, Severity};
 use crate::history::{is_failing, last_step_on, revisions, unread};
-use crate::pins;
-use crate::pins::PinScope;
+use crate::pins::{self, PinScope};
 use crate::plan::{
     CredentialOrigin, DeploySource, ImageStep, ObjectStep, PartChange, PartEdit, PlannedGate, Proposal,
     ProposedService, Remark, ReplicaTarget, Replicas, Rewrite, ServiceFate, Step, StepAction, StepKind, StepState,
@@ -24,8 +23,7 @@ use crate::planner::goal::scale::scale;
 use crate::planner::order::precautions::probe;
 use crate::planner::{Draft, Inputs, about, ignored_labels};
 use crate::swarm::{Database, EditableFields, FailureAction, GroupKey, MOUNTS, Service, ServiceMode, member_of};
-use crate::text::name_list::join_names;
-use crate::text::sanitize::{clean, quoted};
+use crate::text::{clean, join_names, quoted};
 use crate::timeline::RunVerdict;
 
 pub(crate) fn deploy(input: &Inputs<'_>, draft: &mut Draft<'_>, proposal: &Proposal) {

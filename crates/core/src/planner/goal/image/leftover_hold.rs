@@ -4,11 +4,10 @@ use std::time::Duration;
 
 use serde_json::Value;
 
-use super::effect;
+use super::{effect, keep};
 use crate::finding::{Code, Severity};
 use crate::history::has_own_trouble;
 use crate::plan::{Scope, StepAction, default_policy};
-use crate::planner::goal::image::keep;
 use crate::planner::{Draft, Inputs, about};
 use crate::swarm::{EditableFields, HealthState, Service, SpecField, UpdatePolicy};
 use crate::text::hint::Control;

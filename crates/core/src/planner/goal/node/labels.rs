@@ -5,16 +5,13 @@
 
 use std::collections::BTreeSet;
 
-use super::NAMED;
+use super::{NAMED, edit_step, miss_image, missing_node};
 use crate::finding::{Code, Finding, Severity};
 use crate::plan::{NodeLabels, Remark, Step, StepAction, TaskFate, TaskForecast};
-use crate::planner::drain_forecast::{DrainForecast, keeps_failing, queries, tasks_on};
-use crate::planner::goal::node::{edit_step, miss_image, missing_node};
-use crate::planner::{Draft, Inputs};
-use crate::swarm::id::NodeId;
-use crate::swarm::{GroupKey, Node, NodeLoads, OwnTasks, Service, ServiceMode, Task, TaskState, satisfies};
-use crate::text::name_list::join_names;
-use crate::text::sanitize::clean;
+use crate::planner::drain_forecast::{keeps_failing, queries};
+use crate::planner::{Draft, DrainForecast, Inputs, tasks_on};
+use crate::swarm::{GroupKey, Node, NodeId, NodeLoads, OwnTasks, Service, ServiceMode, Task, TaskState, satisfies};
+use crate::text::{clean, join_names};
 use crate::world::World;
 use crate::world::exposure::Exposure;
 

@@ -11,18 +11,15 @@ use crate::plan::{
     CandidateNode, Direction, NodeAction, NodeStep, Remark, RollbackChoice, SpecEdit, Step, StepAction, StepKind,
     TaskFate, TaskForecast, TaskImpact, at_most,
 };
-use crate::planner::check::nodes::{REJOIN, removal_obstacle};
-use crate::planner::drain_forecast::{DrainForecast, queries, tasks_on};
+use crate::planner::drain_forecast::queries;
 use crate::planner::goal::node::labels::label_node;
 use crate::planner::goal::rollback::named_targets::refuses_as_ambiguous;
-use crate::planner::{Draft, Inputs};
-use crate::swarm::id::NodeId;
-use crate::swarm::manager_votes::ManagerVotes;
+use crate::planner::{Draft, DrainForecast, Inputs, REJOIN, removal_obstacle, tasks_on};
 use crate::swarm::{
-    AVAILABILITY, Availability, Node, NodeState, OwnTasks, Service, ServiceMode, TaskState, WHOLE_NODE,
+    AVAILABILITY, Availability, ManagerVotes, Node, NodeId, NodeState, OwnTasks, Service, ServiceMode, TaskState,
+    WHOLE_NODE,
 };
-use crate::text::name_list::{join_names, plural};
-use crate::text::sanitize::clean;
+use crate::text::{clean, join_names, plural};
 
 /// The planned change of one node.
 pub(crate) type NodeTarget<'a> = (&'a Node, NodeAction);

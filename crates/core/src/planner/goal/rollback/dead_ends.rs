@@ -6,10 +6,8 @@ use crate::plan::Scope;
 use crate::planner::Inputs;
 use crate::planner::check::other_causes::copy_is_gone;
 use crate::planner::goal::rollback::root_causes::other_cause;
-use crate::swarm::id::ChangeId;
-use crate::swarm::{HealthState, Service};
-use crate::text::hint::Hint;
-use crate::text::sanitize::quoted;
+use crate::swarm::{ChangeId, HealthState, Service};
+use crate::text::{Hint, quoted};
 use crate::timeline::RunVerdict;
 
 /// A part of a rollback's scope that does not go back.

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::Targets;
+use super::{Targets, in_scope, unread_history};
 use crate::finding::{Code, Finding, Severity};
 use crate::history::{
     CandidateSource, RollbackCandidate, RollbackTarget, before_rewrite, earlier, queries, revisions, steps,
@@ -10,13 +10,11 @@ use crate::history::{
 use crate::image::registry::FactQuery;
 use crate::plan::{ImageStep, Restore, Scope, StepState};
 use crate::planner::goal::deploy::undo::undo_beside_specs;
-use crate::planner::goal::rollback::{in_scope, unread_history};
 use crate::planner::{Draft, Inputs, about};
 use crate::reference::Digest;
 use crate::reference::tag::constancy;
-use crate::swarm::Service;
-use crate::swarm::id::ChangeId;
-use crate::text::sanitize::clean;
+use crate::swarm::{ChangeId, Service};
+use crate::text::clean;
 
 /// Returns the target for a revision that the operator named by its id.
 pub(crate) fn named_revision(input: &Inputs<'_>, draft: &mut Draft<'_>, scope: &Scope, id: &str) -> Targets {
@@ -95,11 +93,8 @@ pub(crate) fn before_change(input: &Inputs<'_>, draft: &mut Draft<'_>, scope: &S
             ways.extend(way.map(|way| (service, RollbackTarget { undoes: Some(entry.slot.change.clone()), ..way })));
         } else if let Some(step) = step.filter(|step| step.before.image != service.image()) {
             let (at, change) = (step.at(), entry.slot.change.clone());
-            let source = CandidateSource::Change(change.clone());
-            ways.push((
-                service,
-                RollbackTarget { places: step.before, source, undoes: Some(change), at, revision: None },
-            ));
+            let way = RollbackTarget::of_image(step.before, CandidateSource::Change(change.clone()), at);
+            ways.push((service, RollbackTarget { undoes: Some(change), ..way }));
         }
     }
     ways
@@ -115,7 +110,7 @@ pub(crate) fn named_image(input: &Inputs<'_>, draft: &mut Draft<'_>, scope: &Sco
         match found {
             Some(one) if one.is_now => {}
             Some(RollbackCandidate { places, source, last: at, .. }) => {
-                ways.push((service, RollbackTarget { places, source, undoes: None, at, revision: None }));
+                ways.push((service, RollbackTarget::of_image(places, source, at)));
             }
             None => draft.wants.extend(tags_to_read(input, &service, text)),
         }

@@ -14,8 +14,7 @@ use crate::swarm::{
     Database, EditableFields, IMAGE, MOUNTS, PLACEMENT, PORTS, PartDifference, PartKey, PartReference, PartsHash,
     Service, SpecCopy, SpecPart, UntouchedHash, member_of,
 };
-use crate::text::hint::Control;
-use crate::text::sanitize::clean;
+use crate::text::{Control, clean};
 use crate::timeline::RunVerdict;
 
 /// What a rollback does to a service of which more than the image differs.

@@ -7,8 +7,7 @@ use crate::pins::{PinDoc, PinScope};
 use crate::plan::{Plan, Target};
 use crate::planner::goal::pins::following_pin;
 use crate::planner::{Draft, Inputs};
-use crate::swarm::Service;
-use crate::swarm::id::ChangeId;
+use crate::swarm::{ChangeId, Service};
 use crate::{pinning, pins};
 
 /// Sets the pin document that goes with the targets: the one before the change that is rolled back,

@@ -6,8 +6,7 @@ use crate::image::registry::FactQuery;
 use crate::plan::Scope;
 use crate::planner::{Draft, Inputs, about};
 use crate::swarm::Service;
-use crate::text::hint::Hint;
-use crate::text::sanitize::quoted;
+use crate::text::{Hint, quoted};
 
 /// Asks for what may show that another service is to blame. A service without a network uses none.
 pub(crate) fn want_causes(input: &Inputs<'_>, draft: &mut Draft<'_>, scope: &Scope) {

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use super::Targets;
 use super::dead_ends::{DeadEnd, DeadEndCause};
+use super::{Targets, in_scope};
 use crate::diagnosis::cause::{breaks_others, is_innocent, root_to_mend, way_back};
 use crate::finding::{Code, Severity};
 use crate::history::{
@@ -14,13 +14,10 @@ use crate::image::registry::FactQuery;
 use crate::plan::Scope;
 use crate::planner::check::other_causes::copy_is_gone;
 use crate::planner::check::planned_update::one_shot;
-use crate::planner::goal::rollback::in_scope;
 use crate::planner::goal::rollback::named_targets::before_change;
 use crate::planner::{Draft, Inputs, about};
-use crate::swarm::id::ChangeId;
-use crate::swarm::{Database, GroupKey, GroupKind, HealthState, Service, member_of};
-use crate::text::hint::{Control, Hint};
-use crate::text::name_list::join_names;
+use crate::swarm::{ChangeId, Database, GroupKey, GroupKind, HealthState, Service, member_of};
+use crate::text::{Control, Hint, join_names};
 use crate::timeline::RunVerdict;
 use crate::timeline::limits::RECENT;
 use crate::world::RootRemedy;

@@ -16,9 +16,8 @@ pub use spec::DatabaseSpec;
 
 use super::entries;
 use crate::reference::tag::Version;
-use crate::swarm::Service;
-use crate::swarm::id::ServiceId;
-use crate::text::sanitize::clean;
+use crate::swarm::{Service, ServiceId};
+use crate::text::clean;
 use crate::time::Time;
 
 /// The label that holds the id of an instance.

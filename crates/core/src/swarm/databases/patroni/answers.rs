@@ -3,16 +3,16 @@
 //! Roles and replication come from each member's own `/patroni`. `/cluster` is stale right after a switchover, and shows a
 //! detached replica as running without lag, so it only gives names, tags and the holder of the lock.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use serde::Deserialize;
 use serde_json::Value;
 
 use super::{LogLine, Member, MemberService, MemberState, PatroniCluster, Source, Survey};
+use crate::swarm::NodeId;
 use crate::swarm::databases::entries;
-use crate::swarm::id::NodeId;
-use crate::text::sanitize::clean;
+use crate::text::{clean, grouped};
 use crate::time::Time;
 
 const JUST_STARTED: Duration = Duration::from_secs(15);
@@ -117,12 +117,7 @@ impl Seen {
 
 /// Sorts what was seen into clusters. A silent member belongs to the cluster that lists it, else to that with the most similar name.
 pub fn survey(seen: &[Seen], source: Source, silence: Option<String>, at: Time) -> Survey {
-    let mut scopes: BTreeMap<&str, Vec<&Seen>> = BTreeMap::new();
-    for one in seen {
-        if let Some(scope) = one.scope() {
-            scopes.entry(scope).or_default().push(one);
-        }
-    }
+    let mut scopes = grouped(seen.iter().filter_map(|one| Some((one.scope()?, one))));
     for one in seen.iter().filter(|one| one.scope().is_none()) {
         let lists = |peer: &&Seen| {
             let mut listed = peer.reply.iter().flat_map(|reply| entries(&reply.cluster["members"]));
@@ -145,10 +140,7 @@ fn groups(peers: &[&Seen]) -> Vec<PatroniCluster> {
     if replies.filter(|reply| reply.is_primary()).filter_map(Reply::system).collect::<BTreeSet<_>>().len() < 2 {
         return vec![cluster(peers)];
     }
-    let mut groups: BTreeMap<Option<&str>, Vec<&Seen>> = BTreeMap::new();
-    for one in peers {
-        groups.entry(one.reply.as_ref().and_then(Reply::system)).or_default().push(one);
-    }
+    let groups = grouped(peers.iter().map(|one| (one.reply.as_ref().and_then(Reply::system), *one)));
     groups.values().map(|peers| PatroniCluster { is_citus: true, ..cluster(peers) }).collect()
 }
 

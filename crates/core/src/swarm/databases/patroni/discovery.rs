@@ -2,10 +2,9 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::swarm::id::ServiceId;
 use crate::swarm::safety_labels::PATRONI_LABEL;
-use crate::swarm::{DATABASE, Database, Service, ServiceMode, member_of};
-use crate::text::sanitize::clean;
+use crate::swarm::{DATABASE, Database, Service, ServiceId, ServiceMode, member_of};
+use crate::text::clean;
 
 /// What else Patroni's own image runs in a stack.
 const OTHER_PROGRAMS: [&str; 4] = ["etcd", "haproxy", "pgbouncer", "confd"];

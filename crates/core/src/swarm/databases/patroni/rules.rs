@@ -7,12 +7,10 @@ use serde::{Deserialize, Serialize};
 
 use super::{Member, MemberService, MemberState, PatroniCluster};
 use crate::finding::Code;
+use crate::swarm::ServiceId;
 use crate::swarm::databases::Situation;
-use crate::swarm::id::ServiceId;
-use crate::text::hint::Hint;
-use crate::text::problem::Problem;
-use crate::text::sanitize::quoted;
 use crate::text::size::size;
+use crate::text::{Hint, Problem, quoted};
 
 /// The rule for a member whose task a step stops.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -44,14 +42,18 @@ pub struct MemberRule {
 }
 
 /// The role of a member, in the order in which members are taken.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, strum::IntoStaticStr)]
 #[serde(rename_all = "kebab-case")]
+#[strum(serialize_all = "kebab-case")]
 pub enum PlannedRole {
     /// It led last, and nobody takes writes now: it has the newest rows, so it must be up before another one is promoted.
+    #[strum(serialize = "last primary")]
     LastPrimary,
     Broken,
     Replica,
+    #[strum(serialize = "sync replica")]
     Synchronous,
+    #[strum(serialize = "role unknown")]
     Unknown,
     Primary,
 }
@@ -74,14 +76,7 @@ impl PlannedRole {
     }
 
     pub fn label(self) -> &'static str {
-        match self {
-            Self::LastPrimary => "last primary",
-            Self::Broken => "broken",
-            Self::Replica => "replica",
-            Self::Synchronous => "sync replica",
-            Self::Unknown => "role unknown",
-            Self::Primary => "primary",
-        }
+        self.into()
     }
 }
 

@@ -18,8 +18,9 @@ pub struct Survey {
 }
 
 /// Where an answer came from.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, strum::IntoStaticStr)]
 #[serde(rename_all = "lowercase")]
+#[strum(serialize_all = "kebab-case")]
 pub enum Source {
     Port,
     Exec,
@@ -30,12 +31,7 @@ pub enum Source {
 
 impl Source {
     pub fn label(self) -> &'static str {
-        match self {
-            Self::Port => "port",
-            Self::Exec => "exec",
-            Self::Job => "job",
-            Self::Log => "log",
-        }
+        self.into()
     }
 }
 
