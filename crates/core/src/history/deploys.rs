@@ -74,7 +74,7 @@ pub(crate) enum Together {
 
 impl Together {
     /// Decides by their times. The writes to other services of the stack may fill the pause between them.
-    pub fn of_writes(one: Time, other: Time, others: impl IntoIterator<Item = Time>) -> Self {
+    pub(crate) fn of_writes(one: Time, other: Time, others: impl IntoIterator<Item = Time>) -> Self {
         if one.apart(other) <= CERTAIN_DEPLOY {
             return Self::Certainly;
         }
@@ -91,7 +91,7 @@ impl Together {
     }
 
     /// Decides whether a service got its revision in the deploy of another.
-    pub fn of_services(world: &World, group: &GroupKey, service: &Service, other: &Service) -> Self {
+    pub(crate) fn of_services(world: &World, group: &GroupKey, service: &Service, other: &Service) -> Self {
         Update::of(world, group, service).goes_with(&Update::of(world, group, other), world.members(group))
     }
 }

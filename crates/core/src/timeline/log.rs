@@ -62,7 +62,7 @@ impl TaskLog {
     }
 
     /// Returns whether a long history repeats the one that was read a moment ago.
-    pub fn is_repeated_by(&self, listed: &[Task], now: Time) -> bool {
+    pub(crate) fn is_repeated_by(&self, listed: &[Task], now: Time) -> bool {
         let is_same = |(known, listed): (&Task, &Task)| {
             (&known.id, &known.state, &known.desired, &known.node, &known.error, &known.message)
                 == (&listed.id, &listed.state, &listed.desired, &listed.node, &listed.error, &listed.message)
@@ -74,7 +74,7 @@ impl TaskLog {
     }
 
     /// Takes in the whole history, and returns whether it follows the last one without a gap.
-    pub fn put_history(&mut self, service: &Service, mut listed: Vec<Task>, setting: Setting<'_>) -> bool {
+    pub(crate) fn put_history(&mut self, service: &Service, mut listed: Vec<Task>, setting: Setting<'_>) -> bool {
         // The engine client chooses by the times as they were listed.
         self.keep_endangered(&listed, setting.now);
         self.complete(service, &mut listed);
@@ -93,7 +93,7 @@ impl TaskLog {
     }
 
     /// Takes in the tasks that should run, and returns whether they have changed.
-    pub fn put_running(&mut self, service: &Service, mut listed: Vec<Task>, setting: Setting<'_>) -> bool {
+    pub(crate) fn put_running(&mut self, service: &Service, mut listed: Vec<Task>, setting: Setting<'_>) -> bool {
         self.complete(service, &mut listed);
         // What is being removed is in no such list. While it runs, the history is read again.
         let is_kept = |task: &&Task| match task.desired {
@@ -115,7 +115,7 @@ impl TaskLog {
     }
 
     /// Takes in that a spec is replaced. If its rollout was over, the tasks whose templates were not read have its template.
-    pub fn note_update(&mut self, old: &Service, at: Option<Time>) {
+    pub(crate) fn note_update(&mut self, old: &Service, at: Option<Time>) {
         if old.is_rollout_paused() || old.update.as_ref().is_some_and(|update| update.state.is_in_progress()) {
             return;
         }

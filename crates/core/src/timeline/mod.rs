@@ -120,7 +120,7 @@ impl<'a> Timeline<'a> {
     }
 
     /// Iterates over the tasks with the present revision that run, and have lasted.
-    pub fn survivors(&self) -> impl Iterator<Item = &'a Task> {
+    pub(crate) fn survivors(&self) -> impl Iterator<Item = &'a Task> {
         self.runs.iter().filter(|run| run.is_current && run.is_running() && run.has_lasted).map(|run| run.task)
     }
 

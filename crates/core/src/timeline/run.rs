@@ -76,7 +76,7 @@ impl<'a> Run<'a> {
         self.state == RunState::Running
     }
 
-    pub fn has_crashed(&self) -> bool {
+    pub(crate) fn has_crashed(&self) -> bool {
         self.state == RunState::Crashed
     }
 
@@ -84,7 +84,7 @@ impl<'a> Run<'a> {
         matches!(self.state, RunState::Crashed | RunState::NeverStarted(_))
     }
 
-    pub fn is_displaced(&self) -> bool {
+    pub(crate) fn is_displaced(&self) -> bool {
         matches!(self.state, RunState::Displaced(_))
     }
 

@@ -45,7 +45,7 @@ impl Clue {
     }
 
     /// The failure of a change. That may have been at a probe or a gate, while the tasks stayed up.
-    pub fn failed_change(at: Option<Time>) -> Self {
+    pub(crate) fn failed_change(at: Option<Time>) -> Self {
         Self { at, sign: Sign::Failed { needed: LONGEST_PULL, blames_image: true } }
     }
 
@@ -54,11 +54,11 @@ impl Clue {
     }
 
     /// Returns whether it also says something about the image, whatever else the revision had.
-    pub fn concerns_image(&self) -> bool {
+    pub(crate) fn concerns_image(&self) -> bool {
         !matches!(self.sign, Sign::Failed { blames_image: false, .. } | Sign::Unplaced)
     }
 
-    pub fn is_proof(&self) -> bool {
+    pub(crate) fn is_proof(&self) -> bool {
         matches!(self.sign, Sign::Lasted { is_proven: true, .. } | Sign::Completed { .. } | Sign::Seen)
     }
 

@@ -40,7 +40,7 @@ impl Workload {
     }
 
     /// Returns what the spec says; `None` if only the tasks can tell.
-    pub fn of_spec(service: &Service) -> Option<Self> {
+    pub(crate) fn of_spec(service: &Service) -> Option<Self> {
         let is_scheduled = service.label("swarm.cronjob.enable") == Some("true")
             || (service.mode == ServiceMode::Replicated(0) && service.restart == RestartCondition::None);
         let restarts_at_once = service.restart == RestartCondition::Any && service.restart_delay < SHORTEST_PERIOD;
