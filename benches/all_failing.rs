@@ -54,7 +54,7 @@ fn painted(what: &str, state: &mut State, terminal: &mut Terminal<TestBackend>, 
         let since = Instant::now();
         fixture::press(state, keys);
         let update = since.elapsed();
-        let drawn = terminal.draw(|frame| pinnace_tui::app::view::view(frame, state, &state.model.config.theme));
+        let drawn = terminal.draw(|frame| pinnace_tui::app::view::view(frame, state));
         assert!(drawn.is_ok());
         times.push((since.elapsed(), update));
     }

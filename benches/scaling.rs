@@ -58,7 +58,7 @@ fn key_and_frame(state: &mut State) -> Result<(f64, f64), Box<dyn std::error::Er
         fixture::press(state, if down { "j" } else { "k" });
     });
     let frame = median(|| {
-        let drawn = terminal.draw(|frame| pinnace_tui::app::view::view(frame, state, &state.model.config.theme));
+        let drawn = terminal.draw(|frame| pinnace_tui::app::view::view(frame, state));
         assert!(drawn.is_ok());
     });
     Ok((key, frame))

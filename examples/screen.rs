@@ -40,9 +40,9 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
         None => fixture::log(&mut state, keys),
     }
     let name = args.get(1).map_or("night", String::as_str);
-    let (theme, _) = Theme::load(name, &[]);
+    state.model.config.theme = Theme::load(name, &[]).0;
     let mut terminal = Terminal::new(TestBackend::new(width, height))?;
-    terminal.draw(|frame| pinnace_tui::app::view::view(frame, &state, &theme))?;
+    terminal.draw(|frame| pinnace_tui::app::view::view(frame, &state))?;
     let buffer = terminal.backend().buffer();
     let ground = theme.style(StyleRole::Screen);
     for y in 0..height {

@@ -156,9 +156,9 @@ impl ConsoleTerminal {
 
     /// Draws the state in the size of its layout.
     pub fn draw(&mut self, state: &State) -> io::Result<()> {
-        let (size, theme) = (state.model.size, &state.model.config.theme);
+        let size = state.model.size;
         if let Some(recorded) = &mut self.recorded {
-            draw_on(recorded, size, self.is_stale, |frame| view::view(frame, state, theme))?;
+            draw_on(recorded, size, self.is_stale, |frame| view::view(frame, state))?;
         }
         let values = self.values.clone();
         // They are kept only as long as they are shown.
@@ -166,8 +166,8 @@ impl ConsoleTerminal {
             values.lock().clear();
         }
         self.draw_frame(size, |frame| {
-            view::view(frame, state, theme);
-            view::reveal(frame, state, theme, &values.lock());
+            view::view(frame, state);
+            view::reveal(frame, state, &values.lock());
         })
     }
 

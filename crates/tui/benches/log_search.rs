@@ -39,7 +39,7 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
             let since = Instant::now();
             let at = state.model.now;
             update(&mut state, ArrivedMsg { at, msg: Msg::Key(key) });
-            terminal.draw(|frame| pinnace_tui::app::view::view(frame, &state, &state.model.config.theme))?;
+            terminal.draw(|frame| pinnace_tui::app::view::view(frame, &state))?;
             all.push(since.elapsed());
             slowest = slowest.max((since.elapsed(), typed));
         }

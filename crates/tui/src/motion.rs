@@ -46,10 +46,8 @@ pub(crate) fn scroll(scroll: &mut ListState, action: Action, len: usize, page: u
 /// Moves the first line of a text without a cursor; returns whether the action was a motion.
 pub(crate) fn slide(top: &mut usize, action: Action, len: usize, page: usize) -> bool {
     let most = len.saturating_sub(page);
-    match moved(action, *top, most + 1, page) {
-        Some(at) => *top = at,
-        None => return false,
-    }
+    let Some(at) = moved(action, *top, most + 1, page) else { return false };
+    *top = at;
     true
 }
 

@@ -2,11 +2,11 @@
 
 /// Declares an enum whose variants have names in the files a user writes.
 macro_rules! named {
-    ($(#[$meta:meta])* $vis:vis enum $Type:ident { $($Variant:ident, $name:literal, $help:literal;)+ }) => {
+    ($(#[$meta:meta])* $vis:vis enum $Type:ident { $($(#[$attribute:meta])* $Variant:ident, $name:literal, $help:literal;)+ }) => {
         $(#[$meta])*
         #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
         $vis enum $Type {
-            $(#[doc = $help] $Variant,)+
+            $(#[doc = $help] $(#[$attribute])* $Variant,)+
         }
 
         impl $Type {

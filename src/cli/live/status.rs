@@ -221,28 +221,26 @@ fn text(out: &Out, status: &StatusOutput, conditions: &[String], now: Time) {
             format!("{}/{}", service.running, service.desired),
             out::short(&service.image),
         ]);
-        if let Some(returned) = &service.returned {
-            rows.push(vec![String::new(), format!("  ↳ {}", returned.text)]);
-        }
+        let mut lines = Vec::new();
+        lines.extend(service.returned.iter().map(|returned| returned.text.clone()));
         if let Some(pinned) = &service.drifted_from {
-            rows.push(vec![String::new(), format!("  ↳ drifted from its pin, {}", out::short(pinned))]);
+            lines.push(format!("drifted from its pin, {}", out::short(pinned)));
         }
         if let Some(rollback) = &service.rolled_back {
             let when = rollback.at.map(|at| format!(" {}", ago(at, now))).unwrap_or_default();
-            rows.push(vec![String::new(), format!("  ↳ {}{when}", rollback.text)]);
+            lines.push(format!("{}{when}", rollback.text));
         }
         let has_suspect = service.diagnosis.as_ref().is_some_and(|found| {
             found.suspects.first().is_some_and(|first| matches!(first.kind, SuspectKind::Service | SuspectKind::Node))
         });
         if !has_suspect && let Some(changed) = &service.changed {
             let when = changed.at.map(|at| format!(" {}", ago(at, now))).unwrap_or_default();
-            rows.push(vec![String::new(), format!("  ↳ changed{when}: {}", clean(&changed.text))]);
+            lines.push(format!("changed{when}: {}", clean(&changed.text)));
         }
         if let Some(member) = &service.database {
-            rows.push(vec![String::new(), format!("  ↳ {} · {}, {}", member.text, member.source, ago(member.at, now))]);
+            lines.push(format!("{} · {}, {}", member.text, member.source, ago(member.at, now)));
         }
         let is_said = |error: &&String| service.database.as_ref().is_some_and(|member| member.text.starts_with(*error));
-        let mut lines = Vec::new();
         match &service.diagnosis {
             Some(found) => {
                 lines.extend([&found.symptom].into_iter().filter(|symptom| !is_said(symptom)).cloned());

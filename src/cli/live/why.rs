@@ -1,7 +1,6 @@
 //! `pinnace why`: shows what is wrong with a service or a node, why, and what would help.
 
-use pinnace_core::diagnosis::cause::way_back;
-use pinnace_core::diagnosis::cause::{causes, diagnose_node};
+use pinnace_core::diagnosis::cause::{causes, diagnose_node, way_back};
 use pinnace_core::diagnosis::placement::{
     ConditionState, NodeVerdict, PlacementDiagnosis, RemedyAction, diagnose, waits_for_placement,
 };

@@ -22,12 +22,10 @@ const MOST: u64 = 1 << 20;
 /// The output of a helper that has no credentials for a registry.
 const NOTHING: &str = "credentials not found";
 
-#[derive(Deserialize)]
-#[serde(rename_all = "PascalCase")]
+#[derive(Default, Deserialize)]
+#[serde(rename_all = "PascalCase", default)]
 struct HelperReply {
-    #[serde(default)]
     username: String,
-    #[serde(default)]
     secret: String,
 }
 

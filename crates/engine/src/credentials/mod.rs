@@ -250,7 +250,6 @@ impl CredentialStore {
 #[cfg(test)]
 mod tests {
     use std::os::unix::fs::PermissionsExt as _;
-    use std::path::PathBuf;
 
     use base64::engine::general_purpose::STANDARD;
 

@@ -41,16 +41,14 @@ pub struct EventStream {
     _turn: LongTurn,
 }
 
-#[derive(Deserialize)]
-#[serde(rename_all = "PascalCase")]
+#[derive(Default, Deserialize)]
+#[serde(rename_all = "PascalCase", default)]
 struct EventJson {
-    #[serde(rename = "Type", default)]
+    #[serde(rename = "Type")]
     kind: String,
-    #[serde(default)]
     action: String,
-    #[serde(default)]
     actor: EventActor,
-    #[serde(rename = "timeNano", default)]
+    #[serde(rename = "timeNano")]
     time_nano: i64,
 }
 

@@ -416,7 +416,6 @@ fn mount(mount: &Value) -> String {
 mod tests {
     use std::sync::{Arc, Mutex};
 
-    use serde_json::value::RawValue;
     use serde_json::{Value, json};
 
     use super::*;

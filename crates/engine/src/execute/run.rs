@@ -9,7 +9,7 @@ use pinnace_core::change::{
     SentCommand, TaskLine, Wait,
 };
 use pinnace_core::journal::local_log::{LocalEvent, LoggedEventKind};
-use pinnace_core::journal::{OperatorCommandEntry, TemporaryPolicy, UpdateIntent};
+use pinnace_core::journal::{OperatorCommandEntry, SlotContent, TemporaryPolicy, UpdateIntent};
 use pinnace_core::plan::{Direction, GateWait, Step, StepState};
 use pinnace_core::text::hint::Hint;
 use pinnace_core::text::problem::Problem;
@@ -314,7 +314,7 @@ impl ChangeRun {
     /// Writes the slot, and reports when the write hangs.
     pub(super) async fn write(
         &mut self,
-        edit: impl FnOnce(&mut pinnace_core::journal::SlotContent) + Send + 'static,
+        edit: impl FnOnce(&mut SlotContent) + Send + 'static,
     ) -> Result<(), LeaseLost> {
         let keeper = self.keeper.clone();
         let question = self.progress.open_question(&self.record.plan);

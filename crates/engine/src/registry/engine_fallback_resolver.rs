@@ -40,17 +40,13 @@ pub struct EngineFallbackResolver {
 
 impl EngineFallbackResolver {
     /// Resolves a reference. `distribution` asks the engine (`/distribution`); `clock` returns the time of the answer.
-    pub async fn image<D, F>(
+    pub async fn image<F: Future<Output = Result<ResolvedImage, LookupError>>>(
         &self,
         reference: &ImageRef,
         registry: &RegistryClient,
-        distribution: D,
+        distribution: impl Fn(ImageRef) -> F,
         clock: impl Fn() -> Time,
-    ) -> Fact<ResolvedImage>
-    where
-        D: Fn(ImageRef) -> F,
-        F: Future<Output = Result<ResolvedImage, LookupError>>,
-    {
+    ) -> Fact<ResolvedImage> {
         let (answer, via) = match registry.look(reference).await {
             Err(LookupError::Unreachable(cause)) => {
                 self.by_engine(reference, cause, registry.is_unresolved(reference), distribution).await
@@ -69,17 +65,13 @@ impl EngineFallbackResolver {
         }
     }
 
-    async fn by_engine<D, F>(
+    async fn by_engine<F: Future<Output = Result<ResolvedImage, LookupError>>>(
         &self,
         reference: &ImageRef,
         cause: String,
         unresolved: bool,
-        distribution: D,
-    ) -> (Result<ResolvedImage, LookupError>, FactSource)
-    where
-        D: Fn(ImageRef) -> F,
-        F: Future<Output = Result<ResolvedImage, LookupError>>,
-    {
+        distribution: impl Fn(ImageRef) -> F,
+    ) -> (Result<ResolvedImage, LookupError>, FactSource) {
         let ask = || async { both(&cause, distribution(reference.clone()).await) };
         if !unresolved || matches!(lock(&self.hosts).get(&reference.host), Some(EngineReachability::Reachable)) {
             return (ask().await, FactSource::Engine);

@@ -384,18 +384,7 @@ impl RegistryClientInner {
         }
         HeaderValue::from_str(&self.policy.user_agent).unwrap_or(default)
     }
-}
 
-pub(super) fn digest_header(answer: &HttpResponse) -> Option<Digest> {
-    Digest::parse(answer.headers.get("docker-content-digest")?.to_str().ok()?)
-}
-
-/// The grants by (host, repository).
-pub(super) type AuthCache = HashMap<(String, String), Arc<tokio::sync::Mutex<RepositoryAuth>>>;
-
-// Manifests and configurations by their digests: from memory, else from the disk, else from the registry.
-
-impl RegistryClientInner {
     /// Returns the manifest with this digest, read once per process.
     pub(super) async fn manifest(
         &self,
@@ -474,3 +463,12 @@ impl RegistryClientInner {
         Ok(())
     }
 }
+
+pub(super) fn digest_header(answer: &HttpResponse) -> Option<Digest> {
+    Digest::parse(answer.headers.get("docker-content-digest")?.to_str().ok()?)
+}
+
+/// The grants by (host, repository).
+pub(super) type AuthCache = HashMap<(String, String), Arc<tokio::sync::Mutex<RepositoryAuth>>>;
+
+// Manifests and configurations by their digests: from memory, else from the disk, else from the registry.

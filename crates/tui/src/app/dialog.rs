@@ -13,7 +13,6 @@ use crate::app::confirmation::{self, asks, take_name};
 use crate::app::input_line::{self, complete, help_with_filter, take_line};
 use crate::app::{Dialog, State, go_to, perform, reading_time, resolve_on_screen, stack};
 use crate::clipboard::{copy, copy_named};
-use crate::config::Theme;
 use crate::dialogs::footer_input::FooterInput;
 use crate::dialogs::help::Help;
 use crate::dialogs::palette::view;
@@ -225,11 +224,7 @@ pub(super) fn edit(state: &mut State, change: impl FnOnce(&mut LineInput)) {
             help_with_filter(state);
         }
         Some(Dialog::Palette(palette)) => palette.edit(change),
-        Some(Dialog::NodeActions(palette, _)) => {
-            change(&mut palette.line);
-            palette.at = 0;
-        }
-        Some(Dialog::Themes(palette, _)) => {
+        Some(Dialog::Themes(palette, _) | Dialog::NodeActions(palette, _)) => {
             change(&mut palette.line);
             palette.at = 0;
             show_theme(state);
@@ -269,9 +264,7 @@ fn pick(state: &mut State, action: Action) {
     let Some(Dialog::Themes(palette, _) | Dialog::NodeActions(palette, _)) = &mut state.modal else { return };
     if action != Action::Open {
         let len = palette.matches().len();
-        if let Some(at) = motion::moved(action, palette.at, len, PICKS) {
-            palette.at = at;
-        }
+        palette.at = motion::moved(action, palette.at, len, PICKS).unwrap_or(palette.at);
         return show_theme(state);
     }
     let chosen: Option<PickerChoice> = PickerState::chosen(palette).map(|item| item.pick.clone());
@@ -333,25 +326,23 @@ fn slide(state: &mut State, action: Action) {
 }
 
 /// Draws the open dialog, if any.
-pub fn view(frame: &mut Frame<'_>, area: Rect, state: &State, theme: &Theme) {
+pub fn view(frame: &mut Frame<'_>, area: Rect, state: &State) {
     match &state.modal {
         None | Some(Dialog::FooterInput(_)) => {}
-        Some(Dialog::Help(scroll)) => help(state).view(frame, area, (&state.model, theme), scroll.top),
+        Some(Dialog::Help(scroll)) => help(state).view(frame, area, &state.model, scroll.top),
         Some(Dialog::Palette(list)) => {
             let selection = state.selection();
-            view::view(frame, area, &state.model, theme, list, &|action| {
-                resolve_on_screen(state, &selection, action).err()
-            });
+            view::view(frame, area, &state.model, list, &|action| resolve_on_screen(state, &selection, action).err());
         }
-        Some(Dialog::NodeActions(list, title)) => picker::view(frame, area, &state.model, theme, title, list),
-        Some(Dialog::Themes(list, _)) => picker::view(frame, area, &state.model, theme, "theme", list),
-        Some(Dialog::Messages(scroll)) => texts::messages(frame, area, &state.model, theme, *scroll),
-        Some(Dialog::Detail(detail)) => text(frame, area, &state.model, theme, detail),
-        Some(Dialog::Values(dialog)) => part_values::view(frame, area, (&state.model, theme), dialog, &[]),
-        Some(Dialog::Variables(dialog)) => variables::view::view(frame, area, (&state.model, theme), dialog, None),
-        Some(Dialog::Images(picker)) => image_picker::view(frame, area, &state.model, theme, picker),
-        Some(Dialog::Login(form)) => login::view(frame, area, &state.model, theme, form),
-        Some(Dialog::Ask(question)) => ask(frame, area, &state.model, theme, question),
+        Some(Dialog::NodeActions(list, title)) => picker::view(frame, area, &state.model, title, list),
+        Some(Dialog::Themes(list, _)) => picker::view(frame, area, &state.model, "theme", list),
+        Some(Dialog::Messages(scroll)) => texts::messages(frame, area, &state.model, *scroll),
+        Some(Dialog::Detail(detail)) => text(frame, area, &state.model, detail),
+        Some(Dialog::Values(dialog)) => part_values::view(frame, area, &state.model, dialog, &[]),
+        Some(Dialog::Variables(dialog)) => variables::view::view(frame, area, &state.model, dialog, None),
+        Some(Dialog::Images(picker)) => image_picker::view(frame, area, &state.model, picker),
+        Some(Dialog::Login(form)) => login::view(frame, area, &state.model, form),
+        Some(Dialog::Ask(question)) => ask(frame, area, &state.model, question),
     }
 }
 

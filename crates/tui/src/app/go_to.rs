@@ -32,9 +32,7 @@ pub(super) fn run(state: &mut State, action: Action, effects: &mut Vec<Effect>) 
     let Some(Dialog::Palette(palette)) = &mut state.modal else { return };
     if action != Action::Open {
         let len = palette.listed().len();
-        if let Some(at) = motion::moved(action, palette.at, len, PICKS) {
-            palette.at = at;
-        }
+        palette.at = motion::moved(action, palette.at, len, PICKS).unwrap_or(palette.at);
         return;
     }
     let Some(target) = palette.chosen().map(|entry| entry.target.clone()) else { return };

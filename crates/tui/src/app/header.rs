@@ -17,7 +17,7 @@ use ratatui::style::Modifier;
 use crate::action::Action;
 use crate::app::stack::OpenScreen;
 use crate::app::{State, group_queue, resolve_on_screen};
-use crate::config::{StyleRole, Theme};
+use crate::config::StyleRole;
 use crate::layout;
 use crate::model::Model;
 use crate::model::banner::{Banner, banner};
@@ -34,17 +34,17 @@ const LEAST_HINT: usize = 18;
 const LEAST_CAUSE: usize = 60;
 
 /// Draws the header, and the banner if there is one.
-pub fn view(frame: &mut Frame<'_>, area: Rect, state: &State, theme: &Theme) {
+pub fn view(frame: &mut Frame<'_>, area: Rect, state: &State) {
     let room = usize::from(area.width);
-    frame.buffer_mut().set_style(area, theme.style(StyleRole::Header));
+    frame.buffer_mut().set_style(area, state.model.theme().style(StyleRole::Header));
     let (link, link_role) = link(&state.model);
     let link = match awaited(&state.model, room) {
         Some(text) => format!("{text} · {link}"),
         None => link,
     };
     let counts = counts(&state.model, state.model.active, room < 100);
-    let mut pen = LineBuilder::new(theme, room);
-    put_place(&mut pen, state, theme);
+    let mut pen = LineBuilder::new(state.model.theme(), room);
+    put_place(&mut pen, state);
     pen.gap(2);
     if state.model.mouse.is_on {
         pen.put(StyleRole::Dim, "mouse on").gap(2);
@@ -77,7 +77,7 @@ pub fn view(frame: &mut Frame<'_>, area: Rect, state: &State, theme: &Theme) {
     draw(frame, area, 0, &pen.line());
     if let Some(banner) = banner(&state.model) {
         let parts = layout::frame(state.model.size, true, false, false);
-        let mut pen = LineBuilder::new(theme, room.saturating_sub(1));
+        let mut pen = LineBuilder::new(state.model.theme(), room.saturating_sub(1));
         put_banner(&mut pen, state, &banner);
         draw(frame, parts.banner, 0, &pen.line());
     }
@@ -136,14 +136,14 @@ fn put_banner(pen: &mut LineBuilder<'_>, state: &State, banner: &Banner) {
 }
 
 /// Writes the cluster, in its accent if the operator chose one, and the place within it.
-fn put_place(pen: &mut LineBuilder<'_>, state: &State, theme: &Theme) {
+fn put_place(pen: &mut LineBuilder<'_>, state: &State) {
     let (one, place) = (state.model.cluster(), title(state));
     let name = clean(one.title());
     match state.model.config.settings.accents.iter().find(|accent| accent.is_for([&one.name, one.title()])) {
         None => pen.gap(1).put(StyleRole::Title, &name),
         Some(accent) => {
             // Reversed, the badge is visible without colours too.
-            let badge = theme.style(accent.color).add_modifier(Modifier::REVERSED | Modifier::BOLD);
+            let badge = state.model.theme().style(accent.color).add_modifier(Modifier::REVERSED | Modifier::BOLD);
             let word = if accent.word.is_empty() { String::new() } else { format!("{} ", clean(&accent.word)) };
             pen.put_styled(badge, &format!(" {word}{name} "))
         }

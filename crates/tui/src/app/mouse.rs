@@ -21,14 +21,9 @@ pub(super) fn take(state: &mut State, input: MouseInput, effects: &mut Vec<Effec
     match input {
         MouseInput::Wheel(down) => {
             state.model.notice = None;
-            let action = match (state.context(), down) {
-                (KeyContext::FooterInput | KeyContext::Ask, _) => return,
-                (KeyContext::Editor, true) => Action::CursorDown,
-                (KeyContext::Editor, false) => Action::CursorUp,
-                (_, true) => Action::Down,
-                (_, false) => Action::Up,
-            };
-            repeat(state, action, WHEEL, effects);
+            if !matches!(state.context(), KeyContext::FooterInput | KeyContext::Ask) {
+                move_by(state, down, WHEEL, effects);
+            }
         }
         MouseInput::Click { column, row } => click(state, column, row, effects),
     }
@@ -65,13 +60,7 @@ fn click(state: &mut State, column: u16, row: u16, effects: &mut Vec<Effect>) {
         None => return,
     };
     state.model.notice = None;
-    let action = match (state.context(), wanted > now) {
-        (KeyContext::Editor, true) => Action::CursorDown,
-        (KeyContext::Editor, false) => Action::CursorUp,
-        (_, true) => Action::Down,
-        (_, false) => Action::Up,
-    };
-    repeat(state, action, wanted.abs_diff(now), effects);
+    move_by(state, wanted > now, wanted.abs_diff(now), effects);
     let is_double = last.is_some_and(|(at, before)| before == row && state.model.now.since(at) <= DOUBLE);
     if is_double {
         state.model.mouse.last = None;
@@ -86,7 +75,13 @@ fn click(state: &mut State, column: u16, row: u16, effects: &mut Vec<Effect>) {
     }
 }
 
-fn repeat(state: &mut State, action: Action, times: usize, effects: &mut Vec<Effect>) {
+fn move_by(state: &mut State, down: bool, times: usize, effects: &mut Vec<Effect>) {
+    let action = match (state.context(), down) {
+        (KeyContext::Editor, true) => Action::CursorDown,
+        (KeyContext::Editor, false) => Action::CursorUp,
+        (_, true) => Action::Down,
+        (_, false) => Action::Up,
+    };
     for _ in 0..times {
         try_run(state, action, effects);
     }

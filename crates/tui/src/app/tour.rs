@@ -9,7 +9,7 @@ use ratatui::layout::Rect;
 use crate::action::{Action, KeyContext};
 use crate::app::stack::{OpenScreen, is_narrowed, way_out};
 use crate::app::{State, resolve};
-use crate::config::{StyleRole, Theme};
+use crate::config::StyleRole;
 use crate::model::Model;
 use crate::model::tour::TourStep;
 use crate::model::unavailable::Unavailable;
@@ -137,14 +137,14 @@ fn key(state: &State, action: Action) -> Option<(String, &'static str)> {
 }
 
 /// Draws the tour, if it has rows.
-pub fn view(frame: &mut Frame<'_>, area: Rect, state: &State, theme: &Theme) {
+pub fn view(frame: &mut Frame<'_>, area: Rect, state: &State) {
     let Some(tour) = &state.model.tour else { return };
     let room = usize::from(area.width);
     let ascii = ascii(&state.model);
     let rule = if ascii { "-" } else { "─" };
     let keys = state.model.config.keymap.keys_for(state.context(), Action::Tour);
     let hides = keys.map(|keys| format!(" {keys} hides it ")).unwrap_or_default();
-    let mut pen = LineBuilder::new(theme, room);
+    let mut pen = LineBuilder::new(state.model.theme(), room);
     pen.put(StyleRole::Border, &rule.repeat(2)).put(StyleRole::Title, " tour ");
     let dashes = pen.room().saturating_sub(width(&hides) + 2);
     pen.put(StyleRole::Border, &rule.repeat(dashes))
@@ -153,7 +153,7 @@ pub fn view(frame: &mut Frame<'_>, area: Rect, state: &State, theme: &Theme) {
     draw(frame, area, 0, &pen.line());
 
     let next = tour.next();
-    let mut pen = LineBuilder::new(theme, room);
+    let mut pen = LineBuilder::new(state.model.theme(), room);
     pen.gap(1);
     for step in TourStep::ALL {
         let (sign, role) = match (tour.done.contains(&step), next == Some(step)) {
@@ -166,7 +166,7 @@ pub fn view(frame: &mut Frame<'_>, area: Rect, state: &State, theme: &Theme) {
     draw(frame, area, 1, &pen.line());
 
     let Some(told) = instruction(state) else { return };
-    let mut pen = LineBuilder::new(theme, room);
+    let mut pen = LineBuilder::new(state.model.theme(), room);
     pen.gap(1);
     if let Some((key, label)) = &told.key {
         pen.put(StyleRole::Key, key)

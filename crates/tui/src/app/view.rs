@@ -1,4 +1,4 @@
-//! The view: `view(frame, &State, &Theme)` draws the state and cannot change it.
+//! The view: `view(frame, &State)` draws the state and cannot change it.
 //!
 //! ```text
 //!  header   the place · what needs attention · the age of the data
@@ -25,32 +25,32 @@ use crate::widgets::line_builder;
 use crate::wrap::wrapped;
 
 /// Draws the whole screen.
-pub fn view(frame: &mut Frame<'_>, state: &State, theme: &Theme) {
+pub fn view(frame: &mut Frame<'_>, state: &State) {
     let all = frame.area();
-    frame.buffer_mut().set_style(all, theme.style(StyleRole::Screen));
+    frame.buffer_mut().set_style(all, state.model.theme().style(StyleRole::Screen));
     if !state.model.size.is_enough() {
-        return too_small(frame, all, theme);
+        return too_small(frame, all, state.model.theme());
     }
     let FrameLayout { header, banner: _, body, notice, tour, footer } = state.model.frame_layout();
-    header::view(frame, header, state, theme);
-    state.top().draw(frame, body, &state.model, theme);
-    dialog::view(frame, body, state, theme);
-    tour::view(frame, tour, state, theme);
-    footer::notice(frame, notice, &state.model, theme);
-    footer::view(frame, footer, state, theme);
+    header::view(frame, header, state);
+    state.top().draw(frame, body, &state.model);
+    dialog::view(frame, body, state);
+    tour::view(frame, tour, state);
+    footer::notice(frame, notice, &state.model);
+    footer::view(frame, footer, state);
 }
 
 /// Draws the values of variables and parts over the blanks that [`view`] left, if their window is open. Only for a frame that goes
 /// to the terminal and nowhere else.
-pub fn reveal(frame: &mut Frame<'_>, state: &State, theme: &Theme, values: &[ShownValues]) {
+pub fn reveal(frame: &mut Frame<'_>, state: &State, values: &[ShownValues]) {
     let model = &state.model;
     match &state.modal {
         _ if !model.size.is_enough() => {}
         Some(Dialog::Values(dialog)) => {
-            part_values::view(frame, model.frame_layout().body, (model, theme), dialog, values);
+            part_values::view(frame, model.frame_layout().body, model, dialog, values);
         }
         Some(Dialog::Variables(dialog)) => {
-            variables::view::view(frame, model.frame_layout().body, (model, theme), dialog, Some(values));
+            variables::view::view(frame, model.frame_layout().body, model, dialog, Some(values));
         }
         _ => {}
     }

@@ -13,8 +13,7 @@ mod theme;
 
 pub use crate::action::{Action, KeyContext};
 pub use key::{Key, KeyParseError, KeySequence};
-pub use keymap::KeyTableRow;
-pub use keymap::{Binding, KeyMatch, Keymap};
+pub use keymap::{Binding, KeyMatch, KeyTableRow, Keymap};
 pub use pinnace_core::settings::{ConfigWarning, SourceText};
 pub use theme::{ColorDepth, StyleRole, Theme};
 

@@ -29,7 +29,7 @@ pub struct FooterInput {
 }
 
 /// Writes the label, the text with its cursor, and the help at the end of the line.
-pub(crate) fn put(pen: &mut LineBuilder<'_>, input: &FooterInput, model: &Model, theme: &Theme, room: usize) {
+pub(crate) fn put(pen: &mut LineBuilder<'_>, input: &FooterInput, model: &Model, room: usize) {
     let (label, hint) = input.what.words();
     // Only the fleet's filter knows fields.
     let is_plain = input.what == FooterInputPurpose::Filter && !model.is_at_home();
@@ -38,7 +38,7 @@ pub(crate) fn put(pen: &mut LineBuilder<'_>, input: &FooterInput, model: &Model,
     let named = named.map(|name| format!("protected: type {name}, and press enter to continue"));
     let hint = named.as_deref().unwrap_or(hint);
     pen.put(StyleRole::Key, label);
-    put_text(pen, input, theme);
+    put_text(pen, input, model.theme());
     let help = &input.help;
     if let Some(notice) = &model.notice {
         put_end(pen, StyleRole::Dim, &notice.text, room);

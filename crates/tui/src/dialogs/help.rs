@@ -129,12 +129,12 @@ impl Help {
         lines
     }
 
-    pub(crate) fn view(&self, frame: &mut Frame<'_>, area: Rect, (model, theme): (&Model, &Theme), top: usize) {
-        let lines = self.lines(theme);
+    pub(crate) fn view(&self, frame: &mut Frame<'_>, area: Rect, model: &Model, top: usize) {
+        let lines = self.lines(model.theme());
         let longest = lines.iter().map(Line::width).max().unwrap_or(0);
-        let inner = window(frame, area, model, theme, "keys", (longest, lines.len()));
+        let inner = window(frame, area, model, "keys", (longest, lines.len()));
         draw_lines(frame, inner, 0, lines.iter().skip(top));
-        note_hidden(frame, inner, model, theme, (top, lines.len()));
+        note_hidden(frame, inner, model, (top, lines.len()));
     }
 }
 

@@ -15,7 +15,7 @@ use ratatui::layout::Rect;
 use ratatui::text::Line;
 
 use crate::action::Action;
-use crate::config::{StyleRole, Theme};
+use crate::config::StyleRole;
 use crate::model::Model;
 use crate::model::clusters::{ClusterId, ClusterState, Clusters};
 use crate::prompts::PinTarget;
@@ -213,10 +213,10 @@ pub(crate) fn rows(model: &Model) -> usize {
 const WIDEST: usize = 100;
 
 /// Draws the list.
-pub(crate) fn view(frame: &mut Frame<'_>, area: Rect, model: &Model, theme: &Theme, picker: &ImagePicker) {
+pub(crate) fn view(frame: &mut Frame<'_>, area: Rect, model: &Model, picker: &ImagePicker) {
     let cluster = &model.clusters[picker.cluster];
     let room = usize::from(area.width).saturating_sub(6).min(WIDEST);
-    let list = CompletionLines::fitting(&picker.list, cluster, (model, theme), (room, rows(model)));
+    let list = CompletionLines::fitting(&picker.list, cluster, model, (room, rows(model)));
     let title = match picker.others.len() {
         0 => format!("image of {} · {}", clean(&picker.name), list.title),
         others => {
@@ -225,16 +225,16 @@ pub(crate) fn view(frame: &mut Frame<'_>, area: Rect, model: &Model, theme: &The
     };
     let title = middle(&title, room.saturating_sub(2));
     let missing =
-        picker.nothing_in_common(cluster).map(|why| Line::styled(end(&why, room), theme.style(StyleRole::Dim)));
+        picker.nothing_in_common(cluster).map(|why| Line::styled(end(&why, room), model.theme().style(StyleRole::Dim)));
     let mut lines = missing.map_or(list.lines, |why| vec![why]);
     if picker.targets.first().and_then(|target| picker.typed_image(&model.clusters, target)).is_some() {
         let text = format!("enter plans the tag {} as you typed it", clean(picker.line.text().trim()));
-        lines.push(Line::styled(end(&text, room), theme.style(StyleRole::Hint)));
+        lines.push(Line::styled(end(&text, room), model.theme().style(StyleRole::Hint)));
     }
-    let inner = window(frame, area, model, theme, &title, (room, lines.len() + 1));
-    draw(frame, inner, 0, &typed(&picker.line, theme, room));
+    let inner = window(frame, area, model, &title, (room, lines.len() + 1));
+    draw(frame, inner, 0, &typed(&picker.line, model.theme(), room));
     draw_lines(frame, inner, 1, &lines);
     if let Some(at) = list.chosen {
-        select(frame, with_margins(inner), at + 1, (model, theme), true);
+        select(frame, with_margins(inner), at + 1, model, true);
     }
 }

@@ -8,7 +8,7 @@ use ratatui::Frame;
 use ratatui::layout::Rect;
 
 use crate::action::Action;
-use crate::config::{StyleRole, Theme};
+use crate::config::StyleRole;
 use crate::model::Model;
 use crate::model::clusters::{ClusterId, ClusterState};
 use crate::model::selection::Selection;
@@ -196,26 +196,27 @@ const LABEL: usize = 10;
 const KEPT: &str = "Kept in memory until this console ends; never written to disk.";
 
 /// Draws the form.
-pub fn view(frame: &mut Frame<'_>, area: Rect, model: &Model, theme: &Theme, form: &LoginForm) {
+pub fn view(frame: &mut Frame<'_>, area: Rect, model: &Model, form: &LoginForm) {
     let room = CELLS.min(usize::from(area.width).saturating_sub(6));
     let kept = wrapped(form.wrong.unwrap_or(KEPT), room);
     let lines = LoginField::ALL.len() + 1 + kept.len();
     let several = model.clusters.count() > 1;
     let cluster = model.clusters.get(form.cluster).filter(|_| several);
     let title = cluster.map_or("log in".to_owned(), |one| format!("log in for {}", one.title()));
-    let inner = window(frame, area, model, theme, &title, (room, lines));
+    let inner = window(frame, area, model, &title, (room, lines));
     for (at, field) in LoginField::ALL.into_iter().enumerate() {
-        draw(frame, inner, at, &line(form, field, model, theme, usize::from(inner.width)).line());
+        draw(frame, inner, at, &line(form, field, model, usize::from(inner.width)).line());
     }
     let role = if form.wrong.is_some() { StyleRole::Error } else { StyleRole::Dim };
     for (at, text) in kept.iter().enumerate() {
-        draw(frame, inner, LoginField::ALL.len() + 1 + at, &plain_line(theme, usize::from(inner.width), 0, role, text));
+        let line = plain_line(model.theme(), usize::from(inner.width), 0, role, text);
+        draw(frame, inner, LoginField::ALL.len() + 1 + at, &line);
     }
 }
 
-fn line<'t>(form: &LoginForm, field: LoginField, model: &Model, theme: &'t Theme, room: usize) -> LineBuilder<'t> {
+fn line<'t>(form: &LoginForm, field: LoginField, model: &'t Model, room: usize) -> LineBuilder<'t> {
     let is_here = form.field == field;
-    let mut pen = LineBuilder::new(theme, room);
+    let mut pen = LineBuilder::new(model.theme(), room);
     pen.column(if is_here { StyleRole::Accent } else { StyleRole::Dim }, field.label(), LABEL);
     let star = if ascii(model) { "*" } else { "•" };
     let (before, after) = match field {

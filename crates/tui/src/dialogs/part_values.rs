@@ -11,7 +11,7 @@ use pinnace_core::text::sanitize::clean;
 use ratatui::Frame;
 use ratatui::layout::Rect;
 
-use crate::config::{StyleRole, Theme};
+use crate::config::StyleRole;
 use crate::model::Model;
 use crate::widgets::line_builder::{LineBuilder, draw_lines, plain_line, wrapped_lines};
 use crate::widgets::popup::window;
@@ -53,15 +53,10 @@ impl ValuesDialog {
 }
 
 /// Draws the window. Its size does not depend on the values, so that a recording does not tell their length.
-pub(crate) fn view(
-    frame: &mut Frame<'_>,
-    area: Rect,
-    (model, theme): (&Model, &Theme),
-    dialog: &ValuesDialog,
-    values: &[ShownValues],
-) {
+pub(crate) fn view(frame: &mut Frame<'_>, area: Rect, model: &Model, dialog: &ValuesDialog, values: &[ShownValues]) {
+    let theme = model.theme();
     let title = end(&format!("values of {}", dialog.name), usize::from(area.width).saturating_sub(6));
-    let inner = window(frame, area, model, theme, &title, (usize::MAX, usize::MAX));
+    let inner = window(frame, area, model, &title, (usize::MAX, usize::MAX));
     let (room, height) = (usize::from(inner.width), usize::from(inner.height));
     let note = match &dialog.read {
         None => Some((StyleRole::Waiting, "reading them from the engine …".to_owned())),

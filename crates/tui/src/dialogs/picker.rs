@@ -6,12 +6,11 @@ use pinnace_core::text::fuzzy::Fuzzy;
 use ratatui::Frame;
 use ratatui::layout::Rect;
 
-use crate::config::{StyleRole, Theme};
+use crate::config::StyleRole;
 use crate::model::Model;
 use crate::widgets::line_builder::{LineBuilder, draw, plain_line, select};
 use crate::widgets::line_input::{LineInput, typed};
-use crate::widgets::popup::with_margins;
-use crate::widgets::popup::{PICKS, window};
+use crate::widgets::popup::{PICKS, window, with_margins};
 use crate::wrap::width;
 
 /// A list to pick from, filtered by typed text.
@@ -88,22 +87,22 @@ fn score(fuzzy: &mut Fuzzy, item: &PickerItem) -> Option<(bool, u32)> {
     by_name.map(|score| (true, score)).or_else(|| fuzzy.score(&item.help).map(|score| (false, score)))
 }
 
-pub(crate) fn view(frame: &mut Frame<'_>, area: Rect, model: &Model, theme: &Theme, title: &str, list: &PickerState) {
+pub(crate) fn view(frame: &mut Frame<'_>, area: Rect, model: &Model, title: &str, list: &PickerState) {
     let found = list.matches();
     let names = list.items.iter().map(|item| width(&item.name)).max().unwrap_or(0).max(8) + 2;
 
     let text = |item: &PickerItem| width(&item.help).max(item.why_not.as_ref().map_or(0, |why| width(why)));
     let longest = list.items.iter().map(|item| names + 1 + text(item)).max().unwrap_or(20);
     let lines = PICKS.min(list.items.len()) + 1;
-    let inner = window(frame, area, model, theme, title, (longest.min(110), lines));
+    let inner = window(frame, area, model, title, (longest.min(110), lines));
     let room = usize::from(inner.width);
-    draw(frame, inner, 0, &typed(&list.line, theme, room));
+    draw(frame, inner, 0, &typed(&list.line, model.theme(), room));
     let page = usize::from(inner.height).saturating_sub(1).max(1);
     let top = (list.at + 1).saturating_sub(page);
     let below = Rect { y: inner.y + 1, height: inner.height.saturating_sub(1), ..inner };
     for (at, item) in found.iter().enumerate().skip(top).take(page) {
         let possible = item.why_not.is_none();
-        let mut pen = LineBuilder::new(theme, room);
+        let mut pen = LineBuilder::new(model.theme(), room);
         pen.column(if possible { StyleRole::Text } else { StyleRole::KeyDim }, &item.name, names);
         pen.put(if possible { StyleRole::Key } else { StyleRole::KeyDim }, " ");
         match &item.why_not {
@@ -112,10 +111,10 @@ pub(crate) fn view(frame: &mut Frame<'_>, area: Rect, model: &Model, theme: &The
         };
         draw(frame, below, at - top, &pen.line());
         if at == list.at {
-            select(frame, with_margins(below), at - top, (model, theme), true);
+            select(frame, with_margins(below), at - top, model, true);
         }
     }
     if found.is_empty() {
-        draw(frame, below, 0, &plain_line(theme, room, 0, StyleRole::Dim, "no match"));
+        draw(frame, below, 0, &plain_line(model.theme(), room, 0, StyleRole::Dim, "no match"));
     }
 }

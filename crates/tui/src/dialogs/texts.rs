@@ -5,20 +5,20 @@ use ratatui::Frame;
 use ratatui::layout::Rect;
 use ratatui::text::Line;
 
-use crate::config::{StyleRole, Theme};
+use crate::config::StyleRole;
 use crate::model::Model;
 use crate::motion::ListState;
 use crate::prompts::{Confirmation, TextDialog};
-use crate::widgets::line_builder::{LineBuilder, draw, plain_line, select};
+use crate::widgets::line_builder::{LineBuilder, draw, draw_lines, plain_line, select};
 use crate::widgets::popup::{note_hidden, popup_page, window, with_margins};
 use crate::wrap::{end, width, wrapped};
 
-pub(crate) fn messages(frame: &mut Frame<'_>, area: Rect, model: &Model, theme: &Theme, scroll: ListState) {
+pub(crate) fn messages(frame: &mut Frame<'_>, area: Rect, model: &Model, scroll: ListState) {
     let page = popup_page(model);
-    let inner = window(frame, area, model, theme, "messages", (usize::MAX, model.messages.len().clamp(1, page)));
+    let inner = window(frame, area, model, "messages", (usize::MAX, model.messages.len().clamp(1, page)));
     let room = usize::from(inner.width);
     if model.messages.is_empty() {
-        draw(frame, inner, 0, &plain_line(theme, room, 0, StyleRole::Dim, "no messages yet"));
+        draw(frame, inner, 0, &plain_line(model.theme(), room, 0, StyleRole::Dim, "no messages yet"));
     }
     for (at, notice) in model.messages.iter().enumerate().skip(scroll.top).take(usize::from(inner.height)) {
         let role = match notice.severity {
@@ -26,7 +26,7 @@ pub(crate) fn messages(frame: &mut Frame<'_>, area: Rect, model: &Model, theme: 
             Severity::Warning => StyleRole::Warning,
             Severity::Info => StyleRole::Text,
         };
-        let mut pen = LineBuilder::new(theme, room);
+        let mut pen = LineBuilder::new(model.theme(), room);
         pen.column(StyleRole::Dim, &notice.at.clock(model.offset), 10).column(role, &notice.severity.to_string(), 9);
         pen.put(role, &notice.text);
         if !notice.hint.is_empty() {
@@ -34,30 +34,25 @@ pub(crate) fn messages(frame: &mut Frame<'_>, area: Rect, model: &Model, theme: 
         }
         draw(frame, inner, at - scroll.top, &pen.line());
         if at == scroll.at {
-            select(frame, with_margins(inner), at - scroll.top, (model, theme), true);
+            select(frame, with_margins(inner), at - scroll.top, model, true);
         }
     }
 }
 
-pub(crate) fn text(frame: &mut Frame<'_>, area: Rect, model: &Model, theme: &Theme, detail: &TextDialog) {
+pub(crate) fn text(frame: &mut Frame<'_>, area: Rect, model: &Model, detail: &TextDialog) {
     let room = usize::from(area.width).saturating_sub(6);
     let lines: Vec<String> = detail.lines.iter().flat_map(|line| wrapped(line, room)).collect();
     let longest = lines.iter().map(|line| width(line)).max().unwrap_or(0).max(width(&detail.title) + 2);
-    let inner = window(frame, area, model, theme, &end(&detail.title, room), (longest, lines.len()));
-    let style = theme.style(StyleRole::Text);
-    let total = lines.len();
-    for (at, line) in lines.into_iter().skip(detail.top).take(usize::from(inner.height)).enumerate() {
-        draw(frame, inner, at, &Line::styled(line, style));
-    }
-    note_hidden(frame, inner, model, theme, (detail.top, total));
+    let inner = window(frame, area, model, &end(&detail.title, room), (longest, lines.len()));
+    let style = model.theme().style(StyleRole::Text);
+    draw_lines(frame, inner, 0, lines.iter().skip(detail.top).map(|line| Line::styled(line, style)));
+    note_hidden(frame, inner, model, (detail.top, lines.len()));
 }
 
-pub(crate) fn ask(frame: &mut Frame<'_>, area: Rect, model: &Model, theme: &Theme, question: &Confirmation) {
+pub(crate) fn ask(frame: &mut Frame<'_>, area: Rect, model: &Model, question: &Confirmation) {
     let room = usize::from(area.width).saturating_sub(6);
     let lines: Vec<String> = question.lines.iter().flat_map(|line| wrapped(line, room)).collect();
     let longest = lines.iter().map(|line| width(line)).max().unwrap_or(0).max(width(&question.title) + 2);
-    let inner = window(frame, area, model, theme, &question.title, (longest.max(40), lines.len() + 1));
-    for (at, line) in lines.into_iter().enumerate() {
-        draw(frame, inner, at, &Line::styled(line, theme.style(StyleRole::Text)));
-    }
+    let inner = window(frame, area, model, &question.title, (longest.max(40), lines.len() + 1));
+    draw_lines(frame, inner, 0, lines.iter().map(|line| Line::styled(line, model.theme().style(StyleRole::Text))));
 }

@@ -302,7 +302,6 @@ pub(crate) fn unchecked(model: &Model) -> usize {
 #[cfg(test)]
 mod tests {
     use pinnace_core::settings::{ClusterSettings, EndpointSetting, WriteProtection};
-    use pinnace_core::time::Time;
     use pinnace_core::world::Observation;
 
     use super::*;

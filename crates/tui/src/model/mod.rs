@@ -33,7 +33,7 @@ use self::clusters::{ClusterId, ClusterState, Clusters};
 use self::rollback::SelectedRollback;
 use self::tour::Tour;
 use crate::action::KeyContext;
-use crate::config::Config;
+use crate::config::{Config, Theme};
 use crate::layout;
 use crate::layout::{DetailsPlace, FrameLayout, TerminalSize};
 
@@ -170,6 +170,11 @@ impl Model {
     /// Returns the cluster that is shown.
     pub fn cluster(&self) -> &ClusterState {
         &self.clusters[self.active]
+    }
+
+    /// Returns the theme in use.
+    pub(crate) fn theme(&self) -> &Theme {
+        &self.config.theme
     }
 
     /// Returns the last observed state of the cluster that is shown.

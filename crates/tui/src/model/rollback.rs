@@ -79,7 +79,7 @@ fn search(
     let search = if ends_hold { TargetSearch::NoneKnown } else { way_back(&one.world, &one.facts, &group, service) };
     let has_none = matches!(search, TargetSearch::NoneKnown | TargetSearch::AlreadyRolledBack(_));
     let summary = match &search {
-        TargetSearch::Found(target) => Some(summary(model.now, (one, &group, service), target)),
+        TargetSearch::Found(target) => Some(summary(model.now, one, service, target)),
         _ => None,
     };
     let has_other_edit = one.world.other_edit(service).is_some();
@@ -103,12 +103,9 @@ fn search(
     }
 }
 
-fn summary(
-    now: Time,
-    (one, group, service): (&ClusterState, &GroupKey, &Service),
-    way: &RollbackTarget,
-) -> RollbackTargetSummary {
+fn summary(now: Time, one: &ClusterState, service: &Service, way: &RollbackTarget) -> RollbackTargetSummary {
     let world = &one.world;
+    let group = &GroupKey::of(service);
     let source = match way.source {
         CandidateSource::OldTask => "from an old task",
         _ => "",
@@ -128,17 +125,13 @@ fn summary(
         undoes_rollback: undoes_rollback(world, group, service, &way.places.image),
         may_be_present: way.may_be_present_build(world, &one.facts, group, service),
         note,
-        parts: undone_parts(now, (one, group, service), way),
+        parts: undone_parts(now, one, service, way),
     }
 }
 
-fn undone_parts(
-    now: Time,
-    (one, group, service): (&ClusterState, &GroupKey, &Service),
-    way: &RollbackTarget,
-) -> Option<UndoneParts> {
+fn undone_parts(now: Time, one: &ClusterState, service: &Service, way: &RollbackTarget) -> Option<UndoneParts> {
     let target = way.revision.as_deref()?;
-    let names = revisions(&one.world, group, service).first()?.part_names(target);
+    let names = revisions(&one.world, &GroupKey::of(service), service).first()?.part_names(target);
     (!names.is_empty()).then(|| UndoneParts {
         names: names.iter().map(|name| clean(name)).collect(),
         with_image: !same(&way.places.image, service.image()),

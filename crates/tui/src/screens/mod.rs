@@ -30,7 +30,6 @@ use ratatui::layout::Rect;
 
 use self::commands::ScalableService;
 use crate::action::{Action, KeyContext};
-use crate::config::Theme;
 use crate::model::changes::ChangeKey;
 use crate::model::clusters::ClusterId;
 use crate::model::selection::Selection;
@@ -61,7 +60,7 @@ pub(crate) trait Screen {
     /// Carries out an action that was resolved to [`Intent::Local`].
     fn run(&mut self, model: &mut Model, action: Action, effects: &mut Vec<Effect>) -> ActionOutcome;
 
-    fn draw(&self, frame: &mut Frame<'_>, area: Rect, model: &Model, theme: &Theme);
+    fn draw(&self, frame: &mut Frame<'_>, area: Rect, model: &Model);
 
     /// Returns the label of a key, if it differs from the action's own.
     fn label(&self, _model: &Model, _selection: &Selection<'_>, _action: Action) -> Option<String> {

@@ -42,7 +42,7 @@ impl<'a> DetailLines<'a> {
     }
 
     /// Adds the line of a builder.
-    pub(crate) fn push(&mut self, pen: LineBuilder<'_>) {
+    pub(crate) fn push(&mut self, mut pen: LineBuilder<'_>) {
         self.lines.push(pen.line());
     }
 
@@ -60,17 +60,14 @@ impl<'a> DetailLines<'a> {
         if self.lines.len() > 1 && self.lines.last().is_some_and(|line| !line.spans.is_empty()) {
             self.lines.push(Line::default());
         }
-        let mut pen = self.pen();
-        pen.put(StyleRole::TableHeader, name).gap(2).put(StyleRole::Dim, note);
-        self.push(pen);
+        self.lines.push(self.pen().put(StyleRole::TableHeader, name).gap(2).put(StyleRole::Dim, note).line());
     }
 
     /// Adds a labelled fact.
     pub(crate) fn fact(&mut self, label: &str, parts: &[(StyleRole, String)]) {
         for (at, text) in wrapped_parts(parts, self.room.saturating_sub(LABEL)).into_iter().enumerate() {
             let mut pen = self.pen();
-            pen.column(StyleRole::Dim, if at == 0 { label } else { "" }, LABEL);
-            put(&mut pen, &text);
+            pen.column(StyleRole::Dim, if at == 0 { label } else { "" }, LABEL).put_all(&text);
             self.push(pen);
         }
     }
@@ -82,16 +79,8 @@ impl<'a> DetailLines<'a> {
     /// Adds a text of at most `most` lines, indented.
     pub(crate) fn text(&mut self, indent: usize, parts: &[(StyleRole, String)], most: usize) {
         for text in wrapped_parts(parts, self.room.saturating_sub(indent)).into_iter().take(most) {
-            let mut pen = self.pen();
-            put(pen.gap(indent), &text);
-            self.push(pen);
+            self.lines.push(self.pen().gap(indent).put_all(&text).line());
         }
-    }
-}
-
-fn put(pen: &mut LineBuilder<'_>, text: &[(StyleRole, String)]) {
-    for (role, text) in text {
-        pen.put(*role, text);
     }
 }
 

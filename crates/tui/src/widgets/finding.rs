@@ -6,51 +6,41 @@ use pinnace_core::text::sentence;
 use ratatui::text::Line;
 
 use crate::action::KeyContext;
-use crate::config::{Keymap, StyleRole, Theme};
+use crate::config::StyleRole;
+use crate::model::Model;
 use crate::widgets::detail_lines::wrapped_parts;
-use crate::widgets::line_builder::LineBuilder;
+use crate::widgets::line_builder::{LineBuilder, ascii};
 use crate::widgets::{hint, symbols};
 use crate::wrap::wrapped;
 
 /// Builds the lines of a finding; long text is wrapped, never cut.
-pub(crate) fn lines(
-    finding: &Finding,
-    keymap: &Keymap,
-    here: KeyContext,
-    theme: &Theme,
-    room: usize,
-    ascii: bool,
-) -> Vec<Line<'static>> {
-    let (sign, role) = symbols::severity(finding.severity, ascii);
+pub(crate) fn lines(finding: &Finding, model: &Model, here: KeyContext, room: usize) -> Vec<Line<'static>> {
+    let (sign, role) = symbols::severity(finding.severity, ascii(model));
     let role = if finding.severity == Severity::Info { StyleRole::Text } else { role };
     let mut parts = vec![(role, statement(finding))];
-    let mut hint = hint::parts(&finding.hint, keymap, here);
+    let mut hint = hint::parts(&finding.hint, &model.config.keymap, here);
     if let Some((_, first)) = hint.first_mut() {
         first.insert(0, ' ');
     }
     parts.extend(hint);
     let mut lines = Vec::new();
     for pieces in wrapped_parts(&parts, room.saturating_sub(4)) {
-        let mut pen = LineBuilder::new(theme, room);
-        pen.gap(2).put(role, if lines.is_empty() { sign } else { " " }).gap(1);
-        for (role, piece) in pieces {
-            pen.put(role, &piece);
-        }
+        let mut pen = LineBuilder::new(model.theme(), room);
+        pen.gap(2).put(role, if lines.is_empty() { sign } else { " " }).gap(1).put_all(&pieces);
         lines.push(pen.line());
     }
     lines
 }
 
 /// Builds at most so many lines with as much of a finding's statement as fits.
-pub(crate) fn beginning(finding: &Finding, most: usize, theme: &Theme, room: usize, ascii: bool) -> Vec<Line<'static>> {
-    let (sign, role) = symbols::severity(finding.severity, ascii);
+pub(crate) fn beginning(finding: &Finding, most: usize, model: &Model, room: usize) -> Vec<Line<'static>> {
+    let (sign, role) = symbols::severity(finding.severity, ascii(model));
     let role = if finding.severity == Severity::Info { StyleRole::Dim } else { role };
     let mut pieces = wrapped(&statement(finding), room.saturating_sub(4));
     let last = pieces.split_off(pieces.len().min(most.max(1)) - 1).join(" ");
     let line = |(at, piece): (usize, String)| {
-        let mut pen = LineBuilder::new(theme, room);
-        pen.gap(2).put(role, if at == 0 { sign } else { " " }).gap(1).put(role, &piece);
-        pen.line()
+        let mut pen = LineBuilder::new(model.theme(), room);
+        pen.gap(2).put(role, if at == 0 { sign } else { " " }).gap(1).put(role, &piece).line()
     };
     pieces.into_iter().chain([last]).enumerate().map(line).collect()
 }

@@ -34,6 +34,14 @@ impl<'a> LineBuilder<'a> {
         self.put_styled(self.theme.style(role), text)
     }
 
+    /// Appends texts, each in its role.
+    pub(crate) fn put_all(&mut self, parts: &[(StyleRole, String)]) -> &mut Self {
+        for (role, text) in parts {
+            self.put(*role, text);
+        }
+        self
+    }
+
     /// Appends a text in a style that no role has, cut where the line ends.
     pub(crate) fn put_styled(&mut self, style: Style, text: &str) -> &mut Self {
         let text = end(text, self.room.saturating_sub(self.used));
@@ -78,17 +86,16 @@ impl<'a> LineBuilder<'a> {
         self.room.saturating_sub(self.used)
     }
 
-    /// Returns the finished line.
-    pub fn line(self) -> Line<'static> {
-        Line::from(self.spans)
+    /// Returns the line, and starts the next one.
+    pub fn line(&mut self) -> Line<'static> {
+        self.used = 0;
+        Line::from(std::mem::take(&mut self.spans))
     }
 }
 
 /// Builds a line of `room` cells with one text, after `indent` blanks.
 pub(crate) fn plain_line(theme: &Theme, room: usize, indent: usize, role: StyleRole, text: &str) -> Line<'static> {
-    let mut pen = LineBuilder::new(theme, room);
-    pen.gap(indent).put(role, text);
-    pen.line()
+    LineBuilder::new(theme, room).gap(indent).put(role, text).line()
 }
 
 /// Breaks a text into lines of `room` cells, each after `indent` blanks.
@@ -146,7 +153,8 @@ fn draw_text(buffer: &mut Buffer, (columns, y): (Range<u16>, u16), text: &str, s
 }
 
 /// Marks a row of an area as selected: a background, and a bar in its first cell if its list has the focus.
-pub fn select(frame: &mut Frame<'_>, area: Rect, row: usize, (model, theme): (&Model, &Theme), active: bool) {
+pub fn select(frame: &mut Frame<'_>, area: Rect, row: usize, model: &Model, active: bool) {
+    let theme = model.theme();
     let role = if active { StyleRole::Selection } else { StyleRole::SelectionInactive };
     let Some(row) = area.rows().nth(row) else { return };
     // Dim text is hard to read on a selection.

@@ -145,8 +145,7 @@ pub(crate) fn typed(line: &LineInput, theme: &Theme, room: usize) -> Line<'stati
     let under = rest.next().map_or(" ".to_owned(), String::from);
     let mut pen = LineBuilder::new(theme, room);
     pen.put(StyleRole::Key, "> ").put(StyleRole::Text, &before);
-    pen.put(StyleRole::Cursor, &under).put(StyleRole::Text, rest.as_str());
-    pen.line()
+    pen.put(StyleRole::Cursor, &under).put(StyleRole::Text, rest.as_str()).line()
 }
 
 pub(crate) fn editing(action: Action) -> Option<fn(&mut LineInput)> {

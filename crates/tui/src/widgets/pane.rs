@@ -4,7 +4,7 @@ use ratatui::Frame;
 use ratatui::layout::Rect;
 use ratatui::symbols::border;
 
-use crate::config::{StyleRole, Theme};
+use crate::config::StyleRole;
 use crate::model::Model;
 use crate::widgets::line_builder::ascii;
 
@@ -24,7 +24,7 @@ pub(super) fn edges(model: &Model) -> border::Set<'static> {
 }
 
 /// Draws the edge around the content of a pane, which must be drawn already.
-pub(crate) fn surround(frame: &mut Frame<'_>, inner: Rect, (model, theme): (&Model, &Theme), has_focus: bool) {
+pub(crate) fn surround(frame: &mut Frame<'_>, inner: Rect, model: &Model, has_focus: bool) {
     if inner.is_empty() || !model.size.has_edges() {
         return;
     }
@@ -32,7 +32,7 @@ pub(crate) fn surround(frame: &mut Frame<'_>, inner: Rect, (model, theme): (&Mod
     let (left, right, top, bottom) = (inner.x.saturating_sub(1), inner.right(), inner.y, inner.bottom());
     let is_blank = |x| buffer.cell((x, top)).is_none_or(|cell| cell.symbol() == " ");
     let gaps: Vec<u16> = (inner.x..right).filter(|x| (x.saturating_sub(1)..=x + 1).all(is_blank)).collect();
-    let style = theme.style(StyleRole::Screen).patch(theme.style(if has_focus {
+    let style = model.theme().style(StyleRole::Screen).patch(model.theme().style(if has_focus {
         StyleRole::Accent
     } else {
         StyleRole::Border

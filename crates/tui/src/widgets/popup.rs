@@ -5,43 +5,32 @@ use ratatui::layout::Rect;
 
 use ratatui::widgets::{Block, Clear, Widget as _};
 
-use crate::config::{StyleRole, Theme};
+use crate::config::StyleRole;
 use crate::layout;
 use crate::model::Model;
 use crate::widgets::line_builder::{draw, out_of_sight, plain_line};
 use crate::wrap::width;
 
 /// Draws an empty window for content of this size (cells, lines), and returns the area inside.
-pub fn window(
-    frame: &mut Frame<'_>,
-    area: Rect,
-    model: &Model,
-    theme: &Theme,
-    title: &str,
-    size: (usize, usize),
-) -> Rect {
+pub fn window(frame: &mut Frame<'_>, area: Rect, model: &Model, title: &str, size: (usize, usize)) -> Rect {
     let cells = |count: usize| u16::try_from(count).unwrap_or(u16::MAX);
     let outer = layout::popup(area, cells(size.0).saturating_add(4), cells(size.1).saturating_add(2));
-    boxed(frame, outer, model, theme, title)
+    boxed(frame, outer, model, title)
 }
 
 /// Says on the lower border of a window how many of its lines are out of sight.
-pub(crate) fn note_hidden(
-    frame: &mut Frame<'_>,
-    inner: Rect,
-    model: &Model,
-    theme: &Theme,
-    (top, total): (usize, usize),
-) {
+pub(crate) fn note_hidden(frame: &mut Frame<'_>, inner: Rect, model: &Model, (top, total): (usize, usize)) {
     let Some(text) = out_of_sight(model, (top, usize::from(inner.height)), total) else { return };
     let border = Rect { y: inner.y + inner.height, height: 1, ..inner };
     let text_start = border.width.saturating_sub(u16::try_from(width(&text) + 2).unwrap_or(u16::MAX));
     let place = Rect { x: border.x + text_start, width: border.width - text_start, ..border };
-    draw(frame, place, 0, &plain_line(theme, usize::from(place.width), 0, StyleRole::Key, &format!(" {text} ")));
+    let line = plain_line(model.theme(), usize::from(place.width), 0, StyleRole::Key, &format!(" {text} "));
+    draw(frame, place, 0, &line);
 }
 
 /// Draws an empty window in this area, and returns the area inside.
-pub fn boxed(frame: &mut Frame<'_>, outer: Rect, model: &Model, theme: &Theme, title: &str) -> Rect {
+pub fn boxed(frame: &mut Frame<'_>, outer: Rect, model: &Model, title: &str) -> Rect {
+    let theme = model.theme();
     let block = Block::bordered()
         .border_set(super::pane::edges(model))
         .border_style(theme.style(StyleRole::Border))

@@ -11,7 +11,7 @@ use ratatui::Frame;
 use ratatui::layout::Rect;
 
 use crate::action::KeyContext;
-use crate::config::{StyleRole, Theme};
+use crate::config::StyleRole;
 use crate::layout::{DetailsPlace, take_details};
 use crate::model::Model;
 use crate::model::clusters::ClusterId;
@@ -34,22 +34,16 @@ pub(crate) fn parts(area: Rect, model: &Model, group: &GroupKey) -> (Rect, Rect)
 }
 
 /// Draws the details that `add` writes.
-pub(crate) fn view(
-    frame: &mut Frame<'_>,
-    area: Rect,
-    model: &Model,
-    theme: &Theme,
-    add: impl FnOnce(&mut DetailLines<'_>),
-) {
+pub(crate) fn view(frame: &mut Frame<'_>, area: Rect, model: &Model, add: impl FnOnce(&mut DetailLines<'_>)) {
     let inner = padded(area);
     if inner.is_empty() {
         return;
     }
-    let mut page = DetailLines::new(theme, usize::from(inner.width));
+    let mut page = DetailLines::new(model.theme(), usize::from(inner.width));
     add(&mut page);
     draw_lines(frame, inner, 0, &page.lines);
     let height = area.height.min(page.lines.len().try_into().unwrap_or(u16::MAX));
-    surround(frame, Rect { height, ..area }, (model, theme), false);
+    surround(frame, Rect { height, ..area }, model, false);
 }
 
 /// The moment at which a step is looked at.
@@ -121,7 +115,7 @@ pub(crate) fn add_unit(page: &mut DetailLines<'_>, model: &Model, plan: &Plan, s
     }
     let here = if view == StepView::Planned { KeyContext::Plan } else { KeyContext::Change };
     for finding in findings {
-        let lines = finding::lines(finding, &model.config.keymap, here, page.theme, page.room, ascii(model));
+        let lines = finding::lines(finding, model, here, page.room);
         page.lines.extend(lines);
     }
 }

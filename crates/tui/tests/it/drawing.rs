@@ -20,13 +20,14 @@ pub fn draw_at(state: &State, size: (u16, u16), theme: &Theme) -> Buffer {
         let heard = world.heard.unwrap_or(later.model.now);
         world.apply(Observation::Events(Vec::new()), heard);
     }
-    draw_now(&later, size, theme)
+    later.model.config.theme = theme.clone();
+    draw_now(&later, size)
 }
 
 /// Draws the state as it is at its own time.
-pub fn draw_now(state: &State, (width, height): (u16, u16), theme: &Theme) -> Buffer {
+pub fn draw_now(state: &State, (width, height): (u16, u16)) -> Buffer {
     let mut terminal = Terminal::new(TestBackend::new(width, height)).unwrap();
-    terminal.draw(|frame| pinnace_tui::app::view::view(frame, state, theme)).unwrap();
+    terminal.draw(|frame| pinnace_tui::app::view::view(frame, state)).unwrap();
     terminal.backend().buffer().clone()
 }
 

@@ -166,8 +166,6 @@ mod tests {
         assert_eq!(limit(json!({"MaxAttempts": 2, "Window": 60_000_000_000_u64})), Some((2, 60)));
     }
 
-    use std::collections::BTreeMap;
-
     use pinnace_core::diagnosis::placement::{NodeVerdict, diagnose};
     use pinnace_core::sample;
     use pinnace_core::swarm::{Availability, Node, Service, ServiceMode, Task, TaskState};

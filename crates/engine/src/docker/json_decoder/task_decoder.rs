@@ -87,17 +87,15 @@ struct ContainerStatusJson<'a> {
 }
 
 #[derive(Default, Deserialize)]
-#[serde(rename_all = "PascalCase")]
+#[serde(rename_all = "PascalCase", default)]
 struct TaskSpec {
-    #[serde(default, deserialize_with = "maybe")]
+    #[serde(deserialize_with = "maybe")]
     container_spec: Option<ContainerSpec>,
-    #[serde(default, deserialize_with = "present")]
+    #[serde(deserialize_with = "present")]
     placement: Option<Value>,
-    #[serde(default, deserialize_with = "present")]
+    #[serde(deserialize_with = "present")]
     force_update: Option<Value>,
-    #[serde(default)]
     resources: Value,
-    #[serde(default)]
     restart_policy: Value,
 }
 

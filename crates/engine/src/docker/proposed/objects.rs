@@ -6,8 +6,8 @@ use serde_json::Value;
 
 use super::stack_client::MADE_UP;
 use super::stored_form::{REFERENCES, objects};
+use crate::docker::DockerError;
 use crate::docker::client::{Docker, encoded};
-use crate::docker::error::DockerError;
 use crate::docker::service_update::{ServiceRevision, UpdateCredentials};
 use pinnace_core::plan::{ObjectStep, Resource};
 use pinnace_core::text::sanitize::clean;

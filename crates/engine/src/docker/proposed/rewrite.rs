@@ -11,12 +11,10 @@ use serde_json::{Value, json};
 
 use super::difference;
 use super::stored_form::{canonical, ids, without_new_ids};
-use crate::docker::client::Docker;
-use crate::docker::error::DockerError;
 use crate::docker::restore::{SourceSpec, content};
 use crate::docker::service_update::{ServiceRevision, SpecEditState};
 use crate::docker::spec_parts::{LABELS, copy_part, set};
-use crate::docker::splice;
+use crate::docker::{Docker, DockerError, splice};
 
 /// All fields of a spec beside its name, its labels and its template; and one label.
 const SETTINGS: [&str; 6] = [MODE, UPDATE_POLICY, ROLLBACK_POLICY, PORTS, "/Networks", STACK_IMAGE_LABEL];

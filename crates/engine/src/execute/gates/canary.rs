@@ -5,7 +5,6 @@
 
 use std::time::Duration;
 
-use futures_util::future::BoxFuture;
 use pinnace_core::change::{ChangeEventKind, HoldState, OperatorCommand, Question};
 use pinnace_core::journal::ChangeSlot;
 use pinnace_core::plan::{Canary, Direction, StepState};
@@ -53,12 +52,7 @@ impl Gate for CanaryGate {
     }
 
     /// Marks a hold that another client has replaced; otherwise puts its question again, which the order of the takeover answers.
-    fn take_over<'a>(
-        &'a self,
-        run: &'a mut ChangeRun,
-        turn: Turn<'a>,
-        slot: &'a ChangeSlot,
-    ) -> BoxFuture<'a, Result<(), LeaseLost>> {
+    fn take_over<'a>(&'a self, run: &'a mut ChangeRun, turn: Turn<'a>, slot: &'a ChangeSlot) -> Ruled<'a, ()> {
         Box::pin(async move {
             let Some(image) = turn.step.image() else { return Ok(()) };
             if slot.held_unit() != Some(turn.at) {

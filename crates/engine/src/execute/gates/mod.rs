@@ -44,12 +44,12 @@ enum Ruling {
     Yield,
 }
 
-type Ruled<'a> = BoxFuture<'a, Result<Ruling, LeaseLost>>;
+type Ruled<'a, T = Ruling> = BoxFuture<'a, Result<T, LeaseLost>>;
 
 /// A gate implements the moments that concern it, and passes at the others.
 trait Gate: Send + Sync {
     /// Asked once, before an owner begins any step; returns whether it may.
-    fn prepare<'a>(&'a self, _: &'a mut ChangeRun, _: Turn<'a>) -> BoxFuture<'a, Result<bool, LeaseLost>> {
+    fn prepare<'a>(&'a self, _: &'a mut ChangeRun, _: Turn<'a>) -> Ruled<'a, bool> {
         ok(true).boxed()
     }
 
@@ -64,12 +64,7 @@ trait Gate: Send + Sync {
     }
 
     /// Picks up what the previous owner left in `slot`, before the order of a takeover is obeyed.
-    fn take_over<'a>(
-        &'a self,
-        _: &'a mut ChangeRun,
-        _: Turn<'a>,
-        _slot: &'a ChangeSlot,
-    ) -> BoxFuture<'a, Result<(), LeaseLost>> {
+    fn take_over<'a>(&'a self, _: &'a mut ChangeRun, _: Turn<'a>, _slot: &'a ChangeSlot) -> Ruled<'a, ()> {
         ok(()).boxed()
     }
 }

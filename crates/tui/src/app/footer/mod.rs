@@ -12,7 +12,7 @@ use ratatui::layout::Rect;
 use crate::action::{Action, KeyContext, is_command, is_motion};
 use crate::app::stack::{self, OpenScreen};
 use crate::app::{Dialog, State, resolve_for};
-use crate::config::{Binding, StyleRole, Theme};
+use crate::config::{Binding, StyleRole};
 use crate::dialogs::{footer_input, login};
 use crate::model::rollback::{RollbackTargetSummary, UndoneParts, selected_rollback, target_summary};
 use crate::model::selection::Selection;
@@ -25,12 +25,12 @@ use crate::screens::{Destination, FooterPlace, Intent, remedy};
 use crate::widgets::line_builder::{LineBuilder, draw};
 use crate::wrap::{middle, width};
 
-pub fn view(frame: &mut Frame<'_>, area: Rect, state: &State, theme: &Theme) {
+pub fn view(frame: &mut Frame<'_>, area: Rect, state: &State) {
     let room = usize::from(area.width);
-    let mut pen = LineBuilder::new(theme, room);
+    let mut pen = LineBuilder::new(state.model.theme(), room);
     pen.gap(MARGIN);
     if let Some(Dialog::FooterInput(prompt)) = &state.modal {
-        footer_input::put(&mut pen, prompt, &state.model, theme, room);
+        footer_input::put(&mut pen, prompt, &state.model, room);
     } else if let Some(notice) = state.model.notice.as_ref()
         && !state.model.has_notice_line()
     {
@@ -54,11 +54,11 @@ fn note(pen: &mut LineBuilder<'_>, notice: &Notice) {
 }
 
 /// Draws the last notice on its line above the keys, if it has one: the keys that it names stay visible.
-pub(super) fn notice(frame: &mut Frame<'_>, line: Rect, model: &Model, theme: &Theme) {
+pub(super) fn notice(frame: &mut Frame<'_>, line: Rect, model: &Model) {
     if let Some(notice) = &model.notice
         && line.height > 0
     {
-        let mut pen = LineBuilder::new(theme, usize::from(line.width));
+        let mut pen = LineBuilder::new(model.theme(), usize::from(line.width));
         note(pen.gap(MARGIN), notice);
         draw(frame, line, 0, &pen.line());
     }

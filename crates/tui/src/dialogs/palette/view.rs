@@ -8,7 +8,7 @@ use ratatui::Frame;
 use ratatui::layout::Rect;
 
 use crate::action::Action;
-use crate::config::{StyleRole, Theme};
+use crate::config::StyleRole;
 use crate::dialogs::palette::{Palette, PaletteEntry, PaletteTarget, WIDEST};
 use crate::model::clusters::unchecked;
 use crate::model::unavailable::Unavailable;
@@ -30,12 +30,12 @@ pub(crate) fn view(
     frame: &mut Frame<'_>,
     area: Rect,
     model: &Model,
-    theme: &Theme,
     palette: &Palette,
     why_not: &dyn Fn(Action) -> Option<Unavailable>,
 ) {
+    let theme = model.theme();
     // The size stays the same while the list changes.
-    let inner = window(frame, area, model, theme, "go to or run", (WIDEST, PICKS + 1));
+    let inner = window(frame, area, model, "go to or run", (WIDEST, PICKS + 1));
     let room = usize::from(inner.width);
     let mut line = typed(&palette.line, theme, room);
     if palette.line.text().is_empty() {
@@ -50,9 +50,9 @@ pub(crate) fn view(
         palette.listed().filter(|(entry, _)| !is_sentence(entry)).map(|(entry, _)| width(&entry.name) + 2).max();
     let names = longest.unwrap_or(0).clamp(18, (room * 2 / 5).max(18));
     for (at, (entry, letters)) in palette.listed().enumerate().skip(top).take(page) {
-        draw(frame, below, at - top, &row(entry, letters, model, theme, (room, names), why_not));
+        draw(frame, below, at - top, &row(entry, letters, model, (room, names), why_not));
         if at == palette.at {
-            select(frame, with_margins(below), at - top, (model, theme), true);
+            select(frame, with_margins(below), at - top, model, true);
         }
     }
     if palette.listed().len() == 0 {
@@ -83,7 +83,6 @@ fn row(
     entry: &PaletteEntry,
     letters: &[usize],
     model: &Model,
-    theme: &Theme,
     (room, names): (usize, usize),
     why_not: &dyn Fn(Action) -> Option<Unavailable>,
 ) -> ratatui::text::Line<'static> {
@@ -92,7 +91,7 @@ fn row(
         _ => Ok(()),
     };
     let role = if is_possible.is_ok() { StyleRole::Text } else { StyleRole::KeyDim };
-    let mut pen = LineBuilder::new(theme, room);
+    let mut pen = LineBuilder::new(model.theme(), room);
     let names = if is_sentence(entry) { room.saturating_sub(KIND + 10) } else { names };
     put_marked(&mut pen, role, &entry.name, letters, names.saturating_sub(2));
     pen.until(names).column(StyleRole::Dim, entry.target.kind(), KIND);

@@ -12,8 +12,7 @@ use crate::dialogs::part_values::{BLANK, ShownValues, pieces};
 use crate::model::Model;
 use crate::widgets::line_builder::{LineBuilder, draw, draw_lines, plain_line, select, wrapped_lines};
 use crate::widgets::line_input::typed;
-use crate::widgets::popup::window;
-use crate::widgets::popup::with_margins;
+use crate::widgets::popup::{window, with_margins};
 use crate::wrap::{end, middle, width};
 
 /// The lines below the list, for the input line or a long value.
@@ -33,13 +32,14 @@ impl Row {
 pub(crate) fn view(
     frame: &mut Frame<'_>,
     area: Rect,
-    (model, theme): (&Model, &Theme),
+    model: &Model,
     dialog: &VariablesDialog,
     values: Option<&[ShownValues]>,
 ) {
+    let theme = model.theme();
     let rows = dialog.rows();
     let title = end(&format!("limits and variables of {}", dialog.name), usize::from(area.width).saturating_sub(6));
-    let inner = window(frame, area, model, theme, &title, (96, rows.len().max(2) + 1 + BELOW));
+    let inner = window(frame, area, model, &title, (96, rows.len().max(2) + 1 + BELOW));
     let (room, page) = (usize::from(inner.width), usize::from(inner.height).saturating_sub(1 + BELOW).max(1));
     let names = rows.iter().map(|row| width(row.name())).max().unwrap_or(0).min(room / 2);
     let top = (dialog.at + 1).saturating_sub(page);
@@ -54,7 +54,7 @@ pub(crate) fn view(
         pen.put(role, &end(&text, pen.room()));
         draw(frame, inner, at - top, &pen.line());
         if at == dialog.at && dialog.editor.as_ref().is_none_or(|editor| editor.row.is_some()) {
-            select(frame, with_margins(inner), at - top, (model, theme), true);
+            select(frame, with_margins(inner), at - top, model, true);
         }
     }
     if rows.len() > page {

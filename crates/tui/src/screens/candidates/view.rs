@@ -16,7 +16,7 @@ use ratatui::Frame;
 use ratatui::layout::Rect;
 use ratatui::text::Line;
 
-use crate::config::{StyleRole, Theme};
+use crate::config::StyleRole;
 use crate::layout;
 use crate::model::Model;
 use crate::model::clusters::ClusterState;
@@ -27,20 +27,20 @@ use crate::widgets::table::{Column, TableColumns};
 use crate::wrap::{left_middle, width, wrapped};
 
 /// Draws the list, and the details of the chosen image below it.
-pub fn view(frame: &mut Frame<'_>, area: Rect, model: &Model, theme: &Theme, screen: &CandidatesState) {
+pub fn view(frame: &mut Frame<'_>, area: Rect, model: &Model, screen: &CandidatesState) {
     let parts = layout::earlier(area);
     let one = &model.clusters[screen.cluster];
     let room = usize::from(area.width).saturating_sub(1);
     let table = TableColumns::new(room, columns(one, model, room, &screen.rows));
     let top = parts.summary;
-    draw(frame, top, 0, &summary(one, model, theme, room, screen));
-    draw(frame, top, 1, &table.heading(theme));
+    draw(frame, top, 0, &summary(one, model, room, screen));
+    draw(frame, top, 1, &table.heading(model.theme()));
     let list = parts.list;
     let scroll = screen.scroll(page(model));
     for (at, row) in screen.rows.iter().enumerate().skip(scroll.top).take(usize::from(list.height)) {
-        draw(frame, list, at - scroll.top, &table.line(row, theme));
+        draw(frame, list, at - scroll.top, &table.line(row, model.theme()));
         if at == scroll.at {
-            select(frame, list, at - scroll.top, (model, theme), true);
+            select(frame, list, at - scroll.top, model, true);
         }
     }
     let strip = parts.strip;
@@ -51,7 +51,7 @@ pub fn view(frame: &mut Frame<'_>, area: Rect, model: &Model, theme: &Theme, scr
         lines
             .extend(pieces(&about(one, &screen.group, row).join(" · ")).into_iter().map(|text| (StyleRole::Dim, text)));
         for (at, (role, text)) in lines.iter().enumerate() {
-            draw(frame, strip, at + 1, &plain_line(theme, room, 1, *role, text));
+            draw(frame, strip, at + 1, &plain_line(model.theme(), room, 1, *role, text));
         }
     }
 }
@@ -63,8 +63,8 @@ fn name(row: &RollbackCandidate, named: bool) -> String {
 }
 
 /// Builds the summary line: the number of images and the service's current state.
-fn summary(one: &ClusterState, model: &Model, theme: &Theme, room: usize, screen: &CandidatesState) -> Line<'static> {
-    let mut pen = LineBuilder::new(theme, room);
+fn summary(one: &ClusterState, model: &Model, room: usize, screen: &CandidatesState) -> Line<'static> {
+    let mut pen = LineBuilder::new(model.theme(), room);
     let tags = screen.rows.iter().filter(|row| row.source == CandidateSource::Registry).count();
     let earlier = screen.rows.iter().filter(|row| !row.is_now).count() - tags;
     let earlier = if earlier == 0 { String::new() } else { format!(", {earlier} that it had before") };

@@ -26,7 +26,6 @@ use ratatui::layout::Rect;
 use self::view::item_at;
 use crate::action::{Action, KeyContext};
 use crate::clipboard::copy;
-use crate::config::Theme;
 use crate::model::Model;
 use crate::model::changes::{ChangeKey, ChangeStage, FailedTaskLog, LocalChange, StopRequest, find, runs_elsewhere};
 use crate::model::clusters::ClusterId;
@@ -362,8 +361,8 @@ impl Screen for ChangeScreenState {
         ActionOutcome::Handled
     }
 
-    fn draw(&self, frame: &mut Frame<'_>, area: Rect, model: &Model, theme: &Theme) {
-        view::view(frame, area, model, theme, self);
+    fn draw(&self, frame: &mut Frame<'_>, area: Rect, model: &Model) {
+        view::view(frame, area, model, self);
     }
 
     fn label(&self, model: &Model, _: &Selection<'_>, action: Action) -> Option<String> {

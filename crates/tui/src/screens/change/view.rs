@@ -27,7 +27,7 @@ use ratatui::layout::Rect;
 use ratatui::text::Line;
 
 use crate::action::{Action, KeyContext};
-use crate::config::{StyleRole, Theme};
+use crate::config::StyleRole;
 use crate::layout::Area as _;
 use crate::model::changes::{ChangeStage, StopRequest, find, name_cells};
 use crate::model::{Model, changes};
@@ -38,40 +38,35 @@ use crate::widgets::{hint, symbols};
 use crate::wrap::{end, width, wrapped};
 
 /// Draws the change screen.
-pub fn view(frame: &mut Frame<'_>, area: Rect, model: &Model, theme: &Theme, screen: &ChangeScreenState) {
+pub fn view(frame: &mut Frame<'_>, area: Rect, model: &Model, screen: &ChangeScreenState) {
     let Some(seen) = shown(model, screen) else {
         let room = usize::from(area.width).saturating_sub(1);
-        return draw(
-            frame,
-            area,
-            0,
-            &plain_line(theme, room, 1, StyleRole::Dim, "this change is no longer known here"),
-        );
+        let line = plain_line(model.theme(), room, 1, StyleRole::Dim, "this change is no longer known here");
+        return draw(frame, area, 0, &line);
     };
-    let whole = ChangeView::new(area, model, theme, screen, &seen);
+    let whole = ChangeView::new(area, model, screen, &seen);
     draw(frame, area, 0, &whole.title());
     if let Some(bar) = whole.bar() {
         draw(frame, area, 1, &bar);
     }
     let (area, mut details) = unit_details::parts(area, model, &screen.group);
     let _ = details.take_top(u16::try_from(whole.first_row()).unwrap_or(0));
-    let page = ChangeView::new(area, model, theme, screen, &seen);
+    let page = ChangeView::new(area, model, screen, &seen);
     let focus = page.focus().unwrap_or(0);
     if let Some((plan, step)) = seen.plan.and_then(|plan| Some((plan, plan.steps.get(focus)?))) {
-        unit_details::view(frame, details, model, theme, |lines| page.details(lines, plan, (focus, step)));
+        unit_details::view(frame, details, model, |lines| page.details(lines, plan, (focus, step)));
     }
     let notes = page.notes();
     draw_lines(frame, area, page.first_row(), &notes);
     let UnitList { area: list, lines, units, top } = page.list(area, notes.len());
     draw_lines(frame, list, 0, lines.iter().skip(top));
     if let Some(chosen) = screen.unit.and_then(|at| units.get(at)).filter(|chosen| chosen.start >= top) {
-        select(frame, list, chosen.start - top, (model, theme), true);
+        select(frame, list, chosen.start - top, model, true);
     }
 }
 
 pub(crate) struct ChangeView<'a> {
     model: &'a Model,
-    theme: &'a Theme,
     seen: &'a ShownChange<'a>,
     screen: &'a ChangeScreenState,
     room: usize,
@@ -82,20 +77,14 @@ pub(crate) struct ChangeView<'a> {
 }
 
 impl<'a> ChangeView<'a> {
-    fn new(
-        area: Rect,
-        model: &'a Model,
-        theme: &'a Theme,
-        screen: &'a ChangeScreenState,
-        seen: &'a ShownChange<'a>,
-    ) -> Self {
+    fn new(area: Rect, model: &'a Model, screen: &'a ChangeScreenState, seen: &'a ShownChange<'a>) -> Self {
         let room = usize::from(area.width).saturating_sub(1);
         let names = name_cells(seen.plan.iter().flat_map(|plan| &plan.steps), room.saturating_sub(22));
-        Self { model, theme, seen, screen, room, names, tasks: (usize::from(area.height) / 3).max(8) }
+        Self { model, seen, screen, room, names, tasks: (usize::from(area.height) / 3).max(8) }
     }
 
     fn pen(&self) -> LineBuilder<'a> {
-        LineBuilder::new(self.theme, self.room)
+        LineBuilder::new(self.model.theme(), self.room)
     }
 
     fn sign(&self, sign: &'static str, plain: &'static str) -> &'static str {
@@ -136,8 +125,7 @@ impl<'a> ChangeView<'a> {
         let title = self.seen.plan.map_or_else(unread, Plan::title).replace('→', symbols::arrow(ascii(self.model)));
         let mut pen = self.pen();
         pen.gap(1).put(StyleRole::Title, &end(&title, self.room.saturating_sub(width(&text) + 3)));
-        pen.until(self.room.saturating_sub(width(&text))).put(StyleRole::Dim, &text);
-        pen.line()
+        pen.until(self.room.saturating_sub(width(&text))).put(StyleRole::Dim, &text).line()
     }
 
     /// Builds the lines above everything else: the outcome or what blocks the change, and the operator's next step.
@@ -308,7 +296,7 @@ impl<'a> ChangeView<'a> {
     }
 
     fn say(&self, role: StyleRole, text: &str, lines: &mut Vec<Line<'static>>) {
-        lines.extend(wrapped_lines(self.theme, self.room, 1, role, text));
+        lines.extend(wrapped_lines(self.model.theme(), self.room, 1, role, text));
     }
 
     /// Builds the line that shows how far the change is; `None` unless it runs here and waits for no answer.
@@ -385,7 +373,7 @@ pub(crate) fn span(span: Duration) -> String {
 pub(crate) fn item_at(model: &Model, screen: &ChangeScreenState, body: Rect, row: u16) -> Option<(usize, usize)> {
     let (area, _) = parts(body, model, &screen.group);
     let seen = shown(model, screen)?;
-    let page = ChangeView::new(area, model, &model.config.theme, screen, &seen);
+    let page = ChangeView::new(area, model, screen, &seen);
     let list = page.list(area, page.notes().len());
     let line = list.top + usize::from(row.checked_sub(list.area.y).filter(|row| *row < list.area.height)?);
     Some((page.focus().unwrap_or(0), list.units.iter().position(|step| step.contains(&line))?))

@@ -25,7 +25,8 @@ use crate::wrap::{middle, width};
 const NAME: usize = 23;
 
 /// Draws the left pane: clusters above, nodes below.
-pub(crate) fn pane(frame: &mut Frame<'_>, area: Rect, model: &Model, fleet: &FleetState, theme: &Theme) {
+pub(crate) fn pane(frame: &mut Frame<'_>, area: Rect, model: &Model, fleet: &FleetState) {
+    let theme = model.theme();
     let (room, list) = (usize::from(area.width).saturating_sub(1), area);
     draw(frame, area, 0, &plain_line(theme, room, 1, StyleRole::TableHeader, "CLUSTERS"));
     let mut at = 1;
@@ -51,7 +52,7 @@ pub(crate) fn pane(frame: &mut Frame<'_>, area: Rect, model: &Model, fleet: &Fle
         pen.until(room.saturating_sub(width(&text) + 2)).put(role, sign).gap(1).put(role, &text);
         draw(frame, list, at, &pen.line());
         if focused && id == fleet.cluster {
-            select(frame, list, at, (model, theme), true);
+            select(frame, list, at, model, true);
         }
         at += 1;
     }
@@ -70,18 +71,14 @@ pub(crate) fn pane(frame: &mut Frame<'_>, area: Rect, model: &Model, fleet: &Fle
     let top = if fleet.pane == FocusedPane::Nodes { (fleet.node + 1).saturating_sub(page) } else { 0 };
     for (index, node) in nodes.iter().enumerate().skip(top).take(page) {
         if index + 1 < nodes.len() && index + 1 == top + page {
-            draw(
-                frame,
-                list,
-                at,
-                &plain_line(theme, room, 3, StyleRole::Dim, &format!("… {} more", nodes.len() - index)),
-            );
+            let line = plain_line(theme, room, 3, StyleRole::Dim, &format!("… {} more", nodes.len() - index));
+            draw(frame, list, at, &line);
             break;
         }
-        draw(frame, list, at, &short_line(node, model, theme, room));
-        marks_view::row(frame, list, at, marks::share_of_node(fleet, node), (model, theme));
+        draw(frame, list, at, &short_line(node, model, room));
+        marks_view::row(frame, list, at, marks::share_of_node(fleet, node), model);
         if fleet.pane == FocusedPane::Nodes && index == fleet.node {
-            select(frame, list, at, (model, theme), true);
+            select(frame, list, at, model, true);
         }
         at += 1;
     }
@@ -106,19 +103,18 @@ fn sign_of(node: &Node, model: &Model) -> (&'static str, &'static str, StyleRole
     }
 }
 
-fn short_line(node: &Node, model: &Model, theme: &Theme, room: usize) -> ratatui::text::Line<'static> {
+fn short_line(node: &Node, model: &Model, room: usize) -> ratatui::text::Line<'static> {
     let (sign, word, role) = sign_of(node, model);
     let what = if word.is_empty() && node.leader { "leader" } else { word };
     // The host name comes first: the origin is shown as far as there is room beside it.
     let space = room.saturating_sub(4 + width(&clean(&node.hostname)));
     let what = &condition(node, model, space).unwrap_or_else(|| what.to_owned());
-    let mut pen = LineBuilder::new(theme, room);
+    let mut pen = LineBuilder::new(model.theme(), room);
     pen.gap(1).put(role, sign).gap(1);
     let most = room.saturating_sub(4 + width(what));
     pen.put(StyleRole::Text, &middle(&clean(&node.hostname), most));
     let what_role = if word.is_empty() { StyleRole::Dim } else { role };
-    pen.until(room.saturating_sub(width(what))).put(what_role, what);
-    pen.line()
+    pen.until(room.saturating_sub(width(what))).put(what_role, what).line()
 }
 
 /// Describes the condition of a node that takes no tasks in up to `space` cells: `drained 2h · ann`, or less. If the node was
@@ -162,7 +158,8 @@ fn reach(cluster: &ClusterState, ascii: bool) -> (&'static str, StyleRole, Strin
 }
 
 /// Draws the nodes as one line, those in trouble first, and the other clusters behind them if there is room.
-pub fn line(frame: &mut Frame<'_>, area: Rect, model: &Model, fleet: &FleetState, theme: &Theme) {
+pub fn line(frame: &mut Frame<'_>, area: Rect, model: &Model, fleet: &FleetState) {
+    let theme = model.theme();
     let room = usize::from(area.width);
     let key = model.config.keymap.keys_for(KeyContext::Fleet, Action::NextPane).map(ToString::to_string);
     let key_of_nodes = key.unwrap_or_default();
@@ -244,7 +241,8 @@ fn put_other_clusters(pen: &mut LineBuilder<'_>, model: &Model, room: usize) {
 }
 
 /// Draws the focused one of clusters and nodes as a table over the whole body.
-pub fn full(frame: &mut Frame<'_>, area: Rect, model: &Model, fleet: &FleetState, theme: &Theme) {
+pub fn full(frame: &mut Frame<'_>, area: Rect, model: &Model, fleet: &FleetState) {
+    let theme = model.theme();
     let room = usize::from(area.width);
     let clusters = fleet.pane == FocusedPane::Clusters;
     let (of_clusters, of_nodes) = (clusters_table(model, room), nodes_table(model, fleet, room));
@@ -272,10 +270,10 @@ pub fn full(frame: &mut Frame<'_>, area: Rect, model: &Model, fleet: &FleetState
         };
         draw(frame, list, at - top, &line);
         if let Some(node) = all.get(at).filter(|_| !clusters) {
-            marks_view::row(frame, list, at - top, marks::share_of_node(fleet, node), (model, theme));
+            marks_view::row(frame, list, at - top, marks::share_of_node(fleet, node), model);
         }
         if at == chosen {
-            select(frame, list, at - top, (model, theme), true);
+            select(frame, list, at - top, model, true);
         }
     }
 }

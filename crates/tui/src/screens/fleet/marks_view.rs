@@ -13,14 +13,15 @@ use crate::wrap::width;
 const TITLE: usize = 10;
 
 /// Draws the sign of a row with marked services into its first cell.
-pub(crate) fn row(frame: &mut Frame<'_>, area: Rect, at: usize, share: MarkedShare, (model, theme): (&Model, &Theme)) {
+pub(crate) fn row(frame: &mut Frame<'_>, area: Rect, at: usize, share: MarkedShare, model: &Model) {
     let role = match share {
         MarkedShare::None => return,
         // The heading of a group of which only some are marked.
         MarkedShare::Some => StyleRole::Dim,
         MarkedShare::All => StyleRole::Accent,
     };
-    draw(frame, Rect { width: 1.min(area.width), ..area }, at, &plain_line(theme, 1, 0, role, sign(ascii(model))));
+    let line = plain_line(model.theme(), 1, 0, role, sign(ascii(model)));
+    draw(frame, Rect { width: 1.min(area.width), ..area }, at, &line);
 }
 
 /// Returns the sign of a marked row.

@@ -44,7 +44,6 @@ use self::row_motion::{has_trouble, moved_by_lines, next_trouble};
 use self::rows::{FleetRow, FleetRowId, Fold, ServiceRow};
 use crate::action::{Action, KeyContext};
 use crate::clipboard::copy;
-use crate::config::Theme;
 use crate::filter::FleetFilter;
 use crate::layout;
 use crate::layout::{FleetLayout, scrolled};
@@ -351,8 +350,8 @@ impl Screen for FleetState {
         ActionOutcome::Handled
     }
 
-    fn draw(&self, frame: &mut Frame<'_>, _: Rect, model: &Model, theme: &Theme) {
-        view::view(frame, model, self, theme);
+    fn draw(&self, frame: &mut Frame<'_>, _: Rect, model: &Model) {
+        view::view(frame, model, self);
     }
 
     fn label(&self, model: &Model, selection: &Selection<'_>, action: Action) -> Option<String> {

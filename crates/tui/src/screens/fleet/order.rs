@@ -13,7 +13,9 @@ use crate::named_enum::named;
 
 named! {
     /// The order of the services. Groups stay together.
+    #[derive(Default)]
     pub enum FleetOrder {
+        #[default]
         Trouble, "trouble", "trouble first, then by name";
         Name, "name", "by name";
         Tasks, "tasks", "by tasks, most first";
@@ -24,26 +26,14 @@ named! {
 
 named! {
     /// The column by which the nodes are sorted.
+    #[derive(Default)]
     pub enum NodeOrder {
+        #[default]
         Trouble, "trouble", "trouble first, then managers";
         Name, "name", "by name";
         Role, "role", "managers first, the leader before the others";
         Tasks, "tasks", "by running tasks, most first";
         Engine, "engine", "by engine version, the oldest first";
-    }
-}
-
-#[expect(clippy::derivable_impls, reason = "the macro takes no attribute for a variant")]
-impl Default for FleetOrder {
-    fn default() -> Self {
-        Self::Trouble
-    }
-}
-
-#[expect(clippy::derivable_impls, reason = "the macro takes no attribute for a variant")]
-impl Default for NodeOrder {
-    fn default() -> Self {
-        Self::Trouble
     }
 }
 

@@ -185,17 +185,16 @@ pub(crate) fn lines(
     row: &FleetRow,
     model: &Model,
     fleet: &FleetState,
-    theme: &Theme,
     columns: &FleetColumns<'_>,
 ) -> Vec<Line<'static>> {
     let quiet = if model.world().is_checking { "still checking" } else { "all healthy" };
     match row {
-        FleetRow::Cluster(row) => vec![cluster_line(row, model, fleet, theme, (columns.room, columns.services))],
-        FleetRow::Group(row) => vec![group(row, model, theme, columns)],
-        FleetRow::Service(row) => service(row, model, theme, columns),
+        FleetRow::Cluster(row) => vec![cluster_line(row, model, fleet, (columns.room, columns.services))],
+        FleetRow::Group(row) => vec![group(row, model, columns)],
+        FleetRow::Service(row) => service(row, model, columns),
         FleetRow::HiddenServices { services, .. } => {
             let text = format!("… {services} more {}, {quiet}", plural(*services, "service"));
-            vec![plain_line(theme, columns.room, LEAD, StyleRole::Dim, &text)]
+            vec![plain_line(model.theme(), columns.room, LEAD, StyleRole::Dim, &text)]
         }
         FleetRow::HiddenGroups { groups, services } => {
             let text = format!(
@@ -203,13 +202,13 @@ pub(crate) fn lines(
                 plural(*services, "service"),
                 plural(*groups, "group")
             );
-            vec![plain_line(theme, columns.room, 3, StyleRole::Dim, &text)]
+            vec![plain_line(model.theme(), columns.room, 3, StyleRole::Dim, &text)]
         }
     }
 }
 
-fn group(row: &GroupRow, model: &Model, theme: &Theme, columns: &FleetColumns<'_>) -> Line<'static> {
-    let mut pen = LineBuilder::new(theme, columns.room);
+fn group(row: &GroupRow, model: &Model, columns: &FleetColumns<'_>) -> Line<'static> {
+    let mut pen = LineBuilder::new(model.theme(), columns.room);
     let fold = if row.cluster.is_some() { " " } else { symbols::fold(row.open, ascii(model)) };
     pen.gap(1).put(StyleRole::Dim, fold).gap(1);
     let trouble = row.state.is_trouble();
@@ -248,17 +247,13 @@ fn group(row: &GroupRow, model: &Model, theme: &Theme, columns: &FleetColumns<'_
     pen.line()
 }
 
-fn service(row: &ServiceRow, model: &Model, theme: &Theme, columns: &FleetColumns<'_>) -> Vec<Line<'static>> {
-    let mut lines = vec![columns.table.line(row, theme)];
+fn service(row: &ServiceRow, model: &Model, columns: &FleetColumns<'_>) -> Vec<Line<'static>> {
+    let mut lines = vec![columns.table.line(row, model.theme())];
     let indent = LEAD;
     let room_below = columns.room.saturating_sub(indent + 3);
     let below = |parts: Vec<(StyleRole, String)>| {
-        let mut pen = LineBuilder::new(theme, columns.room.saturating_sub(1));
-        pen.gap(indent).put(StyleRole::Dim, symbols::below(ascii(model))).gap(1);
-        for (role, text) in parts {
-            pen.put(role, &text);
-        }
-        pen.line()
+        let mut pen = LineBuilder::new(model.theme(), columns.room.saturating_sub(1));
+        pen.gap(indent).put(StyleRole::Dim, symbols::below(ascii(model))).gap(1).put_all(&parts).line()
     };
     match (row.lines, &row.changed, &row.wrong) {
         (0, ..) => {}
@@ -536,12 +531,11 @@ pub(crate) fn cluster_line(
     row: &ClusterRow,
     model: &Model,
     fleet: &FleetState,
-    theme: &Theme,
     (room, services): (usize, usize),
 ) -> Line<'static> {
     const KIND: &str = "cluster";
     let one = &model.clusters[row.cluster];
-    let mut pen = LineBuilder::new(theme, room);
+    let mut pen = LineBuilder::new(model.theme(), room);
     // A flat list with a filter has all services of the cluster already.
     let can_fold = row.services > 0 && (!fleet.is_flat(model) || fleet.filter.is_empty());
     let fold = if can_fold { symbols::fold(row.open, ascii(model)) } else { " " };
@@ -557,8 +551,7 @@ pub(crate) fn cluster_line(
     // The line separates the clusters, as their groups have headings too.
     let line = if ascii(model) { "-" } else { "─" };
     let rest = pen.gap(1).room().saturating_sub(1);
-    pen.put(StyleRole::Border, &line.repeat(rest));
-    pen.line()
+    pen.put(StyleRole::Border, &line.repeat(rest)).line()
 }
 
 /// Describes whether the cluster answers, what needs attention in it, and its most important problem.

@@ -543,8 +543,18 @@ mod tests {
     }
 
     fn rows(world: &World, folds: &Folds, filter: &str, page: usize) -> Vec<FleetRow> {
+        rows_with(world, &Facts::default(), folds, filter, FleetOrder::Trouble, page)
+    }
+
+    fn rows_with(
+        world: &World,
+        facts: &Facts,
+        folds: &Folds,
+        filter: &str,
+        order: FleetOrder,
+        page: usize,
+    ) -> Vec<FleetRow> {
         let filter = FleetFilter::read(filter);
-        let (facts, order) = (&Facts::default(), FleetOrder::Trouble);
         build(&FleetRowsInput {
             world,
             facts,
@@ -689,20 +699,8 @@ mod tests {
         let world = world(&[("b_api", BAD)]);
         let mut facts = Facts::default();
         let told = |facts: &Facts| {
-            let folds = Folds::default();
-            let view = FleetRowsInput {
-                cache: &RefCell::default(),
-                world: &world,
-                facts,
-                folds: &folds,
-                filter: &FleetFilter::default(),
-                order: FleetOrder::Trouble,
-                kept: None,
-                flat: None,
-                page: 20,
-                now: NOW,
-            };
-            build(&view).into_iter().find_map(|row| row.service().cloned()).unwrap()
+            let rows = rows_with(&world, facts, &Folds::default(), "", FleetOrder::Trouble, 20);
+            rows.into_iter().find_map(|row| row.service().cloned()).unwrap()
         };
         let row = told(&facts);
         let Some(RecentServiceChange::Image { from, at }) = row.changed else { panic!("{:?}", row.changed) };
@@ -752,22 +750,7 @@ mod tests {
     #[test]
     fn a_sorted_fleet_keeps_its_groups_together_and_leaves_nothing_out() {
         let world = world(&[("b_web", "up"), ("b_api", BAD), ("a_web", "up"), ("a_db", "up"), ("lone", "up")]);
-        let (facts, folds, filter) = (&Facts::default(), &Folds::default(), &FleetFilter::default());
-        let sorted = |order| {
-            let rows = build(&FleetRowsInput {
-                world: &world,
-                facts,
-                cache: &RefCell::default(),
-                folds,
-                filter,
-                order,
-                kept: None,
-                flat: None,
-                page: 3,
-                now: NOW,
-            });
-            words(&rows)
-        };
+        let sorted = |order| words(&rows_with(&world, &Facts::default(), &Folds::default(), "", order, 3));
         assert_eq!(
             sorted(FleetOrder::Name),
             ["v a", "ok db", "ok web", "v b", "failing api +2", "ok web", "ok lone"],

@@ -30,25 +30,25 @@ use crate::wrap;
 use crate::wrap::wrapped;
 
 /// Draws the fleet screen.
-pub fn view(frame: &mut Frame<'_>, model: &Model, fleet: &FleetState, theme: &Theme) {
+pub fn view(frame: &mut Frame<'_>, model: &Model, fleet: &FleetState) {
     let parts = parts(model, fleet);
     let main = parts.heading.union(parts.list);
     let is_on_left = parts.left.width > 0 && fleet.pane != FocusedPane::Services;
     if parts.left.width > 0 {
-        clusters_and_nodes_view::pane(frame, parts.left, model, fleet, theme);
+        clusters_and_nodes_view::pane(frame, parts.left, model, fleet);
     }
     if is_on_left || fleet.pane == FocusedPane::Services {
-        heading(frame, parts.heading, model, fleet, theme);
-        rows(frame, parts.list, model, fleet, theme);
+        heading(frame, parts.heading, model, fleet);
+        rows(frame, parts.list, model, fleet);
         if parts.nodes.height > 0 {
-            clusters_and_nodes_view::line(frame, parts.nodes, model, fleet, theme);
+            clusters_and_nodes_view::line(frame, parts.nodes, model, fleet);
         }
     } else {
-        clusters_and_nodes_view::full(frame, main, model, fleet, theme);
+        clusters_and_nodes_view::full(frame, main, model, fleet);
     }
-    details::view(frame, parts.details, model, fleet, theme);
-    strip::strip(frame, parts.strip, model, fleet, theme);
-    recent::view(frame, parts.recent, model, fleet, theme);
+    details::view(frame, parts.details, model, fleet);
+    strip::strip(frame, parts.strip, model, fleet);
+    recent::view(frame, parts.recent, model, fleet);
     for (pane, has_focus) in [
         (parts.left, is_on_left),
         (main, !is_on_left),
@@ -56,15 +56,15 @@ pub fn view(frame: &mut Frame<'_>, model: &Model, fleet: &FleetState, theme: &Th
         (parts.strip, false),
         (parts.recent, false),
     ] {
-        surround(frame, pane, (model, theme), has_focus);
+        surround(frame, pane, model, has_focus);
     }
 }
 
-fn heading(frame: &mut Frame<'_>, area: Rect, model: &Model, fleet: &FleetState, theme: &Theme) {
+fn heading(frame: &mut Frame<'_>, area: Rect, model: &Model, fleet: &FleetState) {
     let columns = FleetColumns::of(model, fleet, usize::from(area.width));
-    let mut line = columns.heading(theme);
+    let mut line = columns.heading(model.theme());
     if !fleet.filter.is_empty() {
-        let mut pen = LineBuilder::new(theme, usize::from(area.width));
+        let mut pen = LineBuilder::new(model.theme(), usize::from(area.width));
         let shown = cluster_lists::rows(model, fleet).filter(|(_, row)| row.service().is_some()).count();
         pen.gap(1).put(StyleRole::Match, &format!("filter: {}", fleet.filter.typed()));
         pen.put(StyleRole::Dim, &format!("   {shown} shown"));
@@ -88,46 +88,42 @@ fn heading(frame: &mut Frame<'_>, area: Rect, model: &Model, fleet: &FleetState,
     }
     draw(frame, area, 0, &line);
     if fleet.filter.is_empty() {
-        marks_view::count(frame, area, marks::count(model, fleet), theme, columns.services());
+        marks_view::count(frame, area, marks::count(model, fleet), model.theme(), columns.services());
     }
 }
 
-fn rows(frame: &mut Frame<'_>, area: Rect, model: &Model, fleet: &FleetState, theme: &Theme) {
+fn rows(frame: &mut Frame<'_>, area: Rect, model: &Model, fleet: &FleetState) {
     if fleet.list.rows.is_empty() {
-        return empty(frame, area, model, theme);
+        return empty(frame, area, model);
     }
     let columns = FleetColumns::of(model, fleet, usize::from(area.width));
     let cursor = cluster_lists::place(model, fleet);
     let bottom = fleet.top + usize::from(area.height);
     let shown = rows_on(model, fleet, fleet.top..bottom);
     for PlacedRow { place, line, cluster, row: one } in shown.iter().copied() {
-        for (below, text) in row_view::lines(one, model, fleet, theme, &columns).iter().enumerate() {
+        for (below, text) in row_view::lines(one, model, fleet, &columns).iter().enumerate() {
             if let Some(at) = (line + below).checked_sub(fleet.top) {
                 draw(frame, area, at, text);
             }
         }
         let Some(at) = line.checked_sub(fleet.top) else { continue };
         if is_undecided(model, fleet, cluster, one) {
-            draw(
-                frame,
-                Rect { width: area.width.min(2), ..area },
-                at,
-                &plain_line(theme, 2, 1, StyleRole::Unknown, "?"),
-            );
+            let line = plain_line(model.theme(), 2, 1, StyleRole::Unknown, "?");
+            draw(frame, Rect { width: area.width.min(2), ..area }, at, &line);
         }
-        marks_view::row(frame, area, at, marks::share(model, fleet, cluster, one), (model, theme));
+        marks_view::row(frame, area, at, marks::share(model, fleet, cluster, one), model);
         // Only the first line is highlighted, so that cursor movement does not redraw the detail lines.
         if place == cursor {
             let width = u16::try_from(columns.width()).unwrap_or(area.width).min(area.width);
-            select(frame, Rect { width, ..area }, at, (model, theme), fleet.pane == FocusedPane::Services);
+            select(frame, Rect { width, ..area }, at, model, fleet.pane == FocusedPane::Services);
         }
     }
     let next = shown.last().map_or(0, |row| row.place + 1);
-    more_below(frame, area, (model, theme), totals_from(model, fleet, next));
+    more_below(frame, area, model, totals_from(model, fleet, next));
 }
 
 /// Draws the number of rows below the page into the bottom right corner.
-fn more_below(frame: &mut Frame<'_>, area: Rect, (model, theme): (&Model, &Theme), below: RowTotals) {
+fn more_below(frame: &mut Frame<'_>, area: Rect, model: &Model, below: RowTotals) {
     let RowTotals { rows: count, troubled: trouble, .. } = below;
     if count == 0 {
         return;
@@ -138,7 +134,7 @@ fn more_below(frame: &mut Frame<'_>, area: Rect, (model, theme): (&Model, &Theme
     let role = if trouble > 0 { StyleRole::HeaderTrouble } else { StyleRole::Dim };
     let width = u16::try_from(wrap::width(&text)).unwrap_or(0).min(area.width);
     let corner = Rect { x: area.x + area.width - width, width, ..area };
-    let mut pen = LineBuilder::new(theme, usize::from(width));
+    let mut pen = LineBuilder::new(model.theme(), usize::from(width));
     pen.put(role, &text);
     // A word that would be cut is left out.
     let (last, cells) = (area.y + area.height.saturating_sub(1), frame.buffer_mut());
@@ -148,10 +144,10 @@ fn more_below(frame: &mut Frame<'_>, area: Rect, (model, theme): (&Model, &Theme
     draw(frame, corner, usize::from(area.height.saturating_sub(1)), &pen.line());
 }
 
-fn empty(frame: &mut Frame<'_>, area: Rect, model: &Model, theme: &Theme) {
+fn empty(frame: &mut Frame<'_>, area: Rect, model: &Model) {
     let world = model.world();
     if let (false, ConnectionState::Lost { why, hint }) = (world.is_painted(), &world.link) {
-        return never_answered(frame, area, [why, hint], theme);
+        return never_answered(frame, area, [why, hint], model.theme());
     }
     let text = if !world.is_painted() {
         "reading nodes and services …"
@@ -164,7 +160,7 @@ fn empty(frame: &mut Frame<'_>, area: Rect, model: &Model, theme: &Theme) {
     } else {
         "no service matches the filter; press esc to show all"
     };
-    draw(frame, area, 1, &plain_line(theme, usize::from(area.width), 3, StyleRole::Dim, text));
+    draw(frame, area, 1, &plain_line(model.theme(), usize::from(area.width), 3, StyleRole::Dim, text));
 }
 
 /// Says why nothing is known of the swarm, what to do, and that pinnace keeps trying.

@@ -17,7 +17,6 @@ use ratatui::layout::Rect;
 
 use crate::action::{Action, KeyContext};
 use crate::clipboard::{copy, copy_named};
-use crate::config::Theme;
 use crate::filter::TextFilter;
 use crate::layout::{Area as _, at_line};
 use crate::model::Model;
@@ -351,8 +350,8 @@ impl Screen for HistoryState {
         ActionOutcome::Handled
     }
 
-    fn draw(&self, frame: &mut Frame<'_>, area: Rect, model: &Model, theme: &Theme) {
-        view::view(frame, area, model, theme, self);
+    fn draw(&self, frame: &mut Frame<'_>, area: Rect, model: &Model) {
+        view::view(frame, area, model, self);
     }
 
     fn label(&self, model: &Model, selection: &Selection<'_>, action: Action) -> Option<String> {

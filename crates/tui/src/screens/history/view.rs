@@ -38,7 +38,8 @@ fn count(list: &[HistoryRow<'_>], span: &HistoryScope) -> String {
 }
 
 /// Draws the history screen.
-pub fn view(frame: &mut Frame<'_>, area: Rect, model: &Model, theme: &Theme, screen: &HistoryState) {
+pub fn view(frame: &mut Frame<'_>, area: Rect, model: &Model, screen: &HistoryState) {
+    let theme = model.theme();
     let parts = layout::titled(area, HISTORY_SUMMARY);
     let room = usize::from(area.width).saturating_sub(1);
     let list = items(model, screen);
@@ -106,7 +107,7 @@ pub fn view(frame: &mut Frame<'_>, area: Rect, model: &Model, theme: &Theme, scr
             match &change.record {
                 Some(record) if !record.plan.steps.is_empty() => {
                     let steps = record.plan.steps.iter().enumerate();
-                    lines.extend(steps.map(|(at, step)| unit_line(change, at, step, model, theme, room)));
+                    lines.extend(steps.map(|(at, step)| unit_line(change, at, step, model, room)));
                 }
                 Some(_) => lines.push(note("no services in this change", theme, room)),
                 None => lines.push(note(&unread(change, model), theme, room)),
@@ -120,7 +121,7 @@ pub fn view(frame: &mut Frame<'_>, area: Rect, model: &Model, theme: &Theme, scr
         if index == scroll.at
             && let Some(row) = from.checked_sub(scroll.top)
         {
-            select(frame, inner, row, (model, theme), true);
+            select(frame, inner, row, model, true);
         }
     }
 }
@@ -138,10 +139,10 @@ fn note(text: &str, theme: &Theme, room: usize) -> Line<'static> {
     plain_line(theme, room, 18, StyleRole::Dim, text)
 }
 
-fn unit_line(entry: &ChangeEntry, at: usize, step: &Step, model: &Model, theme: &Theme, room: usize) -> Line<'static> {
+fn unit_line(entry: &ChangeEntry, at: usize, step: &Step, model: &Model, room: usize) -> Line<'static> {
     let step_state = entry.step_state(at);
     let (sign, role) = symbols::unit(step_state, ascii(model));
-    let mut pen = LineBuilder::new(theme, room);
+    let mut pen = LineBuilder::new(model.theme(), room);
     pen.gap(18).put(role, sign).gap(1).column(role, step_state.word(entry.slot.labels.is_refused(at)), 13);
     pen.column(StyleRole::Text, &middle(&step.short_name(), 21), 22);
     let images = (pen.room().saturating_sub(3) / 2).min(40);
@@ -166,6 +167,5 @@ fn unit_line(entry: &ChangeEntry, at: usize, step: &Step, model: &Model, theme: 
     let (from, to) = apart(&image.from.image, &image.to.image);
     pen.put(StyleRole::Dim, &middle(&clean(&from), images));
     pen.gap(1).put(StyleRole::Dim, symbols::arrow(ascii(model))).gap(1);
-    pen.put(StyleRole::Text, &middle(&clean(&to), images));
-    pen.line()
+    pen.put(StyleRole::Text, &middle(&clean(&to), images)).line()
 }

@@ -18,7 +18,6 @@ use ratatui::layout::Rect;
 
 use crate::action::{Action, KeyContext};
 use crate::clipboard::copy;
-use crate::config::Theme;
 use crate::model::Model;
 use crate::model::clusters::{ClusterId, ClusterState, forget_image};
 use crate::model::selection::{PinDocRevision, SelectedImage, Selection};
@@ -208,8 +207,8 @@ impl Screen for ImageState {
         ActionOutcome::Handled
     }
 
-    fn draw(&self, frame: &mut Frame<'_>, area: Rect, model: &Model, theme: &Theme) {
-        view::view(frame, area, model, theme, self);
+    fn draw(&self, frame: &mut Frame<'_>, area: Rect, model: &Model) {
+        view::view(frame, area, model, self);
     }
 
     fn receive(&mut self, _: &mut Model, msg: &mut Msg) {

@@ -4,7 +4,7 @@ use pinnace_core::report::inspect::{LineTone, file};
 use ratatui::Frame;
 use ratatui::layout::Rect;
 
-use crate::config::{StyleRole, Theme};
+use crate::config::StyleRole;
 use crate::layout;
 use crate::model::Model;
 use crate::screens::image_details::{IMAGE_SUMMARY, ImageDetailRow, ImageState};
@@ -12,7 +12,7 @@ use crate::widgets::line_builder::{LineBuilder, draw};
 use crate::wrap::{MARGIN, left_middle, middle, width};
 
 /// Draws the details of an image, with its files below.
-pub fn view(frame: &mut Frame<'_>, area: Rect, model: &Model, theme: &Theme, screen: &ImageState) {
+pub fn view(frame: &mut Frame<'_>, area: Rect, model: &Model, screen: &ImageState) {
     let parts = layout::titled(area, IMAGE_SUMMARY);
     let room = usize::from(area.width).saturating_sub(1);
     let page = usize::from(parts.list.height);
@@ -20,7 +20,7 @@ pub fn view(frame: &mut Frame<'_>, area: Rect, model: &Model, theme: &Theme, scr
     let files = screen.listed(&model.clusters[screen.cluster]);
     let all = rows.len() + files.len();
     let top = screen.top.min(all.saturating_sub(page));
-    let mut pen = LineBuilder::new(theme, room);
+    let mut pen = LineBuilder::new(model.theme(), room);
     let place = if all > page { format!("{}–{} of {all}", top + 1, (top + page).min(all)) } else { String::new() };
     let most = pen.room().saturating_sub(width(&place) + 3);
     pen.gap(1).put(StyleRole::Code, &middle(&screen.image.text, most));
@@ -28,7 +28,7 @@ pub fn view(frame: &mut Frame<'_>, area: Rect, model: &Model, theme: &Theme, scr
     draw(frame, parts.summary, 0, &pen.line());
     let list = parts.list;
     for at in top..all.min(top + page) {
-        let mut pen = LineBuilder::new(theme, room);
+        let mut pen = LineBuilder::new(model.theme(), room);
         pen.gap(1);
         match (rows.get(at), at.checked_sub(rows.len()).and_then(|at| files.get(at))) {
             (Some(ImageDetailRow::Title(title)), _) => drop(pen.put(StyleRole::Title, &title.to_uppercase())),

@@ -24,7 +24,6 @@ use self::buffer::{LineNumber, LogBuffer};
 use self::scroll::{LogPage, LogPosition};
 use crate::action::{Action, KeyContext};
 use crate::clipboard::copy;
-use crate::config::Theme;
 use crate::layout;
 use crate::model::Model;
 use crate::model::clusters::ClusterId;
@@ -256,8 +255,8 @@ impl Screen for LogsState {
         ActionOutcome::Handled
     }
 
-    fn draw(&self, frame: &mut Frame<'_>, area: Rect, model: &Model, theme: &Theme) {
-        view::view(frame, area, model, theme, self);
+    fn draw(&self, frame: &mut Frame<'_>, area: Rect, model: &Model) {
+        view::view(frame, area, model, self);
     }
 
     fn label(&self, model: &Model, _: &Selection<'_>, action: Action) -> Option<String> {

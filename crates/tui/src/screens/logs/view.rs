@@ -13,7 +13,7 @@ use ratatui::layout::Rect;
 use ratatui::style::{Modifier, Style};
 
 use crate::action::{Action, KeyContext};
-use crate::config::{StyleRole, Theme};
+use crate::config::StyleRole;
 use crate::layout;
 use crate::model::Model;
 use crate::screens::logs::buffer::BufferedLine;
@@ -30,15 +30,15 @@ const TASKS: [StyleRole; 5] =
     [StyleRole::TintBlue, StyleRole::TintGreen, StyleRole::TintViolet, StyleRole::TintCyan, StyleRole::TintAmber];
 
 /// Draws the screen of logs.
-pub fn view(frame: &mut Frame<'_>, area: Rect, model: &Model, theme: &Theme, screen: &LogsState) {
+pub fn view(frame: &mut Frame<'_>, area: Rect, model: &Model, screen: &LogsState) {
     let parts = layout::titled(area, 1 + u16::from(screen.has_notes()));
     let time_cells = screen.time_cells(model.now, model.offset);
-    let view = LogView { model, theme, screen, room: usize::from(area.width).saturating_sub(1), time_cells };
+    let view = LogView { model, screen, room: usize::from(area.width).saturating_sub(1), time_cells };
     let (summary, list) = (parts.summary, parts.list);
     let rows = screen.page(usize::from(list.height), view.room, time_cells).rows(&screen.lines, screen.top);
     draw(frame, summary, 0, &view.title(rows.last()).line());
     if screen.has_notes() {
-        draw(frame, summary, 1, &plain_line(theme, view.room, 1, StyleRole::Waiting, &view.notes()));
+        draw(frame, summary, 1, &plain_line(model.theme(), view.room, 1, StyleRole::Waiting, &view.notes()));
     }
     let mut shown = None;
     for (at, row) in rows.into_iter().enumerate() {
@@ -46,18 +46,17 @@ pub fn view(frame: &mut Frame<'_>, area: Rect, model: &Model, theme: &Theme, scr
         let Some(line) = screen.lines.line(number) else { continue };
         draw(frame, list, at, &view.row(line, &row, shown != Some(row.0)).line());
         if screen.current == Some(number) && !screen.lines.search().is_empty() {
-            select(frame, list, at, (model, theme), false);
+            select(frame, list, at, model, false);
         }
         shown = Some(row.0);
     }
     if shown.is_none() {
-        draw(frame, list, 0, &plain_line(theme, view.room, 1, StyleRole::Dim, &view.why_empty()));
+        draw(frame, list, 0, &plain_line(model.theme(), view.room, 1, StyleRole::Dim, &view.why_empty()));
     }
 }
 
 struct LogView<'a> {
     model: &'a Model,
-    theme: &'a Theme,
     screen: &'a LogsState,
     room: usize,
     time_cells: usize,
@@ -66,7 +65,7 @@ struct LogView<'a> {
 impl<'a> LogView<'a> {
     /// Builds the line above the log: whether it follows, and how much of it is shown.
     fn title(&self, last: Option<&LogRow>) -> LineBuilder<'a> {
-        let (screen, mut pen) = (self.screen, LineBuilder::new(self.theme, self.room));
+        let (screen, mut pen) = (self.screen, LineBuilder::new(self.model.theme(), self.room));
         let world = &self.model.clusters[screen.cluster].world;
         let is_cut_off = matches!(world.link, ConnectionState::Lost { .. });
         let (shown, all) = (screen.lines.count_shown(), screen.lines.len());
@@ -178,7 +177,7 @@ impl<'a> LogView<'a> {
 
     /// Builds a row of a line; the first one has its time and task.
     fn row(&self, line: &BufferedLine, (_, part): &LogRow, is_first: bool) -> LineBuilder<'a> {
-        let mut pen = LineBuilder::new(self.theme, self.room);
+        let mut pen = LineBuilder::new(self.model.theme(), self.room);
         let cells = self.screen.label_cells(self.room);
         pen.gap(1);
         if is_first {
@@ -231,11 +230,11 @@ impl<'a> LogView<'a> {
             let is_match = found.as_ref().is_some_and(|range| range.contains(&at));
             let next = text.styles().partition_point(|style| style.from as usize <= at);
             let style = next.checked_sub(1).map(|last| self.style(text.styles()[last])).unwrap_or_default();
-            let style = if is_red { style.patch(self.theme.style(StyleRole::TintRed)) } else { style };
+            let style = if is_red { style.patch(self.model.theme().style(StyleRole::TintRed)) } else { style };
             let change = text.styles().get(next).map_or(part.end, |style| style.from as usize);
             let edge = found.as_ref().map_or(part.end, |range| if is_match { range.end } else { range.start });
             let end = change.min(edge).min(part.end).max(at + 1);
-            let style = if is_match { style.patch(self.theme.style(StyleRole::Match)) } else { style };
+            let style = if is_match { style.patch(self.model.theme().style(StyleRole::Match)) } else { style };
             pen.put_styled(style, &text.as_str()[at..end]);
             at = end;
         }
@@ -252,7 +251,7 @@ impl<'a> LogView<'a> {
             Some(Tint::Violet) => StyleRole::TintViolet,
             Some(Tint::Grey) => StyleRole::Dim,
         };
-        let style = self.theme.style(role);
+        let style = self.model.theme().style(role);
         if own.bold { style.add_modifier(Modifier::BOLD) } else { style }
     }
 }

@@ -13,7 +13,6 @@ use ratatui::Frame;
 use ratatui::layout::Rect;
 
 use crate::action::{Action, KeyContext};
-use crate::config::Theme;
 use crate::layout::Area as _;
 use crate::model::Model;
 use crate::model::clusters::ClusterId;
@@ -99,8 +98,8 @@ impl Screen for NodeScreenState {
         }
     }
 
-    fn draw(&self, frame: &mut Frame<'_>, area: Rect, model: &Model, theme: &Theme) {
-        view::view(frame, area, model, theme, self);
+    fn draw(&self, frame: &mut Frame<'_>, area: Rect, model: &Model) {
+        view::view(frame, area, model, self);
     }
 
     fn label(&self, model: &Model, selection: &Selection<'_>, action: Action) -> Option<String> {

@@ -14,7 +14,7 @@ use pinnace_core::world::World;
 use ratatui::Frame;
 use ratatui::layout::Rect;
 
-use crate::config::{StyleRole, Theme};
+use crate::config::StyleRole;
 use crate::layout;
 use crate::model::nodes::{self, WatchedNode};
 use crate::model::{Model, ago, tasks};
@@ -28,17 +28,15 @@ use crate::widgets::tasks::{named_task_image, put_error};
 use crate::wrap::middle;
 
 /// Draws the node screen.
-pub fn view(frame: &mut Frame<'_>, area: Rect, model: &Model, theme: &Theme, screen: &NodeScreenState) {
+pub fn view(frame: &mut Frame<'_>, area: Rect, model: &Model, screen: &NodeScreenState) {
+    let theme = model.theme();
     let parts = layout::titled(area, summary_rows(model, &screen.watched, area));
     let cluster = &model.clusters[screen.watched.cluster];
     let room = usize::from(area.width).saturating_sub(1);
     let summary = parts.summary;
     for (at, line) in node_summary::lines(model, &screen.watched, summary_room(model)).iter().enumerate() {
         let mut pen = LineBuilder::new(theme, room);
-        pen.gap(1).column(StyleRole::Dim, line.label, LABEL);
-        for (role, text) in &line.parts {
-            pen.put(*role, text);
-        }
+        pen.gap(1).column(StyleRole::Dim, line.label, LABEL).put_all(&line.parts);
         draw(frame, summary, at, &pen.line());
     }
     let list = parts.list;
@@ -61,7 +59,7 @@ pub fn view(frame: &mut Frame<'_>, area: Rect, model: &Model, theme: &Theme, scr
     for (at, task) in listed.iter().enumerate().skip(top).take(page) {
         draw(frame, inner, at - top, &table.line(task, theme));
         if at == screen.scroll.at {
-            select(frame, inner, at - top, (model, theme), true);
+            select(frame, inner, at - top, model, true);
         }
     }
 }

@@ -16,7 +16,6 @@ use ratatui::Frame;
 use ratatui::layout::Rect;
 
 use crate::action::{Action, KeyContext};
-use crate::config::Theme;
 use crate::layout::{self, Area as _};
 use crate::model::Model;
 use crate::model::clusters::ClusterId;
@@ -215,8 +214,8 @@ impl Screen for OutdatedState {
         ActionOutcome::Handled
     }
 
-    fn draw(&self, frame: &mut Frame<'_>, area: Rect, model: &Model, theme: &Theme) {
-        view::view(frame, area, model, theme, self);
+    fn draw(&self, frame: &mut Frame<'_>, area: Rect, model: &Model) {
+        view::view(frame, area, model, self);
     }
 
     fn label(&self, _: &Model, _: &Selection<'_>, action: Action) -> Option<String> {

@@ -15,7 +15,7 @@ use ratatui::Frame;
 use ratatui::layout::Rect;
 
 use super::OutdatedState;
-use crate::config::{StyleRole, Theme};
+use crate::config::StyleRole;
 use crate::layout;
 use crate::model::Model;
 use crate::widgets::line_builder::{LineBuilder, draw, plain_line, select};
@@ -23,16 +23,16 @@ use crate::wrap::{end, middle, width, wrapped};
 
 const HEADINGS: [&str; 6] = ["SERVICE", "RUNS", " TAG", " PATCH", " MINOR", " MAJOR"];
 
-pub(super) fn view(frame: &mut Frame<'_>, area: Rect, model: &Model, theme: &Theme, screen: &OutdatedState) {
+pub(super) fn view(frame: &mut Frame<'_>, area: Rect, model: &Model, screen: &OutdatedState) {
     let (parts, room) = (layout::earlier(area), usize::from(area.width).saturating_sub(1));
-    draw(frame, parts.summary, 0, &plain_line(theme, room, 1, StyleRole::Text, &screen.summary));
+    draw(frame, parts.summary, 0, &plain_line(model.theme(), room, 1, StyleRole::Text, &screen.summary));
     let page = usize::from(parts.list.height);
     let top = screen.first_shown(page);
     let shown: Vec<_> =
         screen.rows.iter().skip(top).take(page).map(|row| (row, cells(model.world(), screen, row))).collect();
     let widths = widths(shown.iter().map(|(_, cells)| cells.as_slice()), room.saturating_sub(3));
     let line = |mark: &str, cells: &[(StyleRole, String)]| {
-        let mut pen = LineBuilder::new(theme, room);
+        let mut pen = LineBuilder::new(model.theme(), room);
         pen.gap(1).column(StyleRole::Accent, mark, 2);
         for ((role, text), cells) in cells.iter().zip(widths) {
             pen.column(*role, &fitted(text, cells.saturating_sub(1)), cells);
@@ -50,12 +50,12 @@ pub(super) fn view(frame: &mut Frame<'_>, area: Rect, model: &Model, theme: &The
         }
         draw(frame, parts.list, nth, &pen.line());
         if top + nth == screen.at() {
-            select(frame, parts.list, nth, (model, theme), true);
+            select(frame, parts.list, nth, model, true);
         }
     }
     for (nth, text) in screen.about(model.now).iter().flat_map(|text| wrapped(text, room.saturating_sub(2))).enumerate()
     {
-        draw(frame, parts.strip, nth + 1, &plain_line(theme, room, 1, StyleRole::Text, &text));
+        draw(frame, parts.strip, nth + 1, &plain_line(model.theme(), room, 1, StyleRole::Text, &text));
     }
 }
 

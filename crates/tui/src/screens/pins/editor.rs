@@ -10,7 +10,7 @@ use crate::action::Action;
 const UNDOS: usize = 1000;
 
 /// A text with a cursor and an undo history.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub struct Editor {
     area: TextArea<'static>,
     /// Counts the edits.

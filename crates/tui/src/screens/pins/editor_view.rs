@@ -15,7 +15,7 @@ use ratatui::text::{Line, Span};
 use unicode_width::UnicodeWidthChar as _;
 
 use crate::action::KeyContext;
-use crate::config::{StyleRole, Theme};
+use crate::config::StyleRole;
 use crate::model::Model;
 use crate::model::clusters::ClusterState;
 use crate::screens::pins::text::EditedPins;
@@ -29,15 +29,15 @@ use crate::wrap::{width, wrapped};
 const GUTTER: usize = 7;
 
 /// Draws the text, scrolled so that the cursor and the findings of its line are visible.
-pub fn view(frame: &mut Frame<'_>, area: Rect, model: &Model, theme: &Theme, screen: &PinsState, text: &EditedPins) {
+pub fn view(frame: &mut Frame<'_>, area: Rect, model: &Model, screen: &PinsState, text: &EditedPins) {
     let cluster = &model.clusters[screen.cluster];
     let room = usize::from(area.width).saturating_sub(1);
-    let view = EditorRenderer { model, theme, screen, text, cluster, room };
+    let view = EditorRenderer { model, screen, text, cluster, room };
     let list = view.completions(area);
     let EditorRows { rows, cursor, top } = view.rows(usize::from(area.height), list.as_ref());
     draw_lines(frame, area, 0, rows.iter().skip(top).map(|(_, line)| line));
     if let Some(list) = list {
-        list.view(frame, area, cursor - top, model, theme);
+        list.view(frame, area, cursor - top, model);
     }
 }
 
@@ -45,7 +45,7 @@ pub fn view(frame: &mut Frame<'_>, area: Rect, model: &Model, theme: &Theme, scr
 pub(crate) fn line_at(model: &Model, screen: &PinsState, area: Rect, row: usize) -> Option<usize> {
     let (text, cluster) = (screen.text.as_ref()?, &model.clusters[screen.cluster]);
     let room = usize::from(area.width).saturating_sub(1);
-    let view = EditorRenderer { model, theme: &model.config.theme, screen, text, cluster, room };
+    let view = EditorRenderer { model, screen, text, cluster, room };
     let all = view.rows(usize::from(area.height), view.completions(area).as_ref());
     all.rows.get(all.top + row).map(|(line, _)| *line)
 }
@@ -62,7 +62,6 @@ struct EditorRows {
 
 struct EditorRenderer<'a> {
     model: &'a Model,
-    theme: &'a Theme,
     screen: &'a PinsState,
     text: &'a EditedPins,
     cluster: &'a ClusterState,
@@ -74,13 +73,7 @@ impl EditorRenderer<'_> {
     fn completions(&self, area: Rect) -> Option<CompletionLines> {
         let is_typing = self.screen.mode == PinsMode::Editing && self.model.focus.dialog.is_none();
         let list = self.screen.complete.as_ref().filter(|_| is_typing)?;
-        Some(CompletionLines::new(
-            list,
-            self.cluster,
-            self.model,
-            self.theme,
-            (area.width, completion::rows(self.model)),
-        ))
+        Some(CompletionLines::new(list, self.cluster, self.model, (area.width, completion::rows(self.model))))
     }
 
     /// Lays out the lines that may be in view: a page before the cursor's line, and a page behind it.
@@ -121,7 +114,7 @@ impl EditorRenderer<'_> {
         let (row, column) = self.text.editor.cursor();
         let cursor = (row == at).then_some(column);
         let number = if cursor.is_some() { StyleRole::Accent } else { StyleRole::LineNumber };
-        let mut pen = LineBuilder::new(self.theme, self.room);
+        let mut pen = LineBuilder::new(self.model.theme(), self.room);
         pen.gap(1).put(role, sign).put(number, &format!("{:>3}", at + 1)).gap(GUTTER - 5);
         let cells = pen.room();
         let (roles, selected) = (roles(text), self.text.editor.selected());
@@ -187,7 +180,7 @@ impl EditorRenderer<'_> {
                 let cut = if at == first { span.content.len().min(head.len()) } else { 0 };
                 let cut = span.content.floor_char_boundary(cut);
                 let (head, rest) = span.content.split_at(cut);
-                let rest = Span::styled(rest.to_owned(), self.theme.style(StyleRole::Text));
+                let rest = Span::styled(rest.to_owned(), self.model.theme().style(StyleRole::Text));
                 line.spans.extend([Span::styled(head.to_owned(), span.style), rest]);
             }
         }
@@ -206,7 +199,7 @@ impl EditorRenderer<'_> {
     fn wrapped(&self, role: StyleRole, text: &str, lines: &mut Vec<Line<'static>>) {
         let bar = if ascii(self.model) { "| " } else { "│ " };
         for piece in wrapped(text, self.room.saturating_sub(GUTTER + width(bar))) {
-            let mut pen = LineBuilder::new(self.theme, self.room);
+            let mut pen = LineBuilder::new(self.model.theme(), self.room);
             pen.gap(GUTTER).put(StyleRole::Border, bar).put(role, &piece);
             lines.push(pen.line());
         }

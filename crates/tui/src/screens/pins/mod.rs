@@ -30,7 +30,6 @@ use self::text::EditedPins;
 use self::view::images_length;
 use crate::action::{Action, KeyContext};
 use crate::clipboard::copy;
-use crate::config::Theme;
 use crate::layout::Area as _;
 use crate::model::Model;
 use crate::model::clusters::{ClusterId, ClusterState};
@@ -299,8 +298,8 @@ impl Screen for PinsState {
         ActionOutcome::Handled
     }
 
-    fn draw(&self, frame: &mut Frame<'_>, area: Rect, model: &Model, theme: &Theme) {
-        view::view(frame, area, model, theme, self);
+    fn draw(&self, frame: &mut Frame<'_>, area: Rect, model: &Model) {
+        view::view(frame, area, model, self);
     }
 
     fn label(&self, _: &Model, _: &Selection<'_>, action: Action) -> Option<String> {

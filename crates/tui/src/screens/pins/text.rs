@@ -56,7 +56,7 @@ pub(crate) struct PinsPreview {
 }
 
 /// The edited text, with everything derived from it.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub struct EditedPins {
     /// The text with its cursor and undo history.
     pub editor: Editor,
@@ -107,13 +107,7 @@ impl EditedPins {
             in_force_text: in_force.map(str::to_owned),
             from_draft,
             saved,
-            edited: None,
-            doc: PinDoc::default(),
-            parsed: ParsedText::default(),
-            placed: Vec::new(),
-            judged: None,
-            has_news: false,
-            checks: 0,
+            ..Self::default()
         };
         opened.parse();
         opened

@@ -9,7 +9,7 @@ use ratatui::layout::Rect;
 use ratatui::text::Line;
 
 use crate::action::KeyContext;
-use crate::config::{StyleRole, Theme};
+use crate::config::StyleRole;
 use crate::layout;
 use crate::model::Model;
 use crate::screens::pins::text::{EditedPins, EffectiveImageRow, PinnedImageStatus};
@@ -19,11 +19,11 @@ use crate::widgets::{finding, symbols};
 use crate::wrap::{middle, width};
 
 /// Draws the pins screen.
-pub fn view(frame: &mut Frame<'_>, area: Rect, model: &Model, theme: &Theme, screen: &PinsState) {
+pub fn view(frame: &mut Frame<'_>, area: Rect, model: &Model, screen: &PinsState) {
     let parts = layout::pins(model.size, area);
     let cluster = &model.clusters[screen.cluster];
     let Some(text) = &screen.text else {
-        let mut pen = LineBuilder::new(theme, usize::from(area.width));
+        let mut pen = LineBuilder::new(model.theme(), usize::from(area.width));
         let what = if cluster.world.knows_journal() { "the pins in force" } else { "the journal" };
         match cluster.world.journal_fault() {
             Some(_) => {
@@ -33,21 +33,21 @@ pub fn view(frame: &mut Frame<'_>, area: Rect, model: &Model, theme: &Theme, scr
         };
         return draw(frame, parts.title, 0, &pen.line());
     };
-    draw(frame, parts.title, 0, &title(model, theme, screen, text, usize::from(area.width)));
+    draw(frame, parts.title, 0, &title(model, screen, text, usize::from(area.width)));
     let side = parts.images;
     if parts.is_both() {
-        editor_view::view(frame, parts.text, model, theme, screen, text);
-        images(frame, side, model, theme, screen, text);
+        editor_view::view(frame, parts.text, model, screen, text);
+        images(frame, side, model, screen, text);
     } else if screen.pane == PinsPane::Images {
-        images(frame, parts.text, model, theme, screen, text);
+        images(frame, parts.text, model, screen, text);
     } else {
-        editor_view::view(frame, parts.text, model, theme, screen, text);
-        draw(frame, side, 0, &in_short(model, theme, screen, text, usize::from(area.width)));
+        editor_view::view(frame, parts.text, model, screen, text);
+        draw(frame, side, 0, &in_short(model, screen, text, usize::from(area.width)));
     }
 }
 
 /// Builds the title line: the group, the state of the text (draft or in force), and the number of findings.
-fn title(model: &Model, theme: &Theme, screen: &PinsState, text: &EditedPins, room: usize) -> Line<'static> {
+fn title(model: &Model, screen: &PinsState, text: &EditedPins, room: usize) -> Line<'static> {
     let (errors, warnings) = (text.count(Severity::Error), text.count(Severity::Warning));
     let mut parts: Vec<(StyleRole, String)> = Vec::new();
     if text.is_edited() {
@@ -70,7 +70,7 @@ fn title(model: &Model, theme: &Theme, screen: &PinsState, text: &EditedPins, ro
         parts.insert(0, (StyleRole::Accent, "typing".to_owned()));
     }
     let used: usize = parts.iter().map(|(_, text)| width(text) + 3).sum();
-    let mut pen = LineBuilder::new(theme, room.saturating_sub(1));
+    let mut pen = LineBuilder::new(model.theme(), room.saturating_sub(1));
     let (kind, name) = (screen.group.kind.as_str(), clean(&screen.group.name));
     let whole = format!("pins · {kind} {name}");
     let free = pen.room().saturating_sub(used + 1);
@@ -94,13 +94,13 @@ fn title(model: &Model, theme: &Theme, screen: &PinsState, text: &EditedPins, ro
 }
 
 /// Draws the effective images, the registry's answers, and the findings about what runs now.
-fn images(frame: &mut Frame<'_>, area: Rect, model: &Model, theme: &Theme, screen: &PinsState, text: &EditedPins) {
+fn images(frame: &mut Frame<'_>, area: Rect, model: &Model, screen: &PinsState, text: &EditedPins) {
     let page = usize::from(area.height);
     // A group can have thousands of services: what is below the page is not laid out, but for one line that shows that there
     // is more.
     let (room, end) = (usize::from(area.width).saturating_sub(2), screen.top.saturating_add(page + 1));
-    let lines = image_lines(model, theme, screen, text, (room, end));
-    let mut pen = LineBuilder::new(theme, room);
+    let lines = image_lines(model, screen, text, (room, end));
+    let mut pen = LineBuilder::new(model.theme(), room);
     pen.gap(1).put(StyleRole::TableHeader, HEADING);
     if text.is_unchecked() {
         pen.gap(2).put(StyleRole::Dim, "before the last edit");
@@ -121,24 +121,24 @@ const HEADING: &str = "EFFECTIVE IMAGES";
 pub(crate) fn images_length(model: &Model, screen: &PinsState, area: Rect) -> usize {
     let Some(text) = &screen.text else { return 0 };
     let room = usize::from(area.width).saturating_sub(2);
-    image_lines(model, &model.config.theme, screen, text, (room, usize::MAX)).len()
+    image_lines(model, screen, text, (room, usize::MAX)).len()
 }
 
 /// Builds the lines of the effective images up to the line `end`, and maybe some after it.
 fn image_lines(
     model: &Model,
-    theme: &Theme,
     screen: &PinsState,
     text: &EditedPins,
     (room, end): (usize, usize),
 ) -> Vec<Line<'static>> {
+    let theme = model.theme();
     let mut lines = Vec::new();
     let Some(judged) = &text.judged else { return lines };
     for one in &judged.images {
         if lines.len() >= end {
             break;
         }
-        service(one, model, theme, room, &mut lines);
+        service(one, model, room, &mut lines);
     }
     if lines.len() < end {
         let mut heading = true;
@@ -160,7 +160,7 @@ fn image_lines(
         if lines.len() >= end {
             break;
         }
-        lines.extend(finding::lines(finding, &model.config.keymap, KeyContext::Pins, theme, room, ascii(model)));
+        lines.extend(finding::lines(finding, model, KeyContext::Pins, room));
     }
     lines
 }
@@ -175,7 +175,8 @@ fn verdict(one: &EffectiveImageRow, ascii: bool) -> (&'static str, StyleRole) {
     (if ascii { plain } else { sign }, role)
 }
 
-fn service(one: &EffectiveImageRow, model: &Model, theme: &Theme, room: usize, lines: &mut Vec<Line<'static>>) {
+fn service(one: &EffectiveImageRow, model: &Model, room: usize, lines: &mut Vec<Line<'static>>) {
+    let theme = model.theme();
     let arrow = symbols::arrow(ascii(model));
     let mut pen = LineBuilder::new(theme, room);
     let host = if one.host.is_empty() { String::new() } else { format!(" · {}", one.host) };
@@ -194,7 +195,6 @@ fn service(one: &EffectiveImageRow, model: &Model, theme: &Theme, room: usize, l
             pen.put(StyleRole::Text, &middle(&now, room.saturating_sub(3)));
             if pen.room() < 17 {
                 lines.push(pen.line());
-                pen = LineBuilder::new(theme, room);
                 pen.gap(1);
             }
             pen.gap(2).put(StyleRole::Dim, "already running");
@@ -207,7 +207,6 @@ fn service(one: &EffectiveImageRow, model: &Model, theme: &Theme, room: usize, l
             } else {
                 pen.put(role_of(one), &middle(&new, most));
                 lines.push(pen.line());
-                pen = LineBuilder::new(theme, room);
                 pen.gap(3).put(StyleRole::Dim, &middle(&format!("now {now}"), most));
             }
         }
@@ -225,7 +224,6 @@ fn service(one: &EffectiveImageRow, model: &Model, theme: &Theme, room: usize, l
         pen.gap(3).put(StyleRole::Shadowed, &middle(&image, room.saturating_sub(3)));
         if pen.room() < width(&told) + 2 {
             lines.push(pen.line());
-            pen = LineBuilder::new(theme, room);
             pen.gap(1);
         }
         pen.gap(2).put(StyleRole::Dim, &told);
@@ -238,10 +236,10 @@ fn role_of(one: &EffectiveImageRow) -> StyleRole {
 }
 
 /// Summarizes the effective images in one line, for a screen without room for both panes.
-fn in_short(model: &Model, theme: &Theme, screen: &PinsState, text: &EditedPins, room: usize) -> Line<'static> {
+fn in_short(model: &Model, screen: &PinsState, text: &EditedPins, room: usize) -> Line<'static> {
     let all = text.judged.as_ref().map_or(&[][..], |judged| &judged.images);
     let edited: Vec<_> = all.iter().filter(|one| one.edited).collect();
-    let mut pen = LineBuilder::new(theme, room.saturating_sub(1));
+    let mut pen = LineBuilder::new(model.theme(), room.saturating_sub(1));
     pen.gap(1);
     if text.is_unchecked() {
         pen.put(StyleRole::Dim, "the images are checked when you pause");

@@ -32,7 +32,6 @@ use self::readiness::{check_action, is_blocked};
 use self::view::{item_at, read_warnings};
 use crate::action::{Action, KeyContext};
 use crate::clipboard::copy;
-use crate::config::Theme;
 use crate::model::Model;
 use crate::model::changes::PauseMode;
 use crate::model::clusters::{ClusterId, ClusterState, forget_image};
@@ -489,8 +488,8 @@ impl Screen for PlanState {
         ActionOutcome::Handled
     }
 
-    fn draw(&self, frame: &mut Frame<'_>, area: Rect, model: &Model, theme: &Theme) {
-        view::view(frame, area, model, theme, self);
+    fn draw(&self, frame: &mut Frame<'_>, area: Rect, model: &Model) {
+        view::view(frame, area, model, self);
     }
 
     fn label(&self, _: &Model, _: &Selection<'_>, action: Action) -> Option<String> {

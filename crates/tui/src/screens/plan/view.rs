@@ -26,7 +26,7 @@ use ratatui::layout::Rect;
 use ratatui::text::Line;
 
 use crate::action::KeyContext;
-use crate::config::{StyleRole, Theme};
+use crate::config::StyleRole;
 use crate::model::Model;
 use crate::model::changes::name_cells;
 use crate::screens::plan::readiness::is_blocked;
@@ -51,26 +51,26 @@ const ROLE: usize = 14;
 const FEW: usize = 6;
 
 /// Draws a plan, or the plans of several groups below one another.
-pub fn view(frame: &mut Frame<'_>, area: Rect, model: &Model, theme: &Theme, screen: &PlanState) {
+pub fn view(frame: &mut Frame<'_>, area: Rect, model: &Model, screen: &PlanState) {
     let room = usize::from(area.width).saturating_sub(1);
-    let page = PlanView { model, theme, screen, room, names: 0, actions: 0, is_short: false, is_alone: false };
+    let page = PlanView { model, screen, room, names: 0, actions: 0, is_short: false, is_alone: false };
     draw_lines(frame, area, 0, page.heading());
     let (list, details) = parts(area, model, screen);
-    unit_details::view(frame, details, model, theme, |page| add_selected(page, model, screen));
-    let PlanList { lines, items, chosen, top, page } = PlanList::new(list, (model, theme), screen);
+    unit_details::view(frame, details, model, |page| add_selected(page, model, screen));
+    let PlanList { lines, items, chosen, top, page } = PlanList::new(list, model, screen);
     draw_lines(frame, list, 0, lines.iter().skip(top).take(page));
     if let Some(text) = out_of_sight(model, (top, page), lines.len()) {
-        draw(frame, list, page, &plain_line(theme, room, 2, StyleRole::Key, &text));
+        draw(frame, list, page, &plain_line(model.theme(), room, 2, StyleRole::Key, &text));
     }
     if let Some(chosen) = items.get(chosen).filter(|chosen| !screen.is_empty() && chosen.start >= top) {
-        select(frame, list, chosen.start - top, (model, theme), true);
+        select(frame, list, chosen.start - top, model, true);
     }
 }
 
 /// Returns the place of the cursor among the steps and findings of all groups, and the one at this cell.
 pub(crate) fn item_at(model: &Model, screen: &PlanState, body: Rect, cell: (u16, u16)) -> Option<(usize, usize)> {
     let (area, _) = parts(body, model, screen);
-    let list = PlanList::new(area, (model, &model.config.theme), screen);
+    let list = PlanList::new(area, model, screen);
     let line = list.top + usize::from(cell.1.checked_sub(area.y).filter(|row| *row < area.height)?);
     let is_beside = !(area.x..area.x + area.width).contains(&cell.0);
     let wanted = list.items.iter().rposition(|item| item.contains(&line)).filter(|_| !is_beside)?;
@@ -81,7 +81,7 @@ pub(crate) fn item_at(model: &Model, screen: &PlanState, body: Rect, cell: (u16,
 /// from the cursor.
 pub(crate) fn read_warnings(model: &Model, screen: &PlanState, body: Rect) -> (usize, Option<isize>) {
     let (area, _) = parts(body, model, screen);
-    let list = PlanList::new(area, (model, &model.config.theme), screen);
+    let list = PlanList::new(area, model, screen);
     let is_warning = severities(screen).map(|severity| severity == Some(Severity::Warning));
     let warnings = list.items.iter().enumerate().zip(is_warning).filter_map(|(item, is_it)| is_it.then_some(item));
     let warnings: Vec<(usize, &Range<usize>)> = warnings.collect();
@@ -115,14 +115,14 @@ struct PlanList {
 
 impl PlanList {
     /// Lays the list out so that each warning begins in the upper part of the screen, and a short plan fits it.
-    fn new(area: Rect, (model, theme): (&Model, &Theme), screen: &PlanState) -> Self {
+    fn new(area: Rect, model: &Model, screen: &PlanState) -> Self {
         let steps = || screen.each().flat_map(|plan| &plan.shown.plan.steps);
         let room = usize::from(area.width).saturating_sub(1);
         let actions = if steps().any(|step| step.image().is_some_and(|image| image.undoes_rollback)) { 15 } else { 10 };
         let roles = if steps().any(|step| step.role().is_some()) { ROLE } else { 0 };
         let names = name_cells(steps(), room.saturating_sub(8 + actions + roles));
         let is_short = steps().count() <= FEW;
-        let page = PlanView { model, theme, screen, room, names, actions, is_short, is_alone: !screen.has_others() };
+        let page = PlanView { model, screen, room, names, actions, is_short, is_alone: !screen.has_others() };
         // Ten lines of 24.
         let fold = usize::from((model.size.height * 5 / 12).max(10).saturating_sub(area.y));
         let warnings = severities(screen).flatten().filter(|severity| *severity != Severity::Info).count();
@@ -203,7 +203,6 @@ fn parts(area: Rect, model: &Model, screen: &PlanState) -> (Rect, Rect) {
 #[derive(Clone, Copy)]
 pub(super) struct PlanView<'a> {
     pub(super) model: &'a Model,
-    theme: &'a Theme,
     pub(super) screen: &'a PlanState,
     pub(super) room: usize,
     /// The width of the step names, in cells.
@@ -218,7 +217,7 @@ pub(super) struct PlanView<'a> {
 
 impl<'a> PlanView<'a> {
     pub(super) fn pen(&self) -> LineBuilder<'a> {
-        LineBuilder::new(self.theme, self.room)
+        LineBuilder::new(self.model.theme(), self.room)
     }
 
     /// Returns a finding without the subject that goes without saying here, and without a hint that was followed.
@@ -235,8 +234,7 @@ impl<'a> PlanView<'a> {
     /// Builds at most so many lines for each warning and error.
     fn digest(&self, most: usize) -> Vec<Line<'static>> {
         let all = self.screen.shown.plan.findings.iter().filter(|finding| finding.severity != Severity::Info);
-        all.flat_map(|one| finding::beginning(&self.shortened(one), most, self.theme, self.room, ascii(self.model)))
-            .collect()
+        all.flat_map(|one| finding::beginning(&self.shortened(one), most, self.model, self.room)).collect()
     }
 
     /// Adds the steps and findings of the plan; returns the lines of each, or an empty place if there are none. If `is_tight`,
@@ -249,16 +247,9 @@ impl<'a> PlanView<'a> {
             for (finding, item) in plan.decisive_findings().zip(&mut *of_findings).filter(|(one, _)| is_wanted(one)) {
                 let (from, finding) = (lines.len(), self.shortened(finding));
                 if is_tight && finding.severity == Severity::Info {
-                    lines.extend(finding::beginning(&finding, 1, self.theme, self.room, ascii(self.model)));
+                    lines.extend(finding::beginning(&finding, 1, self.model, self.room));
                 } else {
-                    lines.extend(finding::lines(
-                        &finding,
-                        &self.model.config.keymap,
-                        KeyContext::Plan,
-                        self.theme,
-                        self.room,
-                        ascii(self.model),
-                    ));
+                    lines.extend(finding::lines(&finding, self.model, KeyContext::Plan, self.room));
                 }
                 *item = from..lines.len();
             }
@@ -282,7 +273,8 @@ impl<'a> PlanView<'a> {
             paragraph(lines);
         }
         for remark in self.screen.in_its_turn().remarks() {
-            lines.extend(wrapped_lines(self.theme, self.room, 4, remark_role(&remark), &statement(&remark.text)));
+            let text = statement(&remark.text);
+            lines.extend(wrapped_lines(self.model.theme(), self.room, 4, remark_role(&remark), &text));
         }
         findings(&|finding| finding.severity == Severity::Info, lines);
         if lines.len() > first {
@@ -433,7 +425,7 @@ impl<'a> PlanView<'a> {
 
     fn text(&self, role: StyleRole, text: &str, lines: &mut Vec<Line<'static>>) {
         let indent = if self.room < 100 { 6 } else { INDENT };
-        lines.extend(wrapped_lines(self.theme, self.room, indent, role, text));
+        lines.extend(wrapped_lines(self.model.theme(), self.room, indent, role, text));
     }
 
     /// Adds notes about the plan as a whole: the pins, the reason, and the protection of the cluster.

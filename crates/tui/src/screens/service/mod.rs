@@ -21,7 +21,6 @@ use ratatui::layout::Rect;
 use self::placement::PlacementLine;
 use crate::action::{Action, KeyContext};
 use crate::clipboard::{copy, copy_named};
-use crate::config::Theme;
 use crate::layout::Area as _;
 use crate::model::clusters::ClusterId;
 use crate::model::selection::Selection;
@@ -238,8 +237,8 @@ impl Screen for ServiceState {
         ActionOutcome::Handled
     }
 
-    fn draw(&self, frame: &mut Frame<'_>, area: Rect, model: &Model, theme: &Theme) {
-        view::view(frame, area, model, theme, self);
+    fn draw(&self, frame: &mut Frame<'_>, area: Rect, model: &Model) {
+        view::view(frame, area, model, self);
     }
 
     fn label(&self, model: &Model, selection: &Selection<'_>, action: Action) -> Option<String> {

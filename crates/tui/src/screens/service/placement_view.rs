@@ -17,7 +17,7 @@ use pinnace_core::diagnosis::placement::{
 use pinnace_core::text::sanitize::clean;
 use ratatui::text::Line;
 
-use crate::config::{StyleRole, Theme};
+use crate::config::StyleRole;
 use crate::model::Model;
 use crate::screens::service::ServiceState;
 use crate::screens::service::placement::{PlacementLine, lines, others, verdict};
@@ -71,20 +71,15 @@ fn cell_width(check: &NodeConditionCheck) -> usize {
 }
 
 /// Builds the line of headings, and the other lines.
-pub(crate) fn view(
-    screen: &ServiceState,
-    model: &Model,
-    theme: &Theme,
-    room: usize,
-) -> (Line<'static>, Vec<Line<'static>>) {
+pub(crate) fn view(screen: &ServiceState, model: &Model, room: usize) -> (Line<'static>, Vec<Line<'static>>) {
     let Some(found) = &screen.placement else {
         return (
             Line::default(),
-            vec![plain_line(theme, room, 1, StyleRole::Dim, "nothing is known of its placement")],
+            vec![plain_line(model.theme(), room, 1, StyleRole::Dim, "nothing is known of its placement")],
         );
     };
     let columns = GridColumns::of(found, room);
-    let mut heading = LineBuilder::new(theme, room);
+    let mut heading = LineBuilder::new(model.theme(), room);
     heading.gap(LEAD).column(StyleRole::TableHeader, "NODE", columns.name);
     for (at, cells) in &columns.conditions {
         heading.gap(2).column(
@@ -94,9 +89,9 @@ pub(crate) fn view(
         );
     }
     let line = |line: &PlacementLine| {
-        let mut pen = LineBuilder::new(theme, room);
+        let mut pen = LineBuilder::new(model.theme(), room);
         match line {
-            PlacementLine::Node(at) => return node(&found.nodes[*at], &columns, model, theme, room),
+            PlacementLine::Node(at) => return node(&found.nodes[*at], &columns, model, room),
             PlacementLine::OtherNodes(count) => pen.gap(LEAD).put(StyleRole::Dim, &others(found, *count)),
             PlacementLine::Blank => &mut pen,
             PlacementLine::Note(text) => pen.gap(LEAD).put(StyleRole::Waiting, text),
@@ -112,7 +107,7 @@ pub(crate) fn view(
     (heading.line(), lines(model, screen).iter().map(line).collect())
 }
 
-fn node(node: &NodeSuitability, columns: &GridColumns, model: &Model, theme: &Theme, room: usize) -> Line<'static> {
+fn node(node: &NodeSuitability, columns: &GridColumns, model: &Model, room: usize) -> Line<'static> {
     let ascii = ascii(model);
     let (sign, plain, role) = match node.verdict {
         NodeVerdict::Fits | NodeVerdict::HasTask => ("●", "+", StyleRole::Ok),
@@ -120,7 +115,7 @@ fn node(node: &NodeSuitability, columns: &GridColumns, model: &Model, theme: &Th
         NodeVerdict::Refused => ("✖", "x", StyleRole::Failing),
         NodeVerdict::NoTask => ("○", "o", StyleRole::Stopped),
     };
-    let mut pen = LineBuilder::new(theme, room);
+    let mut pen = LineBuilder::new(model.theme(), room);
     pen.gap(1).put(role, if ascii { plain } else { sign }).gap(1);
     pen.column(StyleRole::Text, &middle(&clean(&node.name), columns.name), columns.name);
     if node.verdict == NodeVerdict::HasTask {

@@ -32,7 +32,8 @@ use crate::widgets::timeline_table::TimelineRow;
 use crate::widgets::{symbols, timeline_table};
 
 /// Draws the service screen.
-pub fn view(frame: &mut Frame<'_>, area: Rect, model: &Model, theme: &Theme, screen: &ServiceState) {
+pub fn view(frame: &mut Frame<'_>, area: Rect, model: &Model, screen: &ServiceState) {
+    let theme = model.theme();
     let parts = layout::titled(area, summary_rows(model, screen));
     let cluster = &model.clusters[screen.cluster];
     let room = usize::from(area.width).saturating_sub(1);
@@ -87,13 +88,13 @@ pub fn view(frame: &mut Frame<'_>, area: Rect, model: &Model, theme: &Theme, scr
             }
             paged((table.heading(theme), lines))
         }
-        ServiceTab::Placement => paged(placement_view::view(screen, model, theme, room)),
+        ServiceTab::Placement => paged(placement_view::view(screen, model, room)),
     };
     draw(frame, list, 1, &heading);
     for (row, line) in lines.iter().enumerate() {
         draw(frame, inner, row, line);
         if top + row == screen.scroll.at {
-            select(frame, inner, row, (model, theme), true);
+            select(frame, inner, row, model, true);
         }
     }
 }
@@ -108,11 +109,7 @@ fn fact_lines(fact: &SummaryLine, theme: &Theme, room: usize) -> Vec<Line<'stati
     let lines = lines_of(fact, room).into_iter().enumerate();
     let line = |(at, parts): (usize, StyledText)| {
         let mut pen = LineBuilder::new(theme, room);
-        pen.gap(1).column(StyleRole::Dim, if at == 0 { fact.label } else { "" }, 11);
-        for (role, text) in &parts {
-            pen.put(*role, text);
-        }
-        pen.line()
+        pen.gap(1).column(StyleRole::Dim, if at == 0 { fact.label } else { "" }, 11).put_all(&parts).line()
     };
     lines.map(line).collect()
 }

@@ -20,7 +20,7 @@ use crate::model::clusters::ClusterState;
 pub(crate) const KEYWORD: &str = "manifest";
 
 /// The completion list under the cursor's line.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub struct CompletionState {
     /// The line in which the list was opened.
     pub line: usize,
@@ -54,21 +54,7 @@ pub struct CompletionState {
 impl CompletionState {
     /// Creates an empty list for a line, and for the image text at the cursor.
     pub fn new(line: usize, opened_on: &str) -> Self {
-        Self {
-            line,
-            opened_on: opened_on.to_owned(),
-            repository: None,
-            first: None,
-            typed: String::new(),
-            whole: true,
-            all: Vec::new(),
-            rolled_back: BTreeMap::new(),
-            keyword: None,
-            found: Vec::new(),
-            chosen: None,
-            meant: None,
-            top: 0,
-        }
+        Self { line, opened_on: opened_on.to_owned(), whole: true, ..Self::default() }
     }
 
     /// Returns the image of an entry; `None` for the word `manifest`.

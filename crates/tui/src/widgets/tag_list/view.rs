@@ -16,12 +16,11 @@ use ratatui::Frame;
 use ratatui::layout::Rect;
 use ratatui::text::Line;
 
-use crate::config::{StyleRole, Theme};
+use crate::config::StyleRole;
 use crate::model::Model;
 use crate::model::clusters::ClusterState;
 use crate::widgets::line_builder::{LineBuilder, draw_lines, select};
-use crate::widgets::popup::boxed;
-use crate::widgets::popup::with_margins;
+use crate::widgets::popup::{boxed, with_margins};
 use crate::widgets::tag_list::{Completion, CompletionState, KEYWORD, descriptions};
 use crate::wrap::{end, left_middle, middle, width, wrapped};
 
@@ -46,37 +45,33 @@ pub struct CompletionLines {
 
 impl CompletionLines {
     /// Lays the list out for a text pane of `cells` cells, with at most `rows` images.
-    pub fn new(
-        list: &CompletionState,
-        cluster: &ClusterState,
-        model: &Model,
-        theme: &Theme,
-        (cells, rows): (u16, usize),
-    ) -> Self {
+    pub fn new(list: &CompletionState, cluster: &ClusterState, model: &Model, (cells, rows): (u16, usize)) -> Self {
         let room = usize::from(cells).saturating_sub(usize::from(INDENT) + 5);
-        Self::fitting(list, cluster, (model, theme), (room, rows))
+        Self::fitting(list, cluster, model, (room, rows))
     }
 
     /// Lays the list out in lines of `room` cells, with at most `rows` images.
     pub(crate) fn fitting(
         list: &CompletionState,
         cluster: &ClusterState,
-        (model, theme): (&Model, &Theme),
+        model: &Model,
         (room, rows): (usize, usize),
     ) -> Self {
         let shown: Vec<Completion> = list.shown(rows).collect();
         let marks = shown.iter().map(|pick| width(&marks(list, *pick))).max().unwrap_or(0);
-        let mut lines: Vec<_> = shown.iter().map(|pick| row(list, *pick, model, theme, room, marks)).collect();
+        let mut lines: Vec<_> = shown.iter().map(|pick| row(list, *pick, model, room, marks)).collect();
         let trouble = descriptions::trouble(model, cluster, list);
         for told in &trouble {
             let role = if told.hint.is_empty() { StyleRole::Dim } else { StyleRole::Warning };
             let text = wrapped(&told.why, room).into_iter().take(TROUBLE).map(|text| (role, text));
             let hint = (!told.hint.is_empty()).then(|| (StyleRole::Hint, end(&instruction(&told.hint), room)));
-            lines.extend(text.chain(hint).map(|(role, text)| Line::styled(text, theme.style(role))));
+            lines.extend(text.chain(hint).map(|(role, text)| Line::styled(text, model.theme().style(role))));
         }
         if let (true, Some(pick)) = (trouble.is_empty(), list.found.get(list.index())) {
             let about = wrapped(&descriptions::about(model, cluster, list, *pick), room);
-            lines.extend(about.into_iter().take(ABOUT).map(|text| Line::styled(text, theme.style(StyleRole::Dim))));
+            lines.extend(
+                about.into_iter().take(ABOUT).map(|text| Line::styled(text, model.theme().style(StyleRole::Dim))),
+            );
         }
         let chosen = list.index().checked_sub(list.top).filter(|at| *at < shown.len());
         Self { title: middle(&descriptions::title(cluster, list), room.saturating_sub(2)), lines, chosen }
@@ -88,7 +83,7 @@ impl CompletionLines {
     }
 
     /// Draws the list below a row of the text.
-    pub fn view(&self, frame: &mut Frame<'_>, area: Rect, below: usize, model: &Model, theme: &Theme) {
+    pub fn view(&self, frame: &mut Frame<'_>, area: Rect, below: usize, model: &Model) {
         let cells = |count: usize| u16::try_from(count).unwrap_or(u16::MAX);
         let y = area.y.saturating_add(cells(below).saturating_add(1));
         let height = cells(self.height()).min((area.y + area.height).saturating_sub(y));
@@ -96,10 +91,10 @@ impl CompletionLines {
             return;
         }
         let outer = Rect { x: area.x + INDENT, y, width: area.width.saturating_sub(INDENT + 1), height };
-        let inner = boxed(frame, outer, model, theme, &self.title);
+        let inner = boxed(frame, outer, model, &self.title);
         draw_lines(frame, inner, 0, &self.lines);
         if let Some(at) = self.chosen {
-            select(frame, with_margins(inner), at, (model, theme), true);
+            select(frame, with_margins(inner), at, model, true);
         }
     }
 }
@@ -115,15 +110,8 @@ fn marks(list: &CompletionState, pick: Completion) -> String {
     }
 }
 
-fn row(
-    list: &CompletionState,
-    pick: Completion,
-    model: &Model,
-    theme: &Theme,
-    room: usize,
-    marks_room: usize,
-) -> Line<'static> {
-    let mut pen = LineBuilder::new(theme, room);
+fn row(list: &CompletionState, pick: Completion, model: &Model, room: usize, marks_room: usize) -> Line<'static> {
+    let mut pen = LineBuilder::new(model.theme(), room);
     let marks = marks(list, pick);
     // The age and the word for the tag's constancy are always shown; the
     // digest only if 20 cells are left for the tag.
@@ -154,8 +142,7 @@ fn row(
         _ if list.rollback(pick).is_some() => StyleRole::Warning,
         _ => StyleRole::Accent,
     };
-    pen.until(room.saturating_sub(marks_room)).put(role, &marks);
-    pen.line()
+    pen.until(room.saturating_sub(marks_room)).put(role, &marks).line()
 }
 
 /// Returns whether an image is in another repository than the one listed.

@@ -22,7 +22,7 @@ fn type_at(state: &mut State, gap: i64, keys: &str) -> usize {
 }
 
 fn text(state: &State) -> String {
-    lines(&draw_now(state, (120, 40), &state.model.config.theme)).join("\n")
+    lines(&draw_now(state, (120, 40))).join("\n")
 }
 
 #[test]

@@ -18,7 +18,7 @@ fn counted_keys(state: &mut State) {
     let mut terminal = Terminal::new(TestBackend::new(120, 40)).unwrap();
     for key in ["j", "k"] {
         press(state, key);
-        terminal.draw(|frame| pinnace_tui::app::view::view(frame, state, &state.model.config.theme)).unwrap();
+        terminal.draw(|frame| pinnace_tui::app::view::view(frame, state)).unwrap();
     }
 }
 

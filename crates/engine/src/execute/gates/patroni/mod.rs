@@ -6,7 +6,6 @@ mod recovery;
 
 use std::time::Duration;
 
-use futures_util::future::BoxFuture;
 use pinnace_core::change::{ChangeEventKind, Concern};
 use pinnace_core::finding::Code;
 use pinnace_core::journal::ChangeSlot;
@@ -78,12 +77,7 @@ impl Gate for PatroniGate {
     }
 
     /// Gives a switchover that was announced the time to take effect.
-    fn take_over<'a>(
-        &'a self,
-        run: &'a mut ChangeRun,
-        _: Turn<'a>,
-        _: &'a ChangeSlot,
-    ) -> BoxFuture<'a, Result<(), LeaseLost>> {
+    fn take_over<'a>(&'a self, run: &'a mut ChangeRun, _: Turn<'a>, _: &'a ChangeSlot) -> Ruled<'a, ()> {
         Box::pin(async move {
             if !run.keeper.stored().has_switchover() {
                 return Ok(());

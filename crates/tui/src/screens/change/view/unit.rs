@@ -109,7 +109,7 @@ impl ChangeView<'_> {
         if let Some(comparison) = comparison {
             let last = comparison.last_lines.iter().map(|line| (StyleRole::Dim, format!("new task: {line}")));
             for (role, text) in comparison.lines().map(|line| (StyleRole::Text, line)).chain(last) {
-                lines.push(plain_line(self.theme, self.room, 7, role, &text));
+                lines.push(plain_line(self.model.theme(), self.room, 7, role, &text));
             }
         } else if focus && step.ended.is_none() {
             step.log
@@ -324,12 +324,11 @@ impl ChangeView<'_> {
         let span = task.since.map(|at| age(self.model.now.since(at)));
         let since = span.map(|span| if task.is_over() { format!("{span} ago") } else { format!("for {span}") });
         let since = since.unwrap_or_default();
-        pen.put(StyleRole::Dim, &right(&since, 8)).gap(2).put(StyleRole::Failing, &clean(&task.error));
-        pen.line()
+        pen.put(StyleRole::Dim, &right(&since, 8)).gap(2).put(StyleRole::Failing, &clean(&task.error)).line()
     }
 
     fn below(&self, role: StyleRole, text: &str, lines: &mut Vec<Line<'static>>) {
-        lines.extend(wrapped_lines(self.theme, self.room, 7, role, text));
+        lines.extend(wrapped_lines(self.model.theme(), self.room, 7, role, text));
     }
 }
 

@@ -19,7 +19,7 @@ use ratatui::Frame;
 use ratatui::layout::Rect;
 
 use crate::action::{Action, KeyContext};
-use crate::config::{StyleRole, Theme};
+use crate::config::StyleRole;
 use crate::model::banner::problem;
 use crate::model::nodes::{self, WatchedNode};
 use crate::model::{Model, service_settings};
@@ -71,12 +71,12 @@ pub(crate) fn follow_cursor(model: &Model, fleet: &mut FleetState, knowledge: bo
 }
 
 /// Draws the pane.
-pub(crate) fn view(frame: &mut Frame<'_>, area: Rect, model: &Model, fleet: &FleetState, theme: &Theme) {
+pub(crate) fn view(frame: &mut Frame<'_>, area: Rect, model: &Model, fleet: &FleetState) {
     let inner = padded(area);
     if inner.is_empty() {
         return;
     }
-    let mut page = DetailLines::new(theme, usize::from(inner.width));
+    let mut page = DetailLines::new(model.theme(), usize::from(inner.width));
     let rows = usize::from(inner.height);
     add_selected(&mut page, model, fleet, rows);
     let hidden = page.lines.len().saturating_sub(rows);

@@ -7,7 +7,7 @@ use pinnace_core::text::sanitize::clean;
 use ratatui::Frame;
 use ratatui::layout::Rect;
 
-use crate::config::{StyleRole, Theme};
+use crate::config::StyleRole;
 use crate::model::{Model, ago_in_words};
 use crate::screens::Screen as _;
 use crate::screens::fleet::{FleetState, FocusedPane, parts};
@@ -38,10 +38,10 @@ fn shown<'a>(model: &'a Model, fleet: &FleetState) -> Option<Recent<'a>> {
     Some(Recent::Changes)
 }
 
-pub(crate) fn view(frame: &mut Frame<'_>, area: Rect, model: &Model, fleet: &FleetState, theme: &Theme) {
+pub(crate) fn view(frame: &mut Frame<'_>, area: Rect, model: &Model, fleet: &FleetState) {
     let Some(recent) = shown(model, fleet) else { return };
     let (area, rows) = (padded(area), usize::from(area.height) - 1);
-    let mut page = DetailLines::new(theme, usize::from(area.width));
+    let mut page = DetailLines::new(model.theme(), usize::from(area.width));
     match recent {
         Recent::Output(found) => add_output(&mut page, model, found, rows),
         Recent::Changes => add_changes(&mut page, model, fleet, rows),

@@ -18,7 +18,7 @@ use ratatui::text::Line;
 use crate::config::{StyleRole, Theme};
 use crate::model::nodes::tasks_on;
 use crate::model::{Model, ago, tasks};
-use crate::screens::fleet::rows::FleetRow;
+use crate::screens::fleet::rows::{FleetRow, ServiceRow};
 use crate::screens::fleet::{FleetState, FocusedPane, nodes};
 use crate::screens::remedy;
 use crate::widgets::detail_lines::LABEL;
@@ -28,7 +28,7 @@ use crate::widgets::{diagnosis, symbols};
 use crate::wrap::middle;
 
 /// Draws the panel.
-pub fn strip(frame: &mut Frame<'_>, area: Rect, model: &Model, fleet: &FleetState, theme: &Theme) {
+pub fn strip(frame: &mut Frame<'_>, area: Rect, model: &Model, fleet: &FleetState) {
     if area.height < 3 {
         return;
     }
@@ -37,51 +37,34 @@ pub fn strip(frame: &mut Frame<'_>, area: Rect, model: &Model, fleet: &FleetStat
     let first = usize::from(!model.size.has_edges());
     let most = usize::from(area.height) - first;
     let lines = match fleet.pane {
-        FocusedPane::Nodes => nodes(model, fleet).get(fleet.node).map(|node| of_node(node, model, theme, room)),
-        _ => fleet.row().map(|row| of_row(row, model, fleet, theme, room, most)),
+        FocusedPane::Nodes => nodes(model, fleet).get(fleet.node).map(|node| of_node(node, model, room)),
+        _ => fleet.row().map(|row| of_row(row, model, fleet, room, most)),
     };
     draw_lines(frame, area, first, lines.unwrap_or_default().iter().take(most));
 }
 
-fn of_row(
-    row: &FleetRow,
-    model: &Model,
-    fleet: &FleetState,
-    theme: &Theme,
-    room: usize,
-    most: usize,
-) -> Vec<Line<'static>> {
+fn of_row(row: &FleetRow, model: &Model, fleet: &FleetState, room: usize, most: usize) -> Vec<Line<'static>> {
     match row {
         FleetRow::Cluster(_) => {
-            vec![title(&clean(model.cluster().title()), &clean(&model.cluster().endpoint), theme, room)]
+            vec![title(&clean(model.cluster().title()), &clean(&model.cluster().endpoint), model.theme(), room)]
         }
-        FleetRow::Service(row) => match &row.service {
-            Some(id) => of_service(id, &row.group, model, fleet, theme, room, most),
-            None => of_group(&row.group, model, theme, room),
-        },
-        FleetRow::Group(row) => of_group(&row.group, model, theme, room),
-        FleetRow::HiddenServices { group, .. } => of_group(group, model, theme, room),
+        FleetRow::Service(row) => of_service(row, model, fleet, room, most),
+        FleetRow::Group(row) => of_group(&row.group, model, room),
+        FleetRow::HiddenServices { group, .. } => of_group(group, model, room),
         FleetRow::HiddenGroups { .. } => {
-            vec![plain_line(theme, room, 1, StyleRole::Dim, "Groups without problems. Press enter to show them.")]
+            let text = "Groups without problems. Press enter to show them.";
+            vec![plain_line(model.theme(), room, 1, StyleRole::Dim, text)]
         }
     }
 }
 
 fn title(name: &str, note: &str, theme: &Theme, room: usize) -> Line<'static> {
-    let mut pen = LineBuilder::new(theme, room);
-    pen.gap(1).put(StyleRole::Title, name).gap(3).put(StyleRole::Dim, note);
-    pen.line()
+    LineBuilder::new(theme, room).gap(1).put(StyleRole::Title, name).gap(3).put(StyleRole::Dim, note).line()
 }
 
-fn of_service(
-    id: &ServiceId,
-    group: &GroupKey,
-    model: &Model,
-    fleet: &FleetState,
-    theme: &Theme,
-    room: usize,
-    most: usize,
-) -> Vec<Line<'static>> {
+fn of_service(row: &ServiceRow, model: &Model, fleet: &FleetState, room: usize, most: usize) -> Vec<Line<'static>> {
+    let group = &row.group;
+    let Some(id) = &row.service else { return of_group(group, model, room) };
     let world = model.world();
     let all = tasks::newest_first(world, id);
     let Some(service) = world.services.get(id) else { return Vec::new() };
@@ -97,24 +80,22 @@ fn of_service(
         (count, true) => format!("newest of {count} {}", plural(count, "task")),
         (_, false) => "tasks that should run".to_owned(),
     };
-    let mut lines = vec![title(&name, &format!("{on}{note}"), theme, room)];
+    let mut lines = vec![title(&name, &format!("{on}{note}"), model.theme(), room)];
     // What keeps the service from being whole comes first.
     let (waiting, others): (Vec<_>, Vec<_>) =
         all.into_iter().partition(|task| task.desired == TaskState::Running && task.state != TaskState::Running);
     let all = waiting.into_iter().chain(others);
     let said = diagnosis::lines(model.cluster(), service, |next| remedy::describe(model, fleet, next));
     for line in said.iter().filter(|line| line.label != "or") {
-        let mut pen = LineBuilder::new(theme, room.saturating_sub(1));
-        pen.gap(3).column(StyleRole::Dim, line.label, LABEL);
-        for (role, text) in &line.parts {
-            pen.put(*role, text);
-        }
+        let mut pen = LineBuilder::new(model.theme(), room.saturating_sub(1));
+        pen.gap(3).column(StyleRole::Dim, line.label, LABEL).put_all(&line.parts);
         lines.push(pen.line());
     }
     if let Some(crashes) = world.health(id).and_then(|health| health.crashes.as_ref()) {
-        lines.push(plain_line(theme, room.saturating_sub(1), 3, StyleRole::Text, &clean(&crashes.describe_all())));
+        let text = clean(&crashes.describe_all());
+        lines.push(plain_line(model.theme(), room.saturating_sub(1), 3, StyleRole::Text, &text));
     }
-    lines.extend(all.take(most.saturating_sub(lines.len())).map(|task| task_line(task, model, theme, room)));
+    lines.extend(all.take(most.saturating_sub(lines.len())).map(|task| task_line(task, model, room)));
     lines
 }
 
@@ -133,9 +114,9 @@ fn running_on(world: &World, service: &ServiceId) -> String {
 }
 
 /// Builds the line of a task: time, state, node, image, error.
-fn task_line(task: &Task, model: &Model, theme: &Theme, room: usize) -> Line<'static> {
+fn task_line(task: &Task, model: &Model, room: usize) -> Line<'static> {
     let (sign, word, role) = symbols::task_state(model.world(), task, ascii(model));
-    let mut pen = LineBuilder::new(theme, room.saturating_sub(1));
+    let mut pen = LineBuilder::new(model.theme(), room.saturating_sub(1));
     let at = task.state_since();
     let today = at.is_some_and(|at| at.date(model.offset) == model.now.date(model.offset));
     let when =
@@ -153,18 +134,18 @@ fn task_line(task: &Task, model: &Model, theme: &Theme, room: usize) -> Line<'st
     pen.line()
 }
 
-fn of_group(group: &GroupKey, model: &Model, theme: &Theme, room: usize) -> Vec<Line<'static>> {
+fn of_group(group: &GroupKey, model: &Model, room: usize) -> Vec<Line<'static>> {
     let world = model.world();
     let count = world.members(group).count();
     let note = format!("{} of {count} {}", group.kind.as_str(), plural(count, "service"));
-    let mut lines = vec![title(&clean(&group.name), &note, theme, room)];
+    let mut lines = vec![title(&clean(&group.name), &note, model.theme(), room)];
     let entries = timeline(world, Some((group, &Scope::Group)));
     if world.knows_journal() && entries.is_empty() {
-        lines.push(plain_line(theme, room, 3, StyleRole::Dim, "no changes yet"));
+        lines.push(plain_line(model.theme(), room, 3, StyleRole::Dim, "no changes yet"));
     }
     for entry in entries {
         let (sign, role) = symbols::timeline(&entry, ascii(model));
-        let mut pen = LineBuilder::new(theme, room.saturating_sub(1));
+        let mut pen = LineBuilder::new(model.theme(), room.saturating_sub(1));
         let age = entry.at().map(|at| format!("{} ago", ago(model, at))).unwrap_or_default();
         pen.gap(3).column(StyleRole::Dim, &age, 9).gap(1);
         pen.put(role, sign).gap(1).column(role, entry.outcome(), 12);
@@ -175,11 +156,11 @@ fn of_group(group: &GroupKey, model: &Model, theme: &Theme, room: usize) -> Vec<
     lines
 }
 
-fn of_node(node: &Node, model: &Model, theme: &Theme, room: usize) -> Vec<Line<'static>> {
+fn of_node(node: &Node, model: &Model, room: usize) -> Vec<Line<'static>> {
     let (_, _, role) = symbols::node(model.world(), node, ascii(model));
     let what = if node.leader { "leader" } else { node.role.as_str() };
-    let mut lines = vec![title(&clean(&node.hostname), what, theme, room)];
-    let mut pen = LineBuilder::new(theme, room);
+    let mut lines = vec![title(&clean(&node.hostname), what, model.theme(), room)];
+    let mut pen = LineBuilder::new(model.theme(), room);
     pen.gap(3).put(role, &standing(model.world(), node));
     if !node.state_message.is_empty() {
         pen.put(role, &format!(": {}", clean(&node.state_message)));
@@ -190,10 +171,8 @@ fn of_node(node: &Node, model: &Model, theme: &Theme, room: usize) -> Vec<Line<'
         (tasks, NodeState::Ready) => format!("{count} running {tasks}"),
         (tasks, _) => format!("{count} {tasks} when it was last seen"),
     };
-    let mut pen = LineBuilder::new(theme, room);
     let text = format!("{tasks} · engine {} · {} · {}", clean(&node.engine), node.platform, clean(&node.address));
-    pen.gap(3).put(StyleRole::Dim, &text);
-    lines.push(pen.line());
+    lines.push(plain_line(model.theme(), room, 3, StyleRole::Dim, &text));
     lines
 }
 

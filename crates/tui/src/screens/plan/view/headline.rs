@@ -72,8 +72,7 @@ impl PlanView<'_> {
             pen.put(StyleRole::Text, &order);
         }
         pen.gap(2);
-        pen.until(self.room.saturating_sub(width(&text))).put(role, &text);
-        pen.line()
+        pen.until(self.room.saturating_sub(width(&text))).put(role, &text).line()
     }
 
     fn worst(&self) -> &PlanState {
@@ -143,8 +142,7 @@ impl PlanView<'_> {
         let title = title.replace('→', symbols::arrow(ascii(self.model)));
         let mut pen = self.pen();
         pen.gap(1).put(StyleRole::Title, &end(&title, cells)).gap(2);
-        pen.until(self.room.saturating_sub(right)).put(StyleRole::Text, &time).put(role, &text);
-        pen.line()
+        pen.until(self.room.saturating_sub(right)).put(StyleRole::Text, &time).put(role, &text).line()
     }
 
     /// Describes whether a plan matches the swarm.
