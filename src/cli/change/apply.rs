@@ -304,7 +304,13 @@ fn to_json(
             failures
                 .push(json!({ "service": name, "why": why, "hint": hint, "diagnosis": diagnosis, "output": output }));
         }
-        notes.extend(step.notes.iter().chain(&step.doubt).map(|note| json!({ "service": name, "note": note })));
+        notes.extend(
+            step.notes
+                .iter()
+                .map(|note| &**note)
+                .chain(step.doubt.as_deref())
+                .map(|note| json!({ "service": name, "note": note })),
+        );
         for (phase, at, took) in step.steps() {
             let seconds = took.map(|took| took.as_secs_f64());
             phases.push(json!({ "service": name, "step": phase.as_str(), "at": at, "seconds": seconds }));

@@ -6,7 +6,7 @@ use crate::journal::ChangeEntry;
 use crate::plan::StepState;
 use crate::reference::{apart, same};
 use crate::swarm::{GroupKey, RollbackOrigin, Service, SpecDifference, Task};
-use crate::text::sanitize::clean;
+use crate::text::clean;
 use crate::time::Time;
 use crate::timeline::limits::SLACK;
 use crate::world::World;

@@ -3,7 +3,7 @@
 use crate::journal::ServiceAction;
 use crate::plan::counted_replicas;
 use crate::swarm::{FORCE, MOUNTS, PartDifference, PartKey, REPLICAS, SpecDifference, SpecPart};
-use crate::text::sanitize::clean;
+use crate::text::clean;
 
 /// The most names that are listed for one field.
 const MOST_NAMES: usize = 4;

@@ -22,8 +22,7 @@ use crate::image::registry::{FactQuery, Facts};
 use crate::journal::{ChangeEntry, GroupHistory};
 use crate::plan::{PlanKind, Restore, Step, StepState};
 use crate::reference::{ImageRef, digest_of, is_named, same};
-use crate::swarm::id::ChangeId;
-use crate::swarm::{EditableFields, GroupKey, Service};
+use crate::swarm::{ChangeId, EditableFields, GroupKey, Service};
 use crate::time::Time;
 use crate::timeline::{Evidence, Run, RunVerdict};
 use crate::world::World;
@@ -224,13 +223,9 @@ pub(crate) fn image_way_back(world: &World, facts: &Facts, group: &GroupKey, ser
         && is_other(&previous.image)
         && evidence(world, group, service, &previous.image).is_good()
     {
-        return TargetSearch::Found(Box::new(RollbackTarget {
-            places: previous.clone(),
-            source: CandidateSource::EnginePrevious,
-            undoes: None,
-            at: last_use(world, group, service, &previous.image),
-            revision: None,
-        }));
+        let at = last_use(world, group, service, &previous.image);
+        let target = RollbackTarget::of_image(previous.clone(), CandidateSource::EnginePrevious, at);
+        return TargetSearch::Found(Box::new(target));
     }
     if is_mended {
         return TargetSearch::NoneKnown;

@@ -13,8 +13,8 @@ use crate::journal::{
 use crate::plan::{PlanKind, Scope, Step, StepAction, Values};
 use crate::reference::{apart, short, without_digest};
 use crate::swarm::{GroupKey, GroupKind};
+use crate::text::clean;
 use crate::text::name_list::counted;
-use crate::text::sanitize::clean;
 use crate::time::Time;
 use crate::world::World;
 

@@ -10,8 +10,8 @@ use crate::plan::{
     Direction, ImageStep, Inverse, NodeAction, PlacedImageStep, Plan, PlanKind, Step, StepState, Values,
 };
 use crate::reference::image_at;
-use crate::swarm::id::ServiceId;
-use crate::text::sanitize::clean;
+use crate::swarm::ServiceId;
+use crate::text::clean;
 use crate::time::{Time, age};
 
 /// What the order to keep everything does.

@@ -9,7 +9,7 @@ use crate::plan::Direction;
 use crate::rollout::{EditedFieldsState, OTHER_REVISION, ServiceObservation, Verdict, overtaken};
 use crate::swarm::rollout_end::{LATE, watch_time};
 use crate::swarm::{FailureAction, Task, TaskState, UpdateState};
-use crate::text::problem::Problem;
+use crate::text::Problem;
 
 const STILL_NEW: &str = "the engine ended its rollback, but the new image is still in the spec";
 

@@ -9,9 +9,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::change::{NAMED, NextTask, Successor, TaskLine, Wait};
 use crate::plan::{Direction, NodeAction, NodeStep, TaskFate, TaskForecast};
 use crate::rollout::{EditedFieldsState, Verdict, node_overtaken};
-use crate::swarm::id::{NodeId, ServiceId};
-use crate::swarm::{Node, NodeState, Service, ServiceMode, Task, TaskState};
-use crate::text::name_list::join_names;
+use crate::swarm::{Node, NodeId, NodeState, Service, ServiceId, ServiceMode, Task, TaskState};
+use crate::text::join_names;
 
 /// One observation of a step's node, with the context to judge it.
 #[derive(Clone, Copy, Debug)]

@@ -7,8 +7,7 @@
 use crate::image::refusal;
 use crate::image::registry::{Fact, LookupError, ResolvedImage};
 use crate::reference::{ImageRef, Platform};
-use crate::text::hint::{Control, Hint};
-use crate::text::problem::Problem;
+use crate::text::{Control, Hint, Problem};
 
 /// The look-ups of an image that a diagnosis is based on.
 #[derive(Clone, Debug)]

@@ -11,7 +11,7 @@ use crate::swarm::{
     Node, NodeState, PLACEMENT, RestartCondition, RollbackOrigin, Service, ServiceMode, SpecPart, Task, TaskPair,
     TaskState, TemplateParts, UpdateState, admits, candidates, share_slot, shared_database,
 };
-use crate::text::problem::Problem;
+use crate::text::Problem;
 use crate::time::{Time, span};
 use crate::timeline::limits::SLACK;
 use crate::timeline::{Run, RunState, Setting, Timeline, Workload};

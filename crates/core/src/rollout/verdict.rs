@@ -1,7 +1,7 @@
 //! The judgement on a step that is being watched.
 
 use crate::change::Wait;
-use crate::text::problem::Problem;
+use crate::text::Problem;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Verdict {

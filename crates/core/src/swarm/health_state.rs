@@ -1,7 +1,8 @@
 //! The states that a service can be in, as screens and verbs name them.
 
 /// The state of a service; the order of the variants is by urgency, the most urgent first.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, strum::IntoStaticStr)]
+#[strum(serialize_all = "kebab-case")]
 pub enum HealthState {
     /// Tasks are missing because the newest ones failed, or ended and used up their restarts; or a new revision has just crashed.
     Failing,
@@ -20,6 +21,7 @@ pub enum HealthState {
     /// Tasks are pending: wanted, but not running yet.
     Pending,
     /// A hold that needs attention: it has lasted for an hour, has spread, or belongs to no change.
+    #[strum(serialize = "held")]
     HeldLong,
     /// Some tasks are new, and the others wait for a decision.
     Held,
@@ -40,38 +42,12 @@ pub enum HealthState {
 impl HealthState {
     /// Returns the state's word, as used in JSON, filters and on screens.
     pub fn label(self) -> &'static str {
-        match self {
-            Self::Failing => "failing",
-            Self::CrashLoop => "crash-loop",
-            Self::Restarting => "restarting",
-            Self::Missing => "missing",
-            Self::NodeDown => "node-down",
-            Self::Paused => "paused",
-            Self::Degraded => "degraded",
-            Self::Pending => "pending",
-            Self::HeldLong | Self::Held => "held",
-            Self::Updating => "updating",
-            Self::Starting => "starting",
-            Self::Unknown => "unknown",
-            Self::Ok => "ok",
-            Self::Finished => "finished",
-            Self::Stopped => "stopped",
-        }
+        self.into()
     }
 
     /// Returns whether the state needs attention from an operator.
     pub fn is_trouble(self) -> bool {
-        self.is_loop()
-            || matches!(
-                self,
-                Self::Failing
-                    | Self::Missing
-                    | Self::NodeDown
-                    | Self::Paused
-                    | Self::Degraded
-                    | Self::Pending
-                    | Self::HeldLong
-            )
+        self <= Self::HeldLong
     }
 
     /// Returns whether tasks start and end again and again.

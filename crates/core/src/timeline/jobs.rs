@@ -1,9 +1,8 @@
 //! Services whose tasks are meant to end. Unless they have a job mode, the engine's updater does not know that: it counts any end
 //! within the monitor time as a failure, and pauses or rolls back (seen on 28.5).
 
-use super::{Run, RunState, Timeline};
+use super::{Run, RunState, Timeline, Workload};
 use crate::swarm::{RestartCondition, Task, TaskState};
-use crate::timeline::Workload;
 
 /// Returns the newest run of a slot that began, or is due.
 pub(super) fn last_run<'t>(slot: &'t [Run<'t>]) -> Option<&'t Run<'t>> {

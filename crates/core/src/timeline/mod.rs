@@ -27,8 +27,7 @@ pub(crate) use standing::{Clue, Sign};
 pub use standing::{Evidence, RunVerdict};
 pub use workload::Workload;
 
-use crate::swarm::id::NodeId;
-use crate::swarm::{Node, RestartCondition, Service, Task, share_slot, tasks_by_slot};
+use crate::swarm::{Node, NodeId, RestartCondition, Service, Task, share_slot, tasks_by_slot};
 use crate::time::Time;
 
 /// A node that was ready again after it had been away.

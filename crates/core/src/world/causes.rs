@@ -5,10 +5,9 @@ use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use super::World;
-use crate::swarm::Service;
 use crate::swarm::host_names::HostName;
-use crate::swarm::id::{NodeId, ServiceId};
 use crate::swarm::postmortem::Postmortem;
+use crate::swarm::{NodeId, Service, ServiceId};
 use crate::time::Time;
 
 /// The number of services in trouble from which the causes are kept for [`KEPT`], whatever is observed: no key waits for them.

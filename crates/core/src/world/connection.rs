@@ -2,7 +2,7 @@
 
 #[cfg(doc)]
 use super::World;
-use crate::swarm::id::NodeId;
+use crate::swarm::NodeId;
 
 /// Facts about the connected engine and its swarm.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]

@@ -9,8 +9,7 @@ use crate::image::registry::{FactQuery, Facts};
 use crate::swarm::databases::control_plane::{ManagedDatabase, is_control_plane};
 use crate::swarm::databases::patroni::{self, Source, Survey};
 use crate::swarm::databases::{DatabaseQuery, DatabaseReport, Effort, Respondent};
-use crate::swarm::id::ServiceId;
-use crate::swarm::{GroupKey, GroupKind, Service, is_postgres};
+use crate::swarm::{GroupKey, GroupKind, Service, ServiceId, is_postgres};
 use crate::time::Time;
 
 /// The time for which an answer that was asked for is worth more than logs that agree with it.

@@ -2,7 +2,7 @@
 
 use super::{CallHealth, ConnectionState, FailedWrite, SlowAnswers, World};
 use crate::swarm::{ManagerVotes, Node};
-use crate::text::name_list::join_names;
+use crate::text::join_names;
 
 /// The most managers that a text names.
 const NAMED: usize = 3;

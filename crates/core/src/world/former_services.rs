@@ -4,8 +4,7 @@ use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
 use super::World;
-use crate::swarm::id::{NodeId, ServiceId};
-use crate::swarm::{Node, REPLICAS, Role, Service, ServiceMode, SpecDifference};
+use crate::swarm::{Node, NodeId, REPLICAS, Role, Service, ServiceId, ServiceMode, SpecDifference};
 use crate::time::Time;
 
 /// The longest time between two complete lists while the swarm is observed without a gap. An edit or removal that is seen

@@ -5,9 +5,8 @@ use std::ops::{Bound, RangeInclusive};
 use std::time::Duration;
 
 use super::World;
-use crate::swarm::id::ServiceId;
 use crate::swarm::reason::Reason;
-use crate::swarm::{GroupKey, HealthState, Service};
+use crate::swarm::{GroupKey, HealthState, Service, ServiceId};
 use crate::time::Time;
 use crate::timeline::Health;
 use crate::timeline::limits::{PATIENCE, SETTLED};

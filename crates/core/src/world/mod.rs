@@ -36,13 +36,11 @@ pub use vanished_groups::{VanishedGroup, vanished_groups};
 use crate::journal::{ChangeEntry, ChangeSlot, ExternalEvent, GroupHistory, UnwatchedTime, add_events};
 use crate::plan::{EditedObject, Step, Target};
 use crate::reference::Platform;
-use crate::swarm::id::{ChangeId, NodeId, ServiceId};
 use crate::swarm::{
-    GroupKey, GroupKind, HealthState, Node, NodeLoads, Service, ServiceMode, Task, TaskState, candidates, member_of,
-    nodes_by_id,
+    ChangeId, GroupKey, GroupKind, HealthState, Node, NodeId, NodeLoads, Service, ServiceId, ServiceMode, Task,
+    TaskState, candidates, member_of, nodes_by_id,
 };
-use crate::text::name_list::plural;
-use crate::text::problem::Problem;
+use crate::text::{Problem, plural};
 use crate::time::Time;
 use crate::timeline::{Health, NodeReturn, TaskLog};
 

@@ -2,8 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::swarm::Task;
-use crate::swarm::id::NodeId;
+use crate::swarm::{NodeId, Task};
 use crate::time::Time;
 
 #[derive(Clone, Debug, Default)]

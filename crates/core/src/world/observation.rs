@@ -5,9 +5,8 @@ use std::collections::BTreeSet;
 use super::{ApiList, CallHealth, ConnectionState, EngineInfo, ServiceEvent, World};
 use crate::change::ChangeRecord;
 use crate::journal::{ChangeSlot, ExternalDeploy, ExternalEvent, UnreadableRecord, UnwatchedTime};
-use crate::swarm::id::{ChangeId, NodeId, ServiceId};
-use crate::swarm::{GroupKey, Node, Service, Task};
-use crate::text::problem::Problem;
+use crate::swarm::{ChangeId, GroupKey, Node, NodeId, Service, ServiceId, Task};
+use crate::text::Problem;
 use crate::timeline::NodeReturn;
 
 /// One observation of the cluster, the input of [`World::apply`].

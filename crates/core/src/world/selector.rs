@@ -3,8 +3,7 @@
 use std::collections::BTreeSet;
 
 use crate::plan::Scope;
-use crate::swarm::id::NodeId;
-use crate::swarm::{GroupKey, GroupKind, Node, Service, member_of};
+use crate::swarm::{GroupKey, GroupKind, Node, NodeId, Service, member_of};
 use crate::world::World;
 
 /// The error for a name that does not identify exactly one thing.

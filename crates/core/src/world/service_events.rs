@@ -1,8 +1,7 @@
 //! What happened to services and nodes lately: as the engine remembers it, and as it was seen since.
 
 use super::World;
-use crate::swarm::id::ServiceId;
-use crate::swarm::{Node, NodeState, Service, ServiceMode};
+use crate::swarm::{Node, NodeState, Service, ServiceId, ServiceMode};
 use crate::time::Time;
 use crate::timeline::NodeReturn;
 use crate::timeline::limits::SLACK;

@@ -4,8 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::LazyLock;
 
 use super::{ApiList, Removal, ServiceEventKind, World};
-use crate::swarm::id::{NodeId, ServiceId};
-use crate::swarm::{GroupKey, Service, Task, member_of};
+use crate::swarm::{GroupKey, NodeId, Service, ServiceId, Task, member_of};
 use crate::time::Time;
 use crate::timeline::{Setting, TaskLog, Timeline};
 

@@ -273,26 +273,9 @@ mod tests {
         }
     }
 
-    fn labels(group: &GroupKey, over: ChangeState, unit: StepState) -> crate::journal::SlotContent {
-        crate::journal::SlotContent {
-            group: group.to_string(),
-            owner: String::new(),
-            beat: 1,
-            state: over,
-            units: vec![unit],
-            post: None,
-            by: String::new(),
-            why: String::new(),
-            at: None,
-            summary: String::new(),
-            home: String::new(),
-            extra: std::collections::BTreeMap::new(),
-        }
-    }
-
     fn changed(world: &mut World, service: &Service, seq: u64, to: &str, state: StepState) {
         use crate::change::ChangeRecord;
-        use crate::journal::ChangeSlot;
+        use crate::journal::{ChangeSlot, SlotContent};
         use crate::plan::{ImageStep, Plan, PlanKind, SpecImage, Step, StepAction, StepKind, TaskImpact};
         let group = GroupKey::of(service);
         let over = if state == StepState::Done { ChangeState::Done } else { ChangeState::Failed };
@@ -300,37 +283,24 @@ mod tests {
             ImageStep::new(service.id.clone(), SpecImage::new("r/web:from"), SpecImage::new(to), service.rest.clone());
         let effect = TaskImpact { restarts: 1, ..TaskImpact::default() };
         let unit = Step { effect, ..Step::new(&service.name, StepAction::Update, StepKind::Image(image)) };
-        let plan = Plan {
-            v: 1,
-            id: String::new(),
-            created: sample::NOW,
-            swarm: String::new(),
-            group: group.clone(),
-            parent: seq - 1,
-            kind: PlanKind::Pin,
-            api: String::new(),
-            pins_before: None,
-            pins_after: None,
-            accepts: Vec::new(),
-            ends_hold: None,
-            deploy: None,
-            concurrent: Vec::new(),
-            steps: vec![unit],
-            findings: Vec::new(),
-            extra: serde_json::Map::new(),
-        };
+        let plan =
+            Plan { parent: seq - 1, steps: vec![unit], ..Plan::empty(group.clone(), PlanKind::Pin, sample::NOW) };
         let change = format!("change-{seq}");
         let slot = ChangeSlot {
             config: change.clone(),
             index: 1,
-            created: None,
-            written: None,
-            clock_offset: crate::time::ClockOffset::default(),
             seq,
             v: 1,
             change: change.clone().into(),
             group_hash: group.hash(),
-            labels: labels(&group, over, state),
+            labels: SlotContent {
+                group: group.to_string(),
+                beat: 1,
+                state: over,
+                units: vec![state],
+                ..SlotContent::default()
+            },
+            ..ChangeSlot::default()
         };
         world.apply(Observation::ChangeSlot(Box::new(slot)), sample::NOW);
         let record = ChangeRecord { v: 1, change: change.clone().into(), plan, extra: serde_json::Map::new() };

@@ -7,7 +7,7 @@ use crate::image::registry::FactQuery;
 use crate::plan::Step;
 use crate::reference::is_named;
 use crate::swarm::{GroupKey, GroupKind, Service};
-use crate::text::sanitize::clean;
+use crate::text::clean;
 use crate::world::World;
 
 /// Returns whether anything else than the journal knows that a service had an image: its spec, its previous spec, a task,

@@ -4,9 +4,8 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use super::{Health, Recovery, ReplacedImage, TaskError, waits};
-use crate::swarm::id::NodeId;
 use crate::swarm::{
-    Availability, HealthState, Node, NodeState, RestartCondition, ServiceMode, Task, TaskState, UPDATE_POLICY,
+    Availability, HealthState, Node, NodeId, NodeState, RestartCondition, ServiceMode, Task, TaskState, UPDATE_POLICY,
     UpdateState, candidates,
 };
 use crate::time::{Time, span};

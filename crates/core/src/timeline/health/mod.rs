@@ -10,8 +10,7 @@ mod assess;
 mod waits;
 
 use super::CrashSeries;
-use crate::swarm::id::NodeId;
-use crate::swarm::{HealthState, Task};
+use crate::swarm::{HealthState, NodeId, Task};
 use crate::time::Time;
 use crate::timeline::Workload;
 

@@ -4,7 +4,7 @@
 use std::time::Duration;
 
 use crate::swarm::{ServiceMode, Task, TaskState, candidates};
-use crate::text::sanitize::clean;
+use crate::text::clean;
 use crate::time::{Time, span};
 use crate::timeline::jobs::rests;
 use crate::timeline::limits::{KEPT_TASKS, SETTLED, USUAL_START};
