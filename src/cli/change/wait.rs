@@ -1,9 +1,11 @@
 //! `pinnace wait`: waits until another client's deploy has worked or failed.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use pinnace_core::change::Wait;
+use pinnace_core::history::CHANGES;
+use pinnace_core::history::external_deploy_detection::workload_queries;
 use pinnace_core::image::registry::{FactQuery, Facts};
 use pinnace_core::plan::{Goal, PartChoice, PlanOptions, RollbackOptions, Scope};
 use pinnace_core::rollout::awaited::{AwaitedDeploy, Standing};
@@ -165,10 +167,22 @@ pub async fn run(cli: &CliContext, args: &WaitArgs) -> Result<Exit, Failure> {
 }
 
 async fn read_timelines(session: &Session, world: &mut World, rows: &BTreeMap<ServiceId, Row>) -> Result<(), Failure> {
-    let tasks = rows.keys().filter(|id| !world.knows_history(id)).cloned().map(FactQuery::Tasks);
+    let mut wants: BTreeSet<_> =
+        rows.keys().filter(|id| !world.knows_history(id)).cloned().map(FactQuery::Tasks).collect();
     // The return of a node may explain a failure.
-    let events = world.afflicted().any(|service| rows.contains_key(&service.id)).then_some(FactQuery::EngineEvents);
-    Ok(session.cluster.learn(&tasks.chain(events).collect(), world, &mut Facts::default()).await?)
+    wants.extend(world.afflicted().any(|service| rows.contains_key(&service.id)).then_some(FactQuery::EngineEvents));
+    for _ in 0..CHANGES {
+        session.cluster.learn(&wants, world, &mut Facts::default()).await?;
+        wants = rows
+            .keys()
+            .filter_map(|id| world.services.get(id))
+            .flat_map(|service| workload_queries(world, service))
+            .collect();
+        if wants.is_empty() || !world.knows_journal() {
+            break;
+        }
+    }
+    Ok(())
 }
 
 /// Adds the probe to the standing of a service, and words the result.
@@ -210,7 +224,7 @@ async fn judge(
         Standing::Waits(wait) => (Outcome::Open, wait.standalone()),
         Standing::Settles(settle) => (Outcome::Open, format!("watching its tasks for {}", span(settle))),
         Standing::Failed(why) => (Outcome::Failed, why),
-        Standing::TooEarly(why) => (Outcome::TooEarly, why),
+        Standing::TooEarly(why) => (Outcome::TooEarly, format!("{why}; a longer `--settle` keeps watching")),
         Standing::Completed => (Outcome::Done, "done: no run has failed".to_owned()),
         Standing::Works(settle) => {
             let probe = probe.map(|probe| format!(", and probe {probe} passed")).unwrap_or_default();

@@ -10,7 +10,7 @@ use crate::image::registry::FactQuery;
 use crate::journal::{ExternalDeploy, GroupHistory};
 use crate::plan::{FIRST_VERSION, PlacedImageStep, Plan, PlanKind, StepState};
 use crate::reference::digest_of;
-use crate::swarm::{ChangeId, EditableFields, GroupKey, HealthState, Service, ServiceId, member_of};
+use crate::swarm::{ChangeId, EditableFields, GroupKey, Service, ServiceId, Task, member_of};
 use crate::time::Time;
 use crate::timeline::Workload;
 use crate::world::World;
@@ -28,6 +28,7 @@ pub fn sighting(world: &World, service: &Service, now: Time, by: &str) -> Extern
         digest: digest_of(service.image()),
         rest: service.rest.clone(),
         template: Some(service.template.clone()),
+        is_job: world.timeline(service).workload == Workload::Job,
         at: Some(now),
         by: by.to_owned(),
     }
@@ -47,13 +48,10 @@ pub fn record(id: &ChangeId, group: &GroupKey, world: &World, sightings: &[Exter
     ChangeRecord { v: FIRST_VERSION, change: id.to_owned(), plan, extra: [("by".to_owned(), by)].into_iter().collect() }
 }
 
-/// Returns whether a service has run without trouble for the settle time; a task that has just started may still fail.
-fn is_stable(world: &World, service: &Service, now: Time, settled: Duration) -> bool {
-    let Some(health) = world.health(&service.id).filter(|_| !world.is_checking) else { return false };
-    let since = health.since.or(service.updated);
-    health.state == HealthState::Ok
-        && health.workload == Workload::Server
-        && since.is_some_and(|since| now.since(since) >= settled)
+/// Returns the queries that show whether a service is a job whose failures have pushed out its completed tasks.
+pub fn workload_queries(world: &World, service: &Service) -> BTreeSet<FactQuery> {
+    let may_be = Workload::of_spec(service).is_none() && world.tasks(&service.id).iter().any(Task::failed);
+    if may_be { queries(world, &GroupKey::of(service)) } else { BTreeSet::new() }
 }
 
 /// Returns observations of the group's stable services whose revision is not the last one on record, and the names
@@ -75,7 +73,7 @@ pub fn fresh(
         known.get(&service.id).is_none_or(|image| *image != service.image()) || is_new_revision(service)
     };
     let (stable, others): (Vec<&Service>, Vec<&Service>) =
-        world.members(group).filter(differs).partition(|service| is_stable(world, service, now, settled));
+        world.members(group).filter(differs).partition(|service| world.works_since(service, now.before(settled)));
     let sightings = stable.into_iter().map(|service| sighting(world, service, now, by)).collect();
     (sightings, others.into_iter().map(|service| service.name.clone()).collect())
 }

@@ -33,6 +33,8 @@ pub struct ExternalDeploy {
     pub rest: UntouchedHash,
     /// The hash of its task template; `None` if an older pinnace recorded it.
     pub template: Option<UntouchedHash>,
+    /// Set if it had completed as a job.
+    pub is_job: bool,
     /// The time of the observation, by the observing machine's clock.
     pub at: Option<Time>,
     /// The operator on whose behalf it was recorded; empty if the record does not say.
@@ -48,9 +50,10 @@ impl ExternalDeploy {
             extra.insert(key.to_owned(), serde_json::to_value(place).unwrap_or(Value::Null));
         }
         extra.extend(self.template.iter().map(|hash| ("template".to_owned(), hash.0.as_str().into())));
-        let kind = StepKind::Image(ImageStep::new(self.service_id.clone(), image.clone(), image, self.rest.clone()));
+        let mut step = ImageStep::new(self.service_id.clone(), image.clone(), image, self.rest.clone());
+        step.fared.is_job = self.is_job;
         let (member, hosts) = (self.member.clone(), self.node.clone());
-        Step { member, hosts, extra, ..Step::new(&self.service, StepAction::None, kind) }
+        Step { member, hosts, extra, ..Step::new(&self.service, StepAction::None, StepKind::Image(step)) }
     }
 
     fn read(record: &ChangeRecord, step: &Step) -> Option<Self> {
@@ -72,6 +75,7 @@ impl ExternalDeploy {
             digest: image.to.digest.clone(),
             rest: image.rest.clone(),
             template: step.extra.get("template").and_then(Value::as_str).map(|hash| UntouchedHash(hash.to_owned())),
+            is_job: image.fared.is_job,
             at: Some(record.plan.created),
             by: record.extra.get("by").and_then(Value::as_str).unwrap_or_default().to_owned(),
         })

@@ -142,6 +142,13 @@ pub struct GroupHistory {
 }
 
 impl GroupHistory {
+    /// Returns whether the newest change or record of a service took it for a job.
+    pub(crate) fn knows_as_job(&self, service: &ServiceId) -> bool {
+        let step = self.newest_first().find_map(|entry| entry.record.as_ref()?.plan.image_step(service));
+        let seen = self.sightings().find(|seen| seen.service_id == *service);
+        step.is_some_and(|step| step.image.fared.is_job) || seen.is_some_and(|seen| seen.is_job)
+    }
+
     /// Adds or replaces a slot that was read at `now`; a record already known for the same change is kept.
     pub(crate) fn learn_slot(&mut self, slot: ChangeSlot, now: Option<Time>) {
         let old = self.entries.remove(&slot.seq);

@@ -63,7 +63,7 @@ impl AwaitedDeploy {
             let counts_failures = !has_outlived && (is_meant || timeline.workload != Workload::Server);
             let is_earlier = |run: &&Run<'_>| match run.state {
                 RunState::Completed => run.task.created < deployed,
-                _ => run.task.state.is_over() && (!counts_failures || run.task.since < deployed),
+                _ => run.task.state.is_over() && (!counts_failures || run.has_lasted || run.task.since < deployed),
             };
             let known = timeline.runs.iter().filter(is_earlier).map(|run| run.task.id.clone()).collect();
             let earlier_rollback = service.last_update().filter(|_| !is_meant);
@@ -98,7 +98,7 @@ impl AwaitedDeploy {
         let mut look = ServiceObservation {
             service: &seen,
             tasks,
-            setting: world.setting(now),
+            setting: world.setting(service, now),
             spot: EditedFieldsState::Target,
             direction: Direction::Forward,
             target: service.image(),

@@ -19,7 +19,7 @@ pub use crashes::{CrashCount, CrashSeries};
 pub use endangered::{ENDANGERED_KEPT, endangered_task};
 pub use health::{Health, ReplacedImage, TaskError};
 pub(crate) use incident::Onset;
-use limits::{LONGEST_PULL, USUAL_START, time_to_outlive};
+use limits::{LONGEST_PULL, SETTLED, USUAL_START, time_to_outlive};
 pub(crate) use log::TaskLog;
 pub use repair::RepairWatch;
 pub use run::{Run, RunState};
@@ -42,6 +42,8 @@ pub struct NodeReturn {
 pub struct Setting<'a> {
     pub nodes: &'a BTreeMap<NodeId, Node>,
     pub node_returns: &'a [NodeReturn],
+    /// Set if the journal knows the service as a job.
+    pub was_job: bool,
     pub now: Time,
     /// A task is known to have stayed up only until it was listed.
     pub listed_at: Time,
@@ -50,7 +52,7 @@ pub struct Setting<'a> {
 impl<'a> Setting<'a> {
     /// For tasks that were listed just now.
     pub fn at(now: Time, nodes: &'a BTreeMap<NodeId, Node>) -> Self {
-        Self { nodes, node_returns: &[], now, listed_at: now }
+        Self { nodes, node_returns: &[], was_job: false, now, listed_at: now }
     }
 
     fn node(&self, task: &Task) -> Option<&'a Node> {
@@ -75,14 +77,14 @@ pub struct Timeline<'a> {
 impl<'a> Timeline<'a> {
     /// `tasks` may hold only the running tasks, or none, if no more was read.
     pub fn new(service: &'a Service, tasks: &'a [Task], setting: Setting<'a>) -> Self {
-        let workload = Workload::of(service, tasks, setting.now);
+        let workload = Workload::of(service, tasks, setting);
         let empty = Self { service, workload, runs: Vec::new(), tasks, setting };
         let mut runs = Vec::with_capacity(tasks.len());
         let mut early_crashes = Vec::new();
         for slot in tasks_by_slot(service, tasks) {
             let first = runs.len();
             runs.extend((0..slot.len()).map(|at| Run::new(&empty, &slot, at)));
-            compare_crashes(&mut runs[first..], workload, &mut early_crashes);
+            compare_crashes(&mut runs[first..], &empty, &mut early_crashes);
         }
         for run in &mut runs {
             let crashes = early_crashes.iter().filter(|crash| crash.shares_revision(run));
@@ -147,7 +149,7 @@ impl<'a> Timeline<'a> {
 }
 
 /// Decides which crashes of a slot ended a run that had lasted. Of the others, it keeps the longest of each kind in `early`.
-fn compare_crashes<'a>(slot: &mut [Run<'a>], workload: Workload, early: &mut Vec<Run<'a>>) {
+fn compare_crashes<'a>(slot: &mut [Run<'a>], timeline: &Timeline<'_>, early: &mut Vec<Run<'a>>) {
     for at in 0..slot.len() {
         let crash = slot[at];
         if !crash.has_crashed() {
@@ -156,8 +158,10 @@ fn compare_crashes<'a>(slot: &mut [Run<'a>], workload: Workload, early: &mut Vec
         let uptime = |run: &Run<'a>| (run.has_crashed() && run.shares_revision(&crash)).then_some(run.uptime.at_most);
         let later = slot[..at].iter().rev().filter_map(uptime).take(2).max();
         let earlier = slot[at + 1..].iter().filter_map(uptime).take(2).max();
-        let needed = later.or(earlier).map_or(LONGEST_PULL, |others| time_to_outlive(others).max(USUAL_START));
-        slot[at].has_lasted = workload == Workload::Server && !crash.never_came_up() && crash.uptime.at_least >= needed;
+        let alone = if run::may_have_died_with_its_node(crash.task, timeline.setting) { SETTLED } else { LONGEST_PULL };
+        let needed = later.or(earlier).map_or(alone, |others| time_to_outlive(others).max(USUAL_START));
+        slot[at].has_lasted =
+            timeline.workload == Workload::Server && !crash.never_came_up() && crash.uptime.at_least >= needed;
         // The life of the first of several includes the pull, and perhaps a time before the trouble.
         if slot[at].has_lasted || (later.is_some() && earlier.is_none()) {
             continue;

@@ -23,6 +23,12 @@ impl Timeline<'_> {
         RepairWatch { crash_time: crash_times.max().unwrap_or_default() }
     }
 
+    /// Returns whether the running tasks have not even lived as long as those that crashed before them.
+    pub(super) fn is_too_early(&self) -> bool {
+        let uptime = self.runs.iter().filter(|run| run.is_running()).map(|run| run.uptime.at_least).min();
+        uptime.is_some_and(|uptime| self.repair_watch().doubt(uptime.max(SLACK)).is_some())
+    }
+
     /// Predicts by how much the watch over tasks that replace the present ones will exceed the default settle time.
     pub(crate) fn extra_watch(&self) -> Duration {
         let open =

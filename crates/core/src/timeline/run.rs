@@ -106,14 +106,21 @@ impl<'a> Run<'a> {
     }
 }
 
+/// Returns whether a signal or a reboot ended a task, and its error names no cause.
+fn was_killed(task: &Task) -> bool {
+    let has_cause = task.was_unhealthy() || reports_out_of_memory(&task.error);
+    task.state == TaskState::Failed && matches!(task.exit_code, Some(137 | 143 | 255)) && !has_cause
+}
+
+/// Returns whether a task was killed, and a later write to its node hides whether that restarted then.
+pub(super) fn may_have_died_with_its_node(task: &Task, setting: Setting<'_>) -> bool {
+    was_killed(task) && setting.node(task).and_then(|node| node.written) >= task.since.map(|end| end.before(SETTLED))
+}
+
 /// Returns whether a task was killed when its engine restarted, which reports that as it connects again. If another was
 /// killed shortly before, the program is the likelier cause: it may use up the memory of its machines.
 fn died_with_its_node(task: &Task, tasks: &[Task], setting: Setting<'_>) -> bool {
-    let was_killed = |task: &Task| task.state == TaskState::Failed && matches!(task.exit_code, Some(137 | 143 | 255));
-    if !was_killed(task) || task.was_unhealthy() || reports_out_of_memory(&task.error) {
-        return false;
-    }
-    let Some((node, end)) = setting.node(task).zip(task.since) else { return false };
+    let Some((node, end)) = setting.node(task).zip(task.since).filter(|_| was_killed(task)) else { return false };
     let returns = setting.node_returns.iter().filter(|event| event.node == node.id).map(|event| event.at);
     // A short restart leaves no event, only a write to the node. Networks and labels cause those too, and programs exit with 255.
     let written = node.written.filter(|_| task.exit_code != Some(255));
@@ -172,6 +179,7 @@ pub(super) fn is_first(service: &Service, oldest: &Task, listed: usize) -> bool 
 mod tests {
     use super::*;
     use crate::sample;
+    use crate::swarm::Node;
     use crate::timeline::{NodeReturn, Timeline};
 
     #[test]
@@ -190,6 +198,16 @@ mod tests {
             let tasks = sample::story(&service, story);
             let Bounds { at_least, at_most } = sample::timeline(&service, &tasks).runs[1].uptime;
             assert_eq!([at_least.as_secs(), at_most.as_secs()], seconds, "{story}");
+        }
+    }
+
+    #[test]
+    fn an_edit_of_its_node_does_not_turn_a_restart_into_a_failure() {
+        let service = sample::service("web", "r/web:1");
+        let nodes = crate::swarm::nodes_by_id(vec![Node { written: Some(sample::NOW), ..sample::node("a") }]);
+        for (story, state) in [("killed:60", "ok"), ("crashed:60", "failing"), ("killed:60 killed:60", "crash-loop")] {
+            let tasks = sample::story(&service, &format!("old-stopped:900 {story} running:30"));
+            assert_eq!(sample::health(&service, &tasks, &nodes).state.label(), state, "{story}");
         }
     }
 

@@ -1,6 +1,7 @@
 //! Servers, jobs and periodic services. Docker reports every exit with code 0 as `complete`, so only the spec and the lengths of
 //! the runs tell whether a task was meant to end.
 
+use super::Setting;
 use super::limits::{LONGEST_JOB, PATIENCE, SETTLED, SHORTEST_PERIOD, UNATTENDED};
 use crate::reference::ImageRef;
 use crate::reference::product::Product;
@@ -19,14 +20,17 @@ pub enum Workload {
 }
 
 impl Workload {
-    pub(super) fn of(service: &Service, tasks: &[Task], now: Time) -> Self {
+    pub(super) fn of(service: &Service, tasks: &[Task], Setting { was_job, now, .. }: Setting<'_>) -> Self {
         if let Some(workload) = Self::of_spec(service) {
             return workload;
         }
         let is_meant = |task: &Task| server_sign(service, task, tasks, now).is_none();
         let completed = tasks.iter().filter(|task| task.state == TaskState::Complete);
         let (present, earlier): (Vec<&Task>, Vec<&Task>) = completed.partition(|task| service.is_revision_of(task));
-        let ends_by_itself = if present.is_empty() {
+        let ends_by_itself = if present.is_empty() && earlier.is_empty() {
+            let age = |task: &Task| if task.is_up() { now.since(task.since.unwrap_or(now)) } else { task.lifetime() };
+            was_job && tasks.iter().all(|task| age(task) < UNATTENDED)
+        } else if present.is_empty() {
             // The broken release of a server may have exited with 0 too.
             earlier.into_iter().any(|task| is_meant(task) && !has_served_beside(service, task, tasks, now))
         } else {

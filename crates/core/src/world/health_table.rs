@@ -8,8 +8,8 @@ use super::World;
 use crate::swarm::reason::Reason;
 use crate::swarm::{GroupKey, HealthState, Service, ServiceId};
 use crate::time::Time;
-use crate::timeline::Health;
 use crate::timeline::limits::{PATIENCE, SETTLED};
+use crate::timeline::{Health, Workload};
 
 /// The health of each service, by its id.
 #[derive(Clone, Debug, Default)]
@@ -98,6 +98,17 @@ impl World {
         open.is_none_or(|entry| entry.slot.labels.policies().iter().all(|policy| policy.service != service.id))
     }
 
+    /// Returns whether the present revision of a service has completed, or has served without trouble since then.
+    pub(crate) fn works_since(&self, service: &Service, since: Time) -> bool {
+        self.health(&service.id).filter(|_| !self.is_checking).is_some_and(|health| match health.state {
+            HealthState::Finished => self.timeline(service).good_tasks().any(|task| service.is_revision_of(task)),
+            HealthState::Ok if health.workload == Workload::Server => {
+                health.fresh > 0 && !health.is_up_again() && health.since.or(service.updated) <= Some(since)
+            }
+            _ => false,
+        })
+    }
+
     /// Counts the services whose state needs attention, missing ones included.
     pub fn troubled(&self) -> usize {
         self.states().filter(|(state, _)| state.is_trouble()).map(|(_, count)| count).sum()
@@ -157,7 +168,7 @@ impl World {
     fn judge(&mut self, id: &ServiceId, now: Time) -> Option<GroupKey> {
         let service = self.services.get(id)?;
         let log = self.task_log(id);
-        let timeline = log.timeline(service, self.setting(now));
+        let timeline = log.timeline(service, self.setting(service, now));
         let mut health = timeline.health(self.health.stuck.unwrap_or(PATIENCE));
         if let Some(crashes) = &mut health.crashes {
             crashes.last_hour = log.last_hour(&timeline);
@@ -211,6 +222,7 @@ impl World {
                 || health.waits.is_some()
                 || matches!(health.state, HealthState::Updating | HealthState::Starting)
                 || health.error.is_some()
+                || health.is_up_again()
                 || health.restarted.is_some()
                 || health.crashes.is_some()
         };

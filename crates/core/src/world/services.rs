@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::LazyLock;
 
 use super::{ApiList, Removal, ServiceEventKind, World};
-use crate::swarm::{GroupKey, NodeId, Service, ServiceId, Task, member_of};
+use crate::swarm::{GroupKey, NodeId, RestartCondition, Service, ServiceId, Task, member_of};
 use crate::time::Time;
 use crate::timeline::{Setting, TaskLog, Timeline};
 
@@ -107,11 +107,8 @@ impl World {
         if log.is_repeated_by(&tasks, now) {
             return None;
         }
-        if !log.put_history(
-            service,
-            tasks,
-            Setting { node_returns: &self.node_returns, ..Setting::at(now, &self.nodes) },
-        ) {
+        let setting = Setting { node_returns: &self.node_returns, ..Setting::at(now, &self.nodes) };
+        if !log.put_history(service, tasks, setting) {
             // The service may have been well in between.
             self.health.remove(&id);
         }
@@ -159,11 +156,13 @@ impl World {
     }
 
     pub fn timeline<'a>(&'a self, service: &'a Service) -> Timeline<'a> {
-        self.task_log(&service.id).timeline(service, self.setting(self.heard.unwrap_or_default()))
+        self.task_log(&service.id).timeline(service, self.setting(service, self.heard.unwrap_or_default()))
     }
 
-    pub(crate) fn setting(&self, now: Time) -> Setting<'_> {
-        Setting { node_returns: &self.node_returns, ..Setting::at(now, &self.nodes) }
+    pub(crate) fn setting(&self, service: &Service, now: Time) -> Setting<'_> {
+        let was_job =
+            service.restart != RestartCondition::Any && self.history(&GroupKey::of(service)).knows_as_job(&service.id);
+        Setting { node_returns: &self.node_returns, was_job, ..Setting::at(now, &self.nodes) }
     }
 }
 

@@ -470,5 +470,3 @@ pub(super) fn digest_header(answer: &HttpResponse) -> Option<Digest> {
 
 /// The grants by (host, repository).
 pub(super) type AuthCache = HashMap<(String, String), Arc<tokio::sync::Mutex<RepositoryAuth>>>;
-
-// Manifests and configurations by their digests: from memory, else from the disk, else from the registry.

@@ -31,6 +31,7 @@ async fn a_repair_is_done_only_after_the_known_crashes() {
         assert!((seconds..seconds + 30).contains(&said.took.as_secs()), "{said:?}");
         assert_eq!(said.has("too early to tell"), exit == 5, "{said:?}");
         if life == 200 {
+            assert_eq!(ask(&swarm, &["why", "s_api"]).await.has("too early to tell"), exit == 5);
             ask(&swarm, &["wait", "s"]).await.exit(exit);
             ask(&swarm, &["wait", "s", "--settle", "600"]).await.exit(0);
         }
@@ -111,4 +112,23 @@ async fn no_frame_calls_a_crash_loop_healthy() {
     assert!(headers.iter().all(|line| !line.contains("healthy")), "{headers:#?}");
     assert!(headers.iter().any(|line| line.contains("checking 31 services")), "{headers:#?}");
     assert!(desk.text().contains("crash-loop") && !desk.text().contains("checking"), "{}", desk.text());
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_migration_stays_a_job_when_docker_has_forgotten_that_it_completed() {
+    for is_ours in [false, true] {
+        let retried = "spec.TaskTemplate.RestartPolicy.Condition = 'on-failure'";
+        let images = [("1", "oneshot"), ("bad", "exit:1"), ("2", "exit-after:40:0")];
+        let swarm = swarm(&images, &[service("migrate", "1", retried)]);
+        swarm.at("node-2").run(&["wait", "s"]).await.exit(0);
+        release(&swarm, "s_migrate", "bad");
+        pass(120).await;
+        let said = if is_ours {
+            swarm.at("node-1").run(&["apply", "s", &format!("--pin=migrate={HUB}/app:2"), "--ack"]).await
+        } else {
+            release(&swarm, "s_migrate", "2");
+            ask(&swarm, &["wait", "s"]).await
+        };
+        assert!(said.code == Some(0) && said.took.as_secs() >= 40, "{said:?}");
+    }
 }

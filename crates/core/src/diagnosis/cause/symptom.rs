@@ -188,7 +188,13 @@ pub(super) fn of_trouble(trouble: &Trouble<'_>) -> String {
     } else {
         on_node(world, task.node.as_ref(), short_error(&task.error, &task.image))
     };
-    let lead = if health.has_recovered() || (trouble.is_replaced && trouble.is_over()) { "recovered; " } else { "" };
+    let lead = if health.is_up_again() {
+        "too early to tell; "
+    } else if health.has_recovered() || (trouble.is_replaced && trouble.is_over()) {
+        "recovered; "
+    } else {
+        ""
+    };
     let when = if trouble.is_replaced { "with another revision" } else { "lately" };
     format!("{lead}{} failed {when}: {end}", counted(trouble.failures.len(), "task"))
 }

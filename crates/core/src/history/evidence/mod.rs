@@ -16,7 +16,7 @@ use crate::plan::{PlacedImageStep, StepState};
 use crate::reference::same;
 use crate::swarm::{GroupKey, GroupKind, HealthState, Service, Task};
 use crate::timeline::limits::SETTLED;
-use crate::timeline::{Clue, Evidence, RunState, RunVerdict, Workload};
+use crate::timeline::{Clue, Evidence, RunState, RunVerdict};
 use crate::world::World;
 
 struct Clues<'a> {
@@ -91,15 +91,8 @@ fn runs_in_sibling(world: &World, group: &GroupKey, service: &Service, image: &s
     group.kind == GroupKind::Database && others.any(|other| has_settled(world, other))
 }
 
-/// Returns whether a server has been well for the settle time. One that wants no task proves nothing.
 fn has_settled(world: &World, service: &Service) -> bool {
-    let settled = world.heard.map(|now| now.before(SETTLED));
-    world.health(&service.id).filter(|_| !world.is_checking).is_some_and(|health| {
-        health.state == HealthState::Ok
-            && health.workload == Workload::Server
-            && health.fresh > 0
-            && health.since <= settled
-    })
+    world.works_since(service, world.heard.unwrap_or_default().before(SETTLED))
 }
 
 fn is_well(world: &World, service: &Service) -> bool {

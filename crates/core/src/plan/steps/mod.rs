@@ -285,13 +285,15 @@ pub struct StepService<'a> {
     pub lands: &'a [CandidateNode],
 }
 
-/// How an image has fared in a service; neither is set if that is not known.
+/// How an image has fared in a service; nothing is set that is not known.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct ImageRecord {
     /// Set if it is proven to run there.
     pub ran: bool,
     /// Set if it is known to fail there.
     pub failed: bool,
+    /// Set if its tasks were meant to end. Docker soon forgets the run that showed it.
+    pub is_job: bool,
 }
 
 impl Step {

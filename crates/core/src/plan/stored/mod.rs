@@ -68,6 +68,8 @@ pub(super) struct Unit {
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     from_failed: bool,
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    job: bool,
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     undoes_rollback: bool,
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     changes_data: bool,
@@ -200,6 +202,7 @@ impl From<&Step> for Unit {
             lands: service.map(|service| service.lands.to_vec()).unwrap_or_default(),
             from_ran: fared.ran,
             from_failed: fared.failed,
+            job: fared.is_job,
             seconds: step.seconds,
             monitor_seconds: step.monitor_seconds,
             wave: step.wave,
@@ -244,7 +247,7 @@ impl TryFrom<Unit> for Step {
 
     fn try_from(unit: Unit) -> Result<Self, Self::Error> {
         let Unit { service_id: id, from, to, edits, rest, lands, .. } = unit;
-        let fared = ImageRecord { ran: unit.from_ran, failed: unit.from_failed };
+        let fared = ImageRecord { ran: unit.from_ran, failed: unit.from_failed, is_job: unit.job };
         let only = |edits: Vec<SpecEdit>| {
             <[SpecEdit; 1]>::try_from(edits)
                 .map(|[edit]| edit)

@@ -13,13 +13,14 @@ mod rollback;
 pub(crate) mod scale;
 
 use crate::finding::{Code, Severity};
-use crate::history::{evidence, failed_here};
+use crate::history::evidence;
 use crate::plan::{
     Goal, ImageRecord, ImageStep, PlanKind, RollbackChoice, SpecImage, Step, StepAction, StepKind, edits,
 };
 use crate::planner::goal::left_out::leave_out;
 use crate::planner::{Draft, Inputs};
 use crate::swarm::{EditableFields, Service, member_of};
+use crate::timeline::Workload;
 use crate::world::World;
 
 pub(super) fn draft_steps<'a>(input: &Inputs<'a>) -> Draft<'a> {
@@ -67,11 +68,11 @@ fn service_step(world: &World, service: &Service, action: StepAction, kind: Step
 /// Describes the edit from a service's present fields to those of a target.
 fn image_step(input: &Inputs<'_>, service: &Service, target: &EditableFields) -> ImageStep {
     let past = evidence(input.world, input.group, service, service.image());
-    let failed = failed_here(input.world, input.group, service, service.image());
+    let is_job = input.world.timeline(service).workload == Workload::Job;
     let from = SpecImage::new(service.image());
     ImageStep {
         edits: edits(&service.places, target),
-        fared: ImageRecord { ran: past.is_good() && !past.in_sibling, failed },
+        fared: ImageRecord { ran: past.is_good() && !past.in_sibling, failed: past.has_failed(), is_job },
         ..ImageStep::new(service.id.clone(), from, SpecImage::new(&target.image), service.rest.clone())
     }
 }

@@ -47,6 +47,7 @@ impl<'a> Timeline<'a> {
             engine_rolled_back: service.is_rolled_back_by_engine(),
             gave_up: view.given_up().and_then(|task| Some(task.restart_limit.as_ref()?.attempts)),
             recovery: match state {
+                HealthState::Ok if self.is_too_early() => Recovery::Begun,
                 HealthState::Ok if recent.count() >= 2 && view.open().next().is_none() => Recovery::Complete,
                 HealthState::CrashLoop | HealthState::Failing if running >= desired => {
                     if view.open().all(Incident::is_up_again) { Recovery::Begun } else { Recovery::None }

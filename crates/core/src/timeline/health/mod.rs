@@ -79,7 +79,7 @@ pub struct Health {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Recovery {
     None,
-    /// All tasks have outlived the crashes before them, but not by enough to end the trouble.
+    /// All tasks run after a repair, or have passed the time of their crashes, but that proves nothing yet.
     Begun,
     Complete,
 }
@@ -90,7 +90,7 @@ impl Health {
         self.state == HealthState::Ok && self.recovery == Recovery::Complete
     }
 
-    /// Returns whether its tasks have outlived their crashes, but not yet for long enough to end the loop.
+    /// Returns whether its tasks run again after crashes, but not yet for long enough.
     pub fn is_up_again(&self) -> bool {
         self.recovery == Recovery::Begun
     }

@@ -224,10 +224,11 @@ impl ServiceMemory {
         seen: &'a Reading,
         aim: Aim<'a>,
     ) -> ServiceObservation<'a> {
+        let was_job = watch.turn.step.service().is_some_and(|step| step.fared.is_job);
         let look = ServiceObservation {
             service: &seen.revision.service,
             tasks: &seen.tasks,
-            setting: Setting::at(seen.at, &seen.nodes),
+            setting: Setting { was_job, ..Setting::at(seen.at, &seen.nodes) },
             spot: seen.revision.fields(watch.turn),
             direction: watch.turn.direction,
             target: aim.image,

@@ -7,6 +7,7 @@ use std::borrow::Cow;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use crate::history::external_deploy_detection::workload_queries;
 use crate::history::landings;
 use crate::image::registry::FactQuery;
 use crate::plan::{
@@ -50,6 +51,7 @@ pub(crate) fn push_step(
     let credentials =
         if action.is_active() { credentials(input, draft, service, &target.image) } else { CredentialOrigin::Stored };
     let lands = if action == StepAction::None { Vec::new() } else { lands(input, draft, service, &target.image) };
+    draft.wants.extend(workload_queries(input.world, service));
     let mut image = ImageStep { credentials, lands, parts, ..super::image_step(input, service, &replaced) };
     for edit in image.edits.iter_mut().filter(|edit| edit.path == UPDATE_POLICY) {
         // The way back replaces tasks as well, and would be the clash that this edit prevents.
