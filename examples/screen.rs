@@ -44,7 +44,7 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     let mut terminal = Terminal::new(TestBackend::new(width, height))?;
     terminal.draw(|frame| pinnace_tui::app::view::view(frame, &state))?;
     let buffer = terminal.backend().buffer();
-    let ground = theme.style(StyleRole::Screen);
+    let ground = state.model.config.theme.style(StyleRole::Screen);
     for y in 0..height {
         let mut last = None;
         let mut line = String::new();

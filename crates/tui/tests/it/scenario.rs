@@ -20,7 +20,6 @@ use pinnace_tui::msg::{ArrivedMsg, Effect, Msg};
 use pinnace_tui::screens::fleet::rows::FleetRowId;
 
 use crate::fixture::{NOW, One, PG, bad_night, change, console, pinned, press, seen, six_nodes};
-use crate::pictures::screens::lines_of;
 
 pub const GOOD: &str = PG;
 pub const WRONG: &str = "ghcr.io/pgedge/pgedge-postgres:18.3-spock5.0.6-standard-2";
@@ -329,8 +328,7 @@ pub fn applied(mut state: State) -> State {
         Effect::Execute { admitted, .. } => Some(admitted.plan().id.clone()),
         _ => None,
     });
-    let plan = plan.unwrap_or_else(|| panic!("{}", lines_of(&state).join("\n")));
-    send(&mut state, Msg::ChangeStarted { cluster: ClusterId::FIRST, plan, change: CHANGE.into() });
+    send(&mut state, Msg::ChangeStarted { cluster: ClusterId::FIRST, plan: plan.unwrap(), change: CHANGE.into() });
     let units = match state.screens.last() {
         Some(OpenScreen::Change(_)) => state.model.clusters[ClusterId::FIRST].local_changes[0].plan.steps.len(),
         other => panic!("{other:?}"),
