@@ -105,13 +105,21 @@ pub fn queries(world: &World, group: &GroupKey, service: &Service, facts: &Facts
     if !world.knows_history(&service.id) {
         wants.insert(FactQuery::Tasks(service.id.clone()));
     }
-    wants.extend((!world.knows_service_events()).then_some(FactQuery::EngineEvents));
+    wants.extend(needs_events(world, service).then_some(FactQuery::EngineEvents));
     if let Ok(image) = ImageRef::parse(service.image())
         && !facts.tags(image.repository()).answered()
     {
         wants.insert(FactQuery::Tags(image.repository().to_owned()));
     }
     wants
+}
+
+/// Returns whether Docker's unread events may excuse failures, or know the image of a previous spec that was overwritten.
+pub(super) fn needs_events(world: &World, service: &Service) -> bool {
+    let is_overwritten = service.previous.is_some() && !service.has_new_revision();
+    !world.knows_service_events()
+        && (is_overwritten || world.used_by(service).next().is_some())
+        && world.timeline(service).runs.iter().any(Run::has_failed)
 }
 
 /// Returns the queries for one candidate: the image's availability, and the build time of a tag that never ran here.

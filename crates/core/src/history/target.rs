@@ -14,7 +14,7 @@ use super::revision::Revision;
 use super::revisions::{has_own_trouble, is_failing, last_good, revisions};
 use super::rewrites::before_rewrite;
 use super::rollback_target::RollbackTarget;
-use crate::history::candidates::replaced_targets;
+use crate::history::candidates::{needs_events, replaced_targets};
 use crate::history::external_event_detection::external_deploy;
 use crate::history::service_steps::{CandidateSource, undone, unit_of};
 use crate::history::{RolledBack, Write, evidence};
@@ -234,12 +234,7 @@ pub(crate) fn image_way_back(world: &World, facts: &Facts, group: &GroupKey, ser
     if !world.history(group).knows_sightings() {
         return want(FactQuery::ExternalDeploys(group.clone()));
     }
-    // Docker's events may excuse failures, and know the image of a previous spec that was overwritten.
-    let is_overwritten = service.previous.is_some() && !service.has_new_revision();
-    if !world.knows_service_events()
-        && (is_overwritten || world.used_by(service).next().is_some())
-        && world.timeline(service).runs.iter().any(Run::has_failed)
-    {
+    if needs_events(world, service) {
         return want(FactQuery::EngineEvents);
     }
     // After a redeploy the engine's previous spec has the same image, and a crash loop outruns the task history.

@@ -54,8 +54,10 @@ impl<'t> Incident<'t> {
         Some(Self { slot, failures, successor, onset: Onset { at: began?, is_least } })
     }
 
+    /// Iterates over the crashes that are close enough to the newest failure to make a loop.
     pub fn crashes(&self) -> impl Iterator<Item = &'t Run<'t>> + Clone {
-        self.failures.iter().copied().filter(|run| run.has_crashed())
+        let lately = self.failures.first().and_then(|newest| newest.task.since).map(|at| at.before(RECENT));
+        self.failures.iter().copied().filter(move |run| run.has_crashed() && run.task.since > lately)
     }
 
     pub fn is_over(&self) -> bool {

@@ -29,7 +29,7 @@ async fn a_repair_is_done_only_after_the_known_crashes() {
         let pin = format!("--pin=api={HUB}/app:3");
         let said = swarm.at("node-1").run(&[&["apply", "s", &pin, "--ack"], options].concat()).await.exit(exit);
         assert!((seconds..seconds + 30).contains(&said.took.as_secs()), "{said:?}");
-        assert_eq!(said.has("too early to tell"), exit == 5, "{said:?}");
+        assert_eq!(said.has("too early to tell:"), exit == 5, "{said:?}");
         if life == 200 {
             assert_eq!(ask(&swarm, &["why", "s_api"]).await.has("too early to tell"), exit == 5);
             ask(&swarm, &["wait", "s"]).await.exit(exit);

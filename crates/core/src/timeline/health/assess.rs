@@ -218,7 +218,11 @@ impl<'t> Assessment<'t> {
                 Some(_) if self.timeline.workload != Workload::Server => states.push(HealthState::Failing),
                 Some(_) => lone_crashes.extend(crashes),
                 None if is_on_down_node && incident.slot.iter().any(|run| run.state == RunState::Lost) => {}
-                None if self.stays_down(&incident.slot[0]) => states.push(HealthState::Failing),
+                None if self.stays_down(&incident.slot[0])
+                    || (service.restart == RestartCondition::None && next.failed()) =>
+                {
+                    states.push(HealthState::Failing)
+                }
                 None if came_up.count() >= 2 && setting.is_within(RECENT, newest.since) => states.push(after(&crashes)),
                 None if !self.is_short() && !service.mode.is_job() => {}
                 None if newest.state != TaskState::Complete => states.push(HealthState::Failing),
