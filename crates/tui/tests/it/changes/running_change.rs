@@ -316,7 +316,7 @@ fn a_pause_names_what_else_needs_attention() {
         assert!(lines_of(&state).join("\n").contains("reading the versions in the images"));
         found(&mut state, WRONG, '6');
         let text = lines_of(&state).join("\n");
-        assert!(text.contains("the build that runs is not known"), "{text}");
+        assert!(text.contains("the build that runs is not known") && text.contains("up to date"), "{text}");
         press(&mut state, "w");
         state = scenario::applied(state);
         event(&mut state, ChangeEventKind::Unit { unit: 0, state: StepState::Done });
