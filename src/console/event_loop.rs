@@ -74,7 +74,8 @@ pub fn run(
                 () => messages.try_recv(),
             };
         }
-        frames.note_list(state.model.cluster().world.is_painted());
+        let world = &state.model.cluster().world;
+        frames.note_list(world.is_painted(), world.is_checking);
         // What follows from news is worked out once for all that come until the next frame.
         if frames.is_due(true) && perform(update::follow_up(state), state, console, &mut carry_out)?.is_break() {
             return Ok(());

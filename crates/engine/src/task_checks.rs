@@ -6,7 +6,7 @@ use futures_util::future::join_all;
 use pinnace_core::reference::ImageRef;
 use pinnace_core::swarm::id::ServiceId;
 use pinnace_core::swarm::logs::LogOrigin;
-use pinnace_core::swarm::{Comparison, ComparisonQuery, LogCount, Node, Probe, ProbeAnswer, Side};
+use pinnace_core::swarm::{Comparison, ComparisonQuery, LogCount, Node, Probe, ProbeAnswer, Side, Task};
 use pinnace_core::text::sanitize::clean;
 use pinnace_core::time::Time;
 
@@ -43,7 +43,7 @@ impl Cluster {
         image: &str,
     ) -> Result<Option<ProbeAnswer>, String> {
         let tasks = self.docker.tasks_of(service).await.map_err(|fault| fault.why())?;
-        let running = tasks.into_iter().filter(|task| task.is_up());
+        let running = tasks.into_iter().filter(Task::is_up);
         let tasks: Vec<String> = running.map(|task| task.id).collect();
         if tasks.is_empty() {
             return Ok(None);

@@ -40,6 +40,8 @@ enum CallKind {
     Services,
     Some,
     Running,
+    /// Running tasks too. In the first round, the manager prepares one slice while another is decoded.
+    NextSlice,
     OnNode,
     NodeInView,
     Histories,
@@ -163,13 +165,22 @@ impl<'a, F: Fn(Observation)> Session<'a, F> {
         self.due.whole.insert(CallKind::Running);
         loop {
             self.launch();
-            let reads_tasks = [CallKind::Running, CallKind::OnNode, CallKind::Histories]
-                .iter()
-                .any(|kind| self.flying.contains(kind));
-            if !reads_tasks && std::mem::take(&mut self.is_checking) {
-                (self.out)(Observation::Checking(false));
-            }
+            self.continue_check();
             self.wait(&mut events).await?;
+        }
+    }
+
+    /// Lists the running tasks of all services without a pause, and reports when the histories that they call for are read too.
+    fn continue_check(&mut self) {
+        for kind in [CallKind::Running, CallKind::NextSlice] {
+            if self.notes.is_in_first_round() && !self.flying.contains(&kind) {
+                self.due.whole.insert(kind);
+                self.launch();
+            }
+        }
+        let reads = [CallKind::Running, CallKind::NextSlice, CallKind::OnNode, CallKind::Histories];
+        if !reads.iter().any(|kind| self.flying.contains(kind)) && std::mem::take(&mut self.is_checking) {
+            (self.out)(Observation::Checking(false));
         }
     }
 
@@ -422,7 +433,6 @@ impl<'a, F: Fn(Observation)> Session<'a, F> {
             CallResult::Running { of, tasks: ApiListing { items: tasks, unreadable } } => {
                 out(Observation::Unreadable(ApiList::Tasks, self.notes.unreadable_tasks(of.as_deref(), unreadable)));
                 self.due.histories.extend(self.notes.running(of.as_deref(), &tasks, self.docker.clock().now()));
-                self.due.whole.extend(self.notes.is_in_first_round().then_some(CallKind::Running));
                 out(Observation::Running { of, tasks });
             }
             CallResult::OnNode(tasks) => self.due.histories.extend(left_running(&tasks)),

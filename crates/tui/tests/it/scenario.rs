@@ -57,9 +57,6 @@ pub fn found(state: &mut State, reference: &str, digit: char) -> Vec<Effect> {
         state,
         FactUpdate::Login(host, Fact::Known { value: false, at: NOW, via: FactSource::Curated }),
     ));
-    let pinned = ImageRef::parse(reference).unwrap().pinned(&value.digest);
-    let unanswered = Fact::Failed { why: LookupError::Other("no answer".into()), at: NOW };
-    effects.extend(learned(state, FactUpdate::Exists(FactQuery::Local(pinned), unanswered)));
     effects.extend(learned(state, FactUpdate::Versions(versions())));
     effects
 }

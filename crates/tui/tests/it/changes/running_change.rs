@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use pinnace_core::admission::Freshness;
 use pinnace_core::change::{ChangeEventKind, ChangeState, OnFailure, OperatorCommand, Question, TaskLine};
 use pinnace_core::finding::Code;
-use pinnace_core::image::registry::FactQuery;
+use pinnace_core::image::registry::{Fact, FactQuery, FactSource, FactUpdate};
 use pinnace_core::plan::{Goal, RollbackChoice, Scope, StepState};
 use pinnace_core::settings::WriteProtection;
 use pinnace_core::swarm::{GroupKey, Service, ServiceMode, TaskState, UntouchedHash};
@@ -20,7 +20,7 @@ use pinnace_tui::model::clusters::ClusterId;
 use pinnace_tui::msg::{Effect, Msg};
 use pinnace_tui::screens::fleet::rows::FleetRowId;
 
-use crate::fixture::{One, PG, bad_night, change, pinned, press};
+use crate::fixture::{NOW, One, PG, bad_night, change, pinned, press};
 use crate::pictures::screens::lines_of;
 use crate::scenario::{self, CHANGE, GOOD, WRONG, event, found, missing, pass, pin, send, type_text};
 
@@ -315,6 +315,10 @@ fn a_pause_names_what_else_needs_attention() {
         // The tag of one instance has no version, so the plan reads it from the image.
         assert!(lines_of(&state).join("\n").contains("reading the versions in the images"));
         found(&mut state, WRONG, '6');
+        // The connected node once ran that digest, and is asked whether it still has it.
+        let asked = FactQuery::Local(pinned("ghcr.io/pgedge/pgedge-postgres:my-custom-image", '6'));
+        let learned = FactUpdate::Exists(asked, Fact::Known { value: true, at: NOW, via: FactSource::Engine });
+        send(&mut state, Msg::QueryAnswered { cluster: ClusterId::FIRST, learned });
         let text = lines_of(&state).join("\n");
         assert!(text.contains("the build that runs is not known") && text.contains("up to date"), "{text}");
         press(&mut state, "w");
