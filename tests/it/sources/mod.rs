@@ -106,7 +106,9 @@ fn every_dependency_is_used() {
 /// A keymap may have another key, and the reader of a verb has none. A hint names a `Control` instead.
 #[test]
 fn core_and_engine_spell_no_key() {
-    let key = regex::Regex::new(r"`([A-Za-z]|space|enter|esc)`|[Pp]ress `|`.`(, | \()`(--|pinnace)").unwrap();
+    let key =
+        regex::Regex::new(r"`([A-Za-z]|space|enter|esc|tab|(shift|ctrl|alt)-\w+)`|[Pp]ress `|`.`(, | \()`(--|pinnace)")
+            .unwrap();
     assert!(key.is_match("`l` shows the logs") && key.is_match("`*` (`--with all`)"));
     let mut files = Vec::new();
     walk(&root().join("crates/core/src"), &mut files);

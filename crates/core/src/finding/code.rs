@@ -413,7 +413,7 @@ codes! {
     RolesUnknown = "roles-unknown", "warning in a stack; info for a pgEdge database":
         "Several members of a database restart one after another. pinnace does not know which one is the primary, or whether a replica has caught up.";
         "the primary instance is not known";
-        "Put the primary last in the plan (`shift-down`, `--order`) and pause after each step (`--step`), or label its service `pinnace.role=primary` once, the others `replica`. With the label `pinnace.ready`, pinnace checks each member itself.";
+        "Put the primary last in the plan (`--order`) and pause after each step (`--step`), or label its service `pinnace.role=primary` once, the others `replica`. With the label `pinnace.ready`, pinnace checks each member itself.";
         "the Docker Engine does not know the roles of a database's instances";
     MemberOrder = "member-order", "info":
         "The rule for members of a Patroni cluster, or of one with the labels `pinnace.ready` and `pinnace.step-down`. The members are asked again before each step, so the order may change.";

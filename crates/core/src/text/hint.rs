@@ -20,6 +20,7 @@ pub enum Control {
     Logs,
     MakePermanent,
     MarkAll,
+    MoveUnitDown,
     Override,
     Rollback,
     SetReplicas,

@@ -27,6 +27,7 @@ fn binding(control: Control, here: KeyContext) -> (KeyContext, Action) {
         Control::Override => (KeyContext::Plan, Action::Override),
         Control::StopFirst => (KeyContext::Plan, Action::StopFirst),
         Control::ToggleFold => (KeyContext::Plan, Action::ToggleFold),
+        Control::MoveUnitDown => (KeyContext::Plan, Action::MoveUnitDown),
         Control::Via => (KeyContext::Plan, Action::Via),
         Control::WholeDeploy => (KeyContext::Plan, Action::WholeDeploy),
         Control::Variables => (KeyContext::Service, Action::Variables),

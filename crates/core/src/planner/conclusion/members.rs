@@ -7,7 +7,7 @@ use crate::planner::order::precautions::has_health_check;
 use crate::planner::{Draft, Inputs, NAMED};
 use crate::swarm::safety_labels::READY_LABEL;
 use crate::swarm::{GroupKind, MemberRole, ROLE, Service};
-use crate::text::name_list::join_names;
+use crate::text::{Control, join_names};
 use crate::world::exposure::Exposure;
 
 /// Adds a finding if the plan restarts several members of a database.
@@ -26,7 +26,8 @@ pub(crate) fn note_members(input: &Inputs<'_>, draft: &mut Draft<'_>) {
         {
             let finding = input.finding(Severity::Info, Code::RolesUnknown, "the primary instance is not known");
             let label = format!("set the service label `{ROLE}` to `primary` or `replica`");
-            draft.findings.push(finding.hint(format!("move the primary to the end (`shift-down`), or {label}")));
+            let hint = "move the primary to the end (" + Control::MoveUnitDown.or("--order") + format!("), or {label}");
+            draft.findings.push(finding.hint(hint));
         }
     }
 }

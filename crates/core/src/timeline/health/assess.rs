@@ -221,7 +221,7 @@ impl<'t> Assessment<'t> {
                 None if self.stays_down(&incident.slot[0])
                     || (service.restart == RestartCondition::None && next.failed()) =>
                 {
-                    states.push(HealthState::Failing)
+                    states.push(HealthState::Failing);
                 }
                 None if came_up.count() >= 2 && setting.is_within(RECENT, newest.since) => states.push(after(&crashes)),
                 None if !self.is_short() && !service.mode.is_job() => {}
