@@ -64,9 +64,8 @@ pub(crate) fn nodes_that_ran(world: &World, group: &GroupKey, image: &str) -> Ve
     let users =
         world.services.values().filter(|service| world.tasks(&service.id).iter().any(|task| task.image.ends_with(end)));
     let runs = users.flat_map(|service| world.timeline(service).runs);
-    let came_up = runs.filter(|run| {
-        run.has_lasted || run.task.has_running_container() || (run.has_crashed() && !run.never_came_up())
-    });
+    let came_up = runs
+        .filter(|run| run.has_lasted || run.task.has_running_container() || (run.has_crashed() && !run.never_came_up));
     let ids: BTreeSet<&str> = came_up.map(|run| run.task.id.as_str()).collect();
     let mut stays = ran_on(world, group, end, |task| ids.contains(task.id.as_str()));
     let names = NodeNames::new(world.nodes.values());

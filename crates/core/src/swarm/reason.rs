@@ -73,6 +73,7 @@ impl Reason {
         // An outage has thousands of the first few.
         match error {
             "" => Self::Other,
+            _ if reports_exit(error) && error.len() <= EXITED.len() + " (255)".len() => Self::Exited,
             _ if error.starts_with("No such container") => Self::ContainerLost,
             _ if error.ends_with("context canceled") => Self::StartCancelled,
             _ if error.starts_with("No such image") => Self::Pull,

@@ -89,7 +89,7 @@ impl<'a> Timeline<'a> {
         for run in &mut runs {
             let crashes = early_crashes.iter().filter(|crash| crash.shares_revision(run));
             let longest = |counts_starts: bool| {
-                let crashes = crashes.clone().filter(|crash| counts_starts || !crash.never_came_up());
+                let crashes = crashes.clone().filter(|crash| counts_starts || !crash.never_came_up);
                 crashes.map(|crash| crash.uptime.at_most).max().unwrap_or_default()
             };
             let crash_time = longest(false);
@@ -161,12 +161,12 @@ fn compare_crashes<'a>(slot: &mut [Run<'a>], timeline: &Timeline<'_>, early: &mu
         let alone = if run::may_have_died_with_its_node(crash.task, timeline.setting) { SETTLED } else { LONGEST_PULL };
         let needed = later.or(earlier).map_or(alone, |others| time_to_outlive(others).max(USUAL_START));
         slot[at].has_lasted =
-            timeline.workload == Workload::Server && !crash.never_came_up() && crash.uptime.at_least >= needed;
+            timeline.workload == Workload::Server && !crash.never_came_up && crash.uptime.at_least >= needed;
         // The life of the first of several includes the pull, and perhaps a time before the trouble.
         if slot[at].has_lasted || (later.is_some() && earlier.is_none()) {
             continue;
         }
-        let is_alike = |run: &&mut Run<'a>| run.shares_revision(&crash) && run.never_came_up() == crash.never_came_up();
+        let is_alike = |run: &&mut Run<'a>| run.shares_revision(&crash) && run.never_came_up == crash.never_came_up;
         match early.iter_mut().find(is_alike) {
             Some(known) => known.uptime.at_most = known.uptime.at_most.max(crash.uptime.at_most),
             None => early.push(crash),

@@ -41,6 +41,8 @@ pub struct Run<'a> {
     pub uptime: Bounds,
     /// Set if it has the revision of the spec.
     pub is_current: bool,
+    /// Set if it failed before its program started, or before its health check passed.
+    pub never_came_up: bool,
     /// Set if it completed, or outlived the crashes of its revision.
     pub has_lasted: bool,
     /// The longest time after which a task of its revision is known to have crashed.
@@ -69,7 +71,15 @@ impl<'a> Run<'a> {
         };
         let uptime = uptime(service, state, slot, at, setting.listed_at).unwrap_or_default();
         let is_current = service.is_revision_of(task);
-        Self { task, state, uptime, is_current, has_lasted: false, crash_time: Duration::ZERO }
+        let never_came_up = match state {
+            RunState::Crashed => match task.reason() {
+                Reason::NotStarted | Reason::UnknownUser => true,
+                Reason::Unhealthy => task.message != "started",
+                _ => task.message == "starting",
+            },
+            state => matches!(state, RunState::NeverStarted(_)),
+        };
+        Self { task, state, uptime, is_current, never_came_up, has_lasted: false, crash_time: Duration::ZERO }
     }
 
     pub fn is_running(&self) -> bool {
@@ -88,18 +98,6 @@ impl<'a> Run<'a> {
         matches!(self.state, RunState::Displaced(_))
     }
 
-    /// Returns whether it failed before its program started, or before its health check passed.
-    pub(crate) fn never_came_up(&self) -> bool {
-        match self.state {
-            RunState::Crashed => match self.task.reason() {
-                Reason::NotStarted | Reason::UnknownUser => true,
-                Reason::Unhealthy => self.task.message != "started",
-                _ => self.task.message == "starting",
-            },
-            state => matches!(state, RunState::NeverStarted(_)),
-        }
-    }
-
     pub(super) fn shares_revision(&self, other: &Self) -> bool {
         (self.is_current && other.is_current)
             || (&self.task.image, &self.task.rest) == (&other.task.image, &other.task.rest)
@@ -108,8 +106,8 @@ impl<'a> Run<'a> {
 
 /// Returns whether a signal or a reboot ended a task, and its error names no cause.
 fn was_killed(task: &Task) -> bool {
-    let has_cause = task.was_unhealthy() || reports_out_of_memory(&task.error);
-    task.state == TaskState::Failed && matches!(task.exit_code, Some(137 | 143 | 255)) && !has_cause
+    let has_cause = || task.was_unhealthy() || reports_out_of_memory(&task.error);
+    task.state == TaskState::Failed && matches!(task.exit_code, Some(137 | 143 | 255)) && !has_cause()
 }
 
 /// Returns whether a task was killed, and a later write to its node hides whether that restarted then.

@@ -8,7 +8,6 @@ use crate::swarm::postmortem::Topic;
 use crate::swarm::reason::{Reason, missing_bind_source, reports_full_disk, reports_out_of_memory};
 use crate::swarm::{HealthState, Task, TaskState};
 use crate::time::Time;
-use crate::timeline::Run;
 use crate::timeline::limits::{SETTLED, UNATTENDED};
 
 pub(super) fn find<'a>(trouble: &Trouble<'a>) -> Vec<Suspect<'a>> {
@@ -129,7 +128,7 @@ fn failed_from_the_start(trouble: &Trouble<'_>) -> bool {
     }
     let is_alike =
         |next: &&Task| next.id != first.id && next.series() == first.series() && first.lifetime() <= next.lifetime();
-    trouble.run_of(first).is_some_and(Run::never_came_up)
+    trouble.run_of(first).is_some_and(|run| run.never_came_up)
         || first.lifetime() < SETTLED
         || trouble.failures.iter().any(is_alike)
 }
@@ -142,7 +141,7 @@ fn record(trouble: &Trouble<'_>, deployed: Time) -> DeployRecord {
         || trouble
             .failures
             .last()
-            .is_some_and(|first| trouble.run_of(first).is_some_and(Run::never_came_up) && is_of_deploy(first))
+            .is_some_and(|first| trouble.run_of(first).is_some_and(|run| run.never_came_up) && is_of_deploy(first))
     {
         return DeployRecord::FailedAtOnce;
     }

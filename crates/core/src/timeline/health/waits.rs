@@ -87,7 +87,7 @@ pub(super) fn is_stuck(timeline: &Timeline<'_>, stuck: Duration) -> bool {
 fn waits_since(timeline: &Timeline<'_>, slot: &[Run<'_>]) -> Option<Time> {
     let service = timeline.service;
     let came_up = |run: &Run<'_>| match run.state {
-        RunState::Running | RunState::Completed | RunState::Crashed => !run.never_came_up(),
+        RunState::Running | RunState::Completed | RunState::Crashed => !run.never_came_up,
         _ => run.task.has_running_container() || run.uptime.at_least >= SETTLED,
     };
     let (tries, before) = slot.split_at(slot.iter().position(came_up).unwrap_or(slot.len()));
