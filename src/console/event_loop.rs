@@ -18,7 +18,7 @@ use rustix::process::{Signal, getpgid, getpgrp, getsid};
 use tokio::runtime::Handle;
 use tokio::signal::unix::{SignalKind, signal};
 
-use super::frame_scheduler::FrameScheduler;
+use super::frame_scheduler::{FrameScheduler, ListStage};
 pub use super::messages::{MsgQueue, MsgSender};
 use super::task_shell;
 use super::terminal::ConsoleTerminal;
@@ -75,7 +75,8 @@ pub fn run(
             };
         }
         let world = &state.model.cluster().world;
-        frames.note_list(world.is_painted(), world.is_checking);
+        let listed = if world.is_checking { ListStage::Checking } else { ListStage::Checked };
+        frames.note_list(if world.is_painted() { listed } else { ListStage::Absent });
         // What follows from news is worked out once for all that come until the next frame.
         if frames.is_due(true) && perform(update::follow_up(state), state, console, &mut carry_out)?.is_break() {
             return Ok(());

@@ -18,27 +18,32 @@ pub(super) struct FrameScheduler {
     pub(super) answers_key: bool,
     /// The times of the last frames, the oldest first; at most `AT_ONCE`.
     last: VecDeque<Instant>,
-    has_list: bool,
-    is_checking: bool,
+    list: ListStage,
+}
+
+#[derive(Clone, Copy, PartialEq, PartialOrd)]
+pub(super) enum ListStage {
+    Absent,
+    Checking,
+    Checked,
 }
 
 impl FrameScheduler {
     /// Returns the schedule of a console that has drawn nothing yet.
     pub(super) fn new() -> Self {
-        Self { dirty: true, answers_key: false, last: VecDeque::new(), has_list: false, is_checking: true }
+        Self { dirty: true, answers_key: false, last: VecDeque::new(), list: ListStage::Absent }
     }
 
     /// Notes whether there is a list of services to show, and whether their tasks are still being read.
     ///
     /// The frames before the list, and before the checked one, do not count: the smaller answers that overtake it would use up those that need no
     /// interval.
-    pub(super) fn note_list(&mut self, has_list: bool, is_checking: bool) {
-        if has_list && (!self.has_list || (self.is_checking && !is_checking)) {
+    pub(super) fn note_list(&mut self, list: ListStage) {
+        if list > self.list {
             // The newest stays, as it tells how soon the terminal will be ready.
             self.last.drain(..self.last.len().saturating_sub(1));
         }
-        self.has_list = has_list;
-        self.is_checking = is_checking;
+        self.list = list;
     }
 
     /// Returns the time until the next frame may be drawn; [`Duration::MAX`] if nothing changed.
@@ -100,15 +105,15 @@ mod tests {
         // Frames in the future do not age while the test runs.
         let used_up = VecDeque::from([Instant::now() + Duration::from_secs(1000); AT_ONCE]);
         let mut frames = FrameScheduler { last: used_up.clone(), ..FrameScheduler::new() };
-        frames.note_list(false, true);
+        frames.note_list(ListStage::Absent);
         assert!(!frames.is_due(true));
 
-        frames.note_list(true, true);
+        frames.note_list(ListStage::Checking);
         assert!(frames.is_due(true));
         assert!(!frames.is_due(false), "the terminal has not taken the last frame");
 
         frames.last = used_up;
-        frames.note_list(true, true);
+        frames.note_list(ListStage::Checking);
         assert!(!frames.is_due(true), "later lists keep the interval");
     }
 }

@@ -69,7 +69,7 @@ codes! {
     NoTag = "no-tag", "error":
         "The reference has neither tag nor digest. Docker would use `latest`, whatever that names when a node pulls it.";
         "image \"ghcr.io/acme/api\" names neither a tag nor a digest";
-        "Add a tag; tab lists the available ones.";
+        "Add a tag; `pinnace tags` lists the available ones.";
         "Docker's documentation of image names: an absent tag means `latest`";
 
     // The registry.
@@ -175,12 +175,12 @@ codes! {
     NewerBuild = "newer-build", "info":
         "The version manifest has a newer build for the same version.";
         "the manifest has a newer build for 17.10_5: 17.10-spock5.0.10-standard-1";
-        "Pin it when convenient: tab in its image line lists it first.";
+        "Pin it when convenient.";
         "pgEdge control-plane, version manifest";
     NewerVersion = "newer-version", "info":
         "The version manifest has a newer version within the same major versions.";
         "published upstream: version 17.10_5 as 17.10-spock5.0.10-standard-1";
-        "Pin it when convenient: tab in its image line lists it.";
+        "Pin it when convenient.";
         "pgEdge control-plane, available upgrades";
     ManifestOld = "manifest-old", "info":
         "The version manifest could not be loaded again: pinnace uses an older copy.";

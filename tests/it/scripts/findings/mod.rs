@@ -206,11 +206,12 @@ async fn versions(from: From, swarm: &Swarm, folder: &Path) -> VersionManifestLo
 
 /// Matches a verb's whole hint on a squeezed screen. Each command is there as it is, or as the key that does the same.
 fn in_console(hint: &str) -> regex::Regex {
-    const KEYS: [(&str, &str); 13] = [
+    const KEYS: [(&str, &str); 14] = [
         ("add `--unverified`", "press!(intheplan)?"),
         ("afterwards, `pinnace pins ", "ycopies"),
         ("`--allow ", "o"),
         ("`--drift=accept`", "a"),
+        ("`--order`", "shift-?down"),
         ("`--stop-first`", "u"),
         ("`--to", "b"),
         ("`--with all`", r"\*"),

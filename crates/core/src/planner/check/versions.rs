@@ -241,7 +241,7 @@ fn newer_build(entry: &VersionEntry, image: &ImageRef) -> Option<FindingWithoutS
         return None;
     }
     let message = format!("the manifest has a newer build for {}: {}", entry.label(), of_entry.short(false));
-    let hint = "pin it when convenient: tab in its image line lists it first";
+    let hint = "pin it when convenient";
     Some(FindingWithoutSubject::new(Severity::Info, Code::NewerBuild, message, hint))
 }
 
@@ -262,7 +262,7 @@ pub(super) fn newer_version(case: &ImageCheckInput<'_>, service: &Service) -> Op
         None | Some(false) if !published.same_repository(image) => {
             format!("pin it once {} has it: that is not known", image.repository())
         }
-        _ => "pin it when convenient: tab in its image line lists it".to_owned(),
+        _ => "pin it when convenient".to_owned(),
     };
     Some(FindingWithoutSubject::new(Severity::Info, Code::NewerVersion, message, hint))
 }
