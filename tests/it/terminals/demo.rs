@@ -219,6 +219,8 @@ fn a_window_that_is_dragged_does_not_end_a_change() {
     terminal.press("R");
     terminal.wait("the plan back", SOON, |text| text.contains("up to date"));
     terminal.choose("apply");
+    // A window that is too small ignores keys, and a resize can overtake the key.
+    terminal.wait("the change", SOON, |text| text.contains("◐ starting"));
     storm(&mut terminal, &["j", "k"]);
     terminal.resize((100, 30));
     terminal.wait("the end of the change", 3 * SOON, |text| text.contains("Done."));
