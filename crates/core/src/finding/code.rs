@@ -69,7 +69,7 @@ codes! {
     NoTag = "no-tag", "error":
         "The reference has neither tag nor digest. Docker would use `latest`, whatever that names when a node pulls it.";
         "image \"ghcr.io/acme/api\" names neither a tag nor a digest";
-        "Add a tag; `pinnace tags` lists the available ones.";
+        "Add a tag.";
         "Docker's documentation of image names: an absent tag means `latest`";
 
     // The registry.
