@@ -17,6 +17,8 @@ pub(super) struct HealthTable {
     by_service: HashMap<ServiceId, Health>,
     /// The number of services in each state; a state without any may be left out.
     counts: BTreeMap<HealthState, usize>,
+    /// The number of services that run again after crashes, but not yet for long enough.
+    up_again: usize,
     /// The images that tasks cannot get, each with the number of services that have this error.
     failed_images: BTreeMap<String, u64>,
     /// The ids of the services whose tasks fail or keep ending, or whose rollout is paused for that.
@@ -37,6 +39,7 @@ impl HealthTable {
     pub fn insert(&mut self, id: ServiceId, health: Health) {
         self.remove(&id);
         *self.counts.entry(health.state).or_default() += 1;
+        self.up_again += usize::from(health.state == HealthState::Ok && health.is_up_again());
         if let Some(image) = failed_image(&health) {
             *self.failed_images.entry(image.to_owned()).or_default() += 1;
         }
@@ -51,6 +54,7 @@ impl HealthTable {
 
     pub fn remove(&mut self, id: &ServiceId) {
         let Some(old) = self.by_service.remove(id) else { return };
+        self.up_again -= usize::from(old.state == HealthState::Ok && old.is_up_again());
         if let Some(count) = self.counts.get_mut(&old.state) {
             *count -= 1;
         }
@@ -82,6 +86,11 @@ impl World {
     /// Counts the services in a state; with [`HealthState::Missing`], those that no longer exist.
     pub fn count(&self, state: HealthState) -> usize {
         self.health.counts.get(&state).copied().unwrap_or(0)
+    }
+
+    /// Counts the services that are `ok`, but whose repair it is too early to judge.
+    pub fn up_again(&self) -> usize {
+        self.health.up_again
     }
 
     /// Returns the states that services are in, the worst first, each with their number.

@@ -83,6 +83,7 @@ pub(crate) fn counts(model: &Model, cluster: ClusterId, short: bool) -> ClusterC
     note(of(HealthState::Held), "held");
     note(of(HealthState::Updating), "updating");
     note(of(HealthState::Starting), "starting");
+    note(world.up_again(), "up again");
     note(of(HealthState::Unknown), "not known");
     let mut counts = match (loud, parts.is_empty()) {
         (true, _) => {

@@ -32,6 +32,11 @@ async fn a_repair_is_done_only_after_the_known_crashes() {
         assert_eq!(said.has("too early to tell:"), exit == 5, "{said:?}");
         if life == 200 {
             assert_eq!(ask(&swarm, &["why", "s_api"]).await.has("too early to tell"), exit == 5);
+            let operator = swarm.at("node-1");
+            let mut desk = Desk::open(&operator, (80, 24));
+            desk.frames().await;
+            assert_eq!(desk.text().contains("1 service healthy"), exit == 0, "{}", desk.text());
+            drop(desk);
             ask(&swarm, &["wait", "s"]).await.exit(exit);
             ask(&swarm, &["wait", "s", "--settle", "600"]).await.exit(0);
         }
@@ -111,6 +116,9 @@ async fn no_frame_calls_a_crash_loop_healthy() {
     let headers: Vec<&str> = frames.iter().filter_map(|frame| frame.lines().next()).collect();
     assert!(headers.iter().all(|line| !line.contains("healthy")), "{headers:#?}");
     assert!(headers.iter().any(|line| line.contains("checking 31 services")), "{headers:#?}");
+    for frame in frames.iter().filter(|frame| frame.contains("checking")) {
+        assert!(!frame.contains("● s stack"), "{frame}");
+    }
     assert!(desk.text().contains("crash-loop") && !desk.text().contains("checking"), "{}", desk.text());
 }
 

@@ -183,13 +183,22 @@ impl<'a> FleetColumns<'a> {
 
 pub(crate) fn lines(
     row: &FleetRow,
+    cluster: ClusterId,
     model: &Model,
     fleet: &FleetState,
     columns: &FleetColumns<'_>,
 ) -> Vec<Line<'static>> {
-    let quiet = if model.world().is_checking { "still checking" } else { "all healthy" };
+    let is_checking = model.clusters[cluster].world.is_checking;
+    let quiet = if is_checking { "still checking" } else { "all healthy" };
     match row {
         FleetRow::Cluster(row) => vec![cluster_line(row, model, fleet, (columns.room, columns.services))],
+        FleetRow::Group(row) if is_checking && row.state == HealthState::Ok => {
+            vec![group(&GroupRow { state: HealthState::Unknown, ..GroupRow::clone(row) }, model, columns)]
+        }
+        FleetRow::Service(row) if is_checking && row.state == HealthState::Ok => {
+            let row = ServiceRow { state: HealthState::Unknown, state_label: "checking", ..ServiceRow::clone(row) };
+            service(&row, model, columns)
+        }
         FleetRow::Group(row) => vec![group(row, model, columns)],
         FleetRow::Service(row) => service(row, model, columns),
         FleetRow::HiddenServices { services, .. } => {
@@ -600,7 +609,7 @@ pub(crate) fn matches(row: &ClusterRow, model: &Model, fleet: &FleetState) -> Ve
 /// Describes what a flat list leaves out of a cluster with services in trouble, which have their own rows.
 fn others(world: &World) -> Vec<(StyleRole, String)> {
     let wanted = world.services.len() + world.count(HealthState::Missing) - world.count(HealthState::Stopped);
-    let healthy = world.count(HealthState::Ok) + world.count(HealthState::Finished);
+    let healthy = world.count(HealthState::Ok) + world.count(HealthState::Finished) - world.up_again();
     let down = world.nodes.values().filter(|node| node.state == NodeState::Down).count();
     let word = if world.is_checking { "being checked" } else { "healthy" };
     let mut parts = vec![(StyleRole::Text, format!("{healthy} of {wanted} {} {word}", plural(wanted, "service")))];

@@ -101,7 +101,7 @@ fn rows(frame: &mut Frame<'_>, area: Rect, model: &Model, fleet: &FleetState) {
     let bottom = fleet.top + usize::from(area.height);
     let shown = rows_on(model, fleet, fleet.top..bottom);
     for PlacedRow { place, line, cluster, row: one } in shown.iter().copied() {
-        for (below, text) in row_view::lines(one, model, fleet, &columns).iter().enumerate() {
+        for (below, text) in row_view::lines(one, cluster, model, fleet, &columns).iter().enumerate() {
             if let Some(at) = (line + below).checked_sub(fleet.top) {
                 draw(frame, area, at, text);
             }
