@@ -6,8 +6,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use futures_util::FutureExt;
-use futures_util::future::BoxFuture;
+use async_trait::async_trait;
 use pinnace_core::change::{ChangeEventKind, StepPhase};
 use pinnace_core::plan::{DelegatedStep, Direction, SpecImage, Step, StepState};
 use pinnace_core::swarm::databases::control_plane::{Delegation, is_open};
@@ -36,22 +35,20 @@ enum Outcome {
     Interrupted,
 }
 
+#[async_trait]
 impl Driver for DelegatedStep {
-    fn begin<'a: 'r, 'r>(&'a self, run: &'r mut ChangeRun, turn: Turn<'a>) -> Begun<'a, 'r> {
+    async fn begin<'a>(&'a self, run: &mut ChangeRun, turn: Turn<'a>) -> Begun<'a> {
         let sharing = run.record.plan.active().filter(|(_, step)| step.via() == turn.step.via());
         let steps: Vec<(usize, Step)> = sharing.map(|(at, step)| (at, step.clone())).collect();
         match turn.direction {
-            Direction::Forward => forward(&self.request, run, steps).map(|ended| ended.map(|()| None)).boxed(),
-            Direction::Back => back(&self.request, run, steps).map(|ended| ended.map(|()| None)).boxed(),
+            Direction::Forward => forward(&self.request, run, steps).await.map(|()| None),
+            Direction::Back => back(&self.request, run, steps).await.map(|()| None),
         }
     }
 
-    fn moved<'a>(&'a self, docker: &'a Docker, step: &'a Step) -> BoxFuture<'a, Result<Option<String>, DockerError>> {
-        async move {
-            let image = &self.image;
-            Ok(service::other_image(&docker.get_for_update(&image.service).await?, &step.name, &image.from.image))
-        }
-        .boxed()
+    async fn moved(&self, docker: &Docker, step: &Step) -> Result<Option<String>, DockerError> {
+        let image = &self.image;
+        Ok(service::other_image(&docker.get_for_update(&image.service).await?, &step.name, &image.from.image))
     }
 }
 

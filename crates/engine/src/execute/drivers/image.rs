@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use async_trait::async_trait;
 use pinnace_core::change::{ChangeEventKind, StepPhase};
 use pinnace_core::finding::Severity;
 use pinnace_core::image::refusal;
@@ -34,6 +35,7 @@ pub(crate) struct ImageMemory {
     repair: RepairWatch,
 }
 
+#[async_trait]
 impl SpecEditor for ImageStep {
     type Revision = ServiceRevision;
     type Memory = ImageMemory;

@@ -9,7 +9,7 @@ mod scale;
 pub(super) mod service;
 pub(super) mod spec_edit;
 
-use futures_util::future::{BoxFuture, FutureExt as _, err, ok};
+use async_trait::async_trait;
 use pinnace_core::change::{Decision, OnFailure, OpenQuestion, OperatorCommand, Question, next, taken_with};
 use pinnace_core::journal::UpdateIntent;
 use pinnace_core::plan::{Direction, Step, StepKind, StepState, UnknownStep};
@@ -19,28 +19,29 @@ use super::lease::LeaseLost;
 use super::run::{ChangeRun, Turn};
 use crate::docker::{Docker, DockerError};
 
-type Begun<'a, 'r> = BoxFuture<'r, Result<Option<Posted<'a>>, LeaseLost>>;
+type Begun<'a> = Result<Option<Posted<'a>>, LeaseLost>;
 
 /// What the executor asks of a kind of step. A kind that writes nothing implements only `begin`.
+#[async_trait]
 pub(super) trait Driver: Sync {
     /// Takes the step, or takes it back, and returns it if it has to be watched. Otherwise it marks the result in the slot, unless an
     /// order interrupts it. It can be called again for a step that an earlier owner has begun.
-    fn begin<'a: 'r, 'r>(&'a self, run: &'r mut ChangeRun, turn: Turn<'a>) -> Begun<'a, 'r>;
+    async fn begin<'a>(&'a self, run: &mut ChangeRun, turn: Turn<'a>) -> Begun<'a>;
 
     /// Describes how the target differs from what the plan saw, before the change is claimed; `None` if it does not.
-    fn moved<'a>(&'a self, _: &'a Docker, _: &'a Step) -> BoxFuture<'a, Result<Option<String>, DockerError>> {
-        ok(None).boxed()
+    async fn moved(&self, _: &Docker, _: &Step) -> Result<Option<String>, DockerError> {
+        Ok(None)
     }
 
     /// Marks a step that is done if its result has been lost since; asked after a takeover.
-    fn recheck<'a>(&'a self, _: &'a mut ChangeRun, _: Turn<'a>) -> BoxFuture<'a, Result<(), LeaseLost>> {
-        ok(()).boxed()
+    async fn recheck(&self, _: &mut ChangeRun, _: Turn<'_>) -> Result<(), LeaseLost> {
+        Ok(())
     }
 
     /// Makes sure that an announced write can no longer be carried out, and returns whether it was. `index` is the version that
     /// the write was announced for.
-    fn fence<'a>(&'a self, _: &'a mut ChangeRun, _: Turn<'a>, _index: u64) -> BoxFuture<'a, Result<bool, LeaseLost>> {
-        ok(false).boxed()
+    async fn fence(&self, _: &mut ChangeRun, _: Turn<'_>, _index: u64) -> Result<bool, LeaseLost> {
+        Ok(false)
     }
 }
 
@@ -56,9 +57,10 @@ pub(super) fn driver(step: &Step) -> &dyn Driver {
 }
 
 /// A change with such a step is neither planned nor taken over.
+#[async_trait]
 impl Driver for UnknownStep {
-    fn begin<'a: 'r, 'r>(&'a self, _: &'r mut ChangeRun, _: Turn<'a>) -> Begun<'a, 'r> {
-        err(LeaseLost::Stuck("only a newer pinnace knows this step".to_owned())).boxed()
+    async fn begin<'a>(&'a self, _: &mut ChangeRun, _: Turn<'a>) -> Begun<'a> {
+        Err(LeaseLost::Stuck("only a newer pinnace knows this step".to_owned()))
     }
 }
 

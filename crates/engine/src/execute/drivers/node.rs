@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use async_trait::async_trait;
 use pinnace_core::plan::{Direction, EditedObject, NodeStep, SpecEdit, Step};
 use pinnace_core::planner::{REJOIN, removal_obstacle};
 use pinnace_core::rollout::{NodeObservation, Verdict, assess_node, node_overtaken};
@@ -23,6 +24,7 @@ const EARLY: u32 = 4;
 /// The names of the services that have tasks on the node and are not in the plan.
 type Names = BTreeMap<ServiceId, String>;
 
+#[async_trait]
 impl Revision for NodeRevision {
     type Id = NodeId;
     const NOUN: &str = "node";
@@ -57,6 +59,7 @@ impl Revision for NodeRevision {
     }
 }
 
+#[async_trait]
 impl SpecEditor for NodeStep {
     type Revision = NodeRevision;
     type Memory = Names;

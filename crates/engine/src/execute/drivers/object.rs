@@ -3,7 +3,7 @@
 
 use std::collections::BTreeSet;
 
-use futures_util::future::{BoxFuture, FutureExt as _};
+use async_trait::async_trait;
 use pinnace_core::change::{ChangeEventKind, StepPhase};
 use pinnace_core::plan::{ObjectStep, StepState};
 use pinnace_core::rollout::assess_start;
@@ -19,27 +19,25 @@ use crate::execute::gates::{Gates, Proof, Sight};
 use crate::execute::lease::LeaseLost;
 use crate::execute::run::{ChangeRun, Turn};
 
+#[async_trait]
 impl Driver for ObjectStep {
-    fn begin<'a: 'r, 'r>(&'a self, run: &'r mut ChangeRun, turn: Turn<'a>) -> Begun<'a, 'r> {
-        Box::pin(async move {
-            if let Some(end) = write(self, run, turn).await? {
-                return not_posted(run, turn, end).await.map(|()| None);
-            }
-            if !turn.step.creates_service() {
-                return run.mark(turn.at, StepState::Done, None).await.map(|()| None);
-            }
-            let docker = run.cluster.docker.clone();
-            let Some(ServiceRevision { service, .. }) = run.insist(|| docker.service_named(&turn.step.name)).await?
-            else {
-                return not_posted(run, turn, WatchEnd::Superseded(ServiceRevision::removed())).await.map(|()| None);
-            };
-            let mut watch = Watch::begin(run, turn);
-            // The engine watches only the tasks of an update.
-            watch.settle = watch.settle.max(service.policy.monitor);
-            let start =
-                FirstStart { service, memory: ServiceMemory::new(Some(BTreeSet::new())), gates: Gates::of(turn.step) };
-            Ok(Some(Posted { watch, observer: Box::new(start) }))
-        })
+    async fn begin<'a>(&'a self, run: &mut ChangeRun, turn: Turn<'a>) -> Begun<'a> {
+        if let Some(end) = write(self, run, turn).await? {
+            return not_posted(run, turn, end).await.map(|()| None);
+        }
+        if !turn.step.creates_service() {
+            return run.mark(turn.at, StepState::Done, None).await.map(|()| None);
+        }
+        let docker = run.cluster.docker.clone();
+        let Some(ServiceRevision { service, .. }) = run.insist(|| docker.service_named(&turn.step.name)).await? else {
+            return not_posted(run, turn, WatchEnd::Superseded(ServiceRevision::removed())).await.map(|()| None);
+        };
+        let mut watch = Watch::begin(run, turn);
+        // The engine watches only the tasks of an update.
+        watch.settle = watch.settle.max(service.policy.monitor);
+        let start =
+            FirstStart { service, memory: ServiceMemory::new(Some(BTreeSet::new())), gates: Gates::of(turn.step) };
+        Ok(Some(Posted { watch, observer: Box::new(start) }))
     }
 }
 
@@ -89,50 +87,45 @@ struct FirstStart {
     gates: Gates,
 }
 
+#[async_trait]
 impl Observer for FirstStart {
-    fn observe<'a>(&'a mut self, run: &'a mut ChangeRun, watch: &'a mut Watch<'_>) -> BoxFuture<'a, Option<WatchEnd>> {
-        Box::pin(async move {
-            let seen = match Reading::take(run, watch, &self.service.id).await {
-                Ok(seen) => seen,
-                Err(end) => return end,
-            };
-            let at = watch.turn.at;
-            let mut others = run
-                .progress
-                .steps
-                .iter()
-                .enumerate()
-                .filter(|(other, step)| *other != at && step.state == StepState::Updating);
-            let others_start = others.any(|(_, step)| {
-                step.tasks.iter().all(|task| !task.fresh || (task.error.is_empty() && !task.is_over()))
-            });
-            let look = self.memory.take_in(
-                watch,
-                &seen,
-                Aim { image: seen.revision.service.image(), scaling: None, since: None },
-            );
-            let mut sight = Sight {
-                revision: &seen.revision,
-                look,
-                verdict: assess_start(&look, others_start),
-                proof: Proof::default(),
-            };
-            let ruled = self.gates.after(run, watch, &mut sight).await;
-            let Sight { verdict, proof, .. } = sight;
-            service::show(run, watch, &look, &verdict, |_| true);
-            if let Err(end) = ruled {
-                return end;
-            }
-            let end = self.memory.follow(run, watch, &seen, verdict).await?;
-            if matches!(end, WatchEnd::Converged) && !watch.up.value.is_empty() {
-                let has_check = matches!(self.service.health_check, HealthCheck::Defined { .. }).then_some(true);
-                run.emit(ChangeEventKind::Checked { unit: at, text: image::checked(has_check, watch, &seen, &proof) });
-            }
-            Some(end)
-        })
+    async fn observe(&mut self, run: &mut ChangeRun, watch: &mut Watch<'_>) -> Option<WatchEnd> {
+        let seen = match Reading::take(run, watch, &self.service.id).await {
+            Ok(seen) => seen,
+            Err(end) => return end,
+        };
+        let at = watch.turn.at;
+        let mut others = run
+            .progress
+            .steps
+            .iter()
+            .enumerate()
+            .filter(|(other, step)| *other != at && step.state == StepState::Updating);
+        let others_start = others
+            .any(|(_, step)| step.tasks.iter().all(|task| !task.fresh || (task.error.is_empty() && !task.is_over())));
+        let look =
+            self.memory.take_in(watch, &seen, Aim { image: seen.revision.service.image(), scaling: None, since: None });
+        let mut sight = Sight {
+            revision: &seen.revision,
+            look,
+            verdict: assess_start(&look, others_start),
+            proof: Proof::default(),
+        };
+        let ruled = self.gates.after(run, watch, &mut sight).await;
+        let Sight { verdict, proof, .. } = sight;
+        service::show(run, watch, &look, &verdict, |_| true);
+        if let Err(end) = ruled {
+            return end;
+        }
+        let end = self.memory.follow(run, watch, &seen, verdict).await?;
+        if matches!(end, WatchEnd::Converged) && !watch.up.value.is_empty() {
+            let has_check = matches!(self.service.health_check, HealthCheck::Defined { .. }).then_some(true);
+            run.emit(ChangeEventKind::Checked { unit: at, text: image::checked(has_check, watch, &seen, &proof) });
+        }
+        Some(end)
     }
 
-    fn explain<'a>(&'a self, run: &'a ChangeRun, _: Turn<'a>, problem: Problem) -> BoxFuture<'a, Problem> {
-        self.memory.explain(&run.cluster, self.service.image(), problem).boxed()
+    async fn explain(&self, run: &ChangeRun, _: Turn<'_>, problem: Problem) -> Problem {
+        self.memory.explain(&run.cluster, self.service.image(), problem).await
     }
 }

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use async_trait::async_trait;
 use pinnace_core::finding::Code;
 use pinnace_core::plan::{Direction, Replicas, ScaleStep, counted_replicas};
 use pinnace_core::planner::check::replicas;
@@ -28,6 +29,7 @@ pub(crate) struct ScaleMemory {
     slots: Option<BTreeSet<u64>>,
 }
 
+#[async_trait]
 impl SpecEditor for ScaleStep {
     type Revision = ServiceRevision;
     type Memory = ScaleMemory;

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
+use async_trait::async_trait;
 use pinnace_core::change::{OperatorCommand, TaskLine, Wait};
 use pinnace_core::image::registry::{Fact, LookupError, ResolvedImage};
 use pinnace_core::journal::TemporaryPolicy;
@@ -32,6 +33,7 @@ const PATIENCE: Duration = Duration::from_secs(3);
 /// The most times that a rollout is continued which the engine paused for no fault of the image.
 const CONTINUED: u32 = 3;
 
+#[async_trait]
 impl Revision for ServiceRevision {
     type Id = ServiceId;
     const NOUN: &str = "service";

@@ -5,6 +5,7 @@
 
 use std::time::Duration;
 
+use async_trait::async_trait;
 use pinnace_core::change::{ChangeEventKind, HoldState, OperatorCommand, Question};
 use pinnace_core::journal::ChangeSlot;
 use pinnace_core::plan::{Canary, Direction, StepState};
@@ -31,46 +32,38 @@ pub(super) struct CanaryGate {
     told: u64,
 }
 
+#[async_trait]
 impl Gate for CanaryGate {
-    fn after<'a>(
-        &'a mut self,
-        run: &'a mut ChangeRun,
-        watch: &'a mut Watch<'_>,
-        sight: &'a mut Sight<'_>,
-    ) -> Ruled<'a> {
-        Box::pin(async move {
-            let service = sight.look.service;
-            match run.progress.hold(watch.turn.at) {
-                _ if watch.turn.direction == Direction::Back => Ok(Ruling::Pass),
-                HoldState::Standing | HoldState::Ordered if service.is_held() => self.keep(run, watch, sight).await,
-                HoldState::Standing | HoldState::Ordered => Ok(Ruling::Superseded(replaced(service))),
-                _ if !service.is_held() || sight.look.spot != EditedFieldsState::Target => Ok(Ruling::Pass),
-                HoldState::None => set_hold(run, watch.turn.at, HoldState::Standing).await,
-                HoldState::Released | HoldState::Overruled => release(run, sight.revision).await,
-            }
-        })
+    async fn after(&mut self, run: &mut ChangeRun, watch: &mut Watch<'_>, sight: &mut Sight<'_>) -> Ruled {
+        let service = sight.look.service;
+        match run.progress.hold(watch.turn.at) {
+            _ if watch.turn.direction == Direction::Back => Ok(Ruling::Pass),
+            HoldState::Standing | HoldState::Ordered if service.is_held() => self.keep(run, watch, sight).await,
+            HoldState::Standing | HoldState::Ordered => Ok(Ruling::Superseded(replaced(service))),
+            _ if !service.is_held() || sight.look.spot != EditedFieldsState::Target => Ok(Ruling::Pass),
+            HoldState::None => set_hold(run, watch.turn.at, HoldState::Standing).await,
+            HoldState::Released | HoldState::Overruled => release(run, sight.revision).await,
+        }
     }
 
     /// Marks a hold that another client has replaced; otherwise puts its question again, which the order of the takeover answers.
-    fn take_over<'a>(&'a self, run: &'a mut ChangeRun, turn: Turn<'a>, slot: &'a ChangeSlot) -> Ruled<'a, ()> {
-        Box::pin(async move {
-            let Some(image) = turn.step.image() else { return Ok(()) };
-            if slot.held_unit() != Some(turn.at) {
+    async fn take_over(&self, run: &mut ChangeRun, turn: Turn<'_>, slot: &ChangeSlot) -> Ruled<()> {
+        let Some(image) = turn.step.image() else { return Ok(()) };
+        if slot.held_unit() != Some(turn.at) {
+            return Ok(());
+        }
+        let problem = match spec_edit::read(image, run, &mut 0).await? {
+            Some(now) if now.service.is_held() && now.fields(turn) == EditedFieldsState::Target => {
+                run.emit(ChangeEventKind::Asked { question: Question::Held { unit: turn.at } });
                 return Ok(());
             }
-            let problem = match spec_edit::read(image, run, &mut 0).await? {
-                Some(now) if now.service.is_held() && now.fields(turn) == EditedFieldsState::Target => {
-                    run.emit(ChangeEventKind::Asked { question: Question::Held { unit: turn.at } });
-                    return Ok(());
-                }
-                Some(now) => replaced(&now.service),
-                None => ServiceRevision::removed(),
-            };
-            run.fail(turn.at, problem);
-            run.mark(turn.at, StepState::Superseded, None).await?;
-            run.emit(ChangeEventKind::Ordered { order: OperatorCommand::KeepAsIs });
-            Ok(())
-        })
+            Some(now) => replaced(&now.service),
+            None => ServiceRevision::removed(),
+        };
+        run.fail(turn.at, problem);
+        run.mark(turn.at, StepState::Superseded, None).await?;
+        run.emit(ChangeEventKind::Ordered { order: OperatorCommand::KeepAsIs });
+        Ok(())
     }
 }
 

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use async_trait::async_trait;
 use pinnace_core::change::Concern;
 use pinnace_core::plan::{Direction, GateWait};
 use pinnace_core::swarm::databases::Effort;
@@ -14,28 +15,27 @@ use crate::execute::run::{ChangeRun, Turn};
 
 pub(super) struct LeaderGate(pub MemberService);
 
+#[async_trait]
 impl Gate for LeaderGate {
-    fn before<'a>(&'a mut self, run: &'a mut ChangeRun, turn: Turn<'a>, waited: Duration) -> Ruled<'a> {
-        Box::pin(async move {
-            let concern = Concern::WithoutLeader(turn.at);
-            if turn.direction == Direction::Back || run.progress.answered.contains(&concern) {
-                return Ok(Ruling::Pass);
-            }
-            let (leader, name) = (&self.0, clean(&self.0.member));
-            let state = match client(run, turn.at, std::slice::from_ref(leader)).await?.survey(Effort::Ask).await {
-                Ok(survey) => match survey.find(&leader.id).map(|(_, member)| member) {
-                    Some(member) if member.is_primary() => return Ok(Ruling::Pass),
-                    member => survey.silence.clone().or(member.map(Member::describe)).unwrap_or_default(),
-                },
-                Err(fault) => fault.why(),
-            };
-            let lack = format!("{name} led last, and does not lead yet ({state})");
-            if waited < run.options.stuck {
-                return Ok(Ruling::Wait(GateWait::Cluster(lack)));
-            }
-            let text =
-                format!("{lack}: to continue starts {}, which may be promoted without the newest rows", turn.step.name);
-            Ok(Ruling::Ask(Some(concern), text))
-        })
+    async fn before(&mut self, run: &mut ChangeRun, turn: Turn<'_>, waited: Duration) -> Ruled {
+        let concern = Concern::WithoutLeader(turn.at);
+        if turn.direction == Direction::Back || run.progress.answered.contains(&concern) {
+            return Ok(Ruling::Pass);
+        }
+        let (leader, name) = (&self.0, clean(&self.0.member));
+        let state = match client(run, turn.at, std::slice::from_ref(leader)).await?.survey(Effort::Ask).await {
+            Ok(survey) => match survey.find(&leader.id).map(|(_, member)| member) {
+                Some(member) if member.is_primary() => return Ok(Ruling::Pass),
+                member => survey.silence.clone().or(member.map(Member::describe)).unwrap_or_default(),
+            },
+            Err(fault) => fault.why(),
+        };
+        let lack = format!("{name} led last, and does not lead yet ({state})");
+        if waited < run.options.stuck {
+            return Ok(Ruling::Wait(GateWait::Cluster(lack)));
+        }
+        let text =
+            format!("{lack}: to continue starts {}, which may be promoted without the newest rows", turn.step.name);
+        Ok(Ruling::Ask(Some(concern), text))
     }
 }

@@ -14,7 +14,7 @@ mod two_servers;
 
 use std::time::Duration;
 
-use futures_util::future::{BoxFuture, FutureExt as _, ok};
+use async_trait::async_trait;
 use pinnace_core::change::{Concern, Wait};
 use pinnace_core::journal::ChangeSlot;
 use pinnace_core::plan::{Direction, GateWait, PlannedGate, Step, StepState};
@@ -44,28 +44,29 @@ enum Ruling {
     Yield,
 }
 
-type Ruled<'a, T = Ruling> = BoxFuture<'a, Result<T, LeaseLost>>;
+type Ruled<T = Ruling> = Result<T, LeaseLost>;
 
 /// A gate implements the moments that concern it, and passes at the others.
+#[async_trait]
 trait Gate: Send + Sync {
     /// Asked once, before an owner begins any step; returns whether it may.
-    fn prepare<'a>(&'a self, _: &'a mut ChangeRun, _: Turn<'a>) -> Ruled<'a, bool> {
-        ok(true).boxed()
+    async fn prepare(&self, _: &mut ChangeRun, _: Turn<'_>) -> Ruled<bool> {
+        Ok(true)
     }
 
     /// Asked before the step's first write in either direction, and again while it waits. `waited` is the time since the first call.
-    fn before<'a>(&'a mut self, _: &'a mut ChangeRun, _: Turn<'a>, _waited: Duration) -> Ruled<'a> {
-        ok(Ruling::Pass).boxed()
+    async fn before(&mut self, _: &mut ChangeRun, _: Turn<'_>, _waited: Duration) -> Ruled {
+        Ok(Ruling::Pass)
     }
 
     /// Asked at each reading of the step's service, whatever the verdict is so far. A step on a node has no such moment.
-    fn after<'a>(&'a mut self, _: &'a mut ChangeRun, _: &'a mut Watch<'_>, _: &'a mut Sight<'_>) -> Ruled<'a> {
-        ok(Ruling::Pass).boxed()
+    async fn after(&mut self, _: &mut ChangeRun, _: &mut Watch<'_>, _: &mut Sight<'_>) -> Ruled {
+        Ok(Ruling::Pass)
     }
 
     /// Picks up what the previous owner left in `slot`, before the order of a takeover is obeyed.
-    fn take_over<'a>(&'a self, _: &'a mut ChangeRun, _: Turn<'a>, _slot: &'a ChangeSlot) -> Ruled<'a, ()> {
-        ok(()).boxed()
+    async fn take_over(&self, _: &mut ChangeRun, _: Turn<'_>, _slot: &ChangeSlot) -> Ruled<()> {
+        Ok(())
     }
 }
 

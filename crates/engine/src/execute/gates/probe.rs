@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use async_trait::async_trait;
 use pinnace_core::change::{HoldState, Wait};
 use pinnace_core::plan::{Direction, GateWait};
 use pinnace_core::rollout::{ServiceObservation, Verdict};
@@ -46,59 +47,52 @@ struct Round {
     repeats: u32,
 }
 
+#[async_trait]
 impl Gate for ProbeGate {
-    fn after<'a>(
-        &'a mut self,
-        run: &'a mut ChangeRun,
-        watch: &'a mut Watch<'_>,
-        sight: &'a mut Sight<'_>,
-    ) -> Ruled<'a> {
-        Box::pin(async move {
-            let hold = run.progress.hold(watch.turn.at);
-            let is_monitored = sight.verdict == Verdict::Pending(Wait::MonitorPeriod);
-            let is_up = (is_monitored || sight.verdict == Verdict::Converged) && !watch.up.value.is_empty();
-            let applies = is_up && watch.turn.direction == Direction::Forward && hold != HoldState::Overruled;
-            let now = run.now();
-            let fails = self.last.wait.is_some();
-            let interval = if fails && run.progress.asking.is_none() { FAILING } else { HELD };
-            // A failure need not wait for the end of the monitor period. After a long one, the tasks are asked again.
-            let is_due =
-                now >= self.last.at + interval && (hold.stands() || fails || (self.last.is_early && !is_monitored));
-            if applies && (is_due || self.last.tasks != watch.up.value) {
-                self.last =
-                    Round { is_early: is_monitored, ..self.ask(run, &sight.look, watch.up.value.clone()).await? };
-            }
-            sight.proof.answers.clone_from(&self.last.answers);
-            sight.proof.is_probed = self.last.has_passed && self.last.wait.is_none();
-            let (true, Some(wait)) = (applies, self.last.wait.clone()) else { return Ok(Ruling::Pass) };
+    async fn after(&mut self, run: &mut ChangeRun, watch: &mut Watch<'_>, sight: &mut Sight<'_>) -> Ruled {
+        let hold = run.progress.hold(watch.turn.at);
+        let is_monitored = sight.verdict == Verdict::Pending(Wait::MonitorPeriod);
+        let is_up = (is_monitored || sight.verdict == Verdict::Converged) && !watch.up.value.is_empty();
+        let applies = is_up && watch.turn.direction == Direction::Forward && hold != HoldState::Overruled;
+        let now = run.now();
+        let fails = self.last.wait.is_some();
+        let interval = if fails && run.progress.asking.is_none() { FAILING } else { HELD };
+        // A failure need not wait for the end of the monitor period. After a long one, the tasks are asked again.
+        let is_due =
+            now >= self.last.at + interval && (hold.stands() || fails || (self.last.is_early && !is_monitored));
+        if applies && (is_due || self.last.tasks != watch.up.value) {
+            self.last = Round { is_early: is_monitored, ..self.ask(run, &sight.look, watch.up.value.clone()).await? };
+        }
+        sight.proof.answers.clone_from(&self.last.answers);
+        sight.proof.is_probed = self.last.has_passed && self.last.wait.is_none();
+        let (true, Some(wait)) = (applies, self.last.wait.clone()) else { return Ok(Ruling::Pass) };
 
-            let (failing_for, start_time) =
-                (now.saturating_sub(self.last.failing_since), (!self.last.has_passed).then_some(run.options.stuck));
-            let is_late = match &wait {
-                GateWait::Probe { answer, .. } => answer.is_final(self.last.repeats, failing_for, start_time),
-                _ => failing_for >= Probe::GRACE,
-            };
-            let doubt = match &wait {
-                GateWait::Probe { is_undecided: false, .. } if is_late => {
-                    let hint = Hint::logs(&run.name_of(watch.turn.at)) + " shows what the task said";
-                    return Ok(Ruling::Fail(Problem::new(wait.to_string(), hint)));
-                }
-                GateWait::Probe { is_undecided: false, .. } => return Ok(Ruling::Wait(wait)),
-                GateWait::Probe { probe, answer, .. } => {
-                    format!("probe {probe} decides nothing: the old tasks fail it too ({answer})")
-                }
-                not_asked => not_asked.to_string(),
-            };
-            // In a hold, the operator decides what the probe cannot.
-            if !(hold == HoldState::Ordered || (hold.stands() && is_late)) {
-                return Ok(Ruling::Wait(wait));
+        let (failing_for, start_time) =
+            (now.saturating_sub(self.last.failing_since), (!self.last.has_passed).then_some(run.options.stuck));
+        let is_late = match &wait {
+            GateWait::Probe { answer, .. } => answer.is_final(self.last.repeats, failing_for, start_time),
+            _ => failing_for >= Probe::GRACE,
+        };
+        let doubt = match &wait {
+            GateWait::Probe { is_undecided: false, .. } if is_late => {
+                let hint = Hint::logs(&run.name_of(watch.turn.at)) + " shows what the task said";
+                return Ok(Ruling::Fail(Problem::new(wait.to_string(), hint)));
             }
-            if self.told.replace(wait) != self.told {
-                watch.note(run, doubt);
+            GateWait::Probe { is_undecided: false, .. } => return Ok(Ruling::Wait(wait)),
+            GateWait::Probe { probe, answer, .. } => {
+                format!("probe {probe} decides nothing: the old tasks fail it too ({answer})")
             }
-            sight.proof.is_undecided = true;
-            Ok(Ruling::Pass)
-        })
+            not_asked => not_asked.to_string(),
+        };
+        // In a hold, the operator decides what the probe cannot.
+        if !(hold == HoldState::Ordered || (hold.stands() && is_late)) {
+            return Ok(Ruling::Wait(wait));
+        }
+        if self.told.replace(wait) != self.told {
+            watch.note(run, doubt);
+        }
+        sight.proof.is_undecided = true;
+        Ok(Ruling::Pass)
     }
 }
 

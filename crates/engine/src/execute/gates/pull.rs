@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use futures_util::future::BoxFuture;
+use async_trait::async_trait;
 use pinnace_core::change::{ChangeEventKind, OperatorCommand, StepPhase, TaskLine, for_failure};
 use pinnace_core::plan::{Direction, GateWait, Step, StepState};
 use pinnace_core::reference::ImageRef;
@@ -51,44 +51,42 @@ enum Outcome {
     CalledOff,
 }
 
+#[async_trait]
 impl Gate for PullGate {
     /// The first step pulls for all, so that the nodes work at the same time.
-    fn prepare<'a>(&'a self, run: &'a mut ChangeRun, turn: Turn<'a>) -> BoxFuture<'a, Result<bool, LeaseLost>> {
-        Box::pin(async move {
-            let mut steps = run.steps_in(|state| state == StepState::Untouched);
-            steps.retain(|(_, step)| step.pull().is_some());
-            if steps.iter().any(|(at, _)| *at < turn.at) {
-                return Ok(true);
+    async fn prepare(&self, run: &mut ChangeRun, turn: Turn<'_>) -> Result<bool, LeaseLost> {
+        let mut steps = run.steps_in(|state| state == StepState::Untouched);
+        steps.retain(|(_, step)| step.pull().is_some());
+        if steps.iter().any(|(at, _)| *at < turn.at) {
+            return Ok(true);
+        }
+        let began = run.now();
+        let outcome = match patiently("the nodes", || run.cluster.docker.nodes()).await {
+            Ok(nodes) => follow(run, by_node(&steps, &nodes)).await?,
+            Err(problem) => Outcome::Failed { at: turn.at, problem },
+        };
+        run.remove_jobs().await;
+        for (at, _) in &steps {
+            run.show_wait(*at, None, Vec::new());
+        }
+        let pulls = match outcome {
+            Outcome::Pulled(pulls) => pulls,
+            Outcome::CalledOff => return Ok(false),
+            Outcome::Failed { at, problem } => {
+                run.fail(at, problem.causing("no task was stopped"));
+                run.mark(at, StepState::RolledBack, run.doubt).await?;
+                run.emit(ChangeEventKind::Ordered { order: OperatorCommand::KeepAsIs });
+                return Ok(false);
             }
-            let began = run.now();
-            let outcome = match patiently("the nodes", || run.cluster.docker.nodes()).await {
-                Ok(nodes) => follow(run, by_node(&steps, &nodes)).await?,
-                Err(problem) => Outcome::Failed { at: turn.at, problem },
-            };
-            run.remove_jobs().await;
-            for (at, _) in &steps {
-                run.show_wait(*at, None, Vec::new());
+        };
+        let took = span(run.now().saturating_sub(began));
+        for (at, _) in steps {
+            let count = pulls.iter().filter(|one| one.steps.contains(&at) && one.state == PullState::Pulled).count();
+            if count > 0 {
+                run.note(at, format!("pulled first on {count} {}, in {took}", plural(count, "node")));
             }
-            let pulls = match outcome {
-                Outcome::Pulled(pulls) => pulls,
-                Outcome::CalledOff => return Ok(false),
-                Outcome::Failed { at, problem } => {
-                    run.fail(at, problem.causing("no task was stopped"));
-                    run.mark(at, StepState::RolledBack, run.doubt).await?;
-                    run.emit(ChangeEventKind::Ordered { order: OperatorCommand::KeepAsIs });
-                    return Ok(false);
-                }
-            };
-            let took = span(run.now().saturating_sub(began));
-            for (at, _) in steps {
-                let count =
-                    pulls.iter().filter(|one| one.steps.contains(&at) && one.state == PullState::Pulled).count();
-                if count > 0 {
-                    run.note(at, format!("pulled first on {count} {}, in {took}", plural(count, "node")));
-                }
-            }
-            Ok(true)
-        })
+        }
+        Ok(true)
     }
 }
 

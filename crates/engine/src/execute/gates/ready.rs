@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use async_trait::async_trait;
 use pinnace_core::change::{ChangeEventKind, Concern};
 use pinnace_core::finding::Code;
 use pinnace_core::plan::{Direction, GateWait, Step, StepState};
@@ -45,65 +46,57 @@ pub(super) async fn ask(
     Ok(answers.map(|answers| asked.iter().cloned().zip(answers).collect()))
 }
 
+#[async_trait]
 impl Gate for ReadyGate {
-    fn before<'a>(&'a mut self, run: &'a mut ChangeRun, turn: Turn<'a>, waited: Duration) -> Ruled<'a> {
-        Box::pin(async move {
-            // What is activated or started again stops nothing.
-            if turn.direction == Direction::Back && turn.step.image().is_none() {
-                return Ok(Ruling::Pass);
-            }
-            let ruling = self.clear_way(run, turn, waited).await?;
-            Ok(asking_in_rollback(run, turn, ruling))
-        })
+    async fn before(&mut self, run: &mut ChangeRun, turn: Turn<'_>, waited: Duration) -> Ruled {
+        // What is activated or started again stops nothing.
+        if turn.direction == Direction::Back && turn.step.image().is_none() {
+            return Ok(Ruling::Pass);
+        }
+        let ruling = self.clear_way(run, turn, waited).await?;
+        Ok(asking_in_rollback(run, turn, ruling))
     }
 
     /// The member is asked until the step has settled. A failure makes the step wait, which begins that time anew.
-    fn after<'a>(
-        &'a mut self,
-        run: &'a mut ChangeRun,
-        watch: &'a mut Watch<'_>,
-        sight: &'a mut Sight<'_>,
-    ) -> Ruled<'a> {
-        Box::pin(async move {
-            let turn = watch.turn;
-            if turn.step.image().is_none()
-                || sight.verdict != Verdict::Converged
-                || watch.up.value.is_empty()
-                || self.is_waived
-            {
+    async fn after(&mut self, run: &mut ChangeRun, watch: &mut Watch<'_>, sight: &mut Sight<'_>) -> Ruled {
+        let turn = watch.turn;
+        if turn.step.image().is_none()
+            || sight.verdict != Verdict::Converged
+            || watch.up.value.is_empty()
+            || self.is_waived
+        {
+            return Ok(Ruling::Pass);
+        }
+        let since = *self.converged.get_or_insert(run.now());
+        let is_due = self.last.as_ref().is_none_or(|(at, _)| run.now() >= *at + AGAIN);
+        if is_due {
+            let answers = ask(run, (&self.rule, READY_LABEL), std::slice::from_ref(&self.rule.service)).await?;
+            self.last = answers.and_then(|mut answers| answers.pop()).map(|(_, answer)| (run.now(), answer));
+            self.is_waived = self.last.is_none();
+        }
+        let Some((_, answer)) = self.last.clone() else { return Ok(Ruling::Pass) };
+        sight.proof.is_ready = answer.passes();
+        if answer.passes() {
+            return Ok(Ruling::Pass);
+        }
+        let (lack, waited) =
+            (self.rule.describe(READY_LABEL, &self.rule.service, &answer), run.now().saturating_sub(since));
+        if is_due && waited >= FIRST_PATIENCE.min(run.options.stuck) {
+            let is_allowed = self.rule.allows_not_whole && !answer.fails();
+            self.is_waived = is_allowed || self.is_cluster_down(run, turn).await?;
+            if self.is_waived {
+                let why = if is_allowed { "as allowed" } else { "since no member passes yet" };
+                watch.note(run, format!("{lack}; the change goes on, {why}"));
                 return Ok(Ruling::Pass);
             }
-            let since = *self.converged.get_or_insert(run.now());
-            let is_due = self.last.as_ref().is_none_or(|(at, _)| run.now() >= *at + AGAIN);
-            if is_due {
-                let answers = ask(run, (&self.rule, READY_LABEL), std::slice::from_ref(&self.rule.service)).await?;
-                self.last = answers.and_then(|mut answers| answers.pop()).map(|(_, answer)| (run.now(), answer));
-                self.is_waived = self.last.is_none();
-            }
-            let Some((_, answer)) = self.last.clone() else { return Ok(Ruling::Pass) };
-            sight.proof.is_ready = answer.passes();
-            if answer.passes() {
-                return Ok(Ruling::Pass);
-            }
-            let (lack, waited) =
-                (self.rule.describe(READY_LABEL, &self.rule.service, &answer), run.now().saturating_sub(since));
-            if is_due && waited >= FIRST_PATIENCE.min(run.options.stuck) {
-                let is_allowed = self.rule.allows_not_whole && !answer.fails();
-                self.is_waived = is_allowed || self.is_cluster_down(run, turn).await?;
-                if self.is_waived {
-                    let why = if is_allowed { "as allowed" } else { "since no member passes yet" };
-                    watch.note(run, format!("{lack}; the change goes on, {why}"));
-                    return Ok(Ruling::Pass);
-                }
-            }
-            if waited < run.options.stuck || !is_due {
-                return Ok(Ruling::Wait(GateWait::Cluster(lack)));
-            }
-            Ok(Ruling::Fail(
-                Problem::new(lack, Hint::server_logs(&run.name_of(watch.turn.at)))
-                    .causing(&format!("its gate failed after {}", span(run.options.stuck))),
-            ))
-        })
+        }
+        if waited < run.options.stuck || !is_due {
+            return Ok(Ruling::Wait(GateWait::Cluster(lack)));
+        }
+        Ok(Ruling::Fail(
+            Problem::new(lack, Hint::server_logs(&run.name_of(watch.turn.at)))
+                .causing(&format!("its gate failed after {}", span(run.options.stuck))),
+        ))
     }
 }
 

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use async_trait::async_trait;
 use pinnace_core::change::Concern;
 use pinnace_core::finding::Code;
 use pinnace_core::plan::{Direction, GateWait};
@@ -16,33 +17,32 @@ use crate::execute::run::{ChangeRun, Turn};
 
 pub(super) struct StepDownGate(pub LabelledMember);
 
+#[async_trait]
 impl Gate for StepDownGate {
-    fn before<'a>(&'a mut self, run: &'a mut ChangeRun, turn: Turn<'a>, _: Duration) -> Ruled<'a> {
-        Box::pin(async move {
-            let rule = &self.0;
-            // A node that is made active again stops nothing, and neither does a service that is started again.
-            if turn.direction == Direction::Back && turn.step.image().is_none() {
-                return Ok(Ruling::Pass);
-            }
-            let own = std::slice::from_ref(&rule.service);
-            let running = format!("running `{STEP_DOWN_LABEL}` of {}", rule.name(&rule.service));
-            run.show_wait(turn.at, Some(GateWait::Cluster(running)), Vec::new());
-            let answer = ask(run, (rule, STEP_DOWN_LABEL), own).await?.and_then(|mut answers| answers.pop());
-            let Some((_, answer)) = answer.filter(|(_, one)| !one.passes() && *one != CommandAnswer::NoTask) else {
-                return Ok(Ruling::Pass);
-            };
-            let why = rule.describe(STEP_DOWN_LABEL, &rule.service, &answer);
-            let is_repair = run.progress.answered.contains(&Concern::BrokenCluster(turn.at))
-                || ask(run, (rule, READY_LABEL), own).await?.is_some_and(|all| all[0].1.fails());
-            if is_repair || goes_back(run, turn) || rule.allows_not_whole {
-                run.note(turn.at, format!("{why}; it stops all the same"));
-                return Ok(Ruling::Pass);
-            }
-            let hint = format!(
-                "run the command by hand to see why; to stop it anyway, plan again with `--allow {}`",
-                Code::ClusterNotWhole
-            );
-            Ok(Ruling::Fail(Problem::new(why, hint).causing("not started")))
-        })
+    async fn before(&mut self, run: &mut ChangeRun, turn: Turn<'_>, _: Duration) -> Ruled {
+        let rule = &self.0;
+        // A node that is made active again stops nothing, and neither does a service that is started again.
+        if turn.direction == Direction::Back && turn.step.image().is_none() {
+            return Ok(Ruling::Pass);
+        }
+        let own = std::slice::from_ref(&rule.service);
+        let running = format!("running `{STEP_DOWN_LABEL}` of {}", rule.name(&rule.service));
+        run.show_wait(turn.at, Some(GateWait::Cluster(running)), Vec::new());
+        let answer = ask(run, (rule, STEP_DOWN_LABEL), own).await?.and_then(|mut answers| answers.pop());
+        let Some((_, answer)) = answer.filter(|(_, one)| !one.passes() && *one != CommandAnswer::NoTask) else {
+            return Ok(Ruling::Pass);
+        };
+        let why = rule.describe(STEP_DOWN_LABEL, &rule.service, &answer);
+        let is_repair = run.progress.answered.contains(&Concern::BrokenCluster(turn.at))
+            || ask(run, (rule, READY_LABEL), own).await?.is_some_and(|all| all[0].1.fails());
+        if is_repair || goes_back(run, turn) || rule.allows_not_whole {
+            run.note(turn.at, format!("{why}; it stops all the same"));
+            return Ok(Ruling::Pass);
+        }
+        let hint = format!(
+            "run the command by hand to see why; to stop it anyway, plan again with `--allow {}`",
+            Code::ClusterNotWhole
+        );
+        Ok(Ruling::Fail(Problem::new(why, hint).causing("not started")))
     }
 }

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use async_trait::async_trait;
 use pinnace_core::change::Wait;
 use pinnace_core::plan::{GateWait, Replicas, StepKind};
 use pinnace_core::rollout::Verdict;
@@ -18,49 +19,40 @@ pub(super) struct TwoServersGate {
     has_told: bool,
 }
 
+#[async_trait]
 impl Gate for TwoServersGate {
     /// Holds the start of a stopped database back until its old task has ended.
-    fn before<'a>(&'a mut self, run: &'a mut ChangeRun, turn: Turn<'a>, waited: Duration) -> Ruled<'a> {
-        Box::pin(async move {
-            let StepKind::Scale(step) = &turn.step.kind else { return Ok(Ruling::Pass) };
-            let Replicas { from: 0, to: 1.. } = step.replicas(turn.direction) else { return Ok(Ruling::Pass) };
-            let now = spec_edit::read(step, run, &mut 0).await?;
-            if now.is_none_or(|now| shared_database(&now.service, TaskPair::OldAndNew).is_none()) {
-                return Ok(Ruling::Pass);
-            }
-            let docker = run.cluster.docker.clone();
-            let tasks = run.insist(|| docker.tasks_of(&step.service)).await?;
-            let Some(old) = tasks.iter().find(|task| !task.state.is_over()) else { return Ok(Ruling::Pass) };
-            let id = old.node.as_deref().unwrap_or("no node");
-            let node = docker.nodes().await.into_iter().flatten().find(|node| node.id == id);
-            let wait = GateWait::OldServer { host: node.map_or_else(|| id.to_owned(), |node| node.hostname) };
-            if waited <= run.options.stuck {
-                return Ok(Ruling::Wait(wait));
-            }
-            let hint = "look at the container on that node: once it has stopped, plan again";
-            Ok(Ruling::Fail(Problem::new(format!("not started: still {wait}"), hint)))
-        })
+    async fn before(&mut self, run: &mut ChangeRun, turn: Turn<'_>, waited: Duration) -> Ruled {
+        let StepKind::Scale(step) = &turn.step.kind else { return Ok(Ruling::Pass) };
+        let Replicas { from: 0, to: 1.. } = step.replicas(turn.direction) else { return Ok(Ruling::Pass) };
+        let now = spec_edit::read(step, run, &mut 0).await?;
+        if now.is_none_or(|now| shared_database(&now.service, TaskPair::OldAndNew).is_none()) {
+            return Ok(Ruling::Pass);
+        }
+        let docker = run.cluster.docker.clone();
+        let tasks = run.insist(|| docker.tasks_of(&step.service)).await?;
+        let Some(old) = tasks.iter().find(|task| !task.state.is_over()) else { return Ok(Ruling::Pass) };
+        let id = old.node.as_deref().unwrap_or("no node");
+        let node = docker.nodes().await.into_iter().flatten().find(|node| node.id == id);
+        let wait = GateWait::OldServer { host: node.map_or_else(|| id.to_owned(), |node| node.hostname) };
+        if waited <= run.options.stuck {
+            return Ok(Ruling::Wait(wait));
+        }
+        let hint = "look at the container on that node: once it has stopped, plan again";
+        Ok(Ruling::Fail(Problem::new(format!("not started: still {wait}"), hint)))
     }
 
     /// Reports an update that has started the second server, and keeps it from being done while both run.
-    fn after<'a>(
-        &'a mut self,
-        run: &'a mut ChangeRun,
-        watch: &'a mut Watch<'_>,
-        sight: &'a mut Sight<'_>,
-    ) -> Ruled<'a> {
-        Box::pin(async move {
-            let (None, Some(host)) = (sight.look.scaling, sight.look.second_server()) else { return Ok(Ruling::Pass) };
-            if !std::mem::replace(&mut self.has_told, true) {
-                watch
-                    .note(run, format!("the new server started while the old one still ran on {host}: check the data"));
+    async fn after(&mut self, run: &mut ChangeRun, watch: &mut Watch<'_>, sight: &mut Sight<'_>) -> Ruled {
+        let (None, Some(host)) = (sight.look.scaling, sight.look.second_server()) else { return Ok(Ruling::Pass) };
+        if !std::mem::replace(&mut self.has_told, true) {
+            watch.note(run, format!("the new server started while the old one still ran on {host}: check the data"));
+        }
+        Ok(match sight.verdict {
+            Verdict::Converged | Verdict::Pending(Wait::MonitorPeriod | Wait::JudgedAfterDelay(_)) => {
+                Ruling::Wait(GateWait::TwoServers { host })
             }
-            Ok(match sight.verdict {
-                Verdict::Converged | Verdict::Pending(Wait::MonitorPeriod | Wait::JudgedAfterDelay(_)) => {
-                    Ruling::Wait(GateWait::TwoServers { host })
-                }
-                _ => Ruling::Pass,
-            })
+            _ => Ruling::Pass,
         })
     }
 }

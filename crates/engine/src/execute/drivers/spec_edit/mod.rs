@@ -5,10 +5,10 @@ mod fence;
 pub(crate) mod watch;
 
 use std::collections::BTreeSet;
-use std::future::ready;
 use std::time::Duration;
 
-use futures_util::future::{BoxFuture, FutureExt as _};
+use async_trait::async_trait;
+use futures_util::FutureExt;
 use pinnace_core::change::{ChangeEventKind, StepPhase};
 use pinnace_core::journal::{TemporaryPolicy, UpdateIntent};
 use pinnace_core::plan::{Direction, EditedObject, SpecEdit, Step, StepState};
@@ -33,6 +33,7 @@ pub(crate) const PORT_TRIES: u32 = 5;
 const SLOW: Duration = Duration::from_secs(5);
 
 /// A service or a node at one version, read for an update.
+#[async_trait]
 pub(crate) trait Revision: Sized + Send + Sync {
     type Id: Sync;
     /// The word for such an object.
@@ -40,7 +41,7 @@ pub(crate) trait Revision: Sized + Send + Sync {
     /// The advice after another client changed it.
     const OVERTAKEN_HINT: &str;
 
-    fn read(docker: &Docker, id: &Self::Id) -> impl Future<Output = Result<Self, DockerError>> + Send;
+    async fn read(docker: &Docker, id: &Self::Id) -> Result<Self, DockerError>;
 
     /// Returns the object as it would be without the temporary policies of a change.
     fn behind(self, _: &[TemporaryPolicy]) -> Self {
@@ -48,15 +49,10 @@ pub(crate) trait Revision: Sized + Send + Sync {
     }
 
     /// Posts the spec that was read, with the step's edits, at the version that was read.
-    fn post(
-        &self,
-        docker: &Docker,
-        turn: Turn<'_>,
-        prepared: &Preparation,
-    ) -> impl Future<Output = Result<(), DockerError>> + Send;
+    async fn post(&self, docker: &Docker, turn: Turn<'_>, prepared: &Preparation) -> Result<(), DockerError>;
 
     /// Posts the unchanged spec at the version that was read, which only moves the version.
-    fn post_as_read(&self, docker: &Docker) -> impl Future<Output = Result<(), DockerError>> + Send;
+    async fn post_as_read(&self, docker: &Docker) -> Result<(), DockerError>;
 
     fn index(&self) -> u64;
 
@@ -94,6 +90,7 @@ pub(crate) trait Revision: Sized + Send + Sync {
 }
 
 /// What a kind of step adds to the protocol.
+#[async_trait]
 pub(crate) trait SpecEditor: Sync {
     type Revision: Revision;
     /// What its watch remembers between two readings.
@@ -114,32 +111,18 @@ pub(crate) trait SpecEditor: Sync {
     }
 
     /// Returns why the step must not begin; asked once, before the object is read.
-    fn verify(
-        &self,
-        _: &mut ChangeRun,
-        _: Turn<'_>,
-    ) -> impl Future<Output = Result<Option<Problem>, LeaseLost>> + Send {
-        ready(Ok(None))
+    async fn verify(&self, _: &mut ChangeRun, _: Turn<'_>) -> Result<Option<Problem>, LeaseLost> {
+        Ok(None)
     }
 
     /// Returns why the edits must not be posted now; asked before each POST.
-    fn forbids(
-        &self,
-        _: &mut ChangeRun,
-        _: Turn<'_>,
-        _: &Self::Revision,
-    ) -> impl Future<Output = Result<Option<Problem>, LeaseLost>> + Send {
-        ready(Ok(None))
+    async fn forbids(&self, _: &mut ChangeRun, _: Turn<'_>, _: &Self::Revision) -> Result<Option<Problem>, LeaseLost> {
+        Ok(None)
     }
 
     /// Prepares the first POST.
-    fn prepare(
-        &self,
-        _: &ChangeRun,
-        _: Turn<'_>,
-        _: &Self::Revision,
-    ) -> impl Future<Output = Result<Preparation, Problem>> + Send {
-        ready(Ok(Preparation::new(UpdateCredentials::Stored, BTreeSet::new())))
+    async fn prepare(&self, _: &ChangeRun, _: Turn<'_>, _: &Self::Revision) -> Result<Preparation, Problem> {
+        Ok(Preparation::new(UpdateCredentials::Stored, BTreeSet::new()))
     }
 
     /// Builds the update for the version that was read, if it is more than the step's edits.
@@ -157,22 +140,11 @@ pub(crate) trait SpecEditor: Sync {
     fn begin_watch(&self, run: &ChangeRun, watch: &mut Watch<'_>, known: Option<BTreeSet<String>>) -> Self::Memory;
 
     /// Reads and judges the object once; returns the result if the watch ends.
-    fn observe(
-        &self,
-        run: &mut ChangeRun,
-        watch: &mut Watch<'_>,
-        memory: &mut Self::Memory,
-    ) -> impl Future<Output = Option<WatchEnd>> + Send;
+    async fn observe(&self, run: &mut ChangeRun, watch: &mut Watch<'_>, memory: &mut Self::Memory) -> Option<WatchEnd>;
 
     /// Adds to a failure what can be found out about its cause.
-    fn explain(
-        &self,
-        _: &ChangeRun,
-        _: Turn<'_>,
-        _: &Self::Memory,
-        problem: Problem,
-    ) -> impl Future<Output = Problem> + Send {
-        ready(problem)
+    async fn explain(&self, _: &ChangeRun, _: Turn<'_>, _: &Self::Memory, problem: Problem) -> Problem {
+        problem
     }
 }
 
@@ -211,26 +183,22 @@ impl UpdateResult {
     }
 }
 
+#[async_trait]
 impl<K: SpecEditor> Driver for K {
-    fn begin<'a: 'r, 'r>(&'a self, run: &'r mut ChangeRun, turn: Turn<'a>) -> Begun<'a, 'r> {
-        begin(self, run, turn).boxed()
+    async fn begin<'a>(&'a self, run: &mut ChangeRun, turn: Turn<'a>) -> Begun<'a> {
+        begin(self, run, turn).await
     }
 
-    fn moved<'a>(&'a self, docker: &'a Docker, step: &'a Step) -> BoxFuture<'a, Result<Option<String>, DockerError>> {
-        moved(self, docker, step).boxed()
+    async fn moved(&self, docker: &Docker, step: &Step) -> Result<Option<String>, DockerError> {
+        moved(self, docker, step).await
     }
 
-    fn recheck<'a>(&'a self, run: &'a mut ChangeRun, turn: Turn<'a>) -> BoxFuture<'a, Result<(), LeaseLost>> {
-        recheck(self, run, turn).boxed()
+    async fn recheck(&self, run: &mut ChangeRun, turn: Turn<'_>) -> Result<(), LeaseLost> {
+        recheck(self, run, turn).await
     }
 
-    fn fence<'a>(
-        &'a self,
-        run: &'a mut ChangeRun,
-        turn: Turn<'a>,
-        index: u64,
-    ) -> BoxFuture<'a, Result<bool, LeaseLost>> {
-        fence::fence(self, run, turn, index).boxed()
+    async fn fence(&self, run: &mut ChangeRun, turn: Turn<'_>, index: u64) -> Result<bool, LeaseLost> {
+        fence::fence(self, run, turn, index).await
     }
 }
 
@@ -264,13 +232,14 @@ struct EditObserver<'a, K: SpecEditor> {
     memory: K::Memory,
 }
 
+#[async_trait]
 impl<K: SpecEditor> Observer for EditObserver<'_, K> {
-    fn observe<'a>(&'a mut self, run: &'a mut ChangeRun, watch: &'a mut Watch<'_>) -> BoxFuture<'a, Option<WatchEnd>> {
-        self.kind.observe(run, watch, &mut self.memory).boxed()
+    async fn observe(&mut self, run: &mut ChangeRun, watch: &mut Watch<'_>) -> Option<WatchEnd> {
+        self.kind.observe(run, watch, &mut self.memory).await
     }
 
-    fn explain<'a>(&'a self, run: &'a ChangeRun, turn: Turn<'a>, problem: Problem) -> BoxFuture<'a, Problem> {
-        self.kind.explain(run, turn, &self.memory, problem).boxed()
+    async fn explain(&self, run: &ChangeRun, turn: Turn<'_>, problem: Problem) -> Problem {
+        self.kind.explain(run, turn, &self.memory, problem).await
     }
 
     fn turn_back(&mut self, run: &ChangeRun, watch: &mut Watch<'_>) {

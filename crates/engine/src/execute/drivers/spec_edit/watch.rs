@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use futures_util::future::BoxFuture;
+use async_trait::async_trait;
 use pinnace_core::change::{ChangeEventKind, OperatorCommand, Question, StepPhase, TaskLine, Wait};
 use pinnace_core::plan::{Direction, StepState};
 use pinnace_core::rollout::{EditedFieldsState, Verdict};
@@ -72,11 +72,12 @@ impl<T: PartialEq> Since<T> {
 }
 
 /// What a kind of step adds to the watch.
+#[async_trait]
 pub(crate) trait Observer: Send + Sync {
     /// Reads and judges once; returns the result if the watch ends.
-    fn observe<'a>(&'a mut self, run: &'a mut ChangeRun, watch: &'a mut Watch<'_>) -> BoxFuture<'a, Option<WatchEnd>>;
+    async fn observe(&mut self, run: &mut ChangeRun, watch: &mut Watch<'_>) -> Option<WatchEnd>;
 
-    fn explain<'a>(&'a self, run: &'a ChangeRun, turn: Turn<'a>, problem: Problem) -> BoxFuture<'a, Problem>;
+    async fn explain(&self, run: &ChangeRun, turn: Turn<'_>, problem: Problem) -> Problem;
 
     /// Begins anew, because the engine rolls the step back.
     fn turn_back(&mut self, _: &ChangeRun, _: &mut Watch<'_>) {}

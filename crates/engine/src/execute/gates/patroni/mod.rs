@@ -6,6 +6,7 @@ mod recovery;
 
 use std::time::Duration;
 
+use async_trait::async_trait;
 use pinnace_core::change::{ChangeEventKind, Concern};
 use pinnace_core::finding::Code;
 use pinnace_core::journal::ChangeSlot;
@@ -52,41 +53,33 @@ pub(super) async fn client<'a>(
     Ok(Patroni { docker: &run.cluster.docker, services, job })
 }
 
+#[async_trait]
 impl Gate for PatroniGate {
-    fn before<'a>(&'a mut self, run: &'a mut ChangeRun, turn: Turn<'a>, waited: Duration) -> Ruled<'a> {
-        Box::pin(async move {
-            if turn.step.image().is_none() && turn.direction == Direction::Back {
-                return self.start_again(run, turn, waited).await;
-            }
-            let ruling = self.clear_way(run, turn, waited).await?;
-            Ok(asking_in_rollback(run, turn, ruling))
-        })
+    async fn before(&mut self, run: &mut ChangeRun, turn: Turn<'_>, waited: Duration) -> Ruled {
+        if turn.step.image().is_none() && turn.direction == Direction::Back {
+            return self.start_again(run, turn, waited).await;
+        }
+        let ruling = self.clear_way(run, turn, waited).await?;
+        Ok(asking_in_rollback(run, turn, ruling))
     }
 
-    fn after<'a>(
-        &'a mut self,
-        run: &'a mut ChangeRun,
-        watch: &'a mut Watch<'_>,
-        sight: &'a mut Sight<'_>,
-    ) -> Ruled<'a> {
+    async fn after(&mut self, run: &mut ChangeRun, watch: &mut Watch<'_>, sight: &mut Sight<'_>) -> Ruled {
         // A stack file may stop a member and edit it at once.
         if watch.turn.step.rewrite().is_some() && sight.look.service.mode == ServiceMode::Replicated(0) {
-            return Box::pin(async { Ok(Ruling::Pass) });
+            return Ok(Ruling::Pass);
         }
-        Box::pin(self.await_recovery(run, watch, sight))
+        self.await_recovery(run, watch, sight).await
     }
 
     /// Gives a switchover that was announced the time to take effect.
-    fn take_over<'a>(&'a self, run: &'a mut ChangeRun, _: Turn<'a>, _: &'a ChangeSlot) -> Ruled<'a, ()> {
-        Box::pin(async move {
-            if !run.keeper.stored().has_switchover() {
-                return Ok(());
-            }
-            run.trouble("a switchover may be under way; waiting for it");
-            tokio::time::sleep(IN_FLIGHT).await;
-            run.trouble("");
-            run.write(|labels| labels.announce_switchover(None)).await
-        })
+    async fn take_over(&self, run: &mut ChangeRun, _: Turn<'_>, _: &ChangeSlot) -> Ruled<()> {
+        if !run.keeper.stored().has_switchover() {
+            return Ok(());
+        }
+        run.trouble("a switchover may be under way; waiting for it");
+        tokio::time::sleep(IN_FLIGHT).await;
+        run.trouble("");
+        run.write(|labels| labels.announce_switchover(None)).await
     }
 }
 
