@@ -7,6 +7,7 @@
 //! be read as its cause.
 
 mod assess;
+mod counts;
 mod waits;
 
 use super::CrashSeries;
