@@ -63,14 +63,10 @@ impl TaskLog {
 
     /// Returns whether a long history repeats the one that was read a moment ago.
     pub(crate) fn is_repeated_by(&self, listed: &[Task], now: Time) -> bool {
-        let is_same = |(known, listed): (&Task, &Task)| {
-            (&known.id, &known.state, &known.desired, &known.node, &known.error, &known.message)
-                == (&listed.id, &listed.state, &listed.desired, &listed.node, &listed.error, &listed.message)
-        };
         listed.len() >= MANY
             && listed.len() == self.tasks.len()
             && self.history_at.is_some_and(|at| now.since(at) < USUAL_START)
-            && self.tasks.iter().zip(listed).all(is_same)
+            && self.tasks.iter().zip(listed).all(|(known, listed)| repeats(known, listed))
     }
 
     /// Takes in the whole history, and returns whether it follows the last one without a gap.
@@ -94,7 +90,6 @@ impl TaskLog {
 
     /// Takes in the tasks that should run, and returns whether they have changed.
     pub(crate) fn put_running(&mut self, service: &Service, mut listed: Vec<Task>, setting: Setting<'_>) -> bool {
-        self.complete(service, &mut listed);
         // What is being removed is in no such list. While it runs, the history is read again.
         let is_kept = |task: &&Task| match task.desired {
             TaskState::Running => false,
@@ -103,12 +98,14 @@ impl TaskLog {
         };
         let by_id: HashMap<&str, &Task> = listed.iter().map(|task| (task.id.as_str(), task)).collect();
         let mut replaced = self.tasks.iter().filter(|task| !is_kept(task));
-        if replaced.clone().count() == listed.len() && replaced.all(|task| by_id.get(task.id.as_str()) == Some(&task)) {
+        let is_repeated = |task: &Task| by_id.get(task.id.as_str()).is_some_and(|listed| repeats(task, listed));
+        if replaced.clone().count() == listed.len() && replaced.all(is_repeated) {
             self.listed_at = setting.now;
             return false;
         }
         let kept = self.tasks.iter().filter(is_kept).filter(|task| !by_id.contains_key(task.id.as_str()));
         let mut tasks: Vec<Task> = kept.cloned().collect();
+        self.complete(service, &mut listed);
         tasks.append(&mut listed);
         self.replace(service, tasks, setting);
         true
@@ -205,6 +202,14 @@ impl TaskLog {
             }
         }
     }
+}
+
+/// Returns whether a listed task says nothing new. A later time of the same state is no news.
+fn repeats(known: &Task, listed: &Task) -> bool {
+    (&known.id, &known.state, &known.desired, &known.node, &known.error, &known.message, &known.container)
+        == (&listed.id, &listed.state, &listed.desired, &listed.node, &listed.error, &listed.message, &listed.container)
+        && known.since <= listed.since
+        && (known.rest.is_some() || listed.rest.is_none())
 }
 
 /// Returns the latest time at which a task can have come into its state; `None` if nothing limits it.

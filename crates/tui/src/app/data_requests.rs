@@ -85,12 +85,10 @@ fn cause_queries(state: &State, cluster: ClusterId) -> BTreeSet<FactQuery> {
     let is_wrong = |service: &&Service| world.state(&service.id).is_trouble();
     let shown = visible(&state.model, &state.fleet, cluster).filter_map(|row| row.service.as_ref());
     let shown = selection.service_id().into_iter().chain(shown).filter_map(|id| world.services.get(id));
-    watch_queries(
-        world,
-        &one.facts,
-        shown.filter(is_wrong).chain(world.afflicted().take_while(is_wrong)),
-        state.model.now,
-    )
+    let troubled = shown.filter(is_wrong).chain(world.afflicted().take_while(is_wrong));
+    // A key waits only for the first. The others follow with the next observation.
+    let most = if state.fleet.is_awaited { 1 } else { usize::MAX };
+    watch_queries(world, &one.facts, troubled.take(most), state.model.now)
 }
 
 /// Emits what to poll closely in each cluster that is or was on the screen.
