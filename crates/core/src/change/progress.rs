@@ -58,6 +58,11 @@ pub struct StepProgress {
 }
 
 impl StepProgress {
+    /// Returns whether its watch is over, and was too short to prove anything.
+    pub fn is_too_early(&self) -> bool {
+        self.state == StepState::Done && self.doubt.is_some()
+    }
+
     /// Returns whether it would get this state without having changed anything: a real way back passes through `RollingBack`.
     pub fn is_refused_by(&self, state: StepState) -> bool {
         state == StepState::RolledBack
@@ -285,7 +290,7 @@ impl Progress {
 
     /// Returns whether a step is done whose tasks may still crash as the earlier ones did.
     pub fn is_too_early(&self) -> bool {
-        self.steps.iter().any(|step| step.state == StepState::Done && step.doubt.is_some())
+        self.steps.iter().any(StepProgress::is_too_early)
     }
 
     fn apply_unit(&mut self, at: usize, event: &ChangeEvent) {

@@ -140,3 +140,18 @@ async fn a_migration_stays_a_job_when_docker_has_forgotten_that_it_completed() {
         assert!(said.code == Some(0) && said.took.as_secs() >= 40, "{said:?}");
     }
 }
+
+#[tokio::test(start_paused = true)]
+async fn the_console_calls_no_step_done_while_it_is_too_early() {
+    let swarm = swarm(&[("1", "run"), ("2", "exit-after:200:1")], &[service("api", "1", "")]);
+    release(&swarm, "s_api", "2");
+    pass(415).await;
+    let operator = swarm.at("node-1");
+    let mut desk = Desk::open(&operator, (80, 24));
+    desk.wait("the loop", 10, |text| text.contains("crash-loop")).await;
+    desk.press("R");
+    desk.wait("the plan", 10, |text| text.contains("a apply")).await;
+    desk.press("a");
+    let is_step = |line: &str| line.contains("?  1  api") && line.trim_end().ends_with("too early");
+    desk.wait("the end of the watch", 150, |text| text.lines().any(is_step)).await;
+}

@@ -43,7 +43,7 @@ impl ChangeView<'_> {
         let mut pen = self.pen();
         let does = self.does(at);
         let is_over = self.seen.has_ended() && matches!(step.state, StepState::Updating | StepState::RollingBack);
-        let (sign, role) = if is_over { ("?", StyleRole::Waiting) } else { (sign, role) };
+        let (sign, role) = if is_over || step.is_too_early() { ("?", StyleRole::Waiting) } else { (sign, role) };
         pen.gap(1).put(if does { role } else { StyleRole::Dim }, if does { sign } else { "·" });
         pen.put(StyleRole::Dim, &format!("{:>3}", at + 1)).gap(2);
         let name = planned.map_or_else(|| "service".to_owned(), Step::short_name);
@@ -67,15 +67,9 @@ impl ChangeView<'_> {
             }
             StepState::Updating | StepState::RollingBack if self.seen.is_left_open() => IN_DOUBT,
             StepState::Updating | StepState::RollingBack if self.seen.has_ended() => UNFOLLOWED,
-            StepState::Untouched if self.seen.progress.ended.is_some() => "untouched",
-            StepState::Untouched => "not started",
-            StepState::Updating => "updating",
-            StepState::Done => "done",
-            StepState::RollingBack => "rolling back",
-            StepState::RolledBack if step.is_refused => "refused",
-            StepState::RolledBack => "rolled back",
-            StepState::Failed => "failed",
-            StepState::Superseded => "superseded",
+            StepState::Untouched if self.seen.progress.ended.is_none() => "not started",
+            _ if step.is_too_early() => "too early",
+            state => &state.word(step.is_refused).replace('-', " "),
         };
         pen.until(self.room.saturating_sub(width(word))).put(role, word);
         lines.push(pen.line());
