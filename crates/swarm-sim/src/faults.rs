@@ -61,11 +61,11 @@ pub enum Fault {
         host: String,
     },
     /// A node loses its link (`down`), hangs (`frozen`), recovers from both (`up`), or becomes `active`, `pause` or `drain`.
-    /// Until it is `repaired`, its tasks crash (`crashing`), or its disk has no room for new ones (`full`).
+    /// Until it is `repaired`, its tasks crash (`crashing`), or new ones find no room (`full`) or network (`no-network`).
     Node {
         /// Name or id of the node.
         name: String,
-        /// One of `down`, `frozen`, `up`, `active`, `pause`, `drain`, `crashing`, `full`, `repaired`.
+        /// One of `down`, `frozen`, `up`, `active`, `pause`, `drain`, `crashing`, `full`, `no-network`, `repaired`.
         to: String,
     },
     /// Election of another manager as leader.
@@ -307,6 +307,7 @@ pub(crate) fn set_node(world: &mut World, name: &str, to: &str) -> Result<(), Ap
         "up" => world.freeze(name, false),
         "crashing" => world.set_defect(name, Some(NodeDefect::Crashing)),
         "full" => world.set_defect(name, Some(NodeDefect::DiskFull)),
+        "no-network" => world.set_defect(name, Some(NodeDefect::NoNetwork)),
         "repaired" => world.set_defect(name, None),
         _ => {
             let node = world.find_node(name)?;

@@ -290,3 +290,35 @@ super::scripts![
     global_update,
     oneshot,
 ];
+
+/// By swarmkit's `IsTaskDirty`.
+#[tokio::test(start_paused = true)]
+async fn a_running_task_outlives_a_login_or_a_placement_but_not_both() {
+    for (edits, stays) in [
+        (&["login"][..], true),
+        (&["placement"], true),
+        (&["ports"], false),
+        (&["login", "ports"], false),
+        (&["placement", "login"], false),
+        (&["placement", "ports"], true),
+    ] {
+        let target = Target::simulated("28.5");
+        let id = target.create(&target.spec(&target.name("s"), "v1", 1, json!({}))).await;
+        target.until_runs(&id, "v1", 1).await;
+        for edit in edits {
+            let over = match *edit {
+                "placement" => {
+                    json!({ "TaskTemplate": { "Placement": { "Constraints": ["node.platform.os==linux"] } } })
+                }
+                "ports" => json!({ "EndpointSpec": { "Ports": [{ "TargetPort": 80, "PublishMode": "host" }] } }),
+                _ => {
+                    target.post_with(&id, &target.image("v1"), "", Some("eyJ1c2VybmFtZSI6ImNpIn0=")).await;
+                    continue;
+                }
+            };
+            target.post(&id, "", |spec| super::client::lay(spec, over.clone())).await;
+        }
+        tokio::time::sleep(std::time::Duration::from_secs(60)).await;
+        assert_eq!(target.tasks(&id).await.len() == 1, stays, "{edits:?}");
+    }
+}

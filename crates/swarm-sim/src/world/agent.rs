@@ -94,9 +94,12 @@ impl World {
         let binds = task.spec.container_list("Mounts").iter().filter(|mount| mount["Type"] == "bind");
         let mut sources = binds.filter_map(|mount| mount["Source"].as_str());
         let missing = sources.find(|source| self.is_missing(source)).map(str::to_owned);
-        let is_full = self.defect_under(task) == Some(NodeDefect::DiskFull);
+        let defect = self.defect_under(task);
         let rejected = match (self.pull(id), missing) {
-            (Ok(_), None) if is_full => {
+            (Ok(_), None) if defect == Some(NodeDefect::NoNetwork) => {
+                Some("invalid pool request: Pool overlaps with other one on this address space".to_owned())
+            }
+            (Ok(_), None) if defect == Some(NodeDefect::DiskFull) => {
                 Some(format!("mkdir /var/lib/docker/overlay2/{}-init: no space left on device", self.dice.container()))
             }
             (Ok(_), None) if self.interrupted_starts > 0 => {

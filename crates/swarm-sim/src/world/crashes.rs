@@ -1,5 +1,6 @@
 //! Crashes that come from a task's surroundings: a service that it uses, its node, its memory limit.
 
+use super::dependencies::{Dependency, LogStyle};
 use super::images::Behaviour;
 use super::model::{Id, Nanos, NodeDefect, SECOND, Task, TaskState};
 use super::{ApiError, Timer, World};
@@ -29,13 +30,15 @@ impl World {
         if self.defect_under(task) == Some(NodeDefect::Crashing) {
             return Some("FATAL open /tmp/app.lock: input/output error".to_owned());
         }
-        self.connection_error(task)
+        self.connection_error(task).or_else(|| self.schema_error(task))
     }
 
     /// Lets a task that started or ended, and all tasks that use a service, notice their surroundings.
     pub(super) fn clients_see(&mut self, id: &Id) {
-        if self.tasks.get(id).is_none_or(|task| task.state < TaskState::Running) {
-            return;
+        let Some(task) = self.tasks.get(id).filter(|task| task.state >= TaskState::Running) else { return };
+        if super::dependencies::names_dependency(&task.spec) {
+            let dependency = Dependency { variable: "SIM_USES".to_owned(), logs: LogStyle::Node };
+            self.dependencies.insert(task.spec.name.clone(), dependency);
         }
         let mut tasks = vec![Id::clone(id)];
         for client in self.dependencies.keys().filter_map(|name| self.find_service(name).ok()) {

@@ -1,4 +1,7 @@
 //! Services that use another one: whether a task reaches it, and what the task logs if not.
+//!
+//! A stack file says the same with variables. `SIM_USES` has the address, and `SIM_STARTS` has the seconds until a
+//! server listens. With `SIM_SCHEMA=JOB:N`, a task needs a completed run of that service whose `SIM_MIGRATES` is N or more.
 
 use serde::Deserialize;
 use serde_json::json;
@@ -39,7 +42,26 @@ fn variable<'a>(spec: &'a Spec, name: &str) -> Option<&'a str> {
     spec.container_list("Env").iter().find_map(|entry| entry.as_str()?.strip_prefix(name)?.strip_prefix('='))
 }
 
+fn number(spec: &Spec, name: &str) -> Option<u64> {
+    variable(spec, name)?.parse().ok()
+}
+
+pub(super) fn names_dependency(spec: &Spec) -> bool {
+    variable(spec, "SIM_USES").is_some()
+}
+
 impl World {
+    /// Returns what a task logs because its migration has not completed.
+    pub(super) fn schema_error(&self, task: &Task) -> Option<String> {
+        let (job, version) = variable(&task.spec, "SIM_SCHEMA")?.split_once(':')?;
+        let runs = self.find_service(job).into_iter().flat_map(|job| self.tasks_of(&job.id));
+        let newest = runs
+            .filter(|run| run.state == TaskState::Complete)
+            .filter_map(|run| number(&run.spec, "SIM_MIGRATES"))
+            .max();
+        (newest < version.parse().ok()).then(|| "ERROR: relation \"orders\" does not exist".to_owned())
+    }
+
     /// Returns what a task logs because it cannot reach the service that it uses; `None` if it can, or uses none.
     pub(super) fn connection_error(&self, task: &Task) -> Option<String> {
         let dependency = self.dependencies.get(&task.spec.name)?;
@@ -49,7 +71,9 @@ impl World {
         if let Some((service, address)) = self.resolve(task, host) {
             for server in self.tasks_of(&service.id).filter(|server| server.state == TaskState::Running) {
                 let has_port = variable(&server.spec, "PORT").is_none_or(|own| own == port);
-                if server.is_listening && has_port && self.behaviour(server) != Behaviour::Answers(0) {
+                let has_started =
+                    self.now >= server.since + number(&server.spec, "SIM_STARTS").unwrap_or(0) * super::model::SECOND;
+                if server.is_listening && has_started && has_port && self.behaviour(server) != Behaviour::Answers(0) {
                     return None;
                 }
                 refused_at = Some(address);

@@ -308,6 +308,8 @@ pub enum NodeDefect {
     Crashing,
     /// It rejects new tasks.
     DiskFull,
+    /// It cannot join new tasks to their networks.
+    NoNetwork,
 }
 
 #[derive(Clone, Debug)]

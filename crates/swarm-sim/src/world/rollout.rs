@@ -52,7 +52,9 @@ impl World {
     /// Returns true if a task does not match the given spec of its service.
     pub(super) fn is_dirty(&self, spec: &Spec, id: &Id) -> bool {
         let Some(task) = self.tasks.get(id) else { return false };
-        if task.spec.makes_the_same_tasks(spec) {
+        let has_pulled =
+            task.desired <= TaskState::Running && (TaskState::Ready..=TaskState::Running).contains(&task.state);
+        if task.spec.makes_the_same_tasks(spec, has_pulled) {
             return false;
         }
         let node = task.node.as_ref().and_then(|node| self.nodes.get(node));

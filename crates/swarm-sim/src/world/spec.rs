@@ -213,15 +213,15 @@ impl Spec {
         self.container(key).map_or(&[], list)
     }
 
-    /// Returns true if a task made from `self` is up to date under `other`.
-    pub fn makes_the_same_tasks(&self, other: &Self) -> bool {
+    /// Returns true if a task made from `self` is up to date under `other`. One that has its image needs no login any more.
+    pub fn makes_the_same_tasks(&self, other: &Self, has_pulled: bool) -> bool {
         self.version == other.version
-            || (self.auth == other.auth
+            || ((has_pulled || self.auth == other.auth)
                 && self.value.get("TaskTemplate") == other.value.get("TaskTemplate")
                 && self.value.get("EndpointSpec") == other.value.get("EndpointSpec"))
     }
 
-    /// Returns true if the specs differ at most by their placement.
+    /// Returns true if the templates differ by their placement, and only by that. The ports are not looked at.
     pub fn differs_by_placement_only(&self, other: &Self) -> bool {
         let bare = |spec: &Self| {
             let mut template = spec.value.get("TaskTemplate").cloned().unwrap_or(Value::Null);
@@ -232,7 +232,7 @@ impl Spec {
         };
         self.auth == other.auth
             && bare(self) == bare(other)
-            && self.value.get("EndpointSpec") == other.value.get("EndpointSpec")
+            && self.value.get("TaskTemplate") != other.value.get("TaskTemplate")
     }
 }
 
