@@ -271,9 +271,9 @@ pub enum OnFailureArg {
 #[derive(Clone, Debug, Default, clap::Args)]
 #[command(next_help_heading = "Apply")]
 pub struct AckArgs {
-    /// Acknowledge the warnings of the plan
-    #[arg(long = "ack")]
-    pub warnings: bool,
+    /// Acknowledge the warnings of the plan: all of them, or only those that are listed
+    #[arg(long = "ack", value_name = "CODE[:SERVICE],…", num_args = 0..=1, require_equals = true, value_delimiter = ',')]
+    pub warnings: Option<Vec<pinnace_core::admission::Acknowledgement>>,
     /// Accept an image that no registry confirms: a digest that ran here, or an image that was built on the nodes
     #[arg(long, alias = "unchecked")]
     pub unverified: bool,

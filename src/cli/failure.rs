@@ -25,6 +25,8 @@ pub enum Exit {
     Partial = 5,
     /// A command that succeeded, and whose output could not be written.
     OutputLost = 6,
+    /// A dry run with `--exit-code` whose plan would change something, and needs no decision.
+    Differs = 7,
 }
 
 impl From<Exit> for ExitCode {

@@ -3,7 +3,12 @@
 //! Verbs and the console both ask here, and only turn the answer into their own hint or question. The executor takes nothing
 //! but [`Admitted`], which no other module can make, so a new front end cannot forget a guard.
 
+mod acknowledgement;
+
+pub use acknowledgement::Acknowledgement;
+
 use crate::change::{OperatorCommand, Progress};
+use crate::finding::Code;
 use crate::finding::Severity;
 use crate::plan::{ImageStep, Plan, StepAction};
 use crate::planner::{PlanDraft, moved};
@@ -74,8 +79,9 @@ pub struct Guard<'a> {
 /// What the operator has said so far, by flags or by keys.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Consent {
-    /// Set when the warnings were acknowledged.
+    /// Set when all warnings were acknowledged.
     pub warnings: bool,
+    pub acknowledged: Vec<Acknowledgement>,
     /// Set when rollbacks to images that no registry confirms were accepted.
     pub unverified: bool,
     /// Set when the other steps may be applied although errors block some.
@@ -222,7 +228,11 @@ impl Request<'_> {
             Self::TakeOver { plan, progress, order, .. } => {
                 needs.extend(guard.questions(consent).filter(|_| !order.returns_to_what_ran(plan)));
                 if order == OperatorCommand::RollBack && !consent.warnings {
-                    needs.extend(progress.with_changed_data(plan).first().map(|step| Need::DataChanged {
+                    let mut steps = progress.with_changed_data(plan);
+                    let code = Code::OneWayUpdate.name();
+                    steps
+                        .retain(|step| !consent.acknowledged.iter().any(|given| given.accepts(plan, code, &step.name)));
+                    needs.extend(steps.first().map(|step| Need::DataChanged {
                         service: step.name.clone(),
                         older: step.values(crate::reference::image_at).from,
                     }));
@@ -236,11 +246,12 @@ impl Request<'_> {
 /// Returns what a plan needs by itself, on whichever cluster.
 pub fn plan_needs(draft: &PlanDraft, consent: &Consent) -> Vec<Need> {
     let plan = &draft.plan;
-    let active = plan.active().count();
-    let blocked = plan.steps.iter().filter(|step| step.action == StepAction::Blocked).count();
+    let active = plan.active().filter(|(_, step)| !step.only_watches()).count();
+    let blocked = plan.steps.iter().filter(|step| step.action == StepAction::Blocked && !step.only_watches()).count();
     let is_blocked =
         plan.findings.iter().any(|finding| finding.severity == Severity::Error && finding.services.is_empty());
-    let (unverified, warnings) = (plan.unchecked().count(), plan.warnings());
+    let unverified = plan.unchecked().count();
+    let warnings = acknowledgement::open_warnings(plan, &consent.acknowledged);
     let needs = [
         (blocked > 0 && active > 0 && !consent.partial).then_some(Need::Partial { blocked, all: blocked + active }),
         (!draft.wants.is_empty()).then_some(Need::Lookups(draft.wants.len())),
@@ -319,6 +330,7 @@ mod tests {
         let blank = Consent { reason: " ".into(), ..Consent::default() };
         assert_eq!(needs(request, WriteProtection::Protected, &blank), expected);
         let all = Consent {
+            acknowledged: Vec::new(),
             warnings: true,
             unverified: true,
             partial: true,

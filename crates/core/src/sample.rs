@@ -87,6 +87,7 @@ pub fn service(name: &str, image: &str) -> Service {
         running: Some(1),
         desired: Some(1),
         completed: Some(0),
+        job_started: None,
     }
 }
 

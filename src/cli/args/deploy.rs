@@ -16,6 +16,15 @@ pub struct DeployArgs {
     /// Stack file; `-` is standard input; a later file overrides the earlier ones
     #[arg(long, short = 'f', alias = "compose-file", value_name = "FILE", required = true)]
     pub stack_file: Vec<PathBuf>,
+    /// File with variables for the stack file, as for Compose; your environment and later files win
+    #[arg(long, value_name = "FILE")]
+    pub env_file: Vec<PathBuf>,
+    /// Leave these services as they are
+    #[arg(long, value_name = "SERVICE", value_delimiter = ',', value_parser = not_blank)]
+    pub skip: Vec<String>,
+    /// Wait this long for what is stuck, then fail; a rollback has its own time, and a job keeps running
+    #[arg(long, value_name = "TIME", value_parser = parse_seconds)]
+    pub timeout: Option<u64>,
     /// Remove the services that the file does not have, once the rest works
     #[arg(long)]
     pub prune: bool,
@@ -59,6 +68,9 @@ pub struct ProposalArgs {
     /// Print the plan, and do not apply it
     #[arg(long, help_heading = "Output")]
     pub dry_run: bool,
+    /// With `--dry-run`, exit with 0 for no change, 7 for a change, and 3 if it needs a decision
+    #[arg(long, requires = "dry_run", help_heading = "Output")]
+    pub exit_code: bool,
     /// Override an error that rests on a guess from names, or accept the risk to a database; the reason of the change records it
     #[arg(long, value_name = "CODE", value_delimiter = ',', help_heading = "Plan")]
     #[arg(value_parser = clap::builder::PossibleValuesParser::new(GUESSES.into_iter().chain([Code::SimilarStack]).map(Code::name)))]

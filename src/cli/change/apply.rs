@@ -115,7 +115,7 @@ pub async fn show_or_apply(
             Ok(done)
         }
         Ok(Some(admitted)) => {
-            follow(session, admitted, how, false, json).await.map(|exit| if exit == Exit::Done { done } else { exit })
+            follow(session, admitted, how, None, json).await.map(|exit| if exit == Exit::Done { done } else { exit })
         }
         Err(refusal) => {
             let exit = refusal.report(&session.out);
@@ -150,16 +150,32 @@ pub fn not_taken_over(change: &str, refusal: TakeoverRefusal) -> Failure {
     Failure { message: why, hint: hint.into(), exit: Exit::Choice }
 }
 
+/// The takeover of a change by the next deploy.
+#[derive(Clone, Copy)]
+pub struct Rerun {
+    /// The version of the slot at which its owner was found silent.
+    pub silent_at: Option<u64>,
+}
+
+impl Rerun {
+    pub fn is_silent(self, slot: &pinnace_core::journal::ChangeSlot) -> bool {
+        self.silent_at == Some(slot.index)
+    }
+}
+
 /// Applies a change and prints its events. A signal lets the current step finish and detaches the change.
 pub async fn follow(
     session: &Session,
     admitted: Admitted,
     how: &SharedApplyArgs,
-    is_rerun: bool,
+    rerun: Option<Rerun>,
     json: bool,
 ) -> Result<Exit, Failure> {
     let (change, plan) = (change_id(session.cluster.docker.process(), &admitted), &admitted.plan().clone());
-    let start = ExecutionStart::prepare(&session.cluster, admitted, change, |_| false).await;
+    let start = ExecutionStart::prepare(&session.cluster, admitted, change, |slot| {
+        rerun.is_some_and(|rerun| rerun.is_silent(slot))
+    })
+    .await;
     let start = start.map_err(|refusal| not_taken_over(&plan.change_name(), refusal))?;
     let on_failure = how.on_failure.map(|chosen| match chosen {
         OnFailureArg::RollBackAll => OnFailure::RollBackAll,
@@ -170,7 +186,7 @@ pub async fn follow(
     let mode = ExecutionPolicy { step: how.step, ..default_policy(&plan.group, false) };
     let chosen = PolicyChoice { on_failure, settle_seconds: how.settle, stuck_seconds: how.stuck };
     let options = ExecuteOptions::new(session.cluster.docker.process(), &session.config.settings, mode).with(chosen);
-    let options = ExecuteOptions { is_rerun, ..options };
+    let options = ExecuteOptions { is_rerun: rerun.is_some(), deadline: session.deadline, ..options };
     session.warn_of_the_journal();
     let (orders, inbox) = mpsc::unbounded_channel();
     let (send, mut events) = mpsc::unbounded_channel();
@@ -191,8 +207,9 @@ pub async fn follow(
         hint: "run `pinnace history` for its state, and `pinnace resume` to take it over".into(),
         exit: Exit::Partial,
     })??;
-    // What a deploy has created stays, and does not make it partial.
-    let is_edit = |step: &Step| matches!(step.object(), None | Some(ObjectStep::RemoveService { .. }));
+    // A job and what a deploy has created always stay, and do not make it partial.
+    let is_edit =
+        |step: &Step| !step.is_job() && matches!(step.object(), None | Some(ObjectStep::RemoveService { .. }));
     let carries = plan.active().any(|(at, step)| progress.carries(at) && is_edit(step));
     let is_too_early = outcome == RunOutcome::Ended(ChangeState::Done) && progress.is_too_early();
     let exit = match outcome {
@@ -218,19 +235,22 @@ pub async fn follow(
         .steps
         .iter()
         .enumerate()
-        .filter(|(at, step)| step.creates_service() && progress.carries(*at))
+        .filter(|(at, step)| (step.creates_service() || step.only_watches()) && progress.carries(*at))
         .collect::<Vec<_>>()
     {
         if let Ok(service) = session.cluster.docker.service(&step.name).await {
             failed.extend(progress.steps[at].failure.is_some().then_some(service.id));
-            created.push(service.name);
+            created.extend(step.creates_service().then_some(service.name));
         }
     }
     let diagnosed = Box::pin(diagnoses::after_failure(session, &failed)).await;
+    let now =
+        if plan.deploys_file() { Box::pin(super::stack_now::describe(session, plan, &progress)).await } else { None };
     if json {
         let mut report = to_json(plan, &progress, word, held, &diagnosed);
         if plan.deploy.is_some() {
             report["created"] = json!(created);
+            report["now"] = json!(now);
         }
         session.out.json(&report);
     } else {
@@ -256,6 +276,9 @@ pub async fn follow(
         session.out.note(&format!("change {} ran without its output: {}", plan.change_name(), label(&outcome)));
     }
     choices(session, &plan.change_name(), plan, &outcome, &progress);
+    if let Some(now) = now.filter(|_| !json) {
+        session.out.line(&format!("now: {now}"));
+    }
     Ok(exit)
 }
 
@@ -378,6 +401,9 @@ fn choices(session: &Session, change: &str, plan: &Plan, outcome: &RunOutcome, p
             out.note(&format!(
                 "what next: `pinnace resume {change}{cluster} --continue` releases the rest; with `--roll-back` {back}"
             ));
+        }
+        RunOutcome::Detached if plan.deploys_file() => {
+            out.note(&format!("what next: the same `pinnace deploy` finishes it; `pinnace resume {change}{cluster}` lists the other choices"));
         }
         RunOutcome::Detached | RunOutcome::Lost(_) | RunOutcome::Unfinished(_) => {
             out.note(&format!(

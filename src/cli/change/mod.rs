@@ -12,6 +12,7 @@ mod progress_text;
 pub(super) mod resume;
 pub(super) mod scale;
 pub(super) mod stack_file;
+mod stack_now;
 mod trust_coverage;
 mod update;
 pub(super) mod wait;

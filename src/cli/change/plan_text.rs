@@ -6,6 +6,7 @@ use pinnace_core::finding::{Finding, Severity};
 use pinnace_core::plan::{ForecastLine, Plan, PlannedPart, Step, StepAction, Values};
 use pinnace_core::reference::short;
 use pinnace_core::text::sanitize::{clean, quoted};
+use pinnace_core::timeline::Workload;
 
 use crate::out::{self, Out, aligned};
 
@@ -55,7 +56,12 @@ pub fn print(out: &Out, plan: &Plan, settle: Duration, is_verbose: bool) {
         plan.active().next().map(|_| plan.headline()).filter(|effect| !effect.is_empty() && plan.deploy.is_none());
     let remarks = if is_verbose { Vec::new() } else { plan.remarks() };
     findings(|finding| finding.severity != Severity::Info && !finding.leads());
-    for text in effect.into_iter().chain(plan.describe_waves()).chain(remarks.into_iter().map(|remark| remark.text)) {
+    for text in effect
+        .into_iter()
+        .chain(plan.describe_waves())
+        .chain(plan.describe_clients())
+        .chain(remarks.into_iter().map(|remark| remark.text))
+    {
         out.paragraph(2, &text);
     }
     if is_verbose {
@@ -70,9 +76,18 @@ pub fn print(out: &Out, plan: &Plan, settle: Duration, is_verbose: bool) {
 
 /// Returns the rows of a step of a deploy or a hotfix: its difference, then what that does to its tasks.
 fn change_rows(plan: &Plan, at: usize, step: &Step) -> Vec<Vec<String>> {
+    if step.watches_client() {
+        return Vec::new();
+    }
     let mut rows: Vec<[String; 2]> = step.changes().into_iter().map(|change| [change.word, change.detail]).collect();
     let effect = match step.effect.moves() {
         _ if step.action == StepAction::Blocked => "blocked by an error".to_owned(),
+        _ if step.is_job() && step.effect.restarts + step.effect.starts > 0 => {
+            "job: runs to its end, and is never rolled back".to_owned()
+        }
+        _ if step.expects.workload == Workload::Periodic && step.changes_service() => {
+            "periodic: not waited for".to_owned()
+        }
         moves if moves.is_empty() && step.object().is_none() => "no task restarts".to_owned(),
         moves => moves,
     };

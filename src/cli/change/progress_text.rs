@@ -1,12 +1,15 @@
 //! The progress of a change for people: one line for each thing that happened, and a bar on a terminal.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
+use pinnace_core::change::StepPhase;
 use pinnace_core::change::{
     ChangeAdvance, ChangeEvent, ChangeEventKind, OperatorCommand, Progress, Question, StepProgress, WHOLE,
 };
 use pinnace_core::plan::{Plan, Step, StepState};
 use pinnace_core::swarm::Comparison;
+use pinnace_core::text::name_list::join_names;
 use pinnace_core::text::sanitize::clean;
 use pinnace_core::time::Time;
 use pinnace_core::timeline::RepairWatch;
@@ -17,6 +20,8 @@ use crate::out::{Out, standard_output};
 
 /// The time after which the reason for a wait is worth a line.
 const LONG_WAIT: Duration = Duration::from_secs(10);
+/// The longest silence of a deploy in a log.
+const SILENCE: Duration = Duration::from_secs(13);
 const BAR: u64 = 20;
 /// The width of the time before each line.
 const CLOCK: usize = 10;
@@ -29,7 +34,14 @@ pub async fn print(
     events: &mut UnboundedReceiver<ChangeEvent>,
     progress: &mut Progress,
 ) {
-    let mut printer = Printer { out: &session.out, plan, is_verbose: session.is_verbose, wait: None, has_bar: false };
+    let mut printer = Printer {
+        out: &session.out,
+        plan,
+        is_verbose: session.is_verbose,
+        wait: None,
+        has_bar: false,
+        last_line: session.cluster.docker.clock().now(),
+    };
     let mut ticks = tokio::time::interval(Duration::from_secs(1));
     loop {
         tokio::select! {
@@ -43,7 +55,21 @@ pub async fn print(
         }
         let now = session.cluster.docker.clock().now();
         printer.tell_wait(now);
+        printer.break_silence(progress, now);
         printer.draw_bar(progress, (now, settle));
+    }
+}
+
+/// Says again and again what a deploy waits for, until that is over.
+pub(super) fn awaiting<T>(session: &Session, what: &str, work: impl Future<Output = T>) -> impl Future<Output = T> {
+    let mut work = Box::pin(work);
+    async move {
+        loop {
+            match tokio::time::timeout(LONG_WAIT, &mut work).await {
+                Ok(result) => return result,
+                Err(_) => session.out.note(&clean(&format!("waiting for {what}"))),
+            }
+        }
     }
 }
 
@@ -53,6 +79,7 @@ struct Printer<'a> {
     is_verbose: bool,
     wait: Option<Wait>,
     has_bar: bool,
+    last_line: Time,
 }
 
 /// What a step waits for.
@@ -68,6 +95,7 @@ impl Printer<'_> {
     }
 
     fn line(&mut self, at: Time, text: &str) {
+        self.last_line = at;
         self.clear_bar();
         self.out.entry(CLOCK, &format!("{}  {text}", at.clock(0)));
     }
@@ -110,6 +138,9 @@ impl Printer<'_> {
             ChangeEventKind::Unit { unit, state } => {
                 let step = progress.steps.get(*unit)?;
                 if *state == StepState::Failed && step.failure.is_some() && !self.is_verbose {
+                    return None;
+                }
+                if *state == StepState::Updating && plan.steps.get(*unit)?.watches_client() {
                     return None;
                 }
                 let took = if self.is_verbose { took(step, plan.steps.get(*unit)) } else { String::new() };
@@ -161,6 +192,30 @@ impl Printer<'_> {
             let text = wait.text.clone();
             self.line(now, &text);
         }
+    }
+
+    /// Says what a deploy waits for, where no bar does.
+    fn break_silence(&mut self, progress: &Progress, now: Time) {
+        if self.plan.deploy.is_none() || self.has_bar || progress.ended.is_some() || now.since(self.last_line) < SILENCE
+        {
+            return;
+        }
+        let mut waits: BTreeMap<String, Vec<&str>> = BTreeMap::new();
+        for (at, step) in progress.steps.iter().enumerate().filter(|(_, step)| step.state.is_open()) {
+            let what = match (&step.wait, step.phases.last()) {
+                (Some(wait), _) => wait.standalone(),
+                (None, Some((StepPhase::Settle, _))) => "waiting: the tasks run, and have to stay up".to_owned(),
+                _ => continue,
+            };
+            waits.entry(what).or_default().push(self.name(at));
+        }
+        let mut lines: Vec<String> =
+            waits.iter().map(|(what, names)| format!("{}: {what}", join_names(names, 4))).collect();
+        lines.extend(lines.is_empty().then(|| "waiting for the manager".to_owned()));
+        for line in &lines {
+            self.line(now, line);
+        }
+        self.wait.iter_mut().for_each(|wait| wait.is_told = true);
     }
 
     /// Draws the bar in the terminal's last line, with the cursor at its beginning.

@@ -91,11 +91,11 @@ pub async fn run(
         return Err(Failure { message: format!("not rolled back: {need}"), hint, exit: Exit::Choice });
     }
     let admitted = admit_takeover(&session, &slot, request, how).await?;
-    apply::follow(&session, admitted, how, false, json).await
+    apply::follow(&session, admitted, how, None, json).await
 }
 
 /// Admits a takeover, and says so if it has to wait for the owner.
-pub(super) async fn admit_takeover(
+async fn admit_takeover(
     session: &Session,
     slot: &ChangeSlot,
     request: Request<'_>,

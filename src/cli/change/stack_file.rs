@@ -28,7 +28,7 @@ use crate::cli::live::returned;
 use crate::cli::{Exit, Failure, trouble, usage};
 use crate::out::counted;
 
-fn variables() -> Variables {
+pub(super) fn variables() -> Variables {
     std::env::vars_os()
         .filter_map(|(name, value)| Some((name.into_string().ok()?, value.into_string().ok()?)))
         .collect()

@@ -6,12 +6,14 @@
 use std::time::Duration;
 
 use futures_util::stream::{FuturesUnordered, StreamExt as _};
+use pinnace_core::admission::Acknowledgement;
 use pinnace_core::admission::{Admitted, Consent, Guard, Need, Request, admit};
 use pinnace_core::finding::{Code, Severity};
 use pinnace_core::plan::Plan;
 use pinnace_core::planner::PlanDraft;
 use pinnace_core::settings::WriteProtection;
 use pinnace_core::text::sanitize::clean;
+use pinnace_core::text::sanitize::quoted;
 use pinnace_engine::docker::DockerError;
 
 use super::clusters::{ClusterChoice, ClusterReach, contexts, guard_of, tables};
@@ -25,7 +27,8 @@ const PATIENCE: Duration = Duration::from_secs(3);
 /// Returns what the flags agree to.
 pub fn consent(how: &SharedApplyArgs) -> Consent {
     Consent {
-        warnings: how.ack.warnings,
+        warnings: how.ack.warnings.as_ref().is_some_and(Vec::is_empty),
+        acknowledged: how.ack.warnings.clone().unwrap_or_default(),
         unverified: how.ack.unverified,
         partial: how.partial,
         cluster: how.ack.cluster.clone(),
@@ -82,6 +85,12 @@ fn guard_refusal(need: &Need, cluster: &str) -> Option<Failure> {
 fn plan_refusal(need: &Need, plan: &Plan, how: &SharedApplyArgs) -> Failure {
     let roles_unknown =
         plan.findings.iter().any(|found| found.is(Code::RolesUnknown) && found.severity == Severity::Warning);
+    let list = match need {
+        Need::DataChanged { .. } => Code::OneWayUpdate.name().to_owned(),
+        _ => quoted(&Acknowledgement::list_for(plan)),
+    };
+    let step = if roles_unknown && !how.step { ", and `--step` to pause after each service" } else { "" };
+    let acknowledge = format!("read the warnings; add `--ack={list}` to acknowledge them{step}");
     let (hint, exit) = match need {
         Need::Partial { .. } => {
             ("read the errors: each names what to do first; `--partial` applies the others", Exit::Choice)
@@ -90,11 +99,7 @@ fn plan_refusal(need: &Need, plan: &Plan, how: &SharedApplyArgs) -> Failure {
         Need::Unverified(_) => {
             ("read where the image is known to be; add `--unverified` to go on without its registry", Exit::Choice)
         }
-        _ if roles_unknown && !how.step => (
-            "read the warnings; add `--ack` to acknowledge them, and `--step` to pause after each service",
-            Exit::Choice,
-        ),
-        _ => ("read the warnings; add `--ack` to acknowledge them", Exit::Choice),
+        _ => (acknowledge.as_str(), Exit::Choice),
     };
     Failure { message: format!("not started: {need}"), hint: hint.to_owned(), exit }
 }

@@ -104,6 +104,7 @@ mod tests {
         assert_eq!((config.settings.clusters.len(), warnings.len()), (1, 0), "{warnings:?}");
         let docker = Docker::new(endpoint, true).unwrap();
         Session {
+            deadline: None,
             is_verbose: false,
             name: "here".to_owned(),
             guard: WriteProtection::ReadOnly,

@@ -77,6 +77,8 @@ pub struct Session {
     pub out: Out,
     /// Set by `--verbose`.
     pub is_verbose: bool,
+    /// When `--timeout` is over, by the boot clock.
+    pub deadline: Option<std::time::Duration>,
     pub cluster: Cluster,
     /// The state folder; `None` if there is none.
     pub state: Option<PathBuf>,
@@ -130,7 +132,17 @@ impl Session {
                 let read_only = cli.common.read_only || config.settings.read_only || cluster.docker.is_read_only();
                 let guard = guard_of(&config.settings, &choice.name, &[], read_only);
                 let (out, is_verbose) = (cli.out.clone(), cli.common.verbose);
-                Ok(Self { name: choice.name, guard, out, is_verbose, cluster, state: Some(state), versions, config })
+                Ok(Self {
+                    name: choice.name,
+                    guard,
+                    out,
+                    is_verbose,
+                    deadline: None,
+                    cluster,
+                    state: Some(state),
+                    versions,
+                    config,
+                })
             }
         }
     }
@@ -172,7 +184,7 @@ impl Session {
         let cluster = Cluster::new(docker, credentials).with_versions(versions.clone()).with_state(state.clone());
         let cluster = cluster.with_control_plane(config.settings.control_plane(&name));
         let cluster = if on_disk(common, &config) { cluster.with_local_journal() } else { cluster };
-        Ok(Self { name, guard, out, is_verbose: cli.common.verbose, cluster, state, versions, config })
+        Ok(Self { name, guard, out, is_verbose: cli.common.verbose, deadline: None, cluster, state, versions, config })
     }
 
     /// Reads the whole swarm once.

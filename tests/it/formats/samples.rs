@@ -303,3 +303,13 @@ fn a_deploy_keeps_its_keys_and_its_id() {
     assert_eq!((record.v, identity(&record.plan)), (5, record.plan.id.clone()));
     assert_eq!(record.plan.title(), "Deploy stack.yml to mall: 2 changed, 1 new, 1 removed");
 }
+
+#[test]
+fn a_deploy_with_a_job_keeps_what_it_expects() {
+    let written = config(include_str!("../../journal/v6/deploy.json"));
+    let record: ChangeRecord = serde_json::from_value(written.data.clone()).unwrap();
+    assert!(keeps(&written.data, &serde_json::to_value(&record).unwrap()) && !is_newer(&record));
+    assert_eq!((record.v, identity(&record.plan)), (6, record.plan.id.clone()));
+    let steps = &record.plan.steps;
+    assert!(steps[0].is_job() && steps[1].settles() && steps[3].watches_client() && !steps[4].settles());
+}

@@ -38,8 +38,9 @@ pub fn next(plan: &Plan, progress: &Progress, mode: ExecutionPolicy) -> Decision
     }
     let mut left: Vec<usize> = steps.iter().copied().filter(|at| progress.state(*at).is_open()).collect();
     // No policy goes on to the next stage of a deploy after a failure.
-    let stage =
-        steps.iter().filter(|at| progress.state(**at) != StepState::Done).map(|at| plan.steps[*at].stage()).min();
+    let unfinished = steps.iter().copied().filter(|at| progress.state(*at) != StepState::Done);
+    let holds_back = |at| if progress.fails_as_before(plan, at) { Stage::Logins } else { plan.steps[at].stage() };
+    let stage = unfinished.map(holds_back).min();
     left.retain(|at| Some(plan.steps[*at].stage()) == stage);
     // Members change places when their roles have moved.
     let begun = left.iter().find(|at| is_member(plan, **at) && progress.state(**at) != StepState::Untouched);
@@ -84,7 +85,7 @@ fn is_member(plan: &Plan, at: usize) -> bool {
 /// Returns the step that the first open failure leads to; `None` if there is none, or the policy is to
 /// continue. A failure is open until the operator continues past it.
 fn failed(plan: &Plan, steps: &[usize], progress: &Progress, mode: ExecutionPolicy) -> Option<Decision> {
-    let open = |at: &usize| !progress.passed.contains(at);
+    let open = |at: &usize| !progress.passed.contains(at) && !progress.fails_as_before(plan, *at);
     let overtaken = steps.iter().copied().filter(open).find(|at| progress.state(*at) == StepState::Superseded);
     if let Some(unit) = overtaken {
         return Some(question(Question::Superseded { unit }, steps, progress, mode));
@@ -92,6 +93,7 @@ fn failed(plan: &Plan, steps: &[usize], progress: &Progress, mode: ExecutionPoli
     let touched =
         |at: &usize| matches!(progress.state(*at), StepState::Failed | StepState::RollingBack | StepState::RolledBack);
     let mut failures = steps.iter().copied().filter(open).filter(touched);
+    let failed_job = failures.clone().find(|at| plan.deploy.is_some() && plan.steps[*at].is_job());
     // A build that fails as a primary fails in each member that has it, and all of those go back.
     let members: Vec<usize> = failures.clone().filter(|at| is_member(plan, *at)).collect();
     let left: Vec<usize> = members.iter().copied().filter(|at| progress.is_due_back(plan, *at)).collect();
@@ -99,7 +101,7 @@ fn failed(plan: &Plan, steps: &[usize], progress: &Progress, mode: ExecutionPoli
     let member = stuck.or(preferred(&left, progress)).or(left.first()).or(members.first());
     // Several of a wave can have failed.
     let is_due = |at: &usize| {
-        plan.steps[*at].wave.is_some() && plan.steps[*at].object().is_none() && progress.is_due_back(plan, *at)
+        plan.steps[*at].wave.is_some() && plan.steps[*at].inverse() != Inverse::Stays && progress.is_due_back(plan, *at)
     };
     let due: Vec<usize> = failures.clone().filter(is_due).collect();
     let due = due.iter().find(|at| progress.hold(**at).stands()).or(due.first());
@@ -110,13 +112,15 @@ fn failed(plan: &Plan, steps: &[usize], progress: &Progress, mode: ExecutionPoli
     // A canary that stayed would keep its hold for ever.
     let is_canary = progress.hold(unit).stands();
     match mode.on_failure {
+        _ if is_canary && !tried && plan.steps[unit].expects.was_failing => Some(Decision::RollBack(unit)),
         OnFailure::Continue | OnFailure::Stop if is_canary => {
             failed(plan, steps, progress, ExecutionPolicy { on_failure: OnFailure::RollBackUnit, ..mode })
         }
         OnFailure::Continue if is_database => {
             failed(plan, steps, progress, ExecutionPolicy { on_failure: OnFailure::RollBackUnit, ..mode })
         }
-        OnFailure::Continue => None,
+        // What comes after a job counts on it.
+        OnFailure::Continue => failed_job.map(|unit| question(Question::Failed { unit }, steps, progress, mode)),
         OnFailure::Stop => Some(question(Question::Failed { unit }, steps, progress, mode)),
         OnFailure::RollBackUnit if progress.state(unit) == StepState::RolledBack || tried => {
             Some(question(Question::Failed { unit }, steps, progress, mode))
@@ -126,7 +130,7 @@ fn failed(plan: &Plan, steps: &[usize], progress: &Progress, mode: ExecutionPoli
         }
         OnFailure::RollBackUnit => Some(Decision::RollBack(unit)),
         // All services work by then, and what is removed would not come back with them.
-        OnFailure::RollBackAll if plan.steps[unit].stage() > Stage::Services => {
+        OnFailure::RollBackAll if plan.steps[unit].stage() >= Stage::Periodic => {
             Some(question(Question::Failed { unit }, steps, progress, mode))
         }
         OnFailure::RollBackAll => Some(going_back(plan, steps, progress, mode)),
@@ -164,6 +168,7 @@ pub fn taken_with(
         Direction::Forward if step.goes_together() && !mode.step => {
             plan.active().map(|(at, _)| at).filter(|at| progress.state(*at).is_open()).collect()
         }
+        Direction::Back if step.expects.was_failing => vec![at],
         Direction::Back
             if step.wave.is_some() && (progress.going_back || mode.on_failure == OnFailure::RollBackAll) =>
         {
@@ -174,8 +179,16 @@ pub fn taken_with(
         }
         _ => vec![at],
     };
-    all.retain(|other| plan.steps[*other].company() == step.company());
+    // A new service that let this wave begin is watched with it.
+    let has_given_way = |at: usize| plan.steps[at].creates_service() && progress.state(at) == StepState::Updating;
+    all.retain(|other| plan.steps[*other].company() == step.company() || has_given_way(*other));
     all
+}
+
+/// Returns the step to begin although new services do not work yet: they may need a job or a service that is still to come.
+pub fn next_for_new_services(plan: &Plan, progress: &Progress) -> Option<usize> {
+    let untouched = || plan.active().filter(|(at, _)| progress.state(*at) == StepState::Untouched);
+    untouched().find(|(_, step)| step.provides()).and(untouched().next()).map(|(at, _)| at)
 }
 
 /// Rolls the touched steps back, last one first. Steps whose rollback failed are skipped; a question

@@ -7,6 +7,7 @@ use super::{
     ChangeEvent, ChangeEventKind, ChangeState, Concern, HoldState, OpenQuestion, OperatorCommand, Question, StepPhase,
     TaskLine, Wait,
 };
+use crate::plan::Inverse;
 use crate::plan::{Direction, NoWayBack, Plan, PlannedGate, Step, StepState};
 use crate::swarm::has_started;
 use crate::swarm::postmortem::OutputLine;
@@ -165,6 +166,15 @@ impl Progress {
         matches!(self.state(step), StepState::Updating | StepState::Done | StepState::Failed | StepState::RollingBack)
     }
 
+    /// Returns whether a deploy has not fixed a service that was failing before it.
+    pub(super) fn fails_as_before(&self, plan: &Plan, at: usize) -> bool {
+        let has_failed =
+            matches!(self.state(at), StepState::Failed | StepState::RolledBack) && !self.steps[at].is_refused;
+        // A canary that stayed would keep its hold for ever.
+        let is_held = self.hold(at).stands() && self.state(at) == StepState::Failed;
+        plan.steps[at].expects.was_failing && has_failed && !is_held
+    }
+
     fn is_done(&self, step: usize) -> bool {
         self.state(step) == StepState::Done
     }
@@ -235,7 +245,7 @@ impl Progress {
         steps.any(|(at, step)| {
             self.carries(at)
                 && !is_back(step)
-                && plan.steps.get(at).is_some_and(|step| step.object().is_none())
+                && plan.steps.get(at).is_some_and(|step| step.inverse() != Inverse::Stays && !step.expects.was_failing)
                 && !has_none(at)
                 && !self.is_past_return(plan, at)
         })

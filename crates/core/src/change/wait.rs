@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use super::failure_hints::{ACTIVATE, for_pending};
 use crate::plan::GateWait;
+use crate::swarm::HealthState;
 use crate::swarm::{Availability, NodeState, TaskState};
 use crate::text::name_list::{join_names, plural};
 use crate::time::{age, span};
@@ -46,6 +47,10 @@ pub enum Wait {
     JobRuns {
         host: String,
     },
+    /// For a task that outlives those that crashed.
+    Recovery,
+    /// For a service in this state to work.
+    Health(HealthState),
     EndsNotChosen,
     Ending {
         host: String,
@@ -191,6 +196,8 @@ impl fmt::Display for Wait {
             }
             Self::MonitorPeriod => write!(out, "all tasks run; the engine's monitor period is not over yet"),
             Self::JobRuns { host } => write!(out, "the job is still running on {host}"),
+            Self::Recovery => write!(out, "tasks have failed, and the next ones have yet to work"),
+            Self::Health(state) => write!(out, "its state is {}", state.label()),
             Self::EndsNotChosen => write!(out, "the engine has not chosen yet which tasks end"),
             Self::Ending { host, more } => write!(out, "waiting for the task on {host} to stop{}", and_for(*more)),
             Self::EndingUnheard { node, more } => {

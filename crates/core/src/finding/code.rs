@@ -263,7 +263,7 @@ codes! {
         "its rollout is paused; this plan takes its place";
         "Wait for it to end, or roll back; otherwise the engine compares all its tasks with the new spec.";
         "observed on Docker Engine 20.10";
-    WillRunAgain = "will-run-again", "warning; info for a rollback":
+    WillRunAgain = "will-run-again", "warning; info for a rollback, unless that stops a run":
         "The service is a job or a one-shot that the change would run again.";
         "it never restarts: the change runs it again";
         "Leave it out if running it twice does harm.";
@@ -376,7 +376,7 @@ codes! {
         "Mend that suspect first.";
         "the diagnosis";
     AlreadyFailing = "already-failing", "info":
-        "One of several services that the plan updates fails already. If it fails with the new image too, all of them are rolled back.";
+        "A service fails already. If it is one of several in an edit of pins and fails with the new image too, all of them are rolled back. A deploy keeps the others.";
         "it fails already, so it will likely fail with the new image too, which undoes the other updates";
         "Update it alone first, or apply with `--on-failure continue`.";
         "the engine's tasks";
@@ -555,13 +555,33 @@ codes! {
         "the engine does not change the mode of a service";
         "Follow the hint; mostly, the new thing needs a new name.";
         "observed on Docker Engine 28.5";
+    UnsetVariable = "unset-variable", "warning":
+        "The stack file uses a variable that is not set, which would empty a value of the running service, or a part of it.";
+        "DB_PASSWORD is not set, and would be missing from its environment DB_URL";
+        "Set it, or name its file with `--env-file`. Write `${NAME:-}` if it may be empty.";
+        "observed with `docker stack deploy` 28";
+    NotResolved = "not-resolved", "info":
+        "Docker got no digest for an image of the stack file. If its line is unchanged, the service keeps the digest that it has.";
+        "ghcr.io did not let Docker look up api:2.8, so a new build under that tag is not noticed";
+        "For a private image, add `--with-registry-auth`.";
+        "the engine's answer";
+    LeftOut = "left-out", "info":
+        "A deploy leaves a service as it is: `--skip` names it, or it is a job whose proposed spec completed before a newer one ran. The rollback of a stack leaves all jobs.";
+        "left out: this job has completed before, and a newer one has run since";
+        "To run such a job again, change anything in its task, such as a variable.";
+        "the engine's tasks and the journal";
+    WorkloadUnknown = "workload-unknown", "warning":
+        "A new service is never restarted, and has no port and no health check. It is taken for a server, so nothing waits for its end.";
+        "it may be a job, but is taken for a server: nothing waits for its end";
+        "Add `pinnace.workload: job` or `pinnace.workload: server` to its `deploy.labels`.";
+        "its spec";
     SecretUnread = "secret-unread", "info":
         "A secret of the stack file exists, and only the engine can tell whether its content is the same.";
         "a secret cannot be read, so the engine compares shop_db_pw first";
         "If the content is new, give the secret a new name.";
         "observed with `docker stack deploy` 28";
-    LoginSent = "login-sent", "warning if the service is in trouble, else info":
-        "`--with-registry-auth` also writes unchanged services, if you have a login for their registry. That overwrites their previous spec, and continues a paused rollout.";
+    LoginSent = "login-sent", "warning if the service is in trouble or a database may restart, else info":
+        "`--with-registry-auth` also writes unchanged services, if you have a login for their registry. That overwrites their previous spec, and continues a paused rollout. A job gets it only when it runs anyway.";
         "its rollout is paused, and the login would continue it";
         "Roll the service back first, unless a login is what it lacks.";
         "observed with `docker stack deploy` 28";

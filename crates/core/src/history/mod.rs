@@ -54,7 +54,7 @@ pub(crate) use revision::is_revision_id;
 pub use revision_list::{offers_parts, revision_list};
 pub use revisions::{RevisionChange, changed_since_good, offered, revisions};
 pub(crate) use revisions::{has_own_trouble, is_failing, last_good};
-pub(crate) use rewrites::{before_rewrite, last_step_on, standing_hotfixes};
+pub(crate) use rewrites::{before_rewrite, last_deploy_of, last_step_on, standing_hotfixes};
 pub use rollback_target::RollbackTarget;
 pub use service_steps::{CandidateSource, ServiceChangeEntry, steps};
 pub(crate) use service_steps::{redone, unread};

@@ -323,9 +323,19 @@ pub(crate) fn restored(world: &World, group: &GroupKey) -> BTreeMap<ServiceId, R
 }
 
 /// Names the parts that a rollback took out of a service, and that it would have again with a new spec.
-pub(crate) fn brought_back(world: &World, group: &GroupKey, service: &Service, spec: &SpecContent) -> Option<String> {
+pub(crate) fn brought_back(
+    world: &World,
+    group: &GroupKey,
+    service: &Service,
+    image: &str,
+    spec: &SpecContent,
+) -> Option<String> {
     of_service(world.history(group), service).filter(|one| one.is_against(service)).find_map(|one| {
         let restore = one.step.restore().filter(|restore| world.has_parts(service, &restore.to.copy))?;
+        // The parts went back with a build, which a third one may fix.
+        if !one.step.keeps_image() && !same(image, &one.step.from.image) && !same(image, &one.step.to.image) {
+            return None;
+        }
         let out = &restore.from.copy;
         let is_whole = PartsHash::of(&spec.template.parts) == out.template
             && out.outer.as_ref().is_none_or(|outer| PartsHash::of(&spec.outer.parts) == *outer);

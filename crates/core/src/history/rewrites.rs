@@ -5,6 +5,7 @@ use std::time::Duration;
 use super::service_steps::{undone, unit_of};
 use crate::history::{CandidateSource, Revision, RollbackTarget, revisions};
 use crate::journal::{ChangeEntry, GroupHistory};
+use crate::plan::ObjectStep;
 use crate::plan::{DEPLOY_VERSION, ImageStep, PartChange, Plan, Step, StepState};
 use crate::swarm::{GroupKey, Service, SpecCopy};
 use crate::time::Time;
@@ -74,14 +75,37 @@ pub(super) fn is_by_deploy(world: &World, group: &GroupKey, service: &str, at: T
         let was_open = slot.created <= Some(at) && slot.ended().is_none_or(|ended| at.since(ended) <= NOTICED);
         was_open
             && record.as_ref().map_or(slot.v >= DEPLOY_VERSION, |record| {
-                record.plan.active().any(|(_, step)| step.name == service && step.object().is_some())
+                record
+                    .plan
+                    .active()
+                    .any(|(_, step)| step.name == service && step.object().is_some() && !step.only_watches())
             })
     })
 }
 
 /// Returns the last plan that created a service or gave it a spec, with the state of that step.
 pub(crate) fn last_step_on<'a>(history: &'a GroupHistory, service: &Service) -> Option<(&'a Plan, StepState)> {
-    let is_meant = |step: &Step| step.name == service.name && (step.image().is_some() || step.creates_service());
+    last_step(history, |step| step.name == service.name && (step.image().is_some() || step.creates_service()))
+}
+
+/// Returns how far the last deploy got that gave a service its present revision, or waited for that to work.
+pub(crate) fn last_deploy_of(world: &World, service: &Service) -> Option<StepState> {
+    let is_meant = |step: &Step| match (step.object(), step.image().zip(step.rewrite())) {
+        _ if step.name != service.name || step.watches_client() => false,
+        (Some(ObjectStep::CreateService { image, .. }), _) => image == service.image() && !service.has_new_revision(),
+        (Some(ObjectStep::Watch { image, template, .. }), _) => {
+            image == service.image() && *template == service.template
+        }
+        (_, Some((image, rewrite))) => {
+            let revision = SpecCopy { outer: None, ..rewrite.to.revision.clone() };
+            step.needs_settling() && image.to.image == service.image() && world.has_parts(service, &revision)
+        }
+        _ => false,
+    };
+    last_step(world.history(&GroupKey::of(service)), is_meant).map(|(_, state)| state)
+}
+
+fn last_step(history: &GroupHistory, is_meant: impl Fn(&Step) -> bool) -> Option<(&Plan, StepState)> {
     history.newest_first().find_map(|entry| {
         let plan = &entry.record.as_ref()?.plan;
         let (at, step) = plan.steps.iter().enumerate().find(|(_, step)| is_meant(step))?;

@@ -13,11 +13,12 @@ const REMARKS: usize = 6;
 const NAMED_IMAGE: usize = 24;
 
 /// As infos, these describe the service or the checks, and not what the plan would do.
-const BACKGROUND: [Code; 14] = [
+const BACKGROUND: [Code; 16] = [
     Code::BaseOutdated,
     Code::DangerousPolicy,
     Code::DiffersFromManifest,
     Code::EqualsManifest,
+    Code::LoginSent,
     Code::ManifestOld,
     Code::NewerBuild,
     Code::NewerVersion,
@@ -25,6 +26,7 @@ const BACKGROUND: [Code; 14] = [
     Code::PlatformsUnknown,
     Code::RolloutActive,
     Code::RunsByTag,
+    Code::SecretUnread,
     Code::StoredLogin,
     Code::TagMoved,
     Code::VersionUnknown,

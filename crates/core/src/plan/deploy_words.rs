@@ -8,15 +8,19 @@ impl Plan {
         self.deploy.as_ref().is_some_and(|source| source.files.is_empty())
     }
 
-    pub(crate) fn deploys_file(&self) -> bool {
+    pub fn deploys_file(&self) -> bool {
         self.deploy.is_some() && !self.is_hotfix()
+    }
+
+    /// Returns whether the swarm differs from the proposal, as far as it can be read: a login cannot.
+    pub fn has_difference(&self) -> bool {
+        self.steps.iter().any(|step| step.changes_service() || step.stage() == Stage::Resources)
     }
 
     /// Returns `deploy stack.yml: api, worker` or `set memory of api`; `None` for any other plan.
     pub(crate) fn deploy_summary(&self) -> Option<String> {
         let files = join_names(&self.deploy.as_ref()?.files, 2);
-        let mut steps: Vec<&Step> =
-            self.steps.iter().filter(|step| matches!(step.stage(), Stage::Services | Stage::Removals)).collect();
+        let mut steps: Vec<&Step> = self.steps.iter().filter(|step| step.changes_service()).collect();
         if steps.is_empty() {
             steps.extend(&self.steps);
         }
@@ -39,6 +43,7 @@ impl Plan {
             (count(Step::creates_service), "new"),
             (count(|step| step.stage() == Stage::Removals), "removed"),
             (source.unchanged.len(), "unchanged"),
+            (source.skipped.len(), "left out"),
         ];
         let counts: Vec<String> =
             counts.iter().filter(|(count, _)| *count > 0).map(|(count, word)| format!("{count} {word}")).collect();

@@ -2,7 +2,7 @@
 
 /// The newest version of the journal's protocol that this program knows. Objects of a higher version are displayed, but
 /// never resumed, closed or pruned.
-pub const VERSION: u32 = DEPLOY_VERSION;
+pub const VERSION: u32 = JOBS_VERSION;
 
 /// The oldest version. It is written for everything that needs nothing newer, so that older programs can finish it.
 pub(crate) const FIRST_VERSION: u32 = 1;
@@ -15,3 +15,5 @@ pub(crate) const GATED_VERSION: u32 = 4;
 
 /// The version with deploys, hotfixes, the labels of nodes, and updates that go together.
 pub(crate) const DEPLOY_VERSION: u32 = 5;
+/// The version in which jobs are not rolled back, and a deploy states what it expects of each service.
+pub(crate) const JOBS_VERSION: u32 = 6;

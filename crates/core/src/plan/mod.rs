@@ -19,7 +19,7 @@ mod summary;
 pub use edits::{SpecEdit, edits};
 pub use ended_hold::EndedHold;
 pub use format::VERSION;
-pub(crate) use format::{DEPLOY_VERSION, FIRST_VERSION, GATED_VERSION, TAGGED_VERSION};
+pub(crate) use format::{DEPLOY_VERSION, FIRST_VERSION, GATED_VERSION, JOBS_VERSION, TAGGED_VERSION};
 pub use goal::{DriftResolution, Goal, RedeployImage, ReplicaTarget, RollbackChoice, Scope};
 pub use hotfix::{Hotfix, HotfixTargets};
 pub use model::{Acceptance, PlacedImageStep, Plan, PlanKind, identity};
@@ -28,8 +28,9 @@ pub use options::{
     forbids_start_first, needs_stop_first,
 };
 pub(crate) use options::{default_policy, has_start_first, with_order};
-pub use proposal::{DeploySource, Proposal, ProposedService, ServiceFate};
+pub use proposal::{DeploySource, EmptiedValue, FailedLookup, Proposal, ProposedService, ServiceFate, VariableGap};
 pub use saved::{SavedPlan, SavedPlanError};
+pub use steps::expectation::{Expectation, NeededService};
 pub use steps::gate::{Canary, GateWait, PlannedGate, Pull};
 pub use steps::image::pace::{Pace, PaceChoice, PaceMeans};
 pub use steps::image::{CredentialOrigin, ImageStep, NoWayBack};
@@ -38,7 +39,7 @@ pub use steps::node::task_forecast::{ForecastLine, OtherInstances, TaskFate, Tas
 pub(crate) use steps::node::task_forecast::{at_most, risks};
 pub use steps::node::{NodeAction, NodeStep};
 pub(crate) use steps::object::Stage;
-pub use steps::object::{ObjectStep, Resource};
+pub use steps::object::{ObjectStep, Resource, WatchReason};
 pub use steps::remark::Remark;
 pub use steps::revision::{PlannedPart, Restore, RestoreEnd, StepParts};
 pub use steps::rewrite::{ChangeRow, PartChange, PartEdit, Replaced, Rewrite, RewriteEnd};

@@ -180,7 +180,7 @@ impl Plan {
     }
 
     pub(crate) fn changes_services(&self) -> bool {
-        self.active().any(|(_, step)| matches!(step.stage(), super::Stage::Services | super::Stage::Removals))
+        self.active().any(|(_, step)| step.changes_service())
     }
 
     pub(crate) fn use_format(&mut self, format: u32) {
@@ -229,7 +229,7 @@ impl Plan {
         self.dead_ends().next().is_some()
     }
 
-    /// Returns whether such a service has no step at all, or one that an earlier deploy left failing.
+    /// Returns whether such a service has no step at all, or a deploy changes nothing about one that never worked.
     pub fn leaves_service_down(&self) -> bool {
         self.deploy.as_ref().is_some_and(|source| !source.failing.is_empty())
             || self.dead_ends().any(|name| self.active().all(|(_, step)| step.name != *name))
@@ -331,10 +331,13 @@ impl Plan {
     /// Counts the warnings to acknowledge. Images that could not be verified and errors that were allowed are not
     /// counted: they have acknowledgements of their own.
     pub fn warnings(&self) -> usize {
-        let counts = |finding: &&Finding| {
+        self.to_acknowledge().count()
+    }
+
+    pub(crate) fn to_acknowledge(&self) -> impl Iterator<Item = &Finding> {
+        self.findings.iter().filter(|finding| {
             finding.severity == Severity::Warning && !finding.is(Code::NotVerified) && finding.guess.is_none()
-        };
-        self.findings.iter().filter(counts).count()
+        })
     }
 
     pub fn guesses(&self, state: Guess) -> BTreeSet<&str> {

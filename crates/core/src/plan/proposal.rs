@@ -4,6 +4,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::plan::{ObjectStep, Rewrite, Step};
 use crate::swarm::{Service, ServiceId, ServiceMode, SpecContent};
+use crate::text::problem::Problem;
 
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Proposal {
@@ -13,8 +14,8 @@ pub struct Proposal {
     pub resources: Vec<(String, ObjectStep)>,
     /// The secrets that exist already. Their content cannot be read.
     pub kept_secrets: Vec<String>,
-    /// The configs that exist with other content.
-    pub altered_configs: Vec<String>,
+    /// What the engine would refuse, each with the name of its service, secret or config.
+    pub refusals: Vec<(String, Problem)>,
     pub services: Vec<ProposedService>,
     pub removed: Vec<ServiceId>,
     /// Set by `--with-registry-auth`.
@@ -34,6 +35,37 @@ pub struct ProposedService {
     pub names_replicas: bool,
     /// Set if the operator's login is sent with it.
     pub has_login: bool,
+    /// The whole names of the services in its `depends_on`.
+    pub depends_on: Vec<String>,
+    pub emptied: Vec<EmptiedValue>,
+    pub failed_lookup: Option<FailedLookup>,
+}
+
+/// A value of the running service that an unset variable would empty, wholly or in part.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct EmptiedValue {
+    pub variable: String,
+    /// In words: `environment DB_URL`.
+    pub part: String,
+    pub gap: VariableGap,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub enum VariableGap {
+    #[default]
+    Unset,
+    /// This `.env` has it, and was not read.
+    Unread(String),
+    /// Its value in this file uses another variable, which is not set.
+    Incomplete(String),
+}
+
+/// Why Docker got no digest for an image.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum FailedLookup {
+    Denied,
+    NotFound,
+    Unavailable,
 }
 
 #[derive(Clone, Debug, PartialEq)]
@@ -48,24 +80,31 @@ pub enum ServiceFate {
 }
 
 /// What a plan keeps of its proposal.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct DeploySource {
     /// Empty for a hotfix.
     pub files: Vec<String>,
     /// The services of the files that keep their specs.
     pub unchanged: Vec<String>,
-    /// Those of them that have not worked since an earlier deploy left them. To repeat that deploy is no success.
+    /// Those of them whose spec never worked, if the deploy changes nothing. To repeat a failed deploy is no success.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub failing: Vec<String>,
+    /// The services that are left as they are, whatever the files say.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub skipped: Vec<String>,
 }
 
 impl Proposal {
-    /// Returns whether it also asks for the scaling or the removal that an earlier plan has yet to make. Those need no values.
+    /// Returns whether it also asks for a step of an earlier plan that needs no values.
     pub fn asks_for(&self, step: &Step) -> bool {
         let own = self.services.iter().find(|service| service.after.name == step.name);
         match (step.replicas(), step.object()) {
             (Some(count), _) => own.is_some_and(|own| own.after.mode == ServiceMode::Replicated(count.to)),
             (_, Some(ObjectStep::RemoveService { service })) => self.removed.contains(service),
+            (_, Some(ObjectStep::Watch { image, template, .. })) => {
+                own.is_some_and(|own| own.after.image() == image && own.after.template == *template)
+            }
+            (_, None) if step.rewrite().is_none() => own.is_some_and(|own| own.fate == ServiceFate::Unchanged),
             _ => true,
         }
     }

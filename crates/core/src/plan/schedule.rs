@@ -20,10 +20,10 @@ impl Plan {
         lines
     }
 
-    /// Says which services go together: `in this order: db, then api, web together`; `None` if no two do.
+    /// Says which services go together: `in this order: db, then api, web together`; `None` if its rows are numbered, and no two do.
     pub fn describe_waves(&self) -> Option<String> {
-        let steps: Vec<&Step> =
-            self.active().map(|(_, step)| step).filter(|step| step.stage() == Stage::Services).collect();
+        let mut steps: Vec<&Step> = self.active().map(|(_, step)| step).collect();
+        steps.retain(|step| matches!(step.stage(), Stage::Services | Stage::Periodic));
         let words = |wave: &[&Step]| {
             let names = join_names(&wave.iter().map(|step| &step.member).collect::<Vec<_>>(), 4);
             if wave.len() > 1 { format!("{names} together") } else { names }
@@ -31,23 +31,28 @@ impl Plan {
         let waves: Vec<String> =
             steps.chunk_by(|one, next| one.wave.is_some() && one.wave == next.wave).map(words).collect();
         match waves.len() {
-            count if count == steps.len() => None,
+            count if count == steps.len() && (count < 2 || self.deploy.is_none()) => None,
             1 => Some("the services go together".to_owned()),
             _ => Some(clean(&format!("in this order: {}", waves.join(", then ")))),
         }
     }
-}
 
-impl Plan {
+    /// Names the services that a deploy leaves running, and checks at its end.
+    pub fn describe_clients(&self) -> Option<String> {
+        let names: Vec<_> =
+            self.active().filter(|(_, step)| step.watches_client()).map(|(_, step)| &step.member).collect();
+        (!names.is_empty()).then(|| clean(&format!("must still work afterwards: {}", join_names(&names, 6))))
+    }
+
     /// Describes the time that the plan takes if tasks have to stay up for `settle`: `about 25 s`. `None` if it takes no step,
-    /// or an older pinnace made it.
+    /// or the time of one is not known.
     pub fn describe_duration(&self, settle: Duration) -> Option<String> {
         let (mut waves, mut alone) = (BTreeMap::<u32, Duration>::new(), None::<Duration>);
         for (_, step) in self.active() {
             // A gate replaces the settle time.
             let has_gate = step.member_rule().is_some_and(|rule| !rule.is_blind);
             let is_watched = !has_gate
-                && step.needs_settling()
+                && step.settles()
                 && (step.service().is_some() || step.effect.restarts + step.effect.starts > 0);
             // Tasks settle while the engine watches them; a canary has settled before.
             let settle = settle

@@ -5,11 +5,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::finding::Finding;
 use crate::image::registry::{self, FactQuery};
 use crate::pins::{self, PinDoc};
+use crate::plan::ProposedService;
 use crate::plan::{Acceptance, DeploySource, Step};
 use crate::planner::Inputs;
 use crate::swarm::databases::control_plane::ManagedDatabase;
 use crate::swarm::databases::{DatabaseQuery, DatabaseReport};
-use crate::swarm::{EditableFields, Port, Service, ServiceId};
+use crate::swarm::{EditableFields, Service, ServiceId};
 
 #[derive(Default)]
 pub(crate) struct Draft<'a> {
@@ -31,8 +32,8 @@ pub(crate) struct Draft<'a> {
     pub source: Option<DeploySource>,
     /// Set if it undoes a deploy, whose services go back together as they came.
     pub undoes_deploy: bool,
-    /// The ports of the routing mesh that services have afterwards, by their names, if a deploy or its rollback sets them.
-    pub claimed_ports: BTreeMap<String, BTreeSet<Port>>,
+    /// The ports that services have afterwards, by their names, if a deploy or its rollback sets them.
+    pub claimed_ports: BTreeMap<String, super::check::ports::Claims>,
 }
 
 impl Draft<'_> {
@@ -83,6 +84,16 @@ impl Draft<'_> {
     /// Returns a service with the template and the policy that its step goes by.
     pub(super) fn subject<'a>(&'a self, service: &'a Service) -> &'a Service {
         self.projected.get(&service.id).unwrap_or(service)
+    }
+
+    /// Iterates over the services of a proposal that are not left out.
+    pub(super) fn proposed<'a>(&self, input: &Inputs<'a>) -> impl Iterator<Item = &'a ProposedService> {
+        let skipped = self.source.as_ref().map_or(&[][..], |source| &source.skipped);
+        input
+            .proposal
+            .into_iter()
+            .flat_map(|proposal| &proposal.services)
+            .filter(|service| !skipped.contains(&service.after.name))
     }
 
     pub(super) fn pins_afterwards(&self) -> PinDoc {

@@ -229,7 +229,7 @@ pub fn apart(one: &str, other: &str) -> (String, String) {
     (with(one), with(other))
 }
 
-pub(crate) fn without_digest(image: &str) -> &str {
+pub fn without_digest(image: &str) -> &str {
     image.split('@').next().unwrap_or_default()
 }
 
@@ -252,7 +252,7 @@ pub(crate) fn is_named(text: &str, reported: &str) -> bool {
 
 /// Returns whether two references have the same repository, tag and digest, whichever way each is written: a change from
 /// `nginx:1` to `docker.io/nginx:1` would restart tasks for nothing.
-pub(crate) fn is_equivalent(one: &str, other: &str) -> bool {
+pub fn is_equivalent(one: &str, other: &str) -> bool {
     let parts = |text: &str| ImageRef::parse(text).map(|it| (it.host, it.path, it.tag, it.digest));
     one == other || matches!((parts(one), parts(other)), (Ok(one), Ok(other)) if one == other)
 }

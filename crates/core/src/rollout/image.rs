@@ -4,12 +4,15 @@
 //! scheduled, and reports nothing at all after an update that changes no task. It also counts tasks as
 //! running on nodes that do not respond.
 
+use crate::change::NextTask;
 use crate::change::Wait;
 use crate::plan::Direction;
 use crate::rollout::{EditedFieldsState, OTHER_REVISION, ServiceObservation, Verdict, overtaken};
 use crate::swarm::rollout_end::{LATE, watch_time};
 use crate::swarm::{FailureAction, Task, TaskState, UpdateState};
 use crate::text::Problem;
+use crate::timeline::Workload;
+use std::time::Duration;
 
 const STILL_NEW: &str = "the engine ended its rollback, but the new image is still in the spec";
 
@@ -22,6 +25,8 @@ pub fn assess_image(look: &ServiceObservation<'_>) -> Verdict {
         Some(UpdateState::RollbackStarted | UpdateState::RollbackCompleted | UpdateState::RollbackPaused)
     );
     match look.spot {
+        // Its next run may be a day away.
+        EditedFieldsState::Target if look.setting.planned == Some(Workload::Periodic) => Verdict::Converged,
         EditedFieldsState::Target => at_goal(look, state),
         _ if rolls && look.is_asked_rollback() => {
             let what = format!("another client rolled it back to {} (`docker service rollback`)", service.image());
@@ -39,6 +44,26 @@ pub fn assess_image(look: &ServiceObservation<'_>) -> Verdict {
             what: format!("another client set it back to {}, which it ran before", service.image()),
         },
         EditedFieldsState::Diverged => Verdict::Superseded { what: overtaken(service, look.target) },
+    }
+}
+
+/// Judges a rollout in which `crash` and others were excused. The engine may have paused for them, and goes on only when it is told
+/// to: that is once the new tasks have stayed up for `settle`.
+pub fn assess_recovery(look: &ServiceObservation<'_>, crash: &Problem, settle: Duration) -> Verdict {
+    let is_paused = look.spot == EditedFieldsState::Target && look.service.is_rollout_paused();
+    if !is_paused || look.failure().is_some() || look.has_run_to_its_end() {
+        return match assess_image(look) {
+            // That is the restart delay.
+            Verdict::Pending(Wait::Tasks { up: 0, next: None | Some(NextTask::AfterOldTask), .. }) => {
+                Verdict::Pending(Wait::Recovery)
+            }
+            verdict => verdict,
+        };
+    }
+    match look.running_job() {
+        Some(wait) => Verdict::Pending(wait),
+        None if look.up().is_empty() || look.steady < settle => Verdict::Pending(Wait::Recovery),
+        None => paused_without_fault(look, crash.clone()),
     }
 }
 
@@ -103,7 +128,7 @@ fn outstanding(look: &ServiceObservation<'_>, state: Option<&UpdateState>) -> Op
     let Some(wanted) = look.wanted() else { return Some(Wait::NoNodeTakesTasks) };
     let up = look.up().len() as u64;
     if up < wanted {
-        return Some(look.missing(up, wanted));
+        return look.running_job().or_else(|| Some(look.missing(up, wanted)));
     }
     if let Some(old) = look.old() {
         let host = look.host(old);

@@ -12,6 +12,9 @@ pub fn assess_scale(look: &ServiceObservation<'_>, scaling: ReplicaChange<'_>) -
     if look.spot != EditedFieldsState::Target {
         return Verdict::Superseded { what: replicas_set(look.service) };
     }
+    if look.setting.planned == Some(crate::timeline::Workload::Periodic) {
+        return Verdict::Converged;
+    }
     if scaling.to < scaling.from { ends(look, scaling) } else { starts(look, scaling) }
 }
 

@@ -102,10 +102,13 @@ impl<'a> ServiceObservation<'a> {
         timeline.slots().filter_map(|slot| Some(slot.iter().find(counts)?.task.id.as_str())).collect()
     }
 
-    /// Returns the wait for a job whose tasks are all there, and have not completed.
+    /// Returns the wait for a job whose program runs. With a health check, as from the image of its server, it stays `starting`.
     pub(crate) fn running_job(&self) -> Option<Wait> {
         let timeline = Some(self.timeline()).filter(|timeline| timeline.workload == Workload::Job)?;
-        let running = timeline.runs.iter().find(|run| run.is_running() && self.is_fresh(run.task))?;
+        let runs = |run: &&Run<'_>| {
+            run.is_running() || (run.state == RunState::Waiting && run.task.state == TaskState::Starting)
+        };
+        let running = timeline.runs.iter().filter(runs).find(|run| self.is_fresh(run.task))?;
         Some(Wait::JobRuns { host: self.host(running.task) })
     }
 

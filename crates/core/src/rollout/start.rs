@@ -1,4 +1,4 @@
-//! The judgement of a service that a deploy has created.
+//! The judgement of a service that another tool's deploy has created.
 
 use std::collections::BTreeSet;
 
@@ -9,7 +9,7 @@ use crate::timeline::RunState;
 
 /// Judges the first start of a service. Swarm starts services in no order, so many crash until another one is there. A task may
 /// therefore be tried a few times, and as often as it takes while `others_start`.
-pub fn assess_start(look: &ServiceObservation<'_>, others_start: bool) -> Verdict {
+pub(super) fn assess_start(look: &ServiceObservation<'_>, others_start: bool) -> Verdict {
     let Some(first) = look.failure() else { return assess_image(look) };
     let mut known = BTreeSet::new();
     for slot in look.timeline().slots() {
@@ -25,4 +25,4 @@ pub fn assess_start(look: &ServiceObservation<'_>, others_start: bool) -> Verdic
 }
 
 /// How often a task of a new service may fail.
-const TRIES: usize = 3;
+pub(super) const TRIES: usize = 3;

@@ -356,6 +356,8 @@ pub struct Service {
     pub desired: Option<u64>,
     /// The number of completed tasks of a job.
     pub completed: Option<u64>,
+    /// When the present run began, if it has a job mode.
+    pub job_started: Option<Time>,
 }
 
 impl Service {

@@ -12,6 +12,13 @@ pub enum PublishMode {
     Host,
 }
 
+impl PublishMode {
+    /// Returns whether the engine refuses two services with one port. Two in host mode are left to the scheduler.
+    pub(crate) fn excludes(self, other: Self) -> bool {
+        self == Self::Ingress || other == Self::Ingress
+    }
+}
+
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct PublishedPort {
     /// `None` if the engine chooses the number.

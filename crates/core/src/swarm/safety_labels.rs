@@ -15,9 +15,10 @@ pub const PATRONI_LABEL: &str = "pinnace.patroni";
 pub const READY_LABEL: &str = "pinnace.ready";
 /// The label whose command runs before a member stops.
 pub const STEP_DOWN_LABEL: &str = "pinnace.step-down";
-/// The label that says that a service's data may go, and its only value.
+/// The label that says that a service's data may go or is on shared storage, and its values.
 pub(crate) const DATA_LABEL: &str = "pinnace.data";
 pub(crate) const DISPOSABLE: &str = "disposable";
+const SHARED: &str = "shared";
 
 /// The label that says whether the tasks of a service are meant to end, and its values.
 pub(crate) const WORKLOAD_LABEL: &str = "pinnace.workload";
@@ -72,6 +73,11 @@ impl Service {
         self.safety_label(DATA_LABEL).is_some_and(|value| value.trim().eq_ignore_ascii_case(DISPOSABLE))
     }
 
+    /// Returns whether its operator says that all nodes see the same data in its mounts.
+    pub(crate) fn has_shared_data(&self) -> bool {
+        self.safety_label(DATA_LABEL).is_some_and(|value| value.trim().eq_ignore_ascii_case(SHARED))
+    }
+
     pub(crate) fn declared_workload(&self) -> Option<&'static str> {
         let value = self.safety_label(WORKLOAD_LABEL)?.trim();
         WORKLOADS.into_iter().find(|known| value.eq_ignore_ascii_case(known))
@@ -103,9 +109,12 @@ pub(crate) fn mistakes(service: &Service) -> Vec<Problem> {
             });
         }
     }
-    if service.safety_label(DATA_LABEL).is_some() && !service.is_disposable() {
+    if service.safety_label(DATA_LABEL).is_some() && !service.is_disposable() && !service.has_shared_data() {
         let why = format!("`{DATA_LABEL}` is ignored: its value is not known");
-        found.push(Problem::new(why, format!("write `{DISPOSABLE}` if the data may go")));
+        found.push(Problem::new(
+            why,
+            format!("write `{DISPOSABLE}` if the data may go, or `{SHARED}` if all nodes see it"),
+        ));
     }
     if service.safety_label(WORKLOAD_LABEL).is_some() && service.declared_workload().is_none() {
         let why = format!("`{WORKLOAD_LABEL}` is ignored: its value is not known");

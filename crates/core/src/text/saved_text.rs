@@ -13,6 +13,7 @@ pub enum FileKind {
     Spec,
     Plan,
     StackFile,
+    EnvFile,
     VersionManifest,
     /// Docker's `config.json`, or the description of a context.
     Docker,
@@ -25,12 +26,13 @@ pub enum FileKind {
 
 impl FileKind {
     /// All kinds, with their names in the manual.
-    pub const ALL: [(Self, &'static str); 10] = [
+    pub const ALL: [(Self, &'static str); 11] = [
         (Self::Configuration, "configuration, keymap, theme, contract"),
         (Self::Pins, "pins"),
         (Self::Spec, "spec of a database"),
         (Self::Plan, "saved plan"),
         (Self::StackFile, "stack file"),
+        (Self::EnvFile, "file of variables"),
         (Self::VersionManifest, "version manifest"),
         (Self::Docker, "Docker's `config.json` and contexts"),
         (Self::Certificates, "certificates, keys and trusted roots"),
@@ -42,7 +44,9 @@ impl FileKind {
     pub const fn limit(self) -> u64 {
         match self {
             Self::Configuration | Self::Pins => 1_000_000,
-            Self::Spec | Self::StackFile | Self::Docker | Self::Certificates | Self::Scenario => 4_000_000,
+            Self::Spec | Self::StackFile | Self::EnvFile | Self::Docker | Self::Certificates | Self::Scenario => {
+                4_000_000
+            }
             Self::VersionManifest => 4_200_000,
             Self::Plan => 8_000_000,
             Self::Recording => 400_000_000,

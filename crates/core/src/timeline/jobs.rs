@@ -3,6 +3,7 @@
 
 use super::{Run, RunState, Timeline, Workload};
 use crate::swarm::{RestartCondition, Task, TaskState};
+use crate::swarm::{ServiceMode, share_slot};
 
 /// Returns the newest run of a slot that began, or is due.
 pub(super) fn last_run<'t>(slot: &'t [Run<'t>]) -> Option<&'t Run<'t>> {
@@ -19,7 +20,59 @@ pub(super) fn rests(slot: &[Run<'_>]) -> bool {
     last_run(slot).is_some_and(|run| run.state == RunState::Completed)
 }
 
+/// Where a job stands. Of several slots, the first of these counts.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum JobState {
+    /// A first attempt has a node, and any write may stop it halfway.
+    Running,
+    /// An attempt failed, and Docker makes no other.
+    Failed,
+    Retrying,
+    /// Its first attempt has no node yet.
+    Pending,
+    Completed,
+}
+
 impl Timeline<'_> {
+    pub fn job_state(&self) -> JobState {
+        if matches!(self.service.mode, ServiceMode::ReplicatedJob(wanted) if self.service.completed >= Some(wanted)) {
+            return JobState::Completed;
+        }
+        let states =
+            self.slots().filter(|slot| slot[0].task.desired != TaskState::Remove).map(|slot| match slot[0].state {
+                RunState::Completed | RunState::Stopped => JobState::Completed,
+                RunState::Running | RunState::Waiting if self.failed_attempts(slot[0].task) > 0 => JobState::Retrying,
+                RunState::Waiting if slot[0].task.state <= TaskState::Pending => JobState::Pending,
+                RunState::Running | RunState::Waiting => JobState::Running,
+                // A slot of an earlier run, as on a node that has left.
+                _ if self.service.mode.is_job() && !self.service.is_up_to_date(slot[0].task) => JobState::Completed,
+                _ if self.is_retried(slot[0].task) => JobState::Retrying,
+                _ => JobState::Failed,
+            });
+        states.min().unwrap_or(JobState::Completed)
+    }
+
+    /// Counts the failures in a row in the slot of a task, with its spec, up to that task.
+    pub(crate) fn failed_attempts(&self, task: &Task) -> u64 {
+        let since = self.runs.iter().skip_while(|run| run.task.id != task.id).take_while(|run| {
+            share_slot(self.service, run.task, task)
+                && (&run.task.places, &run.task.rest) == (&task.places, &task.rest)
+                && run.state != RunState::Completed
+        });
+        since.filter(|run| run.has_failed()).count() as u64
+    }
+
+    /// Returns whether Docker replaces a task that failed. It retries a global job whatever its policy says (seen on 28.5).
+    pub(crate) fn is_retried(&self, failed: &Task) -> bool {
+        let service = self.service;
+        let is_replaced =
+            self.tasks.iter().any(|task| share_slot(service, task, failed) && task.created > failed.created);
+        let has_attempts = (failed.restart_limit.as_ref())
+            .is_none_or(|limit| limit.attempts > 0 && self.failed_attempts(failed) <= limit.attempts);
+        let counts_as_failure = failed.state != TaskState::Complete || service.restart == RestartCondition::Any;
+        is_replaced || service.mode == ServiceMode::GlobalJob || (has_attempts && counts_as_failure)
+    }
+
     /// Iterates over the last run of each slot that the service still has.
     pub(crate) fn last_runs(&self) -> impl Iterator<Item = &Run<'_>> {
         self.slots().filter_map(last_run).filter(|run| run.task.desired != TaskState::Remove)

@@ -7,7 +7,7 @@ pub const SLACK: Duration = Duration::from_secs(3);
 /// A program that cannot work at all usually ends sooner. It is the default settle time of a change.
 pub const SETTLED: Duration = Duration::from_secs(10);
 /// Pulls and starts usually take less, and so does finding a node down.
-pub(crate) const USUAL_START: Duration = Duration::from_secs(30);
+pub const USUAL_START: Duration = Duration::from_secs(30);
 /// Docker does not keep when an ended task started, and its life includes the pull. Hardly any pull takes this long.
 pub(crate) const LONGEST_PULL: Duration = Duration::from_secs(300);
 /// Events that are further apart have nothing to do with each other. So a task that is up this long has lasted, however it ends.

@@ -19,6 +19,7 @@ pub use crashes::{CrashCount, CrashSeries};
 pub use endangered::{ENDANGERED_KEPT, endangered_task};
 pub use health::{Health, ReplacedImage, TaskError};
 pub(crate) use incident::Onset;
+pub use jobs::JobState;
 use limits::{LONGEST_PULL, SETTLED, USUAL_START, time_to_outlive};
 pub(crate) use log::TaskLog;
 pub use repair::RepairWatch;
@@ -44,6 +45,8 @@ pub struct Setting<'a> {
     pub node_returns: &'a [NodeReturn],
     /// Set if the journal knows the service as a job.
     pub was_job: bool,
+    /// What the plan of a running change took it for, if not for a server.
+    pub planned: Option<Workload>,
     pub now: Time,
     /// A task is known to have stayed up only until it was listed.
     pub listed_at: Time,
@@ -52,7 +55,7 @@ pub struct Setting<'a> {
 impl<'a> Setting<'a> {
     /// For tasks that were listed just now.
     pub fn at(now: Time, nodes: &'a BTreeMap<NodeId, Node>) -> Self {
-        Self { nodes, node_returns: &[], was_job: false, now, listed_at: now }
+        Self { nodes, node_returns: &[], was_job: false, planned: None, now, listed_at: now }
     }
 
     fn node(&self, task: &Task) -> Option<&'a Node> {

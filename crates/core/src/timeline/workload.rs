@@ -9,9 +9,11 @@ use crate::swarm::safety_labels::WORKLOAD_LABEL;
 use crate::swarm::{HealthCheck, RestartCondition, Service, ServiceMode, Task, TaskState, share_slot};
 use crate::time::{Time, span};
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
+#[serde(rename_all = "lowercase")]
 pub enum Workload {
     /// It works while its tasks stay up.
+    #[default]
     Server,
     /// It works when it has completed.
     Job,
@@ -20,8 +22,8 @@ pub enum Workload {
 }
 
 impl Workload {
-    pub(super) fn of(service: &Service, tasks: &[Task], Setting { was_job, now, .. }: Setting<'_>) -> Self {
-        if let Some(workload) = Self::of_spec(service) {
+    pub(super) fn of(service: &Service, tasks: &[Task], Setting { was_job, planned, now, .. }: Setting<'_>) -> Self {
+        if let Some(workload) = planned.or_else(|| Self::of_spec(service)) {
             return workload;
         }
         let is_meant = |task: &Task| server_sign(service, task, tasks, now).is_none();
@@ -44,8 +46,8 @@ impl Workload {
     }
 
     /// Returns what the spec says; `None` if only the tasks can tell.
-    pub(crate) fn of_spec(service: &Service) -> Option<Self> {
-        let is_scheduled = service.label("swarm.cronjob.enable") == Some("true")
+    pub fn of_spec(service: &Service) -> Option<Self> {
+        let is_scheduled = service.has_scheduler()
             || (service.mode == ServiceMode::Replicated(0) && service.restart == RestartCondition::None);
         let restarts_at_once = service.restart == RestartCondition::Any && service.restart_delay < SHORTEST_PERIOD;
         match service.declared_workload() {
@@ -56,6 +58,13 @@ impl Workload {
             Some(_) => Some(Self::Server),
             None => (restarts_at_once || !service.names.ports.is_empty()).then_some(Self::Server),
         }
+    }
+}
+
+impl Service {
+    /// Returns whether its labels ask a scheduler to start it.
+    pub fn has_scheduler(&self) -> bool {
+        self.label("swarm.cronjob.enable") == Some("true")
     }
 }
 

@@ -139,6 +139,30 @@ impl DockerError {
         self.status() == Some(400) && self.says("client version") && (self.says("too old") || self.says("too new"))
     }
 
+    /// Returns whether the engine found fault with a request itself, which it often reports with status 500.
+    fn is_invalid(&self) -> bool {
+        let phrases = [
+            "not found",
+            "nvalid",
+            "must ",
+            "expected one operator",
+            "is not supported",
+            "too large",
+            "larger than max",
+        ];
+        self.status() == Some(500) && phrases.iter().any(|phrase| self.says(phrase))
+    }
+
+    /// Describes a refused write of a deploy.
+    pub(crate) fn as_refusal(&self) -> Problem {
+        let hint = if self.says("network") && self.says("not found") {
+            "after `docker stack rm`, Docker keeps a network until its last task has stopped: wait for that, and deploy again"
+        } else {
+            "correct the file, and deploy it again"
+        };
+        Problem::new(self.to_string(), hint)
+    }
+
     /// Returns whether another service has a port. The engine frees one a moment after the update that gives it up.
     pub(crate) fn is_port_taken(&self) -> bool {
         self.says("is already in use by service")
@@ -182,7 +206,7 @@ impl DockerError {
 
     /// Returns whether the write was refused: it was not carried out and never will be, and a retry is of no use.
     ///
-    /// Refusals are client errors (4xx), an unimplemented call (501), and a call that was not sent because writes
+    /// Refusals are client errors (4xx), invalid requests, an unimplemented call (501), and a call that was not sent because writes
     /// are disabled. After any other failure the write may have been carried out, or still be: a timeout, a broken
     /// connection or an unreachable engine (an earlier attempt may be on its way), 408 and 429, any other 5xx, and a
     /// lost leader under any status. A moved version index is not a refusal either, as our own earlier write may
@@ -191,7 +215,8 @@ impl DockerError {
         if self.is_no_leader() || self.is_out_of_sequence() {
             return false;
         }
-        matches!(self, Self::ReadOnly { .. } | Self::Http { status: 400..=407 | 409..=428 | 430..=499 | 501, .. })
+        self.is_invalid()
+            || matches!(self, Self::ReadOnly { .. } | Self::Http { status: 400..=407 | 409..=428 | 430..=499 | 501, .. })
     }
 
     /// Describes the problem: known states of an engine in our words, anything else as the fault's text.

@@ -142,6 +142,8 @@ pub(super) struct ServiceJson<'a> {
     updated: Value,
     #[serde(rename = "UpdateStatus", default)]
     update: Value,
+    #[serde(rename = "JobStatus", default)]
+    job: Value,
     #[serde(rename = "ServiceStatus", default)]
     status: Value,
     #[serde(borrow, rename = "Endpoint", default)]
@@ -209,6 +211,7 @@ impl ServiceJson<'_> {
             running: number(&self.status, "/RunningTasks"),
             desired: number(&self.status, "/DesiredTasks"),
             completed: number(&self.status, "/CompletedTasks"),
+            job_started: time(&self.job, "/LastExecution", offset),
         })
     }
 }

@@ -57,7 +57,7 @@ pub(crate) use logs::{LogPiece, LogStream};
 pub use logs::{LogRange, LogTarget};
 pub(crate) use node_ports::{PortClient, base_url};
 pub use node_update::NodeRevision;
-pub use proposed::{StackCommand, StackError, StackWrites};
+pub use proposed::{StackCommand, StackError, StackInput, StackWrites};
 pub(crate) use read::ApiListing;
 pub use read::TaskFilter;
 pub use restore::{PartValues, SourceSpec};

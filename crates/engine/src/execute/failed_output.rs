@@ -1,9 +1,10 @@
 //! The log of a task that still runs when its step fails, as at a gate. Once the rollback has stopped that task, nothing marks it
-//! as the one that failed, and the end of its log is about its shutdown.
+//! as the one that failed, and the end of its log is about its shutdown. Of a job it is the log of the run that failed.
 
 use std::time::Duration;
 
 use pinnace_core::change::{ChangeEventKind, TaskLine};
+use pinnace_core::swarm::postmortem::Postmortem;
 
 use super::run::ChangeRun;
 use crate::logs::last_lines;
@@ -14,11 +15,17 @@ const PATIENCE: Duration = Duration::from_secs(5);
 
 impl ChangeRun {
     pub(super) async fn quote_output(&mut self, at: usize) {
-        let Some(task) = self.progress.steps.get(at).and_then(|step| TaskLine::surviving(&step.tasks)) else { return };
-        let docker = &self.cluster.docker;
-        let reading = Box::pin(docker.postmortem(&task.id, last_lines(docker, &task.id, LINES)));
-        if let Ok(found) = tokio::time::timeout(PATIENCE, reading).await {
+        let tasks = &self.progress.steps[at].tasks;
+        let failed_run =
+            tasks.iter().find(|task| self.record.plan.steps[at].is_job() && task.is_over() && !task.error.is_empty());
+        let Some(task) = failed_run.or_else(|| TaskLine::surviving(tasks)) else { return };
+        if let Some(found) = self.read_output(&task.id, LINES).await {
             self.emit(ChangeEventKind::Quoted { unit: at, output: found.output });
         }
+    }
+
+    pub(super) async fn read_output(&self, task: &str, lines: u32) -> Option<Postmortem> {
+        let docker = &self.cluster.docker;
+        tokio::time::timeout(PATIENCE, Box::pin(docker.postmortem(task, last_lines(docker, task, lines)))).await.ok()
     }
 }

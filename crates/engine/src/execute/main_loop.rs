@@ -144,6 +144,13 @@ impl ChangeRun {
 
     async fn detach(&mut self) -> Result<RunOutcome, LeaseLost> {
         self.settle_doubt().await?;
+        // The open question keeps the deploy of another file from taking over.
+        if self.options.mode.step
+            && self.record.plan.deploy.is_some()
+            && self.progress.open_question(&self.record.plan).is_none()
+        {
+            self.emit(ChangeEventKind::Asked { question: Question::StepPause });
+        }
         let owner = self.keeper.stored().owner;
         self.write(|labels| {
             labels.state = ChangeState::Detached;

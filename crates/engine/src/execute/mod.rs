@@ -2,6 +2,7 @@
 //! follow one another, and each decision comes from the plan or from an order.
 
 mod concurrent_checks;
+mod deadline;
 mod drivers;
 mod event_log;
 mod failed_output;
@@ -42,8 +43,10 @@ pub struct ExecuteOptions {
     pub by: String,
     /// What of this the operator chose; set by [`Self::with`].
     pub chosen: PolicyChoice,
-    /// Set if a takeover only goes on where the owner was: it answers no question, and passes over no failure.
+    /// Set if the next deploy takes the change over, and no operator: it answers no question, and passes over no failure.
     pub is_rerun: bool,
+    /// The time by the boot clock at which the way forward fails. Until then, being stuck ends nothing.
+    pub deadline: Option<Duration>,
 }
 
 impl ExecuteOptions {
@@ -57,6 +60,7 @@ impl ExecuteOptions {
             by: process.operator(),
             chosen: PolicyChoice::default(),
             is_rerun: false,
+            deadline: None,
         }
     }
 

@@ -246,7 +246,19 @@ impl ChangeRun {
         if order != OperatorCommand::RollBack {
             self.find_reversed().await?;
         }
-        if self.options.is_rerun {
+        if self.options.is_rerun && order == OperatorCommand::KeepAsIs {
+            // The first task of a probed update cannot be kept: its hold would stay.
+            for (at, step) in self.steps_in(|state| state != StepState::Untouched) {
+                if step.canary().is_some()
+                    && self.progress.carries(at)
+                    && self.state_of(at) != StepState::Done
+                    && !self.progress.hold(at).is_released()
+                {
+                    self.take_step(at, Direction::Back).await?;
+                }
+            }
+            self.obey(order.into());
+        } else if self.options.is_rerun {
             // Whatever halted the change does so again if it still holds.
             self.progress.halt = None;
             for (at, _) in self.steps_in(|state| state != StepState::Updating) {

@@ -58,6 +58,12 @@ pub struct Journal {
 }
 
 impl Journal {
+    /// Waits until a change has ended, asks for a decision, or its owner shows no sign of life.
+    pub async fn await_rest(&self, slot: &mut ChangeSlot) -> Result<(), DockerError> {
+        while slot.labels.question().is_none() && self.liveness(slot).await? == Liveness::Alive {}
+        Ok(())
+    }
+
     /// Makes the handle of the journal in the swarm's Raft store.
     pub fn new(docker: Docker) -> Self {
         Self { store: JournalObjectStore::Swarm(docker.clone()), docker }

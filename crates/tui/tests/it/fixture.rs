@@ -84,6 +84,7 @@ pub struct One {
 impl One {
     pub fn new(name: &str, image: &str, replicas: u64) -> Self {
         let service = Service {
+            job_started: None,
             id: format!("{name}-id").into(),
             name: name.to_owned(),
             index: 10,

@@ -200,10 +200,34 @@ fn the_login_reaches_new_and_unchanged_services() {
     let mut file = json!({ "version": "3.8", "services": { "unchanged": private("unchanged", 0) } });
     stack.deploy(&file, &["--resolve-image=never"]).exit(0);
     file["services"]["new"] = private("new", 1);
-    let said = stack.deploy(&file, &["--resolve-image=never", "--with-registry-auth"]).exit(0);
+    let said = stack.deploy(&file, &["--resolve-image=never", "--with-registry-auth", "--verbose"]).exit(0);
     assert!(said.has("1 new, 1 unchanged") && said.has("overwrites the previous spec"), "{said:?}");
     // No node has its image, and scaling sends no login.
     stack.program.run(&["scale", &format!("{}_unchanged=1", stack.name), "--settle=0"]).exit(0);
+}
+
+#[test]
+#[ignore = "belongs to `tests/run lab-more`"]
+fn a_login_runs_no_job_and_its_restarts_are_in_the_plan() {
+    let lab = Lab::get();
+    let stack = Stack::new(&lab);
+    let server = json!({ "image": "$IMAGE:1", "stop_grace_period": "1s" });
+    let job = |mode| {
+        let deploy = json!({ "mode": mode, "restart_policy": { "condition": "on-failure" } });
+        json!({ "image": "$IMAGE:1", "command": ["true"], "deploy": deploy })
+    };
+    let services =
+        json!({ "moved": server, "keeper": server, "job": job("replicated-job"), "once": job("replicated") });
+    let mut file = json!({ "version": "3.8", "services": services });
+    file["services"]["keeper"]["deploy"] = json!({ "mode": "global" });
+    stack.deploy(&file, &[]).exit(0);
+    file["services"]["moved"]["deploy"] = json!({ "placement": { "constraints": ["node.platform.os==linux"] } });
+    stack.deploy(&file, &[]).exit(0);
+    let before = stack.list("tasks").len();
+    stack.program.login(&lab.registry, "ci", "token");
+    let said = stack.deploy(&file, &["--with-registry-auth"]).exit(0);
+    assert_eq!(said.out.matches("may restart").count(), 1, "{said:?}");
+    assert_eq!(stack.list("tasks").len(), before + 1);
 }
 
 #[test]

@@ -3,8 +3,13 @@
 mod files;
 mod hotfixes;
 mod kills;
+mod migrations;
 mod pace;
+mod traps;
+mod twin;
+mod unattended;
 mod waits;
+mod whole_stack;
 
 use std::collections::BTreeMap;
 
@@ -29,6 +34,7 @@ fn swarm(services: &[&str], more: &str) -> Swarm {
         ("late", "exit-after:8:1"),
     ];
     text.extend(builds.map(|(tag, how)| format!("[[image]]\nref = '{HUB}/app:{tag}'\nbehaviour = '{how}'\n")));
+    text.extend(["7.2.1", "7.2.2"].map(|tag| format!("[[image]]\nref = '{HUB}/redis:{tag}'\nbehaviour = 'run'\n")));
     text.extend(services.iter().map(|name| {
         format!(
             "[[service]]\nname = 'shop_{name}'\nstack = 'shop'\nimage = '{HUB}/app:1'\npinned = true\nreplicas = 2\n\
@@ -51,23 +57,83 @@ fn service(tag: &str) -> Value {
     json!({ "image": format!("{HUB}/app:{tag}"), "environment": { "DB_URL": MARKER }, "deploy": { "replicas": 2 } })
 }
 
+/// A service with one task, these variables and this `deploy` section.
+fn app(tag: &str, variables: &[&str], deploy: &Value) -> Value {
+    json!({ "image": format!("{HUB}/app:{tag}"), "environment": variables, "deploy": deploy })
+}
+
+fn server(tag: &str, variables: &[&str]) -> Value {
+    app(tag, variables, &json!({}))
+}
+
+/// A database that takes so many seconds to listen.
+fn database(patch: &str, seconds: u64) -> Value {
+    json!({ "image": format!("{HUB}/redis:7.2.{patch}"), "environment": { "SIM_STARTS": seconds, "NAME": "api" } })
+}
+
+/// A job that ends after so many seconds with this exit code, and is not retried.
+fn job(tag: &str, seconds: u64, exit: u8) -> Value {
+    let variables = [format!("SIM_BEHAVIOUR=exit-after:{seconds}:{exit}"), format!("SIM_MIGRATES={tag}")];
+    app(
+        tag,
+        &[&variables[0], &variables[1]],
+        &json!({ "mode": "replicated-job", "restart_policy": { "condition": "none" } }),
+    )
+}
+
+async fn tag(swarm: &Swarm, name: &str) -> String {
+    let image = specs(swarm).await[&format!("shop_{name}")]["TaskTemplate"]["ContainerSpec"]["Image"].clone();
+    image.as_str().unwrap().split(['@', ':']).nth(2).unwrap().to_owned()
+}
+
+/// Returns the tasks of a service, the oldest first.
+async fn tasks(swarm: &Swarm, name: &str) -> Vec<Value> {
+    let filter = json!({ "service": [format!("shop_{name}")] }).to_string();
+    let text = swarm.ask("node-2", http::Method::GET, "/tasks", &[("filters", &filter)]).await.1;
+    let mut tasks: Vec<Value> = serde_json::from_str(&text).unwrap_or_default();
+    tasks.sort_by_key(|task| task["CreatedAt"].to_string());
+    tasks
+}
+
+/// Lists the tag and the state of each: `1 complete, 2 running`.
+async fn runs(swarm: &Swarm, name: &str) -> String {
+    let describe = |task: &Value| {
+        let tag = task["Spec"]["ContainerSpec"]["Image"].as_str().unwrap().split(['@', ':']).nth(2).unwrap();
+        format!("{tag} {}", task["Status"]["State"].as_str().unwrap())
+    };
+    tasks(swarm, name).await.iter().map(describe).collect::<Vec<_>>().join(", ")
+}
+
+/// An operator who is killed after the update of a service.
+fn killed_at(swarm: &Swarm, name: &'static str) -> Operator {
+    swarm.behind("node-1", move |call, when| {
+        let is_it = call.service().is_some() && call.body.contains(&format!("\"shop_{name}\""));
+        if is_it && when == When::After { Act::Kill } else { Act::Pass }
+    })
+}
+
 fn shop() -> Value {
     json!({ "api": service("1"), "web": service("1"), "worker": service("1") })
 }
 
-/// Deploys services. The keys `secrets` and `configs` have the names and contents of those.
-async fn deploy(operator: &Operator, services: &Value, options: &[&str]) -> Said {
-    let folder = tempfile::tempdir().unwrap();
-    let mut file = json!({ "version": "3.8", "services": services, "networks": { "default": { "external": true, "name": "net" } } });
+/// Writes a file with these services. The keys `secrets` and `configs` have the names and contents of those.
+fn stack_file(folder: &std::path::Path, services: &Value) -> std::path::PathBuf {
+    let mut file = json!({ "version": "3.8", "services": services, "volumes": { "uploads": {} }, "networks": { "default": { "external": true, "name": "net" } } });
     for kind in ["secrets", "configs"] {
         let contents = file["services"].as_object_mut().unwrap().remove(kind).unwrap_or_default();
         for (name, content) in contents.as_object().into_iter().flatten() {
-            std::fs::write(folder.path().join(name), content.to_string()).unwrap();
+            std::fs::write(folder.join(name), content.to_string()).unwrap();
             file[kind][name] = json!({ "file": name });
         }
     }
-    let path = folder.path().join("stack.yml");
+    let path = folder.join("stack.yml");
     std::fs::write(&path, file.to_string()).unwrap();
+    path
+}
+
+async fn deploy(operator: &Operator, services: &Value, options: &[&str]) -> Said {
+    let folder = tempfile::tempdir().unwrap();
+    let path = stack_file(folder.path(), services);
     run(operator, &[&["deploy", "shop", "--stack-file", path.to_str().unwrap()], options].concat()).await
 }
 

@@ -217,6 +217,7 @@ pub(crate) async fn carried_out(operator: &Operator, plan: Plan) -> Result<RunOu
     let mode = ExecutionPolicy { on_failure: OnFailure::Stop, step: false, asks: false };
     let options = ExecuteOptions {
         is_rerun: false,
+        deadline: None,
         chosen: PolicyChoice::default(),
         probe_image: String::new(),
         mode,

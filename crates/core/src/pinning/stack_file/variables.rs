@@ -12,7 +12,7 @@ pub(super) enum Part<'a> {
     Variable(&'a str, &'a str),
 }
 
-fn name_end(text: &str) -> usize {
+pub(super) fn name_end(text: &str) -> usize {
     text.find(|c: char| !c.is_ascii_alphanumeric() && c != '_').unwrap_or(text.len())
 }
 

@@ -161,6 +161,8 @@ pub enum GateWait {
     OldServer { host: String },
     #[display("two servers run on one database; waiting for the old task on {host} to stop")]
     TwoServers { host: String },
+    #[display("an earlier run of the job has not ended, and a write would stop it")]
+    EarlierRun,
 }
 
 impl GateWait {

@@ -1,5 +1,6 @@
 //! The steps of a plan. Each kind has its data, its words and its inverse here. The engine has one driver for each.
 
+pub mod expectation;
 pub mod gate;
 pub mod image;
 pub mod node;
@@ -54,6 +55,8 @@ pub struct Step {
     pub monitor_seconds: Option<u64>,
     /// The steps of one wave go together, and go back together; `None` if it goes alone.
     pub wave: Option<u32>,
+    /// Only a deploy or a hotfix sets it.
+    pub expects: expectation::Expectation,
     pub form: StepForm,
     /// Keys of the stored form that this version does not know.
     pub extra: UnknownKeys,
@@ -313,6 +316,7 @@ impl Step {
             seconds: None,
             monitor_seconds: None,
             wave: None,
+            expects: expectation::Expectation::default(),
             form: StepForm::Untagged,
             extra: UnknownKeys::new(),
         }
@@ -356,6 +360,8 @@ impl Step {
     /// Returns how the step is taken back once it is done.
     pub fn inverse(&self) -> Inverse {
         match self.described().inverse() {
+            // The old job would run against what the new one has done.
+            _ if self.is_job() => Inverse::Stays,
             // Each restart of a database is a risk of its own.
             Inverse::Restore if self.role().is_some() => Inverse::OnOrder("the member passed its gate"),
             Inverse::Restore if self.is_member() => {
@@ -558,6 +564,9 @@ impl TaskImpact {
         for (count, verb) in [(self.restarts, "restart"), (self.starts, "start"), (self.ends, "end")] {
             match (count, parts.is_empty()) {
                 (0, _) => {}
+                (_, true) if self.may_keep => {
+                    parts.push(format!("{count} {} may {verb}", if count == 1 { "task" } else { "tasks" }));
+                }
                 (1, true) => parts.push(format!("1 task {verb}s")),
                 (1, false) => parts.push(format!("1 {verb}s")),
                 (_, true) => parts.push(format!("{count} tasks {verb}")),

@@ -1,4 +1,5 @@
-//! The steps of a deploy that edit no spec: they create something, remove a service, or give one a login. None is taken back.
+//! The steps of a deploy that edit no spec: they create something, remove a service, give one a login, or only watch it.
+//! None is taken back.
 
 use serde::{Deserialize, Serialize};
 
@@ -7,8 +8,10 @@ use crate::plan::{
     ChangeRow, EditedObject, HeldValues, Inverse, Step, StepAction, StepKind, StepState, Target, Values,
 };
 use crate::reference::ImageRef;
+use crate::swarm::UntouchedHash;
 use crate::swarm::id::ServiceId;
 use crate::text::sanitize::{clean, quoted};
+use crate::timeline::Workload;
 
 /// The step has the name of its object.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -31,6 +34,21 @@ pub enum ObjectStep {
     RemoveService {
         service: ServiceId,
     },
+    /// Waits until a service works with the spec that it has.
+    Watch {
+        reason: WatchReason,
+        image: String,
+        template: UntouchedHash,
+    },
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum WatchReason {
+    /// It worked before, and uses something that the deploy disturbs.
+    Client,
+    /// Nobody has seen its last rollout or run to the end.
+    Unproven,
 }
 
 /// What a stack has beside its services.
@@ -54,6 +72,9 @@ impl Resource {
 pub(crate) enum Stage {
     Resources,
     Services,
+    Clients,
+    /// From here on the release works, and no failure takes it back.
+    Periodic,
     /// A login overwrites the previous spec.
     Logins,
     Removals,
@@ -70,6 +91,7 @@ impl ObjectStep {
             ),
             Self::Login { .. } => ("login".to_owned(), "yours is sent".to_owned()),
             Self::RemoveService { .. } => ("removed".to_owned(), "once the rest works".to_owned()),
+            Self::Watch { .. } => ("unchanged".to_owned(), "not known to work yet, so it is awaited".to_owned()),
         };
         ChangeRow { word, detail }
     }
@@ -89,6 +111,7 @@ impl Describe for ObjectStep {
             Self::Relabel { .. } => "relabel",
             Self::Login { .. } => "log in",
             Self::RemoveService { .. } => "remove",
+            Self::Watch { .. } => "check",
         }
     }
 
@@ -99,6 +122,7 @@ impl Describe for ObjectStep {
             Self::Relabel { .. } => ("its labels", "those of the file".to_owned()),
             Self::Login { .. } => ("its login", "the operator's".to_owned()),
             Self::RemoveService { .. } => ("in the stack", "removed".to_owned()),
+            Self::Watch { .. } => ("unchanged", "working".to_owned()),
         };
         Values { from: from.to_owned(), to }
     }
@@ -111,6 +135,7 @@ impl Describe for ObjectStep {
         match self {
             Self::Login { .. } => format!("docker service update --with-registry-auth {}", quoted(&step.name)),
             Self::RemoveService { .. } => format!("docker service rm {}", quoted(&step.name)),
+            Self::Watch { .. } => format!("docker service ps {}", quoted(&step.name)),
             _ => format!("# {} comes from the stack file", clean(&step.name)),
         }
     }
@@ -138,6 +163,13 @@ impl Step {
         match (self.object(), state) {
             (Some(ObjectStep::Create { .. } | ObjectStep::CreateService { .. }), StepState::Updating) => "creating",
             (Some(ObjectStep::RemoveService { .. }), StepState::Updating) => "removing",
+            (Some(ObjectStep::Watch { .. }), StepState::Updating) => "checking",
+            (_, StepState::Done) if self.watches_client() => "still works",
+            (_, StepState::Done)
+                if self.expects.workload == Workload::Job && self.stage() == Stage::Services && self.disturbs() =>
+            {
+                "completed"
+            }
             (object, _) => state.word(is_refused || object.is_some()),
         }
     }
@@ -146,12 +178,32 @@ impl Step {
         matches!(self.object(), Some(ObjectStep::CreateService { .. }))
     }
 
+    pub fn only_watches(&self) -> bool {
+        matches!(self.object(), Some(ObjectStep::Watch { .. }))
+    }
+
+    pub fn watches_client(&self) -> bool {
+        self.stage() == Stage::Clients
+    }
+
+    /// Returns whether it writes a server or a job. After those, nothing that a deploy writes is waited for.
+    pub fn rolls_out(&self) -> bool {
+        self.stage() == Stage::Services && !self.only_watches()
+    }
+
+    /// Returns whether it creates, edits or removes a service.
+    pub fn changes_service(&self) -> bool {
+        self.rolls_out() || matches!(self.stage(), Stage::Periodic | Stage::Removals)
+    }
+
     pub(crate) fn stage(&self) -> Stage {
         match self.object() {
             Some(ObjectStep::Create { .. } | ObjectStep::Relabel { .. }) => Stage::Resources,
-            Some(ObjectStep::CreateService { .. }) | None => Stage::Services,
             Some(ObjectStep::Login { .. }) => Stage::Logins,
             Some(ObjectStep::RemoveService { .. }) => Stage::Removals,
+            Some(ObjectStep::Watch { reason: WatchReason::Client, .. }) => Stage::Clients,
+            _ if self.expects.workload == Workload::Periodic => Stage::Periodic,
+            _ => Stage::Services,
         }
     }
 }

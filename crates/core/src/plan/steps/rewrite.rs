@@ -8,6 +8,7 @@ use crate::plan::{Direction, Replicas, SpecEdit, Step, StepKind};
 use crate::swarm::{IMAGE, MODE, PLATFORMS, PORTS, PartKey, SpecCopy};
 use crate::text::name_list::join_parts;
 use crate::text::sanitize::clean;
+use crate::timeline::Workload;
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Rewrite {
@@ -21,6 +22,9 @@ pub struct Rewrite {
     pub known_ids: Vec<String>,
     /// Whether the revision before worked; `None` if that is not known.
     pub origin_worked: Option<bool>,
+    /// Set if a scheduler may change the replicas and the force counter at any time. The hashes leave those out.
+    #[serde(default, skip_serializing_if = "super::is_default")]
+    pub is_scheduled: bool,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -128,6 +132,9 @@ impl Step {
         }
         if let Some(Replicas { from, to }) = self.replicas() {
             return vec![ChangeRow { word: "replicas".to_owned(), detail: format!("{from} → {to}") }];
+        }
+        if self.expects.workload == Workload::Job && self.rewrite().is_none() {
+            return vec![ChangeRow { word: "runs again".to_owned(), detail: "its last run failed".to_owned() }];
         }
         let row = |same: &[PartChange]| ChangeRow {
             word: clean(&same[0].word),

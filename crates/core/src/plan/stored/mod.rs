@@ -87,6 +87,8 @@ pub(super) struct Unit {
     monitor_seconds: Option<u64>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     wave: Option<u32>,
+    #[serde(default, skip_serializing_if = "super::steps::is_default")]
+    expects: super::Expectation,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     rewrite: Option<Box<super::Rewrite>>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -103,12 +105,14 @@ pub(super) struct Unit {
     extra: UnknownKeys,
 }
 
-const KINDS: [&str; 8] = ["image", "revision", "rewrite", "object", "control-plane", "scale", "node", "node-labels"];
+const KINDS: [&str; 9] =
+    ["image", "revision", "rewrite", "object", "watch", "control-plane", "scale", "node", "node-labels"];
 
 fn kind(step: &Step) -> &str {
     match &step.kind {
         StepKind::Image(image) if image.restore().is_some() => "revision",
         StepKind::Image(image) if image.rewrite.is_some() => "rewrite",
+        StepKind::Object(_) if step.only_watches() => "watch",
         StepKind::Object(_) => "object",
         StepKind::Image(_) => "image",
         StepKind::ControlPlane(_) => "control-plane",
@@ -131,7 +135,12 @@ fn tag(step: &Step) -> Option<String> {
 pub(super) fn oldest_format(step: &Step) -> u32 {
     // The control plane takes part in the step, or a gate of format 3 that must not be left out.
     let has_party = format_3::prefixed(kind(step), step).is_some();
-    if step.wave.is_some() || step.labels_node() || step.image().is_some_and(ImageStep::restores_settings) {
+    if step.only_watches()
+        || step.expects != super::Expectation::default()
+        || (step.is_job() && step.action.is_active())
+    {
+        super::JOBS_VERSION
+    } else if step.wave.is_some() || step.labels_node() || step.image().is_some_and(ImageStep::restores_settings) {
         DEPLOY_VERSION
     } else if !step.gates.iter().all(format_3::holds) {
         GATED_VERSION
@@ -206,6 +215,7 @@ impl From<&Step> for Unit {
             seconds: step.seconds,
             monitor_seconds: step.monitor_seconds,
             wave: step.wave,
+            expects: step.expects.clone(),
             rewrite: step.rewrite().cloned().map(Box::new),
             operation: step.object().cloned(),
             control_plane: step.via().cloned().map(Box::new),
@@ -300,6 +310,7 @@ impl TryFrom<Unit> for Step {
         let mut step =
             Self { member, hosts, reasons, notes, effect, seconds, form, extra, ..Self::new(&name, action, kind) };
         (step.monitor_seconds, step.wave) = (unit.monitor_seconds, unit.wave);
+        step.expects = unit.expects;
         step.add_gates(unit.gates.unwrap_or_default());
         step.add_gates(unit.patroni.into_iter().map(PlannedGate::Patroni));
         step.add_gates(unit.care.pull.map(PlannedGate::Pull));

@@ -46,7 +46,7 @@ fn undone(input: &Inputs<'_>, service: &Service, proposed: &ProposedService, rew
         let message = format!("{what}, because the file names no number");
         warn(Code::ReplicasReset, message, format!("write `replicas: {from}` under its `deploy`"));
     }
-    if let Some(parts) = returned::brought_back(world, group, service, &proposed.content) {
+    if let Some(parts) = returned::brought_back(world, group, service, proposed.after.image(), &proposed.content) {
         let message = format!("the file brings back the change of {parts}, which was rolled back");
         warn(Code::BringsBack, message, "undo it in the file too".to_owned());
     }

@@ -6,6 +6,7 @@ use crate::history::{Reversal, RolledBack, evidence, failed_here};
 use crate::reference::same;
 use crate::swarm::{GroupKey, GroupKind, HealthState, Service, member_of};
 use crate::text::{Hint, join_names};
+use crate::timeline::Workload;
 use crate::world::World;
 
 /// The most services that a message names.
@@ -41,8 +42,14 @@ pub(crate) fn failed_before(case: &ImageCheckInput<'_>) -> Vec<Finding> {
 pub(super) fn fails_elsewhere(case: &ImageCheckInput<'_>) -> Vec<Finding> {
     let texts = texts(case);
     let is_it = |image: &str| texts.iter().any(|text| same(text, image));
-    let failing: Vec<&Service> =
-        case.world.failing().filter(|other| is_it(other.image()) && is_to_blame(case.world, other)).collect();
+    // A job runs another command of the image.
+    let is_server =
+        |other: &Service| case.world.health(&other.id).is_some_and(|health| health.workload == Workload::Server);
+    let failing: Vec<&Service> = case
+        .world
+        .failing()
+        .filter(|other| is_it(other.image()) && is_server(other) && is_to_blame(case.world, other))
+        .collect();
     let failed: Vec<&Service> = match case.group.kind {
         GroupKind::Database => case.world.members(case.group).filter(|other| has_failed(case, &texts, other)).collect(),
         _ => Vec::new(),

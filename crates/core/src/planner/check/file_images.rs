@@ -12,13 +12,15 @@ use crate::planner::{Draft, Inputs};
 use crate::reference::{ImageRef, same};
 use crate::swarm::Service;
 
-pub(super) fn check(input: &Inputs<'_>, _: &Draft<'_>) -> Checked {
+pub(super) fn check(input: &Inputs<'_>, draft: &Draft<'_>) -> Checked {
     let mut checked = Checked::default();
-    let Some(proposal) = input.proposal.filter(|_| input.deploys_file()) else { return checked };
+    if !input.deploys_file() {
+        return checked;
+    }
     let Inputs { world, group, facts, .. } = *input;
     let in_force = &input.pins;
     let (mut images, mut replaced, mut as_pins) = (Vec::new(), Vec::new(), Vec::new());
-    for proposed in proposal.services.iter().filter(|proposed| proposed.fate != ServiceFate::Unchanged) {
+    for proposed in draft.proposed(input).filter(|proposed| proposed.fate != ServiceFate::Unchanged) {
         let after = &proposed.after;
         checked.wants.extend(RolledBack::queries(world, group));
         if let ServiceFate::Changed { before, .. } = &proposed.fate {
@@ -31,13 +33,31 @@ pub(super) fn check(input: &Inputs<'_>, _: &Draft<'_>) -> Checked {
         let image = ImageRef::parse(after.image());
         images.extend(image.map(|image| FileImage { service: after.name.clone(), image, line: None }));
     }
+    // The gate also holds an image that already runs against the rules of trust and its contract.
+    let mut kept = Vec::new();
+    for after in draft.proposed(input).map(|proposed| &proposed.after) {
+        if let Some(service) = world.services.get(&after.id).filter(|service| same(service.image(), after.image()))
+            && (in_force.rules_for(group, service).contract.is_some()
+                || ImageRef::parse(after.image()).is_ok_and(|image| facts.needs_signature(&image)))
+        {
+            kept.push(&after.name);
+            as_pins.push((input.own_key(in_force, service), Some(after.image())));
+        }
+    }
     if !as_pins.is_empty() {
         let mut text = input.pins_before.clone().unwrap_or_default();
         pins::edit_as_read(&mut text, in_force, as_pins);
         let doc = pins::read(&text);
         checked.wants.extend(super::queries(group, &doc, world, facts));
-        let found = super::document(group, &doc, world, facts).into_iter().map(|placed| placed.finding);
-        checked.findings.extend(found.filter(|finding| finding.services.iter().any(|name| replaced.contains(&name))));
+        for finding in super::document(group, &doc, world, facts).into_iter().map(|placed| placed.finding) {
+            let is_about = |names: &[&String]| finding.services.iter().any(|name| names.contains(&name));
+            if is_about(&replaced) {
+                checked.findings.push(finding);
+            } else if is_about(&kept) && (finding.is(Code::NotSigned) || finding.is(Code::ContractBroken)) {
+                // Its service may have no step to block.
+                checked.findings.push(finding.on([]));
+            }
+        }
     }
     checked.wants.extend(stack_file::queries(&images, facts));
     checked.findings.extend(similar_stack(group, &images, world));

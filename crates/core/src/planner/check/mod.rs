@@ -5,6 +5,7 @@
 pub(crate) mod data_step;
 pub(crate) mod database_order;
 mod decisions;
+mod docker_traps;
 mod failures;
 mod file_images;
 pub mod image_check_input;
@@ -61,8 +62,9 @@ pub(super) struct Checked {
     pub concurrent: Vec<ChangeId>,
 }
 
-pub(super) const CHECKS: [fn(&Inputs<'_>, &Draft<'_>) -> Checked; 8] = [
+pub(super) const CHECKS: [fn(&Inputs<'_>, &Draft<'_>) -> Checked; 9] = [
     decisions::check,
+    docker_traps::check,
     file_images::check,
     nodes::check,
     other_changes::check,

@@ -1,6 +1,6 @@
-//! The ports of the routing mesh that a deploy moves between services. The engine gives each to one service only.
+//! The ports that a deploy moves between services. A port of the routing mesh belongs to one service only.
 
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
 
 use crate::finding::{Code, Finding, Severity};
 use crate::planner::check::Checked;
@@ -8,28 +8,39 @@ use crate::planner::{Draft, Inputs};
 use crate::swarm::{Port, PublishMode, PublishedPort, Service, member_of};
 use crate::text::sanitize::{clean, quoted};
 
-pub(crate) fn claims(ports: &[PublishedPort]) -> BTreeSet<Port> {
-    ports.iter().filter_map(|port| port.claim(PublishMode::Ingress)).collect()
+pub(crate) type Claims = BTreeMap<Port, PublishMode>;
+
+pub(crate) fn claims(ports: &[PublishedPort]) -> Claims {
+    ports.iter().filter_map(|port| Some((port.claim(port.mode)?, port.mode))).collect()
 }
 
-pub(crate) fn published(service: &Service) -> BTreeSet<Port> {
+pub(crate) fn published(service: &Service) -> Claims {
     claims(&service.names.ports)
+}
+
+fn excludes(claims: &Claims, port: &Port, mode: PublishMode) -> bool {
+    claims.get(port).is_some_and(|held| held.excludes(mode))
 }
 
 /// Refuses the ports that no order of the steps frees in time.
 pub(super) fn check(input: &Inputs<'_>, draft: &Draft<'_>) -> Checked {
     let mut checked = Checked::default();
     let Some(proposal) = input.proposal.filter(|_| input.deploys_file()) else { return checked };
-    let results = || proposal.services.iter().map(|proposed| &proposed.after);
-
+    let results = || draft.proposed(input).map(|proposed| &proposed.after);
+    let mut holders: BTreeMap<_, Vec<_>> = BTreeMap::new();
+    for service in results().chain(input.world.services.values()) {
+        for (port, mode) in published(service) {
+            holders.entry(port).or_default().push((service, mode));
+        }
+    }
     for after in results() {
         let own = input.world.services.get(&after.id).map(published).unwrap_or_default();
-        for port in &published(after) - &own {
-            let mut holders = results().chain(input.world.services.values()).filter(|other| other.name != after.name);
-            let Some(holder) = holders.find(|other| published(other).contains(&port)) else { continue };
+        for (port, mode) in published(after).into_iter().filter(|(port, mode)| own.get(port) != Some(mode)) {
+            let holder = holders[&port].iter().find(|(other, held)| other.name != after.name && held.excludes(mode));
+            let Some((holder, _)) = holder else { continue };
             let (why, hint) = match draft.claimed_ports.get(&holder.name) {
-                Some(claimed) if claimed.contains(&port) => ("", "give one of them another port".to_owned()),
-                Some(claimed) if claimed.is_disjoint(&own) => continue,
+                Some(claimed) if excludes(claimed, &port, mode) => ("", "give one of them another port".to_owned()),
+                Some(claimed) if !own.iter().any(|(port, mode)| excludes(claimed, port, *mode)) => continue,
                 Some(_) => (
                     ", which waits for a port of this one",
                     "swap them in two deploys, by way of a third port".to_owned(),

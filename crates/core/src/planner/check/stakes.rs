@@ -51,7 +51,7 @@ fn data_stays(service: &Service, exposure: Exposure<'_>, hosts: &BTreeSet<&str>,
         _ => format!("it writes to {data}, which stays on {}; it may {verb} on {}", named(hosts), named(&others)),
     };
     let finding = about(service, Severity::Warning, Code::DataStays, message);
-    let shared = "or make sure that this is shared storage";
+    let shared = "or label shared storage `pinnace.data=shared`";
     Some(match (hosts.first(), &service.mode) {
         (Some(host), ServiceMode::Replicated(0 | 1)) if hosts.len() == 1 && exposure.choices().contains(host) => {
             let rule = quoted(&format!("node.hostname=={host}"));
@@ -99,7 +99,9 @@ fn left_data(
 ) -> Option<Finding> {
     let world = input.world;
     let before = Exposure::of(world, one.service);
-    let data = Some(before.local_data()).filter(|data| !data.is_empty()).map(|data| clean(&data.join(", ")))?;
+    // At a restart, the labels of the new spec say whether the data matters.
+    let data = if one.how == How::Restart { &one.service.needs.local_data } else { before.local_data() };
+    let data = Some(data).filter(|data| !data.is_empty()).map(|data| clean(&data.join(", ")))?;
     match one.how {
         How::Restart => {
             let subject = draft.subject(one.service);

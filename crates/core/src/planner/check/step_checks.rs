@@ -7,13 +7,16 @@ use super::{
     versions,
 };
 use crate::finding::{Code, Finding, FindingWithoutSubject, Severity};
+use crate::history::last_deploy_of;
 use crate::history::redone;
 use crate::image::registry::{FactQuery, Facts};
 use crate::plan::{ImageStep, PaceMeans, PlanKind, Step, StepAction, has_start_first};
+use crate::planner::about;
 use crate::planner::{Draft, Inputs};
 use crate::reference::{ImageRef, same};
 use crate::swarm::{GroupKind, HealthState, NodeLoads, STACK_IMAGE, Service};
 use crate::text::{Hint, quoted};
+use crate::timeline::{JobState, Workload};
 
 pub(super) fn check(input: &Inputs<'_>, draft: &Draft<'_>) -> Checked {
     let mut checked = Checked::default();
@@ -32,10 +35,15 @@ pub(super) fn check(input: &Inputs<'_>, draft: &Draft<'_>) -> Checked {
         if !world.knows_history(&service.id) && (is_rollback || world.state(&service.id).is_trouble()) {
             checked.wants.push(FactQuery::Tasks(service.id.clone()));
         }
-        checked.findings.extend(other_causes::check(world, service, step, is_rollback));
+        if step.expects.workload == Workload::Server {
+            checked.findings.extend(other_causes::check(world, service, step, is_rollback));
+        }
         let Some(image) = step.image() else { continue };
         checked.findings.extend(circumstances(input, step, image, result, &loads));
-        if input.kind == PlanKind::Pin && has_several && input.group.kind == GroupKind::Stack && image.rewrite.is_none()
+        if input.kind == PlanKind::Pin
+            && has_several
+            && input.group.kind == GroupKind::Stack
+            && input.proposal.is_none()
         {
             checked.findings.extend(other_causes::already_failing(world, service));
         }
@@ -69,9 +77,11 @@ fn rollout(input: &Inputs<'_>, step: &Step, service: &Service) -> Option<Finding
         let found = replicas::rollout(service, tasks, count.to, input.now)?;
         FindingWithoutSubject { hint: other_causes::way_out_of_pause(world, service).unwrap_or(found.hint), ..found }
     } else {
-        // Another template is the usual way out of a pause.
-        let mends = service.is_rollout_paused()
-            && step.rewrite().is_some_and(|rewrite| rewrite.replaces == crate::plan::Replaced::ForTemplate);
+        // Another template is the usual way out of a pause, and out of a deploy that was cut short.
+        let is_left = service.is_rollout_paused() || last_deploy_of(world, input.service(step)?).is_some();
+        let mends = step.expects.workload != Workload::Server
+            || (is_left
+                && step.rewrite().is_some_and(|rewrite| rewrite.replaces == crate::plan::Replaced::ForTemplate));
         planned_update::rollout(service, tasks, mends || input.is_rollback(), world.heard.unwrap_or_default())?
     };
     Some(found.about(&[service], world))
@@ -103,6 +113,13 @@ fn circumstances(
     let back = input.is_rollback();
     let update = PlannedUpdate { service, target: &target, order, back, restarts, has_own_pace };
     let mut found = planned_update::check(&update, input.world, loads);
+    // A deploy waits for the run instead.
+    if step.is_job() && input.proposal.is_none() && input.world.timeline(service).job_state() == JobState::Running {
+        found.retain(|finding| !finding.is(Code::WillRunAgain));
+        let message = "the job is running: the change stops it halfway, and runs it again";
+        let finding = about(service, Severity::Warning, Code::WillRunAgain, message);
+        found.push(finding.service_hint(|name| format!("let it end first: `pinnace wait {name}`")));
+    }
     if restarts {
         found.extend(database_order::check(service, starts_first, input.world));
     }

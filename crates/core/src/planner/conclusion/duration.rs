@@ -1,8 +1,11 @@
 //! The time that a plan takes. It is an estimate: pulls are not in it, and starts only as far as one was seen.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use crate::plan::Step;
+use crate::planner::order::precautions::has_health_check;
+use crate::planner::{Draft, Inputs};
 use crate::swarm::databases::patroni::NEW_PRIMARY;
 use crate::swarm::{Service, UpdatePolicy};
 use crate::world::World;
@@ -19,6 +22,20 @@ const MEMBER: Duration = Duration::from_secs(5);
 pub(super) fn batches(policy: &UpdatePolicy, tasks: u64) -> u32 {
     let at_once = if policy.parallelism == 0 { u64::MAX } else { policy.parallelism };
     u32::try_from(tasks.div_ceil(at_once)).unwrap_or(u32::MAX)
+}
+
+/// Returns the services of a deploy that take as long as their programs do: jobs, and those with a health check.
+pub(super) fn of_unknown_length(input: &Inputs<'_>, draft: &Draft<'_>) -> BTreeSet<String> {
+    let services: BTreeMap<_, _> =
+        draft.proposed(input).map(|proposed| (&proposed.after.name, &proposed.after)).collect();
+    let steps = draft.steps.iter().filter(|step| {
+        let Some(service) = services.get(&step.name).filter(|_| step.stage() == crate::plan::Stage::Services) else {
+            return false;
+        };
+        let starts_tasks = step.effect.restarts + step.effect.starts > 0;
+        step.only_watches() || (starts_tasks && (step.is_job() || has_health_check(input, step, service) == Some(true)))
+    });
+    steps.map(|step| step.name.clone()).collect()
 }
 
 /// Estimates the time until the tasks of a step run. `service` is its service, with the policy that the step goes by.

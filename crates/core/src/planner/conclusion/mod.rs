@@ -43,6 +43,8 @@ fn block(draft: &mut Draft<'_>) {
         let lacks_rest = step.stage() == crate::plan::Stage::Removals && !blocked.is_empty();
         if step.action.is_active() && (blocks_all || lacks_rest || blocked.contains(&step.name)) {
             step.action = StepAction::Blocked;
+            // What comes after a job counts on it.
+            blocks_all |= step.expects.workload == crate::timeline::Workload::Job;
         }
     }
 }

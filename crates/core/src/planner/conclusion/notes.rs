@@ -24,6 +24,7 @@ use crate::swarm::{EditableFields, FailureAction, PORTS, Service, ServiceMode, T
 use crate::text::size::size;
 use crate::time::{age, span};
 use crate::timeline::RunVerdict;
+use crate::timeline::Workload;
 use crate::world::World;
 
 /// The place of the note on a delay: the notes before it, on restarts and downtime, are shown as a paragraph of their own.
@@ -31,6 +32,7 @@ const PLACE: usize = 2;
 
 /// Gives the steps that were `planned` before any was blocked their notes, the most important first, their remarks and their times.
 pub(super) fn annotate(input: &Inputs<'_>, draft: &mut Draft<'_>, planned: &[bool]) {
+    let unknown = super::duration::of_unknown_length(input, draft);
     let mut steps = std::mem::take(&mut draft.steps);
     let last = steps.iter().rposition(|step| step.action.is_active());
     let delays: Vec<Option<RolloutDelay>> = steps.iter().map(|step| delay_of(input, draft, step)).collect();
@@ -51,7 +53,7 @@ pub(super) fn annotate(input: &Inputs<'_>, draft: &mut Draft<'_>, planned: &[boo
             }
         }
         let service = input.service(step).map(|service| draft.subject(service));
-        step.seconds = Some(estimate(step, service, input.world).as_secs());
+        step.seconds = (!unknown.contains(&step.name)).then(|| estimate(step, service, input.world).as_secs());
         step.monitor_seconds = monitor_period(step, service, input.world).map(|time| time.as_secs());
     }
     draft.steps = steps;
@@ -65,6 +67,10 @@ fn note_effects(input: &Inputs<'_>, draft: &Draft<'_>, step: &mut Step, others_f
     image.changes_data = (jumps && !image.keeps_image()) || image.no_way_back == Some(NoWayBack::Data);
     let image = image.clone();
     let Some(service) = input.world.services.get(&image.service) else { return };
+    // The row of a deploy says what it does with a job or a periodic service.
+    if step.expects.workload != Workload::Server {
+        return;
+    }
     if step.via().is_none() {
         note_rollout(input, draft, step, &image, service);
         note_undo(input, step, service, others_follow);
@@ -82,7 +88,7 @@ fn note_effects(input: &Inputs<'_>, draft: &Draft<'_>, step: &mut Step, others_f
         step.remark(Remark::risk(format!("after its canary, no later rollback can restore {lost}")));
     }
     // The rollback of a rollback is never automatic.
-    if !is_rollback && others_follow && image.why_kept().is_some() && image.no_way_back.is_none() {
+    if !is_rollback && others_follow && !step.is_job() && image.why_kept().is_some() && image.no_way_back.is_none() {
         let what = if image.rewrite.is_some() { "spec, even if another" } else { "image, even if a later" };
         step.remark(Remark::risk(format!("once it runs, it keeps the new {what} service fails")));
     }
@@ -127,7 +133,8 @@ fn note_rollout(input: &Inputs<'_>, draft: &Draft<'_>, step: &mut Step, image: &
     if let Some(note) = order_note(input, service, by_policy) {
         step.remark(Remark::fact(note));
     }
-    let is_usual = image.credentials == CredentialOrigin::Stored && input.options.sending != CredentialPolicy::Operator;
+    let is_usual = input.deploys_file()
+        || (image.credentials == CredentialOrigin::Stored && input.options.sending != CredentialPolicy::Operator);
     match credentials_note(input, image) {
         Some(note) if !is_usual => step.remark(Remark::fact(note)),
         note => step.notes.extend(note),
@@ -149,7 +156,13 @@ fn note_undo(input: &Inputs<'_>, step: &mut Step, service: &Service, others_foll
         };
         return step.notes.push(note.to_owned());
     }
-    let runs_again = service.mode.is_job() || input.world.timeline(service).has_finished();
+    if step.is_job() {
+        return step.remark(Remark::risk("a job is never rolled back, even if it fails"));
+    }
+    if step.expects.was_failing {
+        return step.remark(Remark::risk("it fails already; if it still does afterwards, nothing is rolled back"));
+    }
+    let runs_again = input.world.timeline(service).has_finished();
     let is_restart = input.kind == PlanKind::Redeploy && step.image().is_some_and(|image| image.from == image.to);
     if (step.rewrite().is_some() || is_restart) && !runs_again {
         return step.notes.push("if it fails, pinnace restores its present spec".to_owned());

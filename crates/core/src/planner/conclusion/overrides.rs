@@ -3,7 +3,7 @@
 use crate::finding::{Code, Finding, Guess, Severity};
 use crate::planner::Inputs;
 use crate::swarm::Database;
-use crate::text::hint::{Control, Hint};
+use crate::text::hint::Control;
 
 /// The errors that rest on a guess from names, or on a risk that only the operator can weigh. They may be allowed, on the
 /// record.
@@ -49,22 +49,21 @@ fn fit_to_file(findings: &mut Vec<Finding>) {
         (Code::NoNodeFits, "correct its `placement` in the file, or give a node what it asks for"),
         (
             Code::NoRoom,
-            "ask for fewer replicas or resources in the file; `order: start-first` needs room for one more task",
+            "ask for fewer replicas or resources in the file; unlike `order: start-first`, `stop-first` needs no room for a further task",
         ),
-        (Code::DataStays, "keep it on its node by a constraint in the file, or make sure that this is shared storage"),
+        (
+            Code::DataStays,
+            "keep it on its node by a constraint in the file, or add `pinnace.data: shared` to its `deploy.labels` if all nodes see that storage",
+        ),
         (
             Code::DataEnds,
             "save the data first, and give it a volume; if the data may go, add `pinnace.data: disposable` to its `deploy.labels`",
         ),
     ];
-    findings.retain(|finding| !finding.is(Code::WillBeOverwritten));
+    // A file changes a job in order to run it, which its row says.
+    findings.retain(|finding| !finding.is(Code::WillBeOverwritten) && !finding.is(Code::WillRunAgain));
     for finding in findings {
-        if finding.is(Code::WillRunAgain) {
-            // That is why a file changes a job.
-            (finding.severity, finding.hint) = (Severity::Info, Hint::default());
-        } else if let Some((_, remedy)) =
-            REMEDIES.iter().find(|(code, _)| finding.is(*code) && !finding.hint.is_empty())
-        {
+        if let Some((_, remedy)) = REMEDIES.iter().find(|(code, _)| finding.is(*code) && !finding.hint.is_empty()) {
             (finding.hint, finding.shared_hint) = (remedy.into(), None);
         }
     }

@@ -25,6 +25,7 @@ pub(crate) fn resolve_drift(input: &Inputs<'_>, draft: &mut Draft<'_>, scope: &S
         draft.wants.extend(steps(input.world, input.group, service).1);
         if let Some(drift) = drift::of(input.world, input.group, &input.pins, service)
             && !leave_out(input, draft, service)
+            && !(how == DriftResolution::Back && super::rollback::spare_job(input, draft, scope, service))
         {
             drifted.push((service, drift));
         }
@@ -32,7 +33,12 @@ pub(crate) fn resolve_drift(input: &Inputs<'_>, draft: &mut Draft<'_>, scope: &S
     if how == DriftResolution::Accept {
         accept_returned(input, draft, scope);
     }
-    if drifted.is_empty() && draft.steps.is_empty() && draft.accepts.is_empty() && draft.wants.is_empty() {
+    if drifted.is_empty()
+        && draft.findings.is_empty()
+        && draft.steps.is_empty()
+        && draft.accepts.is_empty()
+        && draft.wants.is_empty()
+    {
         let message = "nothing to do: every pinned service has the image of its pin";
         let hint = "edit the pins to change an image";
         return draft.findings.push(input.finding(Severity::Info, Code::NothingToDo, message).hint(hint));

@@ -1,7 +1,7 @@
 //! The first stage: a goal becomes steps.
 
 mod control_plane;
-mod deploy;
+pub(super) mod deploy;
 mod drift;
 pub(crate) mod image;
 mod journal;

@@ -104,7 +104,7 @@ fn pin_along(input: &Inputs<'_>, draft: &mut Draft<'_>) {
 }
 
 /// Returns the same fields with the force counter incremented, so that the tasks restart.
-fn with_restart(now: &EditableFields) -> EditableFields {
+pub(super) fn with_restart(now: &EditableFields) -> EditableFields {
     let count = now.force_count();
     EditableFields { force: SpecField { value: Some((count + 1).into()), ..now.force.clone() }, ..now.clone() }
 }

@@ -1,11 +1,14 @@
 //! The second stage: the steps get their order and their gates.
 
+mod clients;
 pub(super) mod database_members;
+mod graph;
 mod labelled_members;
 mod no_way_back;
 pub(super) mod patroni;
 mod patroni_start;
 pub(crate) mod precautions;
+mod uses;
 mod waves;
 
 use crate::plan::{EndedHold, PlannedGate, Step};
@@ -24,6 +27,7 @@ pub(super) fn arrange(input: &Inputs<'_>, draft: &mut Draft<'_>) {
     patroni::guard_members(input, draft);
     patroni_start::start_members(input, draft);
     labelled_members::guard_labelled_members(input, draft);
+    clients::watch_clients(input, draft);
     waves::form_waves(input, draft);
 }
 

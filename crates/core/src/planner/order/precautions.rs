@@ -1,18 +1,21 @@
 //! Which steps pull first, have a canary and are probed.
 
 use crate::finding::{Code, Finding, Severity};
+use crate::plan::SpecImage;
 use crate::plan::{Canary, NoWayBack, PlannedGate, Pull, Replaced, Step, StepAction};
 use crate::planner::{Draft, Inputs, about};
 use crate::reference::ImageRef;
 use crate::swarm::safety_labels::{self, PROBE_LABEL};
 use crate::swarm::{Database, HealthCheck, MemberRole, NodeId, Probe, Service, TaskState, admits, candidates};
 use crate::text::plural;
+use crate::timeline::Workload;
 
 /// Returns why a step can have no canary of so many tasks.
 pub fn forbids_canary(step: &Step, service: &Service, tasks: u64) -> Option<String> {
     Some(match step.effect.restarts {
         _ if step.action == StepAction::Rollback => "a rollback goes to what worked, without a hold".to_owned(),
         _ if service.mode.is_job() => "it is a job: an update runs it again, and replaces no task".to_owned(),
+        _ if step.expects.workload != Workload::Server => "its tasks are meant to end".to_owned(),
         _ if step.rewrite().is_some_and(|rewrite| rewrite.replaces != Replaced::ForTemplate) => {
             "its tasks run the same afterwards".to_owned()
         }
@@ -53,7 +56,7 @@ pub(crate) fn add_precautions(input: &Inputs<'_>, draft: &mut Draft<'_>) {
         let mut canary = asked.or(probe.as_ref().map(|_| Canary { tasks: 1, release_after: Some(0) }));
         if let Some(why) = canary.and_then(|canary| forbids_canary(step, service, canary.tasks)) {
             canary = None;
-            if asked.is_some() && step.needs_settling() {
+            if asked.is_some() && step.settles() {
                 refusals.push(about(present, Severity::Error, Code::NoCanary, why));
             }
         }
@@ -111,7 +114,8 @@ pub(crate) fn probe(input: &Inputs<'_>, step: &Step, service: &Service, findings
     let text = if input.is_rollback() { chosen } else { chosen.or(service.safety_label(PROBE_LABEL)) }?;
     let (why, hint) = match Probe::read(text) {
         Ok(None) => return None,
-        Ok(_) if service.mode.is_job() || step.effect.restarts + step.effect.starts == 0 => return None,
+        Ok(_) if service.mode.is_job() || step.expects.workload != Workload::Server => return None,
+        Ok(_) if step.effect.restarts + step.effect.starts == 0 && !step.only_watches() => return None,
         Ok(Some(probe)) if probe.host_port(service).is_some() || !service.names.networks.is_empty() => {
             return Some(Probe { published: probe.host_port(service).and_then(|port| port.published), ..probe });
         }
@@ -133,8 +137,12 @@ pub(crate) fn has_health_check(input: &Inputs<'_>, step: &Step, service: &Servic
     if service.health_check != HealthCheck::Inherited {
         return Some(service.health_check != HealthCheck::Disabled);
     }
-    let to = &step.image()?.to;
-    let image = ImageRef::parse(&to.image).ok()?;
-    let info = input.facts.image_info(&image.by_digest(to.digest.as_ref()?)).known()?;
+    let info = input.facts.image_info(&new_build(step, service)?).known()?;
     Some(info.config.health.first().is_some_and(|kind| kind != "NONE"))
+}
+
+/// Returns the image that a service has after its step, by its digest.
+pub(super) fn new_build(step: &Step, service: &Service) -> Option<String> {
+    let to = step.image().map_or_else(|| SpecImage::new(service.image()), |image| image.to.clone());
+    Some(ImageRef::parse(&to.image).ok()?.by_digest(&to.digest?))
 }

@@ -1,11 +1,17 @@
 //! Which services are updated together. One that uses another waits for it, so that the other's restart is not taken for its failure.
+//!
+//! `depends_on` counts most, then that jobs come before the servers that exist, and last the names in variables.
 
+use std::collections::BTreeMap;
 use std::collections::BTreeSet;
 
-use crate::plan::{Stage, Step, StepAction};
+use super::graph::{Edge, Graph};
+use super::uses::{Party, parties};
+use crate::plan::{Stage, Step};
 use crate::planner::check::ports::published;
 use crate::planner::{Draft, Inputs};
 use crate::swarm::{Database, Service};
+use crate::timeline::Workload;
 use crate::world::exposure::{Exposure, Voters};
 
 /// Sorts the steps into waves. Those that go alone keep their order.
@@ -14,46 +20,102 @@ pub(crate) fn form_waves(input: &Inputs<'_>, draft: &mut Draft<'_>) {
     if !is_parallel || !input.options.order.is_empty() || draft.is_delegated() {
         return;
     }
-    let services: Vec<Option<&Service>> = draft.steps.iter().map(|step| result_of(input, draft, step)).collect();
-    let all = 0..draft.steps.len();
-    let is_alone = |at: usize| services[at].is_some_and(|service| goes_alone(input, &draft.steps[at], service));
-    let alone: Vec<bool> = all.clone().map(is_alone).collect();
-    let follows = |at: usize, other: usize| {
-        let Some((client, used)) = services[at].zip(services[other]) else { return false };
-        let effect = draft.steps[other].effect;
-        let is_interrupted = effect.restarts > 0 || (effect.starts > 0 && effect.stays == 0);
-        // New services may need each other in ways that no spec shows.
-        (draft.steps[at].creates_service() && draft.steps[other].creates_service())
-            || (alone[at] && alone[other])
-            || takes_port(input, draft, &draft.steps[at], &draft.steps[other])
-            || (is_interrupted && used.names.aliases.iter().any(|name| client.names.hosts.contains(name)))
-    };
-    let depths =
-        depths(&all.clone().map(|at| all.clone().filter(|other| follows(at, *other)).collect()).collect::<Vec<_>>());
+    let parties = parties(input, draft);
+    let alone: Vec<bool> =
+        parties.iter().map(|party| party.step.is_some_and(|step| goes_alone(input, step, party.service))).collect();
+    let ports = port_edges(input, draft, &parties);
+    let mut graph = Graph::new(parties.len());
+    graph.add(ports.iter().copied());
+    graph.add(one_at_a_time(&parties, &alone));
+    for (from, party) in parties.iter().enumerate() {
+        graph.add(party.declared.iter().map(|to| Edge { from, to: *to, waits: parties[*to].is_disturbed() }));
+    }
+    let precedes_job = place_jobs(&mut graph, &parties);
+    graph.add_weaker(named_edges(&parties));
+
+    let depths = graph.depths();
+    let last_wave = depths.iter().max().map_or(1, |depth| depth + 1);
     // Within a circle too, a port is given up before it is taken.
-    let takers: Vec<bool> =
-        draft.steps.iter().map(|step| draft.steps.iter().any(|other| takes_port(input, draft, step, other))).collect();
-    let mut steps: Vec<_> = std::mem::take(&mut draft.steps).into_iter().enumerate().collect();
-    steps.sort_by_key(|(at, step)| (step.stage(), depths[*at], alone[*at], takers[*at] && !alone[*at]));
-    for (at, mut step) in steps {
-        step.wave =
-            (step.stage() == Stage::Services && step.action.is_active() && !alone[at]).then_some(depths[at] + 1);
-        draft.steps.push(step);
+    let takers: BTreeSet<usize> = ports.iter().map(|edge| edge.from).filter(|at| !alone[*at]).collect();
+    let places: BTreeMap<String, usize> = parties.iter().map(|party| party.service.name.clone()).zip(0..).collect();
+    let place = |step: &Step| places.get(&step.name).copied().filter(|_| step.stage() == Stage::Services);
+    draft.steps.sort_by_cached_key(|step| {
+        (step.stage(), place(step).map(|at| (depths[at], alone[at], takers.contains(&at))).unwrap_or_default())
+    });
+    for step in draft.steps.iter_mut().filter(|step| step.action.is_active()) {
+        step.wave = match step.stage() {
+            Stage::Clients => Some(last_wave + 1),
+            Stage::Periodic => Some(last_wave + 2),
+            _ => place(step).filter(|at| !alone[*at]).map(|at| depths[at] + 1),
+        };
+        step.expects.precedes_job =
+            step.creates_service() && !step.is_job() && place(step).is_some_and(|at| precedes_job[at]);
     }
 }
 
-/// Returns the service of a step as it is afterwards.
-fn result_of<'s>(input: &Inputs<'s>, draft: &'s Draft<'_>, step: &Step) -> Option<&'s Service> {
-    if step.creates_service() {
-        let mut results = input.proposal?.services.iter().map(|proposed| &proposed.after);
-        return results.find(|after| after.name == step.name);
+/// Puts each job behind what it needs, and before all other servers that exist. Returns who has to work before a job.
+fn place_jobs(graph: &mut Graph, parties: &[Party<'_>]) -> Vec<bool> {
+    let those =
+        |is_meant: fn(&Party<'_>) -> bool| (0..parties.len()).filter(|at| is_meant(&parties[*at])).collect::<Vec<_>>();
+    let mut jobs = those(|party| party.is_job() && party.is_disturbed());
+    let servers = those(|party| party.step.is_some() && !party.is_job() && !party.is_new());
+    let new_databases = those(|party| party.is_new() && party.is_database());
+    let follow = |graph: &mut Graph, job: usize, needed: Vec<usize>| {
+        let behind = graph.behind([job]);
+        graph.add(needed.into_iter().filter(|to| !behind[*to]).map(|to| Edge {
+            from: job,
+            to,
+            waits: parties[to].is_disturbed(),
+        }));
+    };
+    // A migration often shares the variables of its application, so the other names in them mean little.
+    for &job in &jobs {
+        let databases = parties[job].named.iter().filter(|at| parties[**at].is_database());
+        follow(graph, job, databases.chain(&new_databases).copied().collect());
     }
-    Some(draft.subject(input.service(step).filter(|_| step.action != StepAction::None)?))
+    let precedes_job = graph.before(jobs.iter().copied());
+    // Migrations first: a smoke test needs more of the application.
+    jobs.sort_by_cached_key(|job| {
+        let before = graph.before([*job]);
+        servers.iter().filter(|at| before[**at] && !parties[**at].is_database()).count()
+    });
+    for job in jobs {
+        let before = graph.before([job]);
+        graph.add(servers.iter().filter(|at| !before[**at]).map(|from| Edge { from: *from, to: job, waits: true }));
+        follow(graph, job, parties[job].named.iter().copied().filter(|at| parties[*at].is_new()).collect());
+    }
+    precedes_job
+}
+
+/// New services may need each other in ways that no spec shows, so a name does not make one wait for another.
+fn named_edges(parties: &[Party<'_>]) -> Vec<Edge> {
+    let mut edges = Vec::new();
+    for (from, party) in parties.iter().enumerate().filter(|(_, party)| party.step.is_some() && !party.is_job()) {
+        let used = party.named.iter().copied().filter(|to| parties[*to].is_disturbed());
+        edges.extend(used.map(|to| Edge { from, to, waits: !(party.is_new() && parties[to].is_new()) }));
+    }
+    edges
+}
+
+/// Joins the steps that go alone in a circle, in which they keep their order. A job may come between databases and canaries.
+fn one_at_a_time(parties: &[Party<'_>], alone: &[bool]) -> Vec<Edge> {
+    let has_jobs = parties.iter().any(Party::is_job);
+    let (canaries, others): (Vec<usize>, Vec<usize>) = (0..parties.len())
+        .filter(|at| alone[*at])
+        .partition(|at| has_jobs && parties[*at].step.and_then(Step::canary).is_some());
+    let circle = |all: &[usize]| {
+        all.iter()
+            .zip(all.iter().cycle().skip(1))
+            .map(|(from, to)| Edge { from: *from, to: *to, waits: true })
+            .collect::<Vec<_>>()
+    };
+    [circle(&canaries), circle(&others)].concat()
 }
 
 fn goes_alone(input: &Inputs<'_>, step: &Step, service: &Service) -> bool {
     let has_peers = Database::of(service).is_some() && Exposure::of(input.world, service).peers().next().is_some();
-    !step.creates_service()
+    step.object().is_none()
+        && step.expects.workload == Workload::Server
         && (has_peers
             || step.guards(&service.id)
             || Voters::of(input.world, service).is_some()
@@ -61,37 +123,21 @@ fn goes_alone(input: &Inputs<'_>, step: &Step, service: &Service) -> bool {
             || step.canary().is_some_and(|canary| canary.release_after != Some(0)))
 }
 
-/// Returns for each entry the length of the longest chain that it follows. Those that follow each other have the same.
-fn depths(follows: &[Vec<usize>]) -> Vec<u32> {
-    let mut reached = Vec::new();
-    for start in 0..follows.len() {
-        let (mut seen, mut open) = (BTreeSet::from([start]), vec![start]);
-        while let Some(at) = open.pop() {
-            open.extend(follows[at].iter().filter(|next| seen.insert(**next)));
+/// Lets a service wait for the one whose port it takes.
+fn port_edges(input: &Inputs<'_>, draft: &Draft<'_>, parties: &[Party<'_>]) -> Vec<Edge> {
+    let mut holders: BTreeMap<_, Vec<_>> = BTreeMap::new();
+    for (at, party) in parties.iter().enumerate() {
+        for (port, mode) in party.step.and_then(|step| input.service(step)).map(published).unwrap_or_default() {
+            holders.entry(port).or_default().push((at, mode));
         }
-        reached.push(seen);
     }
-    let mut order: Vec<usize> = (0..follows.len()).collect();
-    order.sort_by_key(|at| reached[*at].len());
-    let mut depths = vec![0; follows.len()];
-    for at in order {
-        let before = reached[at].iter().filter(|other| !reached[**other].contains(&at));
-        depths[at] = before.map(|other| depths[*other] + 1).max().unwrap_or(0);
+    let mut edges = Vec::new();
+    for (from, party) in parties.iter().enumerate() {
+        for (port, mode) in draft.claimed_ports.get(&party.service.name).into_iter().flatten() {
+            let others =
+                holders.get(port).into_iter().flatten().filter(|(to, held)| *to != from && held.excludes(*mode));
+            edges.extend(others.map(|(to, _)| Edge { from, to: *to, waits: true }));
+        }
     }
-    depths
-}
-
-/// Returns whether a step gives its service a port that the service of another one has now.
-pub(crate) fn takes_port(input: &Inputs<'_>, draft: &Draft<'_>, step: &Step, other: &Step) -> bool {
-    let claimed = draft.claimed_ports.get(&step.name).filter(|claimed| !claimed.is_empty() && step.name != other.name);
-
-    claimed.is_some_and(|claimed| input.service(other).is_some_and(|holder| !published(holder).is_disjoint(claimed)))
-}
-
-#[cfg(test)]
-mod tests {
-    #[test]
-    fn a_circle_goes_together_after_what_it_uses() {
-        assert_eq!(super::depths(&[vec![1], vec![2], vec![1, 3], vec![], vec![4]]), [2, 1, 1, 0, 0]);
-    }
+    edges
 }

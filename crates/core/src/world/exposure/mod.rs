@@ -78,7 +78,11 @@ impl<'a> Exposure<'a> {
 
     /// Returns the binds and local volumes that a task leaves behind on its node.
     pub(crate) fn local_data(self) -> &'a [String] {
-        if self.service.is_disposable() { &[] } else { &self.service.needs.local_data }
+        if self.service.is_disposable() || self.service.has_shared_data() {
+            &[]
+        } else {
+            &self.service.needs.local_data
+        }
     }
 
     /// Returns the host names of the nodes on which its tasks run, or were last. The engine forgets them when it is scaled to 0.

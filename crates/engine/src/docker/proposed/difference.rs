@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use pinnace_core::history::field_word;
 use pinnace_core::plan::{PartChange, PartEdit};
 use pinnace_core::reference::{ImageRef, apart};
+use pinnace_core::swarm::FORCE;
 use pinnace_core::swarm::{
     CPU_LIMIT, IMAGE, MEMORY_LIMIT, MODE, PLATFORMS, PORTS, PartKey, PublishedPort, REPLICAS, STACK_IMAGE_LABEL,
 };
@@ -92,6 +93,7 @@ fn word(path: &str) -> &str {
     match path {
         IMAGE => "image",
         PLATFORMS => "platforms",
+        FORCE => "forced restart",
         REPLICAS => "replicas",
         MEMORY_LIMIT => "memory",
         CPU_LIMIT => "CPUs",
@@ -112,7 +114,7 @@ fn values(path: &str, from: &Value, to: &Value) -> Option<[String; 2]> {
                 _ => <[String; 2]>::from(apart(from, to)).map(|image| clean(&image)),
             }
         }
-        REPLICAS => numbers(|count| count.to_string()),
+        REPLICAS | FORCE => numbers(|count| count.to_string()),
         PORTS => [from, to].map(|endpoint| {
             let ports: Vec<String> = PublishedPort::of_endpoint(endpoint).iter().map(ToString::to_string).collect();
             let ports = if ports.is_empty() { "none".to_owned() } else { ports.join(" ") };

@@ -1,23 +1,29 @@
 //! Specs that a stack file or a hotfix proposes. The planner gets a [`Proposal`] without values; the values stay in this client's
 //! memory, where the steps find them by their hashes.
 
+mod corrections;
 mod difference;
 mod objects;
+mod refusals;
 mod rewrite;
 mod stack_client;
+mod stack_input;
 mod stored_form;
 
 use std::collections::BTreeMap;
 
 use base64::Engine as _;
 use pinnace_core::plan::{Hotfix, ObjectStep, Proposal, ProposedService, Resource, ServiceFate, Step};
+use pinnace_core::reference::digest_of;
+use pinnace_core::swarm::IMAGE;
 use pinnace_core::swarm::id::ServiceId;
-use pinnace_core::swarm::{CPU_LIMIT, FORCE, MEMORY_LIMIT, PLATFORMS, REPLICAS, STACK, Service};
+use pinnace_core::swarm::{CPU_LIMIT, MEMORY_LIMIT, REPLICAS, STACK, Service};
 use pinnace_core::text::hash::sorted_hash;
-use pinnace_core::text::sanitize::clean;
+use pinnace_core::text::problem::Problem;
 use serde_json::{Value, json};
 pub use stack_client::{StackCommand, StackError, StackWrites};
-use stored_form::{as_stored, canonical, without_new_ids};
+pub use stack_input::StackInput;
+use stored_form::{as_stored, without_new_ids};
 
 use super::client::Docker;
 use super::error::DockerError;
@@ -30,12 +36,8 @@ use crate::credentials::Redacted;
 impl Docker {
     /// Compares the writes of a deploy with the swarm as it is now.
     pub async fn propose_stack(&self, command: &StackCommand, writes: &StackWrites) -> Result<Proposal, DockerError> {
-        let files = command
-            .files
-            .iter()
-            .map(|file| clean(&crate::text_files::name_of(file.file_name().map_or(file, std::path::Path::new))));
         let mut proposal = Proposal {
-            files: files.collect(),
+            files: command.input.names(),
             removed: writes.removed.clone(),
             sends_logins: command.with_registry_auth,
             ..Proposal::default()
@@ -46,13 +48,17 @@ impl Docker {
                 found.filter(|found| resource != Resource::Network || found["Labels"][STACK] == *command.stack)
             else {
                 proposal.resources.push((name.clone(), ObjectStep::Create { resource }));
+                proposal.refusals.extend(refusals::of_resource(resource, spec).map(|refusal| (name.clone(), refusal)));
                 continue;
             };
             match resource {
                 Resource::Network => continue,
                 Resource::Secret => proposal.kept_secrets.push(name.clone()),
                 Resource::Config if found["Spec"]["Data"] != spec["Data"] => {
-                    proposal.altered_configs.push(name.clone());
+                    let why = format!("the config {name} has other content in the swarm, which never changes one");
+                    proposal
+                        .refusals
+                        .push((name.clone(), Problem::new(why, "give the new content a new `name` in the file")));
                 }
                 Resource::Config => {}
             }
@@ -62,25 +68,36 @@ impl Docker {
         }
         self.held().resources.clone_from(&writes.resources);
 
+        let has_ingress =
+            writes.services.values().any(|(spec, _)| refusals::uses_mesh(spec)) && self.has_ingress().await?;
         for (name, (posted, login)) in &writes.services {
-            let (mut spec, now) = (posted.clone(), self.service_named(name).await?);
+            let now = self.service_named(name).await?;
+            let mut spec = posted.clone();
             as_stored(&mut spec, &self.api().await?);
             self.resolve_ids(&mut spec).await?;
+            let member = name.get(command.stack.len() + 1..).unwrap_or_default();
+            let mut emptied = Vec::new();
             if let Some(now) = &now {
-                set(&mut spec, FORCE, now.spec.pointer(FORCE).cloned());
-                // Docker forgets the platforms of an image that it does not look up again. That alone is no change of the file.
-                let mut with_platforms = spec.clone();
-                set(&mut with_platforms, PLATFORMS, now.spec.pointer(PLATFORMS).cloned());
-                if command.resolve_image != "never"
-                    && spec.pointer(PLATFORMS).is_none()
-                    && canonical(&with_platforms) == canonical(&now.spec)
-                {
-                    spec = with_platforms;
-                }
+                corrections::keep_unchanged(&mut spec, now, command.resolve_image != "never");
+                self.force_if_needed(&mut spec, now).await?;
+                emptied = command.input.emptied(member, &now.spec, &spec);
             }
+            proposal.refusals.extend(refusals::of_service(&spec, has_ingress).map(|refusal| (name.clone(), refusal)));
+            let image = posted.pointer(IMAGE).and_then(Value::as_str).filter(|image| digest_of(image).is_none());
             let login = login.clone().filter(has_credentials);
-            let (names_replicas, has_login) = (posted.pointer(REPLICAS).is_some(), login.is_some());
-            proposal.services.push(ProposedService { names_replicas, has_login, ..self.propose(now.as_ref(), spec)? });
+            proposal.services.push(ProposedService {
+                names_replicas: posted.pointer(REPLICAS).is_some(),
+                has_login: login.is_some(),
+                depends_on: command
+                    .input
+                    .dropped
+                    .depends_on(member)
+                    .map(|used| format!("{}_{used}", command.stack))
+                    .collect(),
+                emptied,
+                failed_lookup: image.and_then(|image| writes.failed_lookups.get(image)).copied(),
+                ..self.propose(now.as_ref(), spec)?
+            });
             self.held().logins.extend(login.map(|login| (name.clone(), login)));
         }
         Ok(proposal)
@@ -102,7 +119,10 @@ impl Docker {
     }
 
     fn propose(&self, now: Option<&ServiceRevision>, mut spec: Value) -> Result<ProposedService, DockerError> {
-        let rewrite = now.and_then(|now| rewrite::between(&now.spec, &mut spec));
+        let is_parked =
+            spec.pointer(REPLICAS) == Some(&json!(0)) && spec["TaskTemplate"]["RestartPolicy"]["Condition"] == "none";
+        let rewrite =
+            now.and_then(|now| rewrite::between(&now.spec, &mut spec, is_parked || now.service.has_scheduler()));
         // Until it is created, its name stands for its id.
         let id = now.map(|now| now.service.id.as_str()).or(spec["Name"].as_str());
         let raw = serde_json::value::to_raw_value(&json!({ "ID": id, "Spec": spec })).ok();
@@ -121,7 +141,16 @@ impl Docker {
                 (after, ServiceFate::Changed { before: Box::new(service.clone()), rewrite: Box::new(rewrite) })
             }
         };
-        let proposed = ProposedService { content: content(&spec), after, fate, names_replicas: true, has_login: false };
+        let proposed = ProposedService {
+            content: content(&spec),
+            after,
+            fate,
+            names_replicas: true,
+            has_login: false,
+            depends_on: Vec::new(),
+            emptied: Vec::new(),
+            failed_lookup: None,
+        };
         self.held().add(&proposed.after.name, now.map(|now| now.spec.clone()), spec);
         Ok(proposed)
     }

@@ -29,6 +29,11 @@ impl Docker {
         Ok(found.filter(|found| found.get("Spec").unwrap_or(found)["Name"] == name))
     }
 
+    pub(super) async fn has_ingress(&self) -> Result<bool, DockerError> {
+        let networks: Vec<Value> = self.get("reading the networks", "/networks").await?;
+        Ok(networks.iter().any(|network| network["Ingress"] == true))
+    }
+
     pub(crate) async fn service_named(&self, name: &str) -> Result<Option<ServiceRevision>, DockerError> {
         Ok(if_found(self.get_for_update(&name.into()).await)?.filter(|found| found.service.name == name))
     }
@@ -87,7 +92,7 @@ impl Docker {
             ObjectStep::Create { resource } => self.resource(*resource, name).await?.is_some(),
             ObjectStep::CreateService { .. } => self.service_named(name).await?.is_some(),
             ObjectStep::RemoveService { service } => if_found(self.get_for_update(service).await)?.is_none(),
-            ObjectStep::Relabel { .. } | ObjectStep::Login { .. } => false,
+            ObjectStep::Relabel { .. } | ObjectStep::Login { .. } | ObjectStep::Watch { .. } => false,
         })
     }
 
@@ -104,6 +109,7 @@ impl Docker {
                 let path = format!("/{}s/create", resource.word());
                 self.write(&what("creating"), Method::POST, &path, spec.to_string().into(), &[]).await.map(drop)
             }
+            ObjectStep::Watch { .. } => Ok(()),
             ObjectStep::Relabel { resource } => self.update_resource(*resource, name, true).await,
             ObjectStep::CreateService { .. } => {
                 let mut spec = self.held().specs(name).pop().unwrap_or_default();

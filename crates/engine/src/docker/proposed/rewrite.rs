@@ -3,6 +3,7 @@
 //! It writes the whole template, and of the rest only what differs. What another client edits there is kept.
 
 use pinnace_core::plan::{Direction, PartChange, Replaced, Rewrite, RewriteEnd, SpecEdit};
+use pinnace_core::swarm::FORCE;
 use pinnace_core::swarm::{
     MODE, PLACEMENT, PORTS, PartsHash, ROLLBACK_POLICY, STACK_IMAGE_LABEL, SpecCopy, TEMPLATE, UPDATE_POLICY,
 };
@@ -21,7 +22,7 @@ const SETTINGS: [&str; 6] = [MODE, UPDATE_POLICY, ROLLBACK_POLICY, PORTS, "/Netw
 
 /// Describes the step to a spec; `None` if that means the same. Unless tasks have to restart, `to` gets the present text of the
 /// template: the engine would replace them for an empty list, or for another order of variables.
-pub(super) fn between(from: &Value, to: &mut Value) -> Option<Rewrite> {
+pub(super) fn between(from: &Value, to: &mut Value, is_scheduled: bool) -> Option<Rewrite> {
     let (mut old, mut new) = (canonical(from), canonical(to));
     let changes = Some(difference::changes(&old, &new)).filter(|changes| !changes.is_empty())?;
     let differs = |path: &&str| old.pointer(path) != new.pointer(path);
@@ -48,16 +49,26 @@ pub(super) fn between(from: &Value, to: &mut Value) -> Option<Rewrite> {
         set(to, PLACEMENT, placement);
     }
     let known_ids = ids(from);
-    let [from, to] = [from, &*to].map(|spec| end(spec, &changes, &settings, &known_ids));
-    Some(Rewrite { changes, settings, replaces, from, to, known_ids, origin_worked: None })
+    let [from, to] = [from, &*to].map(|spec| end(spec, &changes, &settings, &known_ids, is_scheduled));
+    Some(Rewrite { changes, settings, replaces, from, to, known_ids, origin_worked: None, is_scheduled })
 }
 
 fn labels(changes: &[PartChange]) -> impl Iterator<Item = &PartChange> {
     changes.iter().filter(|change| change.key.path == LABELS)
 }
 
-fn end(spec: &Value, changes: &[PartChange], settings: &[SpecEdit], known_ids: &[String]) -> RewriteEnd {
-    let form = without_new_ids(spec, known_ids);
+fn end(
+    spec: &Value,
+    changes: &[PartChange],
+    settings: &[SpecEdit],
+    known_ids: &[String],
+    is_scheduled: bool,
+) -> RewriteEnd {
+    let mut form = without_new_ids(spec, known_ids);
+    if is_scheduled {
+        set(&mut form, FORCE, None);
+        set(&mut form, MODE, None);
+    }
     let fields: Vec<_> =
         settings.iter().map(|edit| edit.path.as_str()).chain([TEMPLATE]).map(|path| form.pointer(path)).collect();
     let mut changed_labels = json!({});
@@ -76,7 +87,7 @@ fn end(spec: &Value, changes: &[PartChange], settings: &[SpecEdit], known_ids: &
 }
 
 pub(super) fn end_of(spec: &Value, rewrite: &Rewrite) -> RewriteEnd {
-    end(spec, &rewrite.changes, &rewrite.settings, &rewrite.known_ids)
+    end(spec, &rewrite.changes, &rewrite.settings, &rewrite.known_ids, rewrite.is_scheduled)
 }
 
 /// Labels decide only if nothing else changes: a service is better back without them than not at all.
@@ -105,6 +116,11 @@ impl ServiceRevision {
         set(&mut spec, TEMPLATE, source.pointer(TEMPLATE).cloned());
         for label in labels(&rewrite.changes).filter(|_| source.pointer(LABELS).is_some()) {
             copy_part(&mut spec, source, &label.key);
+        }
+        if rewrite.is_scheduled {
+            set(&mut spec, FORCE, self.spec.pointer(FORCE).cloned());
+            // With the replicas of a tick since the plan, the new template would start a run.
+            set(&mut spec, MODE, source.pointer(MODE).or_else(|| self.spec.pointer(MODE)).cloned());
         }
         for edit in &rewrite.settings {
             set(&mut spec, &edit.path, splice::ends(edit, direction).1.cloned());

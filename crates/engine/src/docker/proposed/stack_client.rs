@@ -23,7 +23,9 @@ use crate::docker::client::{Docker, LOOKUP, READ, build};
 use crate::docker::error::{DockerError, without_values};
 use crate::docker::http_client::read_body;
 use crate::lock;
+use pinnace_core::plan::FailedLookup;
 use pinnace_core::plan::Resource;
+use pinnace_core::reference::ImageRef;
 use pinnace_core::swarm::id::ServiceId;
 use pinnace_core::text::sanitize::clean;
 
@@ -33,13 +35,20 @@ const LARGEST: usize = 4 << 20;
 const LONGEST_FOLDER: usize = 70;
 /// The beginning of the id of something that is not created yet; its name follows.
 pub(super) const MADE_UP: &str = "new:";
+/// Parts of Docker's remarks that do not hold here, or that the plan has in its own words.
+const OWN_TO_SAY: [&str; 5] = [
+    "--detach=false",
+    "on a registry to record",
+    "Each node will access",
+    "possibly leading to",
+    "versions of the image.",
+];
 const WHAT: &str = "answering `docker stack deploy`";
 
 /// The arguments of `docker stack deploy`.
-#[derive(Clone, Debug)]
 pub struct StackCommand {
     pub stack: String,
-    pub files: Vec<PathBuf>,
+    pub input: super::StackInput,
     pub prune: bool,
     pub with_registry_auth: bool,
     pub resolve_image: String,
@@ -51,6 +60,10 @@ pub struct StackWrites {
     pub(super) resources: BTreeMap<(Resource, String), Value>,
     pub(super) services: BTreeMap<String, (Value, Option<Redacted>)>,
     pub(super) removed: Vec<ServiceId>,
+    /// By the reference that Docker asked for.
+    pub(super) failed_lookups: BTreeMap<String, FailedLookup>,
+    /// The registries for which the engine took too long. Docker would wait for each of their images.
+    slow_registries: Vec<String>,
     /// What Docker said about the files, such as the options that it ignores.
     pub warnings: Vec<String>,
     fault: Option<DockerError>,
@@ -60,9 +73,37 @@ pub struct StackWrites {
 pub enum StackError {
     NoDocker,
     NotRun(io::Error),
-    /// Docker ended with this message.
+    /// Docker does not see the socket in this folder.
+    NoSocket(PathBuf),
+    /// Each of these has the message with which Docker ended.
+    TooOld(String),
+    Credentials(String),
     Refused(String),
     Engine(DockerError),
+}
+
+impl StackError {
+    fn of_message(message: String) -> Self {
+        let has = |parts: &[&str]| parts.iter().any(|part| message.contains(part));
+        if has(&["docker-credential-", "error getting credentials"]) {
+            Self::Credentials(message)
+        } else if has(&[
+            "is too old",
+            "requires API version",
+            "unknown flag",
+            "not a docker command",
+            "unknown command",
+        ]) || has(&[
+            "mode: replicated-job",
+            "mode: global-job",
+            "Compose file version: 1.0",
+            "Compose file version: 3.",
+        ]) {
+            Self::TooOld(message)
+        } else {
+            Self::Refused(message)
+        }
+    }
 }
 
 impl Docker {
@@ -75,7 +116,7 @@ impl Docker {
         let folder = tempfile::Builder::new()
             .prefix("pinnace-")
             .permissions(private.clone())
-            .tempdir_in(parent)
+            .tempdir_in(&parent)
             .map_err(StackError::NotRun)?;
         let socket = folder.path().join("docker.sock");
         let listener = UnixListener::bind(&socket).map_err(StackError::NotRun)?;
@@ -87,10 +128,9 @@ impl Docker {
         docker
             .args(command.prune.then_some("--prune"))
             .args(command.with_registry_auth.then_some("--with-registry-auth"));
-        for file in &command.files {
-            docker.arg("--compose-file").arg(file);
-        }
-        docker.args(["--", &command.stack]).stdin(Stdio::inherit()).stdout(Stdio::null());
+        docker.stdin(Stdio::null()).stdout(Stdio::null());
+        command.input.give_to(&mut docker, folder.path()).map_err(StackError::NotRun)?;
+        docker.args(["--", &command.stack]);
         for variable in ["DOCKER_CONTEXT", "DOCKER_TLS", "DOCKER_TLS_VERIFY", "DOCKER_CERT_PATH"] {
             docker.env_remove(variable);
         }
@@ -107,14 +147,16 @@ impl Docker {
         })?;
         let mut writes: StackWrites = std::mem::take(&mut lock(&writes));
         let said = without_values(&String::from_utf8_lossy(&ended.stderr));
-        let lines = said.lines().filter(|line| !line.trim().is_empty() && !line.contains("--detach=false"));
+        let lines =
+            said.lines().filter(|line| !line.trim().is_empty() && !OWN_TO_SAY.iter().any(|part| line.contains(part)));
         writes.warnings = lines.map(clean).collect();
         match writes.fault.take() {
             // Docker goes on after some failed reads, and would leave something out.
             Some(fault) => Err(StackError::Engine(fault)),
             None if ended.status.success() => Ok(writes),
             None if writes.warnings.is_empty() => Err(StackError::Refused(ended.status.to_string())),
-            None => Err(StackError::Refused(writes.warnings.join(" "))),
+            None if said.contains(&*socket.to_string_lossy()) => Err(StackError::NoSocket(parent)),
+            None => Err(StackError::of_message(writes.warnings.join(" "))),
         }
     }
 
@@ -178,8 +220,23 @@ impl Docker {
 
         let url = format!("{}{}", self.base(), head.uri.path_and_query().map_or("/", |path| path.as_str()));
         let headers = Vec::from_iter(login.map(|login| ("x-registry-auth", login.to_owned())));
-        let limits = if path.first() == Some(&"distribution") { LOOKUP } else { READ };
-        let answer = self.http().call(WHAT, build(WHAT, Method::GET, &url, Bytes::new(), &headers)?, limits).await?;
+        let request = build(WHAT, Method::GET, &url, Bytes::new(), &headers)?;
+        let answer = if let ["distribution", image @ .., "json"] = &path[..] {
+            let image = image.join("/");
+            let host = ImageRef::parse(&image).map(|image| image.host).unwrap_or_default();
+            let is_slow = lock(writes).slow_registries.contains(&host);
+            let answer = if is_slow { None } else { self.http().call(WHAT, request, LOOKUP).await.ok() };
+            let mut writes = lock(writes);
+            let Some(answer) = answer else {
+                writes.slow_registries.push(host);
+                writes.failed_lookups.insert(image, FailedLookup::Unavailable);
+                return Ok(reply(StatusCode::GATEWAY_TIMEOUT, &json!({ "message": "the registry does not answer" })));
+            };
+            writes.failed_lookups.extend(failed_lookup(answer.status, &answer.body).map(|why| (image, why)));
+            answer
+        } else {
+            self.http().call(WHAT, request, READ).await?
+        };
         // Docker looks up the ids of what it believes to have created.
         if let (Some(kind @ (Resource::Secret | Resource::Config)), [_]) = (resource, &path[..])
             && let Ok(listed) = serde_json::from_slice::<Option<Vec<Value>>>(&answer.body)
@@ -199,9 +256,47 @@ impl Docker {
     }
 }
 
+/// The engine passes many answers of a registry on with status 500.
+fn failed_lookup(status: StatusCode, body: &[u8]) -> Option<FailedLookup> {
+    let text = String::from_utf8_lossy(body).to_lowercase();
+    let has = |parts: &[&str]| parts.iter().any(|part| text.contains(part));
+    Some(match status.as_u16() {
+        200..300 => return None,
+        code if matches!(code, 401 | 403) || has(&["unauthorized", "denied", "no basic auth"]) => FailedLookup::Denied,
+        code if code == 404 || has(&["manifest unknown", "name unknown"]) => FailedLookup::NotFound,
+        _ => FailedLookup::Unavailable,
+    })
+}
+
 fn reply(status: StatusCode, body: &Value) -> Response<Full<Bytes>> {
     let mut response = Response::new(Full::from(body.to_string()));
     *response.status_mut() = status;
     response.headers_mut().insert(http::header::CONTENT_TYPE, http::HeaderValue::from_static("application/json"));
     response
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_mistake_in_the_file_is_blamed_on_it() {
+        for (message, owner) in [
+            (
+                "Error response from daemon: client version 1.41 is too old. Minimum supported API version is 1.44",
+                "TooOld",
+            ),
+            ("unsupported Compose file version: 3.13", "TooOld"),
+            ("service migrate: Unknown mode: replicated-job", "TooOld"),
+            (
+                "error getting credentials - err: exec: \"docker-credential-ecr-login\": executable file not found",
+                "Credentials",
+            ),
+            ("unsupported Compose file version: 2.4", "Refused"),
+            ("service migrate: unknown mode: job", "Refused"),
+            ("services.api Additional property imag is not allowed", "Refused"),
+        ] {
+            assert!(format!("{:?}", StackError::of_message(message.to_owned())).starts_with(owner), "{message}");
+        }
+    }
 }

@@ -10,6 +10,7 @@ use pinnace_core::image::registry::LookupError;
 use pinnace_core::plan::{CredentialOrigin, Direction, ImageStep, Pace, PaceChoice, PaceMeans, StepAction, StepState};
 use pinnace_core::planner::check::planned_update;
 use pinnace_core::reference::ImageRef;
+use pinnace_core::rollout::assess_recovery;
 use pinnace_core::rollout::{EditedFieldsState, OTHER_REVISION, assess_canary, assess_image, overtaken};
 use pinnace_core::swarm::id::ServiceId;
 use pinnace_core::swarm::safety_labels::READY_LABEL;
@@ -62,7 +63,7 @@ impl SpecEditor for ImageStep {
         if direction == Direction::Back
             || step.action != StepAction::Update
             || self.unchecked.is_some()
-            || self.rewrite.is_some()
+            || run.record.plan.deploy.is_some()
         {
             return Ok(None);
         }
@@ -158,6 +159,8 @@ impl SpecEditor for ImageStep {
         }
         let aim =
             Aim { image: self.toward(direction), scaling: None, since: memory.service.since(seen.rollout_start()) };
+        memory.service.excuse_crashes(run, watch, &seen, aim).await;
+        let excused = memory.service.excused.crash.clone();
         let look = memory.service.take_in(watch, &seen, aim);
         let repair = look.timeline().repair_watch();
         if repair > memory.repair
@@ -172,7 +175,7 @@ impl SpecEditor for ImageStep {
             Some(canary) if direction == Direction::Forward && !run.progress.hold(at).is_released() => {
                 assess_canary(&look, canary.tasks)
             }
-            _ => assess_image(&look),
+            _ => excused.map_or_else(|| assess_image(&look), |crash| assess_recovery(&look, &crash, watch.settle)),
         };
         let mut sight = Sight { revision: &seen.revision, look, verdict, proof: Proof::default() };
         let ruled = memory.gates.after(run, watch, &mut sight).await;
@@ -188,7 +191,7 @@ impl SpecEditor for ImageStep {
             watch.note(run, "it keeps its new labels: the engine has no copy of the earlier ones".to_owned());
         }
         let had_tasks =
-            direction == Direction::Forward && step.needs_settling() && step.effect.restarts + step.effect.stays > 0;
+            direction == Direction::Forward && step.settles() && step.effect.restarts + step.effect.stays > 0;
         if matches!(end, WatchEnd::Converged) && had_tasks && seen.revision.service.mode == ServiceMode::Replicated(0) {
             let why = "another client set 0 replicas: it is not known whether the new image runs well";
             return Some(WatchEnd::Superseded(ServiceRevision::overtaken(why.to_owned())));
@@ -261,8 +264,7 @@ async fn credentials(
     match (direction, step.credentials) {
         // The login of a deploy also serves its way back: the one from before may have expired.
         (_, CredentialOrigin::Operator)
-            if step.rewrite.is_some()
-                && (direction == Direction::Forward || from == to)
+            if (direction == Direction::Forward || from == to)
                 && let Some(login) = cluster.docker.proposed_login(&service.name) =>
         {
             Ok(UpdateCredentials::Operator(login))

@@ -1,6 +1,7 @@
 //! The drivers, one for each kind of step. The loop decides which step is taken; its driver takes it.
 
 mod control_plane;
+mod excuses;
 mod image;
 mod node;
 mod object;
@@ -82,7 +83,8 @@ impl ChangeRun {
             let turn = Turn { at, step: &record.plan.steps[at], direction };
             let begun = driver(turn.step).begin(self, turn).await?;
             if begun.is_none() && self.undoes_wave(turn) {
-                return Ok(());
+                posted.retain(|posted: &Posted<'_>| posted.watch.turn.step.is_job());
+                return converge(self, posted).await;
             }
             // The loop decides what follows from a step that did not begin.
             let is_refused = begun.is_none() && turn.step.wave.is_some() && !record.plan.is_rollback();
@@ -104,7 +106,10 @@ impl ChangeRun {
         turn.direction == Direction::Forward
             && turn.step.wave.is_some()
             && self.options.mode.on_failure == OnFailure::RollBackAll
-            && matches!(next(&self.record.plan, &self.progress, self.options.mode), Decision::RollBack(_))
+            && match next(&self.record.plan, &self.progress, self.options.mode) {
+                Decision::RollBack(at) => !self.record.plan.steps[at].expects.was_failing,
+                _ => false,
+            }
     }
 
     /// Stops the change before a step whose values only the process had that planned it.

@@ -1,14 +1,13 @@
 //! The driver of the steps of a deploy that edit no spec. Their writes have no version, so the step's state announces them, and a
 //! takeover looks whether they were made.
 
-use std::collections::BTreeSet;
-
 use async_trait::async_trait;
 use pinnace_core::change::{ChangeEventKind, StepPhase};
 use pinnace_core::plan::{ObjectStep, StepState};
-use pinnace_core::rollout::assess_start;
+use pinnace_core::rollout::{assess_image, assess_recovery, assess_unchanged};
 use pinnace_core::swarm::{HealthCheck, Service};
 use pinnace_core::text::problem::Problem;
+use pinnace_core::timeline::limits::USUAL_START;
 
 use super::service::{self, Aim, Reading, ServiceMemory};
 use super::spec_edit::watch::{Observer, Posted, Watch, WatchEnd};
@@ -25,7 +24,7 @@ impl Driver for ObjectStep {
         if let Some(end) = write(self, run, turn).await? {
             return not_posted(run, turn, end).await.map(|()| None);
         }
-        if !turn.step.creates_service() {
+        if !turn.step.creates_service() && !turn.step.only_watches() && turn.step.effect.restarts == 0 {
             return run.mark(turn.at, StepState::Done, None).await.map(|()| None);
         }
         let docker = run.cluster.docker.clone();
@@ -33,10 +32,11 @@ impl Driver for ObjectStep {
             return not_posted(run, turn, WatchEnd::Superseded(ServiceRevision::removed())).await.map(|()| None);
         };
         let mut watch = Watch::begin(run, turn);
-        // The engine watches only the tasks of an update.
-        watch.settle = watch.settle.max(service.policy.monitor);
-        let start =
-            FirstStart { service, memory: ServiceMemory::new(Some(BTreeSet::new())), gates: Gates::of(turn.step) };
+        if turn.step.creates_service() && turn.step.settles() {
+            // The engine watches only the tasks of an update.
+            watch.settle = watch.settle.max(service.policy.monitor);
+        }
+        let start = UneditedService { service, memory: ServiceMemory::new(None), gates: Gates::of(turn.step) };
         Ok(Some(Posted { watch, observer: Box::new(start) }))
     }
 }
@@ -68,10 +68,7 @@ async fn write(step: &ObjectStep, run: &mut ChangeRun, turn: Turn<'_>) -> Result
             Err(fault) if fault.is_port_taken() && attempt < PORT_TRIES => {}
             // An earlier attempt may have come late.
             Err(fault) if fault.is_final() && !(is_announced && docker.shows(name, step).await == Ok(true)) => {
-                return Ok(Some(WatchEnd::Failed(Problem::new(
-                    fault.to_string(),
-                    "correct the file, and deploy it again",
-                ))));
+                return Ok(Some(WatchEnd::Failed(fault.as_refusal())));
             }
             Err(fault) => run.report_fault(&fault),
         }
@@ -80,37 +77,51 @@ async fn write(step: &ObjectStep, run: &mut ChangeRun, turn: Turn<'_>) -> Result
     Err(LeaseLost::Stuck(format!("the engine neither accepts nor refuses the write of {name}")))
 }
 
-/// The watch over a service that was created.
-struct FirstStart {
+/// The watch over a service that was created, or keeps its spec.
+struct UneditedService {
     service: Service,
     memory: ServiceMemory,
     gates: Gates,
 }
 
 #[async_trait]
-impl Observer for FirstStart {
+impl Observer for UneditedService {
     async fn observe(&mut self, run: &mut ChangeRun, watch: &mut Watch<'_>) -> Option<WatchEnd> {
         let seen = match Reading::take(run, watch, &self.service.id).await {
             Ok(seen) => seen,
             Err(end) => return end,
         };
-        let at = watch.turn.at;
-        let mut others = run
-            .progress
-            .steps
-            .iter()
-            .enumerate()
-            .filter(|(other, step)| *other != at && step.state == StepState::Updating);
-        let others_start = others
-            .any(|(_, step)| step.tasks.iter().all(|task| !task.fresh || (task.error.is_empty() && !task.is_over())));
-        let look =
-            self.memory.take_in(watch, &seen, Aim { image: seen.revision.service.image(), scaling: None, since: None });
-        let mut sight = Sight {
-            revision: &seen.revision,
-            look,
-            verdict: assess_start(&look, others_start),
-            proof: Proof::default(),
+        let Turn { at, step, .. } = watch.turn;
+        let now = &seen.revision.service;
+        if let Some(ObjectStep::Watch { image, template, .. }) = step.object()
+            && now.is_rolled_back_by_engine()
+            && (now.image() != image || now.template != *template)
+        {
+            return Some(WatchEnd::Failed(Problem::new(
+                "the engine rolled it back",
+                "`pinnace why SERVICE` shows the cause",
+            )));
+        }
+        let aim = Aim { image: now.image(), scaling: None, since: self.memory.since(now.job_started) };
+        let is_started = step.creates_service() || step.is_job();
+        if is_started {
+            self.memory.excuse_crashes(run, watch, &seen, aim).await;
+        } else {
+            // Its health says which of its failures count.
+            self.memory.known = seen.tasks.iter().map(|task| task.id.clone()).collect();
+        }
+        let excused = self.memory.excused.crash.clone();
+        // Without what it needs, it may also wait for its health check.
+        let is_held_up =
+            self.memory.excused.is_dependent || (seen.now > watch.began + USUAL_START && !watch.has_arrived());
+        watch.gives_way = is_held_up && step.creates_service() && step.settles() && !step.expects.precedes_job;
+        let look = self.memory.take_in(watch, &seen, aim);
+        let verdict = match excused {
+            Some(crash) => assess_recovery(&look, &crash, watch.settle),
+            None if is_started => assess_image(&look),
+            None => assess_unchanged(&look, step, run.options.settle, run.options.stuck),
         };
+        let mut sight = Sight { revision: &seen.revision, look, verdict, proof: Proof::default() };
         let ruled = self.gates.after(run, watch, &mut sight).await;
         let Sight { verdict, proof, .. } = sight;
         service::show(run, watch, &look, &verdict, |_| true);
@@ -118,7 +129,7 @@ impl Observer for FirstStart {
             return end;
         }
         let end = self.memory.follow(run, watch, &seen, verdict).await?;
-        if matches!(end, WatchEnd::Converged) && !watch.up.value.is_empty() {
+        if matches!(end, WatchEnd::Converged) && step.settles() && !watch.up.value.is_empty() {
             let has_check = matches!(self.service.health_check, HealthCheck::Defined { .. }).then_some(true);
             run.emit(ChangeEventKind::Checked { unit: at, text: image::checked(has_check, watch, &seen, &proof) });
         }

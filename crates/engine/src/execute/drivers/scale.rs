@@ -98,11 +98,9 @@ impl SpecEditor for ScaleStep {
         let since = memory.service.since(seen.revision.service.updated.or(seen.rollout_start()));
         let slots = memory.slots.get_or_insert_with(|| slots_before(&seen.tasks, &memory.service.known, since));
         let scaling = ReplicaChange { from, to, slots };
-        let look = memory.service.take_in(
-            watch,
-            &seen,
-            Aim { image: seen.revision.service.image(), scaling: Some(scaling), since },
-        );
+        let aim = Aim { image: seen.revision.service.image(), scaling: Some(scaling), since };
+        memory.service.excuse_crashes(run, watch, &seen, aim).await;
+        let look = memory.service.take_in(watch, &seen, aim);
         let mut sight =
             Sight { revision: &seen.revision, look, verdict: assess_scale(&look, scaling), proof: Proof::default() };
         let ruled = memory.gates.after(run, watch, &mut sight).await;

@@ -20,6 +20,7 @@ use pinnace_core::swarm::{FailureAction, Node, Task, TaskState, TemplateParts, U
 use pinnace_core::text::problem::Problem;
 use pinnace_core::time::Time;
 use pinnace_core::timeline::Setting;
+use pinnace_core::timeline::Workload;
 use pinnace_core::timeline::limits::SLACK;
 
 use super::spec_edit::watch::{Watch, WatchEnd};
@@ -144,7 +145,12 @@ impl Reading {
                 return Err(None);
             }
             (Ok(revision), Ok(tasks), Ok(nodes)) => Self {
-                template: watch.turn.step.image().is_some_and(ImageStep::edits_parts).then(|| revision.template()),
+                template: watch
+                    .turn
+                    .step
+                    .image()
+                    .map_or(watch.turn.step.only_watches(), ImageStep::edits_parts)
+                    .then(|| revision.template()),
                 revision: revision.behind(&run.policies),
                 tasks,
                 nodes: nodes_by_id(nodes),
@@ -157,9 +163,36 @@ impl Reading {
         Ok(read)
     }
 
-    /// Returns when the engine began the service's last rollout.
+    /// Returns it in the form that is judged. The failures of the `known` tasks do not count.
+    pub(super) fn observation<'a>(
+        &'a self,
+        watch: &Watch<'_>,
+        aim: Aim<'a>,
+        known: &'a BTreeSet<String>,
+    ) -> ServiceObservation<'a> {
+        let planned = Some(watch.turn.step.expects.workload).filter(|workload| *workload != Workload::Server);
+        let was_job = watch.turn.step.service().is_some_and(|step| step.fared.is_job);
+        ServiceObservation {
+            service: &self.revision.service,
+            tasks: &self.tasks,
+            setting: Setting { was_job, planned, ..Setting::at(self.at, &self.nodes) },
+            spot: self.revision.fields(watch.turn),
+            direction: watch.turn.direction,
+            target: aim.image,
+            scaling: aim.scaling,
+            template: self.template.as_deref(),
+            renews_ports: watch.turn.step.rewrite().is_some_and(|rewrite| rewrite.replaces == Replaced::ForPorts),
+            known,
+            since: aim.since,
+            waited: self.now.saturating_sub(watch.began),
+            steady: Duration::ZERO,
+        }
+    }
+
+    /// Returns when the engine began the service's last rollout, or the last run of a job.
     pub(crate) fn rollout_start(&self) -> Option<Time> {
-        self.revision.service.update.as_ref().and_then(|update| update.started)
+        let service = &self.revision.service;
+        if service.mode.is_job() { service.job_started } else { service.update.as_ref()?.started }
     }
 
     /// Reports edits by other clients to other parts of the service, once per step.
@@ -167,7 +200,7 @@ impl Reading {
         let Turn { at, step, direction } = watch.turn;
         // The hash of the rest has the parts that a revision replaces.
         if self.template.is_some()
-            || step.creates_service()
+            || step.object().is_some()
             || step.via().is_some()
             || self.revision.fields(watch.turn) != EditedFieldsState::Target
             || self.revision.has_planned_rest(step)
@@ -200,6 +233,7 @@ pub(crate) struct ServiceMemory {
     posted: bool,
     /// The first failure seen; kept because the engine stores only five tasks a slot.
     first: Option<Problem>,
+    pub(super) excused: super::excuses::Excused,
     /// Its node, if that could not get the image.
     without_image: Option<AssignedNode>,
     /// How often a rollout was continued that the engine had paused for no fault of the image, without a further task completing.
@@ -226,22 +260,7 @@ impl ServiceMemory {
         seen: &'a Reading,
         aim: Aim<'a>,
     ) -> ServiceObservation<'a> {
-        let was_job = watch.turn.step.service().is_some_and(|step| step.fared.is_job);
-        let look = ServiceObservation {
-            service: &seen.revision.service,
-            tasks: &seen.tasks,
-            setting: Setting { was_job, ..Setting::at(seen.at, &seen.nodes) },
-            spot: seen.revision.fields(watch.turn),
-            direction: watch.turn.direction,
-            target: aim.image,
-            scaling: aim.scaling,
-            template: seen.template.as_deref(),
-            renews_ports: watch.turn.step.rewrite().is_some_and(|rewrite| rewrite.replaces == Replaced::ForPorts),
-            known: &self.known,
-            since: aim.since,
-            waited: seen.now.saturating_sub(watch.began),
-            steady: Duration::ZERO,
-        };
+        let look = seen.observation(watch, aim, &self.known);
         watch.up.set(look.up().into_iter().map(str::to_owned).collect(), seen.now);
         let look = ServiceObservation { steady: seen.now.saturating_sub(watch.up.since), ..look };
         watch.policy_wait = look.policy_wait();
@@ -298,6 +317,7 @@ impl ServiceMemory {
             }
             Verdict::PausedWithoutFault(cause) => self.continue_rollout(run, watch, seen, cause).await,
             Verdict::RolledBackByEngine(cause) => {
+                let cause = self.excused.crash.clone().unwrap_or(cause);
                 Some(WatchEnd::RolledBackByEngine(self.failure(cause, Some("the engine rolled it back"))))
             }
             Verdict::Superseded { what } => Some(WatchEnd::Superseded(ServiceRevision::overtaken(what))),

@@ -3,6 +3,7 @@
 //! A gate is made anew for the time before a step and for each watch. What has to outlast that, or its process, is in the slot.
 
 mod canary;
+mod earlier_run;
 mod leader;
 mod patroni;
 mod peers;
@@ -108,19 +109,26 @@ pub(super) struct Gates(Vec<Box<dyn Gate>>);
 
 impl Gates {
     pub(super) fn of(step: &Step) -> Self {
-        // Every step has this one, so no plan lists it.
-        let mut gates: Vec<Box<dyn Gate>> = vec![Box::new(two_servers::TwoServersGate::default())];
+        // Every step has these, so no plan lists them.
+        let mut gates: Vec<Box<dyn Gate>> =
+            vec![Box::new(earlier_run::EarlierRunGate), Box::new(two_servers::TwoServersGate::default())];
         gates.extend(step.gates.iter().map(gate));
         Self(gates)
     }
 
     /// Waits until a step may begin; returns its end if it may not.
     pub(super) async fn before(run: &mut ChangeRun, turn: Turn<'_>) -> Result<Option<WatchEnd>, LeaseLost> {
+        if let Some(end) = run.time_out(turn, None) {
+            return Ok(Some(end));
+        }
         for mut gate in Self::of(turn.step).0 {
             let began = run.now();
             let end = loop {
                 let waited = run.now().saturating_sub(began);
                 match gate.before(run, turn, waited).await? {
+                    Ruling::Wait(wait) if let Some(end) = run.time_out(turn, Some(&Wait::Gate(wait.clone()))) => {
+                        break Some(end);
+                    }
                     Ruling::Wait(wait) => run.show_wait(turn.at, Some(wait), Vec::new()),
                     Ruling::Hold => {}
                     ruling => break end_of(run, turn, ruling),

@@ -138,6 +138,7 @@ impl PlanState {
     /// Returns what the operator has agreed to. That includes leaving blocked steps out, which the last question names.
     pub(crate) fn consent(&self) -> Consent {
         Consent {
+            acknowledged: Vec::new(),
             warnings: self.warnings == AcknowledgementState::Given,
             unverified: self.unchecked == AcknowledgementState::Given,
             partial: true,

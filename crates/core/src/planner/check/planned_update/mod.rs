@@ -108,8 +108,11 @@ fn removal(service: &Service, impossible: &[(&str, Option<String>)]) -> String {
 /// finding.
 pub fn nodes(service: &Service, candidates: &[&Node]) -> Option<FindingWithoutSubject> {
     let global = matches!(service.mode, ServiceMode::Global | ServiceMode::GlobalJob);
-    // A drained node has no task of a global service, and gets none.
-    let is_left_out = |node: &Node| global && node.availability == Availability::Drain;
+    // A node that is drained or down has no task of a global service, and gets the new spec when it is back.
+    let has_others = candidates.iter().any(|node| node.takes_tasks());
+    let is_left_out = |node: &Node| {
+        global && (node.availability == Availability::Drain || (has_others && node.state == NodeState::Down))
+    };
     let mut candidates: Vec<&Node> = candidates.iter().copied().filter(|node| !is_left_out(node)).collect();
     candidates.sort_by(|one, other| one.hostname.cmp(&other.hostname));
     let away: Vec<_> = candidates.iter().filter(|node| !node.takes_tasks()).collect();

@@ -1,19 +1,23 @@
 //! The planning of a proposal: the steps that a stack file or a hotfix needs.
 
+mod jobs;
+mod logins;
 mod tasks;
+mod unchanged;
 pub(super) mod undo;
 
 use std::collections::BTreeMap;
 
 use super::{image_step, service_step};
 use crate::finding::{Code, Finding, Severity};
-use crate::history::{is_failing, last_step_on, revisions, unread};
+use crate::history::has_own_trouble;
+use crate::history::{is_failing, revisions, unread};
 use crate::pins::{self, PinScope};
 use crate::plan::{
     CredentialOrigin, DeploySource, ImageStep, ObjectStep, PartChange, PartEdit, PlannedGate, Proposal,
-    ProposedService, Remark, ReplicaTarget, Replicas, Rewrite, ServiceFate, Step, StepAction, StepKind, StepState,
-    TaskImpact,
+    ProposedService, ReplicaTarget, Replicas, Rewrite, ServiceFate, Step, StepAction, StepKind, TaskImpact,
 };
+use crate::plan::{Replaced, WatchReason};
 use crate::planner::check::ports::published;
 use crate::planner::check::{planned_update, replicas};
 use crate::planner::goal::deploy::tasks::{effect_of, wanted_tasks};
@@ -25,79 +29,97 @@ use crate::planner::{Draft, Inputs, about, ignored_labels};
 use crate::swarm::{Database, EditableFields, FailureAction, GroupKey, MOUNTS, Service, ServiceMode, member_of};
 use crate::text::{clean, join_names, quoted};
 use crate::timeline::RunVerdict;
+use crate::timeline::Workload;
 
 pub(crate) fn deploy(input: &Inputs<'_>, draft: &mut Draft<'_>, proposal: &Proposal) {
     resources(input, draft, proposal);
-    let (mut unchanged, mut failing, mut numbers) = (Vec::new(), Vec::new(), BTreeMap::new());
+    let mut source = DeploySource { files: proposal.files.clone(), ..DeploySource::default() };
+    let mut numbers = BTreeMap::new();
+    let mut workloads = BTreeMap::new();
+    if input.deploys_file() {
+        draft.wants.extend(unread(input.history, input.history.newest_first()));
+    }
     for proposed in &proposal.services {
-        let after = &proposed.after;
+        let name = &proposed.after.name;
+        if input.options.left_out.contains(name) {
+            continue;
+        }
+        let workload = jobs::workload(input, draft, &proposed.after);
+        workloads.insert(name, workload);
         if let ServiceFate::Created(spec) = &proposed.fate {
-            create(input, draft, after, spec);
+            create(input, draft, &proposed.after, spec, workload);
             continue;
         }
         let Some(service) = proposed_for(input, draft, proposed) else { continue };
-        if let ServiceFate::Changed { rewrite, .. } = &proposed.fate {
-            let Some(count) = rewrite.replicas().filter(|_| rewrite.changes.len() == 1) else {
-                push_rewrite(input, draft, service, proposed, rewrite);
-                continue;
-            };
-            numbers.insert(service.name.clone(), ReplicaTarget::Count(count.to));
-        } else {
-            unchanged.push(service.name.clone());
-            if note_trouble(input, draft, service) {
-                failing.push(service.name.clone());
+        match &proposed.fate {
+            ServiceFate::Changed { .. } if workload == Workload::Job && jobs::is_outdated(input, service, proposed) => {
+                jobs::leave_alone(input, draft, service);
+                source.skipped.push(name.clone());
             }
-        }
-        if proposed.has_login {
-            send_login(input, draft, service);
+            ServiceFate::Changed { rewrite, .. } => match rewrite.replicas().filter(|_| rewrite.changes.len() == 1) {
+                Some(count) => {
+                    numbers.insert(name.clone(), ReplicaTarget::Count(count.to));
+                    logins::send(input, draft, service, proposed);
+                }
+                None => push_rewrite(input, draft, service, proposed, rewrite, workload),
+            },
+            _ if workload == Workload::Job && jobs::is_due_again(input, service) => {
+                jobs::run_again(input, draft, service, proposed);
+            }
+            _ => {
+                source.unchanged.push(name.clone());
+                source.failing.extend(unchanged::look_after(input, draft, service, workload).then(|| name.clone()));
+                logins::send(input, draft, service, proposed);
+            }
         }
     }
     scale(input, draft, &numbers);
+    for step in draft.steps.iter_mut().filter(|step| step.changes_service() || step.only_watches()) {
+        step.expects.workload = workloads.get(&step.name).copied().unwrap_or_default();
+        step.remarks.extend(jobs::remark(input, step));
+    }
     draft.steps.sort_by_cached_key(|step| (step.stage(), step.name.clone()));
-    for service in proposal.removed.iter().filter_map(|id| input.world.services.get(id)) {
+    for name in &input.options.left_out {
+        draft.findings.push(Finding::new(Severity::Info, Code::LeftOut, clean(name), "left out by `--skip`"));
+        source.skipped.push(name.clone());
+    }
+    for service in removed(input, proposal) {
         let message = "the file does not have it, so it is removed with its logs; no rollback brings it back";
         let hint = "deploy without `--prune` to keep it";
         draft.findings.push(about(service, Severity::Warning, Code::ServiceRemoval, message).hint(hint));
         let ends = input.world.health(&service.id).map_or(0, |health| health.running);
         let removal = ObjectStep::RemoveService { service: service.id.clone() };
-        draft.steps.push(object_step(service, removal, TaskImpact { ends, ..TaskImpact::default() }));
+        let mut step = object_step(service, removal, TaskImpact { ends, ..TaskImpact::default() });
+        step.expects.workload = jobs::workload(input, draft, service);
+        draft.steps.push(step);
     }
     if proposal.sends_logins && proposal.services.iter().all(|service| !service.has_login) {
         let message = "you have no login for the registries of this file, so unchanged services get none";
         draft.findings.push(input.finding(Severity::Info, Code::LoginSent, message));
     }
+    if draft.steps.iter().any(Step::changes_service) {
+        source.failing.clear();
+    }
+    draft.source = Some(source);
     if input.deploys_file() {
         pin_file_images(input, draft, proposal);
-        let results = proposal.services.iter().map(|proposed| &proposed.after);
+        let results = draft.proposed(input).map(|proposed| &proposed.after);
         draft.claimed_ports = results.map(|after| (after.name.clone(), published(after))).collect();
     }
-    draft.source = Some(DeploySource { files: proposal.files.clone(), unchanged, failing });
 }
 
-/// Says that an unchanged service is in trouble. Returns whether a deploy gave it this spec, and did not see it work.
-fn note_trouble(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service) -> bool {
-    if !input.world.state(&service.id).is_trouble() {
-        return false;
-    }
-    let history = input.history;
-    draft.wants.extend(unread(history, history.newest_first()));
-    let is_left =
-        last_step_on(history, service).is_some_and(|(plan, state)| plan.deploy.is_some() && state != StepState::Done);
-    let message =
-        if is_left { "it has not worked since it was deployed" } else { "it is in trouble, and stays as it is" };
-    let finding = about(service, Severity::Info, Code::AlreadyFailing, message);
-    draft.findings.push(finding.service_hint(|name| format!("`pinnace why {name}` shows the cause")));
-    is_left
+fn removed<'a>(input: &Inputs<'a>, proposal: &Proposal) -> impl Iterator<Item = &'a Service> {
+    let services = proposal.removed.iter().filter_map(|id| input.world.services.get(id));
+    services.filter(|service| !input.options.left_out.contains(&service.name))
 }
 
 fn resources(input: &Inputs<'_>, draft: &mut Draft<'_>, proposal: &Proposal) {
     for (name, object) in &proposal.resources {
         draft.steps.push(Step::new(name, StepAction::Update, StepKind::Object(object.clone())));
     }
-    for name in &proposal.altered_configs {
-        let message = format!("the config {} has other content in the swarm, which never changes one", clean(name));
-        let hint = "give the new content a new `name` in the file";
-        draft.findings.push(input.finding(Severity::Error, Code::EngineRefuses, message).hint(hint));
+    for (name, refusal) in proposal.refusals.iter().filter(|(name, _)| !input.options.left_out.contains(name)) {
+        let finding = Finding::new(Severity::Error, Code::EngineRefuses, clean(name), clean(&refusal.why));
+        draft.findings.push(finding.hint(refusal.hint.clone()));
     }
     if !proposal.kept_secrets.is_empty() {
         let names = clean(&join_names(&proposal.kept_secrets, 4));
@@ -124,7 +146,9 @@ fn proposed_for<'a>(input: &Inputs<'a>, draft: &mut Draft<'_>, proposed: &Propos
             "it still has the hold of a canary, so only its first tasks would change",
             format!("end that first: `pinnace rollback {}`", quoted(&after.name)),
         ),
-        Some(service) if (&service.rest, &service.places) == (&before.rest, &before.places) => {
+        Some(service)
+            if service.has_scheduler() || (&service.rest, &service.places) == (&before.rest, &before.places) =>
+        {
             return Some(service);
         }
         _ => ("another client has changed it meanwhile", "make the edit again".to_owned()),
@@ -139,6 +163,7 @@ fn push_rewrite(
     service: &Service,
     proposed: &ProposedService,
     rewrite: &Rewrite,
+    workload: Workload,
 ) {
     let (world, after) = (input.world, &proposed.after);
     draft.want_history(input, service);
@@ -147,9 +172,14 @@ fn push_rewrite(
         Some(present) if is_failing(world, service, present) => Some(false),
         _ => None,
     };
-    let image = ImageStep {
+    let mut effect = effect_of(input, service, after, rewrite.replaces);
+    let has_login = proposed.has_login && (effect.restarts + effect.starts > 0 || !logins::would_rerun(input, service));
+    if has_login && rewrite.replaces != Replaced::ForTemplate {
+        effect = logins::add_restarts(input, service, proposed, effect);
+    }
+    let mut image = ImageStep {
         engine_rolls_back: after.policy.on_failure == FailureAction::Rollback,
-        credentials: match (input.deploys_file(), proposed.has_login) {
+        credentials: match (input.deploys_file(), has_login) {
             (true, true) => CredentialOrigin::Operator,
             (true, false) => CredentialOrigin::Stored,
             (false, _) => credentials(input, draft, service, after.image()),
@@ -157,7 +187,7 @@ fn push_rewrite(
         rewrite: Some(Box::new(Rewrite { origin_worked, ..rewrite.clone() })),
         ..image_step(input, service, &EditableFields { update: None, ..after.places.clone() })
     };
-    let effect = effect_of(input, service, after, rewrite.replaces);
+    image.fared.is_job = workload == Workload::Job;
     let mounts = || rewrite.changes.iter().filter(|change| change.key.path == MOUNTS);
     if let Some(Replicas { from, to }) = rewrite.replicas() {
         check_replicas(input, draft, after, from, to);
@@ -176,7 +206,9 @@ fn push_rewrite(
     }
     draft.projected.insert(service.id.clone(), after.clone());
     draft.targets.insert(service.id.clone(), after.places.clone());
-    draft.steps.push(Step { effect, ..service_step(world, service, StepAction::Update, StepKind::Image(image)) });
+    let mut step = Step { effect, ..service_step(world, service, StepAction::Update, StepKind::Image(image)) };
+    step.expects.was_failing = input.deploys_file() && workload == Workload::Server && has_own_trouble(world, service);
+    draft.steps.push(step);
 }
 
 fn check_replicas(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service, from: u64, to: u64) {
@@ -188,12 +220,14 @@ fn check_replicas(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service, 
     }
 }
 
-fn create(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service, spec: &str) {
+fn create(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service, spec: &str, workload: Workload) {
     let starts = wanted_tasks(input, service);
     let creation = ObjectStep::CreateService { image: service.image().to_owned(), spec: spec.to_owned() };
     let mut step = object_step(service, creation, TaskImpact { starts, ..TaskImpact::default() });
+    step.expects.workload = workload;
     let probe = probe(input, &step, service, &mut draft.findings);
     step.add_gates(probe.map(PlannedGate::Probe));
+    draft.findings.extend(jobs::doubt(service));
     step.notes.push("it stays, even if the deploy fails".to_owned());
     draft.findings.extend(ignored_labels(service, Severity::Warning));
     if let Some(nowhere) = planned_update::unplaceable(service, &input.world.nodes).filter(|_| starts > 0) {
@@ -204,22 +238,10 @@ fn create(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service, spec: &s
     draft.steps.push(step);
 }
 
-fn send_login(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service) {
-    let mut step = object_step(service, ObjectStep::Login { service: service.id.clone() }, TaskImpact::default());
-    step.remark(Remark::risk("the login overwrites the previous spec, which is Docker's way back"));
-    if service.mode.is_job() {
-        step.effect.starts = wanted_tasks(input, service);
-        step.remark(Remark::risk("the login runs the job again"));
-    }
-    let harm = if service.is_rollout_paused() {
-        Some("its rollout is paused, and the login would continue it")
-    } else {
-        (input.world.state(&service.id).is_trouble() && service.has_new_revision())
-            .then_some("it is in trouble, and the login may overwrite the last copy of what worked")
-    };
-    let hint = "roll it back first, unless a login is what it lacks";
-    draft.findings.extend(harm.map(|harm| about(service, Severity::Warning, Code::LoginSent, harm).hint(hint)));
-    draft.steps.push(step);
+/// Creates the step that only waits until a service works.
+pub(crate) fn watch_step(service: &Service, reason: WatchReason) -> Step {
+    let watch = ObjectStep::Watch { reason, image: service.image().to_owned(), template: service.template.clone() };
+    object_step(service, watch, TaskImpact::default())
 }
 
 fn object_step(service: &Service, object: ObjectStep, effect: TaskImpact) -> Step {
@@ -233,9 +255,9 @@ fn object_step(service: &Service, object: ObjectStep, effect: TaskImpact) -> Ste
 /// Lets the pins in force name the file's images. It makes none that nobody asked for.
 pub(super) fn pin_file_images(input: &Inputs<'_>, draft: &mut Draft<'_>, proposal: &Proposal) {
     let doc = &input.pins;
-    let results = proposal.services.iter().map(|proposed| &proposed.after);
+    let results = draft.proposed(input).map(|proposed| &proposed.after);
     let mut edits: Vec<_> = results.filter_map(|after| following_pin(input, doc, after, after.image())).collect();
-    for service in proposal.removed.iter().filter_map(|id| input.world.services.get(id)) {
+    for service in removed(input, proposal) {
         let keys = [member_of(service), service.name.clone()].map(PinScope::Service);
         edits.extend(keys.into_iter().filter(|key| doc.pins.contains_key(key)).map(|key| (key, None)));
     }

@@ -33,11 +33,13 @@ pub(crate) fn effect_of(input: &Inputs<'_>, service: &Service, after: &Service, 
         from.min(to)
     };
     let tasks = input.world.tasks(&service.id);
+    let is_rolling = service.update.as_ref().is_some_and(|update| update.state.is_in_progress())
+        || (service.is_rollout_paused() && !input.world.timeline(service).is_paused_by_its_end());
     let restarts = match replaces {
         Replaced::ForPorts => kept,
         Replaced::ForTemplate => kept.saturating_sub(effect(after, &after.places, tasks).stays),
         // Any update continues a rollout.
-        _ if service.is_rollout_paused() => kept.saturating_sub(effect(service, &service.places, tasks).stays),
+        _ if is_rolling => kept.saturating_sub(effect(service, &service.places, tasks).stays),
         Replaced::Misplaced if !is_global => {
             let nodes = candidates(after, input.world.nodes.values());
             let wanted = tasks.iter().filter(|task| task.desired <= TaskState::Running);

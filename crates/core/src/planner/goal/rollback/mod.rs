@@ -35,6 +35,7 @@ use crate::reference::{ImageRef, is_named, same, short};
 use crate::swarm::{Database, STACK_IMAGE, Service, member_of};
 use crate::text::hint::{Control, Hint};
 use crate::timeline::RunVerdict;
+use crate::timeline::Workload;
 
 /// Services with what they go back to.
 type Targets = Vec<(Service, RollbackTarget)>;
@@ -86,6 +87,9 @@ pub(crate) fn back(input: &Inputs<'_>, draft: &mut Draft<'_>, scope: &Scope, to:
         Some(RollbackChoice::Revision(id)) => named_revision(input, draft, scope, id),
         None => default_targets(input, draft, scope, &mut dead_ends),
     };
+    if to.is_some() {
+        ways.retain(|(service, _)| !spare_job(input, draft, scope, service));
+    }
     for (service, way) in &ways {
         if leave_out(input, draft, service) {
             continue;
@@ -117,6 +121,18 @@ pub(crate) fn back(input: &Inputs<'_>, draft: &mut Draft<'_>, scope: &Scope, to:
         ways.retain(|(service, _)| service.id != step.service);
     }
     pins_back(input, draft, &ways);
+}
+
+/// Returns whether a service is a job that nobody asked for by its name, and says that it stays.
+pub(super) fn spare_job(input: &Inputs<'_>, draft: &mut Draft<'_>, scope: &Scope, service: &Service) -> bool {
+    let stays = is_spared(input, draft, scope, service) && input.world.timeline(service).workload != Workload::Periodic;
+    if stays {
+        let finding = about(service, Severity::Info, Code::LeftOut, "left out: it runs once, and would run again");
+        draft
+            .findings
+            .push(finding.service_hint(|name| format!("if that does no harm, ask for it: `pinnace rollback {name}`")));
+    }
+    stays
 }
 
 /// Names the previous spec's image if a target is older, and nothing is known against it: a crash loop may have pushed its proof out.

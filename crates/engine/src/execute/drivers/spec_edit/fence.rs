@@ -35,6 +35,10 @@ pub(super) async fn fence<K: SpecEditor>(
             return Ok(false);
         }
         if let Some(why) = not_to_be_fenced(&run.cluster.docker, revision.object()).await {
+            // The deploy that takes over reads the service again, and treats the step as unproven.
+            if run.options.is_rerun && run.obeyed.contains(&pinnace_core::change::OperatorCommand::KeepAsIs) {
+                return Ok(true);
+            }
             return Err(LeaseLost::Stuck(format!("{} {why}; the change stays unfinished", turn.step.name)));
         }
         if !run.is_acknowledged && drops_last_copy(run, turn).await {

@@ -76,7 +76,9 @@ pub(crate) trait Revision: Sized + Send + Sync {
 
     /// Returns whether the fields that a step does not edit are as its plan saw them.
     fn has_planned_rest(&self, step: &Step) -> bool {
-        step.spec().is_some_and(|spec| self.rest_before(spec.edits) == *spec.rest)
+        // The replicas are among them, and what else another client changed is kept.
+        step.rewrite().is_some_and(|rewrite| rewrite.is_scheduled)
+            || step.spec().is_some_and(|spec| self.rest_before(spec.edits) == *spec.rest)
     }
 
     /// Returns what another client did, with the advice for it.

@@ -4,6 +4,7 @@
 use std::time::Duration;
 
 use async_trait::async_trait;
+use pinnace_core::change::next_for_new_services;
 use pinnace_core::change::{ChangeEventKind, OperatorCommand, Question, StepPhase, TaskLine, Wait};
 use pinnace_core::plan::{Direction, StepState};
 use pinnace_core::rollout::{EditedFieldsState, Verdict};
@@ -49,6 +50,8 @@ pub(crate) struct Watch<'a> {
     monitored: Option<Duration>,
     /// The pause before the next reading, if that is longer than usual.
     pub rest: Option<Duration>,
+    /// Set if it is a new service that may need what a later step brings.
+    pub gives_way: bool,
     wait: Since<Option<Wait>>,
     /// Set when the wait has been put as a question.
     asked: bool,
@@ -92,8 +95,13 @@ pub(crate) struct Posted<'a> {
 /// Watches steps, and records their results. An automatic rollback by the engine counts as a failure; the tasks of the old image are
 /// then watched like those of any other rollback.
 pub(crate) async fn converge(run: &mut ChangeRun, mut open: Vec<Posted<'_>>) -> Result<(), LeaseLost> {
+    let mut is_undone = false;
     while !open.is_empty() {
         for Posted { mut watch, mut observer } in std::mem::take(&mut open) {
+            // Nothing is rolled back under a job that runs.
+            if is_undone && !watch.turn.step.is_job() {
+                continue;
+            }
             let end = match watch.interrupted(run) {
                 None => observer.observe(run, &mut watch).await,
                 end => end,
@@ -107,13 +115,20 @@ pub(crate) async fn converge(run: &mut ChangeRun, mut open: Vec<Posted<'_>>) -> 
                 if run.progress.asking.is_some() {
                     run.emit(ChangeEventKind::Withdrawn);
                 }
-                return Ok(());
-            }
-            if state == Some(StepState::RollingBack) {
+                is_undone = true;
+                open.retain(|posted| posted.watch.turn.step.is_job());
+            } else if state == Some(StepState::RollingBack) {
                 let mut watch = Watch::begin(run, Turn { direction: Direction::Back, ..watch.turn });
                 observer.turn_back(run, &mut watch);
                 open.push(Posted { watch, observer });
             }
+        }
+        if !open.is_empty()
+            && open.iter().all(|posted| posted.watch.gives_way)
+            && let Some(unit) = next_for_new_services(&run.record.plan, &run.progress)
+        {
+            run.emit(ChangeEventKind::Preferred { unit });
+            return Ok(());
         }
         if let Some(rest) = open.iter_mut().map(|posted| posted.watch.rest.take().unwrap_or(LOOK)).min() {
             pause(run, rest).await?;
@@ -163,7 +178,7 @@ async fn record(
     }
     // The slot keeps naming a POST of another step that is in doubt.
     run.mark(turn.at, state, run.doubt).await?;
-    if state == StepState::Failed && turn.step.service().is_some() {
+    if state == StepState::Failed && (turn.step.service().is_some() || turn.step.is_job()) {
         run.quote_output(turn.at).await;
     }
     Ok(Some(state))
@@ -189,13 +204,14 @@ impl<'a> Watch<'a> {
         Self {
             turn,
             began: now,
-            settle: if turn.step.needs_settling() { run.options.settle } else { Duration::ZERO },
+            settle: run.settle_time(turn),
             monitored: None,
             patience: run.options.stuck,
             policy_wait: Duration::ZERO,
             up: Since { value: Vec::new(), since: now },
             arrived: None,
             rest: None,
+            gives_way: false,
             wait: Since { value: None, since: now },
             asked: false,
         }
@@ -271,7 +287,15 @@ impl<'a> Watch<'a> {
             self.enter(run, StepPhase::Converge);
         }
         self.monitored = (wait == Wait::MonitorPeriod).then(|| self.monitored.unwrap_or(now));
-        let limit = if wait.is_stuck() {
+        if let Some(end) = run.time_out(self.turn, Some(&wait)) {
+            return Some(end);
+        }
+        let is_forward = self.turn.direction == Direction::Forward;
+        let was_failing = self.turn.step.expects.was_failing;
+        let is_running_job = matches!(wait, Wait::JobRuns { .. }) && run.record.plan.deploy.is_some();
+        let limit = if is_running_job || (is_forward && run.options.deadline.is_some() && !was_failing) {
+            Duration::MAX
+        } else if wait.is_stuck() {
             self.patience
         } else {
             run.options.stuck.saturating_mul(BY_ITSELF).saturating_add(self.policy_wait)
@@ -288,7 +312,7 @@ impl<'a> Watch<'a> {
             return None;
         }
         // Nobody can be asked. An update is left in its present state; a rollback gives way to the other steps.
-        if self.turn.direction == Direction::Forward {
+        if is_forward && !was_failing {
             run.emit(ChangeEventKind::Ordered { order: OperatorCommand::KeepAsIs });
         }
         self.given_up()

@@ -1,0 +1,109 @@
+//! The acceptance of one kind of warning, so that a pipeline still stops at all others.
+
+use std::collections::BTreeSet;
+use std::str::FromStr;
+
+use crate::finding::{Code, Finding};
+use crate::plan::Plan;
+use crate::text::{clean, fuzzy::nearest};
+
+/// `CODE` or `CODE:SERVICE`.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Acknowledgement {
+    code: Code,
+    service: Option<String>,
+}
+
+impl FromStr for Acknowledgement {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<Self, String> {
+        let (name, service) = text.split_once(':').map_or((text, None), |(name, service)| (name, Some(service.trim())));
+        if name.trim().is_empty() || service == Some("") {
+            return Err("write CODE or CODE:SERVICE".to_owned());
+        }
+        let code =
+            Code::named(name.trim()).ok_or_else(|| match nearest(name, Code::ALL.iter().map(|code| code.name())) {
+                Some(meant) => format!("no warning has this code; did you mean `{meant}`?"),
+                None => "no warning has this code; `pinnace check --explain all` lists them".to_owned(),
+            })?;
+        Ok(Self { code, service: service.map(str::to_owned) })
+    }
+}
+
+impl Acknowledgement {
+    pub(super) fn accepts(&self, plan: &Plan, code: &str, service: &str) -> bool {
+        self.code.name() == code
+            && self.service.as_ref().is_none_or(|named| named == service || named == short_name(plan, service))
+    }
+
+    /// Writes the list that accepts the warnings of a plan, and no others.
+    pub fn list_for(plan: &Plan) -> String {
+        let mut entries = BTreeSet::new();
+        for finding in plan.to_acknowledge() {
+            let names = subjects(plan, finding);
+            if finding.services.is_empty() || names.len() > NAMED {
+                entries.insert(finding.code.clone());
+            } else {
+                entries.extend(names.iter().map(|name| format!("{}:{}", finding.code, short_name(plan, name))));
+            }
+        }
+        clean(&Vec::from_iter(entries).join(","))
+    }
+}
+
+/// The most services for which a hint repeats a code.
+const NAMED: usize = 6;
+
+/// Counts the warnings of a plan that are not accepted for all of their services.
+pub(super) fn open_warnings(plan: &Plan, given: &[Acknowledgement]) -> usize {
+    let is_accepted =
+        |finding: &Finding, name: &str| given.iter().any(|given| given.accepts(plan, &finding.code, name));
+    plan.to_acknowledge()
+        .filter(|finding| !subjects(plan, finding).iter().all(|name| is_accepted(finding, name)))
+        .count()
+}
+
+/// A finding about the drain of a node belongs to that node's step, and has the services as its subject.
+fn subjects<'a>(plan: &Plan, finding: &'a Finding) -> Vec<&'a str> {
+    if finding.services.is_empty() || plan.steps.iter().any(|step| step.node().is_some()) {
+        return finding.subject.split(", ").collect();
+    }
+    finding.services.iter().map(String::as_str).collect()
+}
+
+fn short_name<'a>(plan: &Plan, service: &'a str) -> &'a str {
+    service.strip_prefix(&plan.group.name).and_then(|rest| rest.strip_prefix('_')).unwrap_or(service)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::finding::Severity;
+    use crate::plan::PlanKind;
+    use crate::swarm::{GroupKey, GroupKind};
+    use crate::time::Time;
+
+    #[test]
+    fn a_warning_is_accepted_only_for_all_of_its_services() {
+        let mut plan = Plan::empty(GroupKey { kind: GroupKind::Stack, name: "shop".into() }, PlanKind::Pin, Time(0));
+        plan.findings = vec![
+            Finding::new(Severity::Warning, Code::DataStays, "db, web", "").on(["shop_db".into(), "shop_web".into()]),
+            Finding::new(Severity::Warning, Code::ConcurrentChange, "stack/shop", ""),
+        ];
+        assert_eq!(Acknowledgement::list_for(&plan), "concurrent-change,data-stays:db,data-stays:web");
+        for (list, open) in [
+            ("concurrent-change,data-stays:db,data-stays:web", 0),
+            ("data-stays, concurrent-change", 0),
+            ("data-stays:shop_db,data-stays:web", 1),
+            ("data-stays:db", 2),
+            ("concurrent-change:db,brings-back", 2),
+        ] {
+            let given: Vec<Acknowledgement> = list.split(',').map(|text| text.parse().unwrap()).collect();
+            assert_eq!(open_warnings(&plan, &given), open, "{list}");
+        }
+        for text in ["", "data-stay", "data-stays:", ":db"] {
+            assert!(text.parse::<Acknowledgement>().is_err(), "{text}");
+        }
+    }
+}

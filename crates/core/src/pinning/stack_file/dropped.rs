@@ -1,0 +1,230 @@
+//! What Docker reads in a stack file and does not pass on: `depends_on`, and the variables that it replaced.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use regex::Regex;
+
+use super::tree::Tree;
+use super::variables::{Part, Variables, names, parts, replaced};
+
+/// The keys of a service whose values may lose a variable, with their places in a spec. Docker itself refuses an empty number.
+const PLACES: [(&str, &str); 18] = [
+    ("environment", "/TaskTemplate/ContainerSpec/Env"),
+    ("labels", "/TaskTemplate/ContainerSpec/Labels"),
+    ("deploy.labels", "/Labels"),
+    ("command", "/TaskTemplate/ContainerSpec/Args"),
+    ("entrypoint", "/TaskTemplate/ContainerSpec/Command"),
+    ("healthcheck.test", "/TaskTemplate/ContainerSpec/Healthcheck/Test"),
+    ("hostname", "/TaskTemplate/ContainerSpec/Hostname"),
+    ("user", "/TaskTemplate/ContainerSpec/User"),
+    ("working_dir", "/TaskTemplate/ContainerSpec/Dir"),
+    ("volumes", "/TaskTemplate/ContainerSpec/Mounts"),
+    ("secrets", "/TaskTemplate/ContainerSpec/Secrets"),
+    ("configs", "/TaskTemplate/ContainerSpec/Configs"),
+    ("extra_hosts", "/TaskTemplate/ContainerSpec/Hosts"),
+    ("dns", "/TaskTemplate/ContainerSpec/DNSConfig"),
+    ("networks", "/TaskTemplate/Networks"),
+    ("logging", "/TaskTemplate/LogDriver"),
+    ("deploy.placement.constraints", "/TaskTemplate/Placement/Constraints"),
+    ("ports", "/EndpointSpec/Ports"),
+];
+/// So many of the first have entries with names.
+const NAMED: usize = 3;
+
+/// By the names of the services within their stack. A later file overrides the earlier ones.
+#[derive(Clone, Debug, Default)]
+pub struct DroppedParts(BTreeMap<String, OfService>);
+
+#[derive(Clone, Debug, Default)]
+struct OfService {
+    depends_on: BTreeSet<String>,
+    /// By key and name.
+    unset: BTreeMap<(&'static str, String), Vec<UnsetUse>>,
+    /// Why its image is not what its line seems to say.
+    image_mistake: Option<String>,
+}
+
+/// A value with a variable that is not set, and has no default.
+#[derive(Clone, derive_more::Debug)]
+pub struct UnsetUse {
+    pub variable: String,
+    pub key: &'static str,
+    pub path: &'static str,
+    /// That of the variable or label whose value it is; else empty.
+    pub name: String,
+    #[debug(skip)]
+    text: String,
+}
+
+impl DroppedParts {
+    /// Reads the next file.
+    ///
+    /// # Errors
+    /// What is wrong with its YAML, and where.
+    pub fn add(&mut self, file: &str, text: &str, variables: &Variables) -> Result<(), String> {
+        let tree = Tree::read(text)?;
+        let Some(section) = tree.get(0, "services")? else { return Ok(()) };
+        for (name, service) in tree.entries(section)? {
+            let own = self.0.entry(name.to_owned()).or_default();
+            if let Some(list) = tree.get(service.value, "depends_on")? {
+                let listed =
+                    tree.items(list).iter().filter_map(|item| tree.text(*item)).chain(tree.entries(list)?.into_keys());
+                own.depends_on.extend(listed.filter_map(|name| replaced(name, variables).ok()));
+            }
+            if let Some(image) = tree.get(service.value, "image")? {
+                let mistake = replaced(tree.text(image).unwrap_or_default(), variables).err();
+                own.image_mistake = mistake.map(|why| format!("{file}: line {}: {why}", tree.lines[image]));
+            }
+            for (place, (key, path)) in PLACES.into_iter().enumerate() {
+                let node = key.split('.').try_fold(service.value, |node, key| tree.get(node, key).ok().flatten());
+                let Some(node) = node else { continue };
+                let values = if place < NAMED {
+                    named_values(&tree, node, key)?
+                } else {
+                    [(String::new(), texts(&tree, node, key)?)].into()
+                };
+                for (name, texts) in values {
+                    let mut uses = Vec::new();
+                    for text in &texts {
+                        let use_of = |variable: &str| UnsetUse {
+                            variable: variable.into(),
+                            key,
+                            path,
+                            name: name.clone(),
+                            text: text.clone(),
+                        };
+                        uses.extend(unset(text, variables).into_iter().map(use_of));
+                    }
+                    own.unset.insert((key, name), uses);
+                }
+            }
+        }
+        Ok(())
+    }
+
+    pub fn depends_on(&self, service: &str) -> impl Iterator<Item = &String> {
+        self.0.get(service).into_iter().flat_map(|own| &own.depends_on)
+    }
+
+    pub fn unset(&self, service: &str) -> impl Iterator<Item = &UnsetUse> {
+        self.0.get(service).into_iter().flat_map(|own| own.unset.values().flatten())
+    }
+
+    pub fn image_mistake(&self) -> Option<&str> {
+        self.0.values().find_map(|own| own.image_mistake.as_deref())
+    }
+}
+
+impl UnsetUse {
+    /// Returns whether a running value was made from the same text with that variable empty too, whatever the others were.
+    pub fn was_empty_in(&self, value: &str) -> bool {
+        let Ok(mut parts) = parts(&self.text) else { return false };
+        parts.retain(|part| *part != Part::Text(""));
+        let is_it = |part: &Part<'_>| *part == Part::Variable(&self.variable, "");
+        let pattern = |own: &str| {
+            let pieces = parts.iter().map(|part| match part {
+                Part::Text(text) => regex::escape(text),
+                _ if is_it(part) => own.to_owned(),
+                Part::Variable(..) => ".*".to_owned(),
+            });
+            Regex::new(&format!("(?s)^{}$", pieces.collect::<String>())).is_ok_and(|pattern| pattern.is_match(value))
+        };
+        pattern("") && !pattern(".+")
+    }
+}
+
+fn unset<'a>(text: &'a str, variables: &Variables) -> BTreeSet<&'a str> {
+    let without_default = |part| if let Part::Variable(name, "") = part { Some(name) } else { None };
+    let mut all: BTreeSet<&str> = parts(text)
+        .map_or_else(|_| names(text).collect(), |parts| parts.into_iter().filter_map(without_default).collect());
+    all.retain(|name| !variables.contains_key(*name));
+    all
+}
+
+/// Reads `NAME: value` or a list of `NAME=value`. A variable without a value takes that of the environment.
+fn named_values(tree: &Tree, node: usize, key: &str) -> Result<BTreeMap<String, Vec<String>>, String> {
+    let listed = tree.items(node).iter().filter_map(|item| tree.text(*item));
+    let listed = listed.map(|text| text.split_once('=').map_or((text, None), |(name, value)| (name, Some(value))));
+    let mapped = tree
+        .entries(node)?
+        .into_iter()
+        .map(|(name, entry)| (name, tree.text(entry.value).filter(|_| !tree.is_null(entry.value))));
+    let inherited = |name: &str| (key == "environment").then(|| format!("${{{name}}}"));
+    let values = listed
+        .chain(mapped)
+        .map(|(name, value)| (name.to_owned(), value.map(str::to_owned).or_else(|| inherited(name))));
+    Ok(values.map(|(name, value)| (name, Vec::from_iter(value))).collect())
+}
+
+/// Lists the texts with a variable below a node, and in the top-level definitions under the same key that they name.
+fn texts(tree: &Tree, node: usize, key: &str) -> Result<Vec<String>, String> {
+    let definitions = tree.get(0, key)?;
+    let mut found = Vec::new();
+    let mut seen = BTreeSet::new();
+    let mut open = vec![node];
+    while let Some(node) = open.pop() {
+        if !seen.insert(node) {
+            continue;
+        }
+        let entries = tree.entries(node)?;
+        open.extend(entries.values().map(|entry| entry.value).chain(tree.items(node).iter().copied()));
+        found.extend(tree.text(node).filter(|text| text.contains('$')).map(str::to_owned));
+        for name in tree.text(node).and_then(|text| text.split(':').next()).into_iter().chain(entries.into_keys()) {
+            open.extend(definitions.map_or(Ok(None), |definitions| tree.get(definitions, name))?);
+        }
+    }
+    Ok(found)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn read(services: &[&str]) -> DroppedParts {
+        let mut parts = DroppedParts::default();
+        for service in services {
+            let text = format!(
+                "x: &x {{user: $U}}\nvolumes: {{data: {{name: '${{ENV}}_data'}}}}\nservices: {{api: {{{service}}}}}"
+            );
+            parts.add("f", &text, &[("SET".into(), "1".into())].into()).unwrap();
+        }
+        parts
+    }
+
+    #[test]
+    fn unset_variables_are_found_in_the_value_that_counts() {
+        for (files, expected) in [
+            (&["environment: {A: 'x${PW}y$SET', B: '${PW:-}', C: $$PW, D: ''}"][..], "environment A PW"),
+            (&["environment: [A=$PW, PASSED, SET]"], "environment A PW, environment PASSED PASSED"),
+            (&["environment: {PASSED: }, labels: [plain]"], "environment PASSED PASSED"),
+            (&["environment: {A: $PW, B: $PW}", "environment: [A=1]"], "environment B PW"),
+            (&["<<: *x, deploy: {labels: {rule: $HOST}}"], "deploy.labels rule HOST, user  U"),
+            (&["volumes: ['data:/data'], command: [run, $FLAG]"], "command  FLAG, volumes  ENV"),
+        ] {
+            let found: Vec<String> =
+                read(files).unset("api").map(|it| format!("{} {} {}", it.key, it.name, it.variable)).collect();
+            assert_eq!(found.join(", "), expected);
+        }
+    }
+
+    #[test]
+    fn a_variable_that_was_empty_before_loses_nothing() {
+        for (text, running, was_empty) in [
+            ("db://u:${PW}@h/$SET", "db://u:@h/0", true),
+            ("db://u:${PW}@h/$SET", "db://u:secret@h/1", false),
+            ("db://u:${PW}@other", "db://u:secret@h", false),
+            ("$SET$PW", "1secret", false),
+        ] {
+            let parts = read(&[&format!("environment: {{A: '{text}'}}")]);
+            assert_eq!(parts.unset("api").next().unwrap().was_empty_in(running), was_empty, "{text} {running}");
+        }
+    }
+
+    #[test]
+    fn later_files_add_dependencies_and_replace_images() {
+        let files = ["depends_on: [db], image: 'app:$SET-alpine'", "depends_on: {migrate: {}}, image: 'app:1'"];
+        assert!(read(&files[..1]).image_mistake().unwrap().starts_with("f: line 3: "));
+        assert_eq!(read(&files).image_mistake(), None);
+        assert_eq!(read(&files).depends_on("api").collect::<Vec<_>>(), ["db", "migrate"]);
+    }
+}

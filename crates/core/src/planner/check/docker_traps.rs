@@ -1,0 +1,57 @@
+//! What `docker stack deploy` does without a word: it empties unset variables, and goes on without a digest.
+
+use super::Checked;
+use crate::finding::{Code, Finding, Severity};
+use crate::plan::{EmptiedValue, FailedLookup, ProposedService, VariableGap};
+use crate::planner::{Draft, Inputs, about};
+use crate::reference::ImageRef;
+use crate::text::{clean, quoted};
+
+pub(super) fn check(input: &Inputs<'_>, draft: &Draft<'_>) -> Checked {
+    let mut checked = Checked::default();
+    for proposed in draft.proposed(input) {
+        checked.findings.extend(unresolved(input, proposed));
+        for EmptiedValue { variable, part, gap } in &proposed.emptied {
+            let (what, hint) = match gap {
+                VariableGap::Unset => (
+                    "is not set",
+                    format!("set it, or name its file with `--env-file`; write `${{{variable}:-}}` if it may be empty"),
+                ),
+                VariableGap::Unread(file) => (
+                    "is not set",
+                    format!("{file} has it, but Docker does not read that: add `--env-file {}`", quoted(file)),
+                ),
+                VariableGap::Incomplete(file) => (
+                    "uses a variable that is not set",
+                    format!("correct it in {file}; single quotes keep a `$` as it is"),
+                ),
+            };
+            let message = clean(&format!("{variable} {what}, and would be missing from its {part}"));
+            checked
+                .findings
+                .push(about(&proposed.after, Severity::Warning, Code::UnsetVariable, message).hint(clean(&hint)));
+        }
+    }
+    checked
+}
+
+fn unresolved(input: &Inputs<'_>, proposed: &ProposedService) -> Option<Finding> {
+    let failure = proposed.failed_lookup?;
+    let image = ImageRef::parse(proposed.after.image()).ok()?;
+    let (what, hint) = match failure {
+        FailedLookup::Denied if input.proposal?.sends_logins => {
+            ("did not let Docker look up", "check your `docker login`")
+        }
+        FailedLookup::Denied => ("did not let Docker look up", "if the image is private, add `--with-registry-auth`"),
+        // Other findings speak of a wrong tag, or of an image that was built on the nodes.
+        FailedLookup::NotFound if image.digest.is_none() => return None,
+        FailedLookup::NotFound => ("does not have", ""),
+        FailedLookup::Unavailable => {
+            ("failed when Docker looked up", "`--resolve-image changed` asks the registry less often")
+        }
+    };
+    let result = if image.digest.is_some() { "the service keeps its digest" } else { "the service gets no digest" };
+    let message =
+        format!("{} {what} {}: {result}, and a new build under that tag is not noticed", image.host, image.short(true));
+    Some(about(&proposed.after, Severity::Info, Code::NotResolved, clean(&message)).hint(hint))
+}

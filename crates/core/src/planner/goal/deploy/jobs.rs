@@ -1,0 +1,127 @@
+//! What a deploy does with jobs and periodic services.
+
+use super::tasks::wanted_tasks;
+use super::watch_step;
+use crate::finding::{Code, Finding, Severity};
+use crate::plan::{
+    CredentialOrigin, ProposedService, Remark, Step, StepAction, StepKind, StepState, TaskImpact, WatchReason,
+};
+use crate::planner::goal::redeploy::with_restart;
+use crate::planner::goal::{image_step, service_step};
+use crate::planner::{Draft, Inputs, about};
+use crate::reference::same;
+use crate::swarm::PartsHash;
+use crate::swarm::{HealthCheck, RestartCondition, Service};
+use crate::timeline::limits::RECENT;
+use crate::timeline::{JobState, Run, RunState, Workload};
+
+/// Returns what a service is with a proposed spec. Where that does not tell, it stays what it was.
+pub(super) fn workload(input: &Inputs<'_>, draft: &mut Draft<'_>, after: &Service) -> Workload {
+    let by_spec = Workload::of_spec(after);
+    let present = input.world.services.get(&after.id).filter(|_| by_spec != Some(Workload::Server));
+    // Before a run has completed, only a delay that no server could afford shows a schedule.
+    let has_period = after.restart == RestartCondition::Any && after.restart_delay >= RECENT;
+    let untried = if has_period { Workload::Periodic } else { Workload::Server };
+    let Some(service) = present else { return by_spec.unwrap_or(untried) };
+    draft.want_history(input, service);
+    let timeline = input.world.timeline(service);
+    by_spec.unwrap_or_else(|| match timeline.workload {
+        Workload::Job if after.restart != RestartCondition::Any => Workload::Job,
+        Workload::Job | Workload::Periodic if after.restart == RestartCondition::Any => Workload::Periodic,
+        _ if timeline.runs.iter().any(|run| run.is_running() || run.has_lasted) => Workload::Server,
+        _ => untried,
+    })
+}
+
+/// Warns of a new service that may be a job.
+pub(super) fn doubt(service: &Service) -> Option<Finding> {
+    let has_check = matches!(service.health_check, HealthCheck::Defined { .. });
+    (service.restart == RestartCondition::None && Workload::of_spec(service).is_none() && !has_check).then(|| {
+        let message = "it may be a job, but is taken for a server: nothing waits for its end";
+        let hint = "add `pinnace.workload: job` or `pinnace.workload: server` to its `deploy.labels`";
+        about(service, Severity::Warning, Code::WorkloadUnknown, message).hint(hint)
+    })
+}
+
+/// Returns whether the proposed job has completed before a newer one did, or began. An old migration fails on a newer schema.
+pub(super) fn is_outdated(input: &Inputs<'_>, service: &Service, proposed: &ProposedService) -> bool {
+    let template = PartsHash::of(&proposed.content.template.parts);
+    let is_proposed = |image: &str, parts: &PartsHash| same(image, proposed.after.image()) && *parts == template;
+    let timeline = input.world.timeline(service);
+    let is_running = timeline.job_state() == JobState::Running;
+    // Each with its time, and whether it had the proposed spec.
+    let mut runs = Vec::new();
+    for run in &timeline.runs {
+        if let Some(own) = &run.task.parts
+            && (run.state == RunState::Completed || (is_running && !run.task.state.is_over()))
+        {
+            runs.push((run.task.created, is_proposed(&run.task.image, &PartsHash::of(&own.parts))));
+        }
+    }
+    // The tasks of a job that was removed are gone, and its database may be too.
+    for entry in input.history.newest_first() {
+        let Some(placed) = entry.record.as_ref().and_then(|record| record.plan.image_update(&service.id)) else {
+            continue;
+        };
+        let Some(rewrite) = placed.step.rewrite() else { continue };
+        if rewrite.origin_worked == Some(true) {
+            runs.push((None, is_proposed(&placed.image.from.image, &rewrite.from.revision.template)));
+        }
+        if entry.step_state(placed.at) == StepState::Done {
+            runs.push((entry.slot.created, is_proposed(&placed.image.to.image, &rewrite.to.revision.template)));
+        }
+    }
+    let newest = |wanted: bool| runs.iter().filter(|(_, is_proposed)| *is_proposed == wanted).map(|(at, _)| *at).max();
+    input.deploys_file() && newest(true).is_some() && newest(true) < newest(false)
+}
+
+pub(super) fn leave_alone(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service) {
+    let message = "left out: this job has completed before, and a newer one has run since";
+    draft.findings.push(about(service, Severity::Info, Code::LeftOut, message));
+    if input.world.timeline(service).job_state() == JobState::Running {
+        draft.steps.push(watch_step(service, WatchReason::Unproven));
+    }
+}
+
+/// Returns whether an unchanged job has failed, and only a write can help. Docker's retries do not get a new login.
+pub(super) fn is_due_again(input: &Inputs<'_>, service: &Service) -> bool {
+    let timeline = input.world.timeline(service);
+    let last_failure = timeline.runs.iter().filter(|run| run.has_failed()).max_by_key(|run| run.task.created);
+    input.deploys_file()
+        && match timeline.job_state() {
+            JobState::Failed => true,
+            JobState::Retrying if timeline.runs.iter().any(|run| run.task.has_running_container()) => false,
+            JobState::Retrying => last_failure.is_some_and(|run| run.task.lacked_its_image()),
+            _ => false,
+        }
+}
+
+pub(super) fn run_again(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service, proposed: &ProposedService) {
+    let target = with_restart(&service.places);
+    let mut image = image_step(input, service, &target);
+    image.credentials = if proposed.has_login { CredentialOrigin::Operator } else { CredentialOrigin::Stored };
+    let effect = TaskImpact { starts: wanted_tasks(input, service), ..TaskImpact::default() };
+    draft.steps.push(Step { effect, ..service_step(input.world, service, StepAction::Update, StepKind::Image(image)) });
+}
+
+/// Says what the write of a step does to the runs of its service.
+pub(super) fn remark(input: &Inputs<'_>, step: &Step) -> Option<Remark> {
+    let timeline = input.service(step).map(|service| input.world.timeline(service));
+    let is_running = timeline.as_ref().is_some_and(|timeline| timeline.runs.iter().any(Run::is_running));
+    let stops = is_running && step.effect.restarts + step.effect.ends > 0;
+    let starts = step.effect.restarts + step.effect.starts > 0;
+    Some(match step.expects.workload {
+        Workload::Job => match timeline?.job_state() {
+            JobState::Running => Remark::fact("an earlier run has not ended, and the deploy waits for it"),
+            JobState::Retrying => Remark::fact("this replaces Docker's retries of the run that failed"),
+            _ => return None,
+        },
+        Workload::Periodic if stops && starts => Remark::risk("the update stops its present run, and starts another"),
+        Workload::Periodic if stops => Remark::risk("the update stops its present run"),
+        Workload::Periodic if starts => Remark::fact("this starts a run"),
+        Workload::Periodic if step.effect.stays == 0 && timeline.is_some() => {
+            Remark::fact("the update starts no run, and stops one that has begun by then")
+        }
+        Workload::Periodic | Workload::Server => return None,
+    })
+}

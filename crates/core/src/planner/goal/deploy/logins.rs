@@ -1,0 +1,68 @@
+//! What `--with-registry-auth` does to a service whose tasks would otherwise stay. A login is a part of the task's spec, which the
+//! engine ignores only for a task that runs and differs in nothing else.
+
+use super::object_step;
+use crate::finding::{Code, Severity};
+use crate::plan::{ObjectStep, ProposedService, TaskImpact};
+use crate::planner::{Draft, Inputs, about};
+use crate::swarm::TemplateParts;
+use crate::swarm::{Database, PLACEMENT, Service};
+use crate::timeline::Workload;
+
+pub(super) fn send(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service, proposed: &ProposedService) {
+    if !proposed.has_login {
+        return;
+    }
+    draft.want_history(input, service);
+    if would_rerun(input, service) {
+        let message = "it keeps its login, because a new one would run it again";
+        return draft.findings.push(about(service, Severity::Info, Code::LoginSent, message));
+    }
+    let effect = add_restarts(input, service, proposed, TaskImpact::default());
+    let mut step = object_step(service, ObjectStep::Login { service: service.id.clone() }, effect);
+    step.notes.push("the login overwrites the previous spec, which Docker's own rollback uses".to_owned());
+    let roll_back = "roll it back first, unless a login is what it lacks";
+    let harm = if service.is_rollout_paused() && !input.world.timeline(service).is_paused_by_its_end() {
+        Some(("its rollout is paused, and the login would continue it", roll_back))
+    } else if input.world.state(&service.id).is_trouble() && service.has_new_revision() {
+        Some(("it is in trouble, and the login may overwrite the last copy of what worked", roll_back))
+    } else if effect.restarts > 0 && Database::of(service).is_some() {
+        let hint = "restart it first with `pinnace redeploy`, or leave it out with `--skip`";
+        Some(("it is a database, and a new login restarts a task that has outlived a change of its placement", hint))
+    } else {
+        None
+    };
+    draft.findings.extend(harm.map(|(harm, hint)| about(service, Severity::Warning, Code::LoginSent, harm).hint(hint)));
+    draft.steps.push(step);
+}
+
+/// Returns whether a new login would start a task that is meant to end.
+pub(super) fn would_rerun(input: &Inputs<'_>, service: &Service) -> bool {
+    let timeline = input.world.timeline(service);
+    let has_ended = timeline.slots().any(|slot| slot[0].task.state.is_over());
+    timeline.workload == Workload::Job || service.mode.is_job() || (timeline.may_be_job() && has_ended)
+}
+
+/// Adds the tasks that another login replaces. Nobody can read whether it is another one.
+pub(super) fn add_restarts(
+    input: &Inputs<'_>,
+    service: &Service,
+    proposed: &ProposedService,
+    effect: TaskImpact,
+) -> TaskImpact {
+    let placement = |template: &TemplateParts| {
+        template.parts.iter().filter(|part| part.key.path.starts_with(PLACEMENT)).cloned().collect::<Vec<_>>()
+    };
+    let wanted = placement(&proposed.content.template);
+    let placed_otherwise = input.world.tasks(&service.id).iter().filter(|task| {
+        let has_other_rules = task.parts.as_ref().is_some_and(|own| placement(own) != wanted);
+        task.is_up() && (has_other_rules || task.places.platforms != proposed.after.places.platforms)
+    });
+    let more = (placed_otherwise.count() as u64).saturating_sub(effect.restarts + effect.ends);
+    TaskImpact {
+        restarts: effect.restarts + more,
+        stays: effect.stays.saturating_sub(more),
+        may_keep: more > 0,
+        ..effect
+    }
+}

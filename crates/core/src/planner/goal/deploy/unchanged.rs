@@ -1,0 +1,60 @@
+//! The services that have the spec of the file already, but are not known to work with it.
+
+use super::watch_step;
+use crate::finding::{Code, Severity};
+use crate::history::last_deploy_of;
+use crate::history::{has_own_trouble, revisions};
+use crate::plan::{PlannedGate, StepState, WatchReason};
+use crate::planner::order::precautions::probe;
+use crate::planner::{Draft, Inputs, about};
+use crate::swarm::{HealthState, Service};
+use crate::timeline::limits::UNATTENDED;
+use crate::timeline::{JobState, RunVerdict, Workload};
+
+/// Waits for a service that is still on its way, and names one that is in trouble. Returns whether its spec never worked.
+pub(super) fn look_after(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service, workload: Workload) -> bool {
+    let state = input.world.state(&service.id);
+    let deployed = last_deploy_of(input.world, service);
+    let is_unproven = match workload {
+        Workload::Job => input.world.timeline(service).job_state() != JobState::Completed,
+        Workload::Periodic => false,
+        Workload::Server if deployed == Some(StepState::Updating) => true,
+        Workload::Server if state.is_trouble() => false,
+        Workload::Server => deployed == Some(StepState::Failed) || state == HealthState::Updating,
+    };
+    if is_unproven && input.deploys_file() {
+        let mut step = watch_step(service, WatchReason::Unproven);
+        step.expects.workload = workload;
+        step.add_gates(probe(input, &step, service, &mut draft.findings).map(PlannedGate::Probe));
+        draft.steps.push(step);
+        return false;
+    }
+    if !state.is_trouble() {
+        return false;
+    }
+    draft.want_history(input, service);
+    let never_worked = workload == Workload::Server && never_worked(input, service, deployed);
+    let message =
+        if never_worked { "it has not worked since it was deployed" } else { "it is in trouble, and stays as it is" };
+    let finding = about(service, Severity::Info, Code::AlreadyFailing, message);
+    draft.findings.push(finding.service_hint(|name| format!("`pinnace why {name}` shows the cause")));
+    never_worked
+}
+
+fn never_worked(input: &Inputs<'_>, service: &Service, deployed: Option<StepState>) -> bool {
+    let world = input.world;
+    let verdict = revisions(world, input.group, service).first().map(|present| present.verdict);
+    if verdict == Some(RunVerdict::Ran)
+        || world.timeline(service).runs.iter().any(|run| run.is_current && run.has_lasted)
+    {
+        return false;
+    }
+    if let Some(state) = deployed {
+        return state != StepState::Done;
+    }
+    // A crash loop soon pushes out the task that ran for a month.
+    let began = world.health(&service.id).and_then(|health| health.since);
+    let began_with_it =
+        began.zip(service.last_update()).is_some_and(|(began, written)| began.since(written) < UNATTENDED);
+    has_own_trouble(world, service) && (began_with_it || service.is_rollout_paused())
+}

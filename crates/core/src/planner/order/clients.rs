@@ -1,0 +1,85 @@
+//! Who may suffer from a step of a deploy: a changed service gets time for what it uses, and an unchanged one is checked at the end.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::graph::{Edge, Graph};
+use super::precautions::{has_health_check, new_build};
+use super::uses::{Party, parties};
+use crate::image::registry::FactQuery;
+use crate::plan::Remark;
+use crate::plan::{NeededService, Stage, WatchReason};
+use crate::planner::goal::deploy::watch_step;
+use crate::planner::{Draft, Inputs};
+use crate::swarm::RestartCondition;
+use crate::swarm::{HealthCheck, HealthState};
+use crate::timeline::Workload;
+
+pub(super) fn watch_clients(input: &Inputs<'_>, draft: &mut Draft<'_>) {
+    if !input.deploys_file() {
+        return;
+    }
+    let parties = parties(input, draft);
+    let mut uses = Graph::new(parties.len());
+    for (from, party) in parties.iter().enumerate() {
+        uses.add(party.used().map(|to| Edge { from, to, waits: true }));
+    }
+    let disturbed = (0..parties.len()).filter(|at| parties[*at].is_disturbed());
+    // A migration changes its database for all clients.
+    let jobs = parties.iter().filter(|party| party.is_job() && party.is_disturbed());
+    let migrated: BTreeSet<usize> = jobs.flat_map(Party::used).filter(|at| parties[*at].is_database()).collect();
+    let may_restart = uses.behind(disturbed.clone().filter(|at| !parties[*at].is_job()));
+    let may_break = uses.behind(disturbed.chain(migrated.iter().copied()));
+
+    let mut watches = Vec::new();
+    let mut needs = BTreeMap::new();
+    for (at, party) in parties.iter().enumerate() {
+        let is_client = may_break[at] && !party.is_disturbed() && !migrated.contains(&at);
+        if is_client && works(input, party) {
+            watches.push(watch_step(party.service, WatchReason::Client));
+        }
+        // A database often has a variable with the name of its application.
+        let is_needed = |at: &usize| may_restart[*at] && (parties[*at].is_disturbed() || !parties[*at].is_database());
+        let used: BTreeSet<usize> = party.used().filter(is_needed).collect();
+        needs.insert(party.service.name.clone(), used.into_iter().map(|at| needed(input, &parties[at])).collect());
+    }
+    let head_starts = head_starts(input, &parties);
+    // The health check of an image says whether its clients need time, and whether the deploy can be estimated.
+    let started =
+        parties.iter().filter(|party| party.is_disturbed() && party.service.health_check == HealthCheck::Inherited);
+    let builds: BTreeSet<String> = started.filter_map(|party| new_build(party.step?, party.service)).collect();
+    draft.want_all(input, builds.into_iter().map(FactQuery::ImageInfo));
+    for step in draft.steps.iter_mut().filter(|step| step.stage() == Stage::Services) {
+        step.expects.needs = needs.remove(&step.name).unwrap_or_default();
+        if head_starts.contains(&step.name) {
+            step.expects.needs_head_start = true;
+            step.remark(Remark::fact("it has no health check, and a job behind it is not retried: unless `--settle` is given, it gets the stuck time to start"));
+        }
+        // A member that does not come back stops the update of its cluster.
+        step.expects.was_failing &= !step.is_member();
+    }
+    draft.steps.extend(watches);
+}
+
+/// Plain Docker may run such a job against the old server. Here it would meet one that is still starting, with each new try.
+fn head_starts(input: &Inputs<'_>, parties: &[Party<'_>]) -> BTreeSet<String> {
+    let jobs = parties.iter().filter(|party| party.is_job() && party.service.restart == RestartCondition::None);
+    let used = jobs.flat_map(Party::used).map(|at| &parties[at]);
+    let restarted = used.filter(|party| party.is_database() && party.step.is_some_and(|step| step.effect.restarts > 0));
+    restarted.map(|party| needed(input, party)).filter(|need| !need.is_checked).map(|need| need.name).collect()
+}
+
+fn works(input: &Inputs<'_>, party: &Party<'_>) -> bool {
+    input.world.health(&party.service.id).is_some_and(|health| {
+        health.state == HealthState::Ok && health.workload == Workload::Server && !health.is_up_again()
+    })
+}
+
+fn needed(input: &Inputs<'_>, party: &Party<'_>) -> NeededService {
+    let is_checked = party.step.is_some_and(|step| {
+        step.is_job()
+            || step.is_member()
+            || step.probe().is_some()
+            || has_health_check(input, step, party.service) == Some(true)
+    });
+    NeededService { name: party.service.name.clone(), is_checked }
+}

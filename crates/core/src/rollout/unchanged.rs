@@ -1,0 +1,38 @@
+//! The judgement of a server that a deploy watches without writing to it.
+
+use std::time::Duration;
+
+use super::{ServiceObservation, Verdict};
+use crate::change::Wait;
+use crate::plan::Step;
+use crate::swarm::HealthState;
+use crate::text::problem::Problem;
+use crate::timeline::limits::{PATIENCE, SETTLED, SLACK};
+
+/// It works once it is healthy and its tasks have stayed up for `settle`. If the deploy may have disturbed it, it gets the
+/// `stuck` time to recover.
+pub fn assess_unchanged(look: &ServiceObservation<'_>, step: &Step, settle: Duration, stuck: Duration) -> Verdict {
+    // The engine may not have looked at a new login yet.
+    if !step.only_watches() && look.waited < SLACK {
+        return Verdict::Pending(Wait::MonitorPeriod);
+    }
+    let grace = if step.watches_client() || !step.expects.needs.is_empty() { stuck } else { Duration::ZERO };
+    let timeline = look.timeline();
+    let health = timeline.health(PATIENCE);
+    let crash = timeline.runs.iter().filter(|run| run.is_current && run.has_failed()).max_by_key(|run| run.task.since);
+    // A client that has just crashed will do so again soon, however long its last task had run.
+    let needed = settle.max(crash.map_or(settle, |_| timeline.repair_watch().length(SETTLED)));
+    let has_settled = timeline.runs.iter().filter(|run| run.is_running()).all(|run| run.uptime.at_least >= needed);
+    let is_down = health.running < health.desired || health.state == HealthState::Paused;
+    match (health.state, crash) {
+        (HealthState::Finished | HealthState::Stopped, _) => Verdict::Converged,
+        (HealthState::Ok, _) if has_settled => Verdict::Converged,
+        (HealthState::Ok, None) => Verdict::Pending(Wait::MonitorPeriod),
+        (state, Some(crash)) if state.is_trouble() && is_down && look.waited >= grace => {
+            Verdict::failed(look.describe(crash.task))
+        }
+        (HealthState::Paused, None) => Verdict::failed(Problem::new("its rollout is paused", look.message().hint)),
+        (_, Some(_)) => Verdict::Pending(Wait::Recovery),
+        (state, None) => Verdict::Pending(Wait::Health(state)),
+    }
+}

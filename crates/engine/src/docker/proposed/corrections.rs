@@ -1,0 +1,79 @@
+//! Where a deploy departs from what Docker would write, because that would restart a task for nothing, or keep one by mistake.
+
+use pinnace_core::reference::{digest_of, is_equivalent, without_digest};
+use pinnace_core::swarm::{FORCE, IMAGE, MODE, PLACEMENT, PLATFORMS, PORTS, REPLICAS, STACK_IMAGE_LABEL, TEMPLATE};
+use pinnace_core::timeline::{JobState, Timeline, Workload};
+use serde_json::{Value, json};
+
+use super::set;
+use super::stored_form::canonical;
+use crate::docker::{Docker, DockerError, ServiceRevision};
+
+fn copy(spec: &mut Value, now: &Value, path: &str) {
+    set(spec, path, now.pointer(path).cloned());
+}
+
+/// Keeps a field if nothing else differs.
+fn keep_if_alone(spec: &mut Value, now: &Value, path: &str) {
+    let mut kept = spec.clone();
+    copy(&mut kept, now, path);
+    if canonical(&kept) == canonical(now) {
+        *spec = kept;
+    }
+}
+
+/// Keeps what the file does not mean to change. `resolves` is unset for `--resolve-image never`.
+pub(super) fn keep_unchanged(spec: &mut Value, now: &ServiceRevision, resolves: bool) {
+    copy(spec, &now.spec, FORCE);
+    // Docker writes the bare tag if its look-up fails.
+    let image = spec.pointer(IMAGE).and_then(Value::as_str).unwrap_or_default();
+    let is_same_line = spec.pointer(STACK_IMAGE_LABEL) == now.spec.pointer(STACK_IMAGE_LABEL);
+    if resolves
+        && is_same_line
+        && digest_of(image).is_none()
+        && is_equivalent(image, without_digest(now.service.image()))
+    {
+        copy(spec, &now.spec, IMAGE);
+        copy(spec, &now.spec, PLATFORMS);
+    }
+    // It also forgets the platforms of an image that it does not look up again.
+    if resolves && spec.pointer(PLATFORMS).is_none() {
+        keep_if_alone(spec, &now.spec, PLATFORMS);
+    }
+    // A scheduler raises the replicas for its first run, and leaves them.
+    if now.service.has_scheduler() && spec.pointer(REPLICAS) == Some(&json!(0)) {
+        keep_if_alone(spec, &now.spec, MODE);
+    }
+}
+
+impl Docker {
+    /// Raises the force counter where the engine would keep a task that has to go. It does not look at the ports of a task that
+    /// differs in its placement, and it runs a failed job without a job mode again only for another template.
+    pub(super) async fn force_if_needed(&self, spec: &mut Value, now: &ServiceRevision) -> Result<(), DockerError> {
+        let [mut old, mut new] = [&now.spec, &*spec].map(canonical);
+        let is_changed = old != new;
+        let wanted =
+            if old.pointer(PLACEMENT) == new.pointer(PLACEMENT) { &now.spec } else { &*spec }.pointer(PLACEMENT);
+        set(&mut old, PLACEMENT, None);
+        set(&mut new, PLACEMENT, None);
+        let service = &now.service;
+        if !is_changed || old.pointer(TEMPLATE) != new.pointer(TEMPLATE) || service.mode.is_job() {
+            return Ok(());
+        }
+        let is_needed = if old.pointer(PORTS) == new.pointer(PORTS) {
+            let may_be_job =
+                matches!(Workload::of_spec(service), None | Some(Workload::Job)) && old["Mode"] == new["Mode"];
+            may_be_job
+                && Timeline::of_tasks(service, &self.tasks_of(&service.id).await?).job_state() == JobState::Failed
+        } else {
+            self.task_specs(&service.id).await?.iter().any(|task| {
+                task.pointer(PLACEMENT) != wanted
+                    && [IMAGE, FORCE].iter().all(|path| task.pointer(path) == now.spec.pointer(path))
+            })
+        };
+        if is_needed {
+            set(spec, FORCE, Some(json!(now.spec.pointer(FORCE).and_then(Value::as_u64).unwrap_or(0).wrapping_add(1))));
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,141 @@
+//! The files and variables of a deploy. They are read once, because a pipe cannot be read again.
+
+use std::collections::BTreeMap;
+use std::io::{self, Seek, Write};
+use std::path::{Path, PathBuf};
+use std::process::Command;
+
+use pinnace_core::pinning::stack_file::{DroppedParts, UnsetUse, Variables, read_env_file};
+use pinnace_core::plan::{EmptiedValue, VariableGap};
+use pinnace_core::text::sanitize::clean;
+use pinnace_core::text::saved_text::{FileKind, decode};
+use serde_json::Value;
+
+use crate::text_files::{is_standard_stream, name_of, read_file, read_text};
+
+#[derive(Default)]
+pub struct StackInput {
+    files: Vec<(PathBuf, Vec<u8>)>,
+    /// Those of the `--env-file`s that the stack files name. Others, such as `PATH`, must not steer Docker itself.
+    variables: Variables,
+    gaps: BTreeMap<String, VariableGap>,
+    pub(super) dropped: DroppedParts,
+    /// What `check` would refuse in the files. Docker's own message about them comes first.
+    pub mistake: Option<String>,
+}
+
+impl StackInput {
+    /// # Errors
+    /// The name of a file that cannot be read, and why.
+    pub fn read(files: &[PathBuf], env_files: &[PathBuf], shell: &Variables) -> Result<Self, String> {
+        let mut input = Self::default();
+        let beside = files.first().and_then(|file| file.parent()).map(|folder| folder.join(".env"));
+        for file in [PathBuf::from(".env")].into_iter().chain(beside).filter(|file| file.is_file()) {
+            // This only serves a hint, so what comes before a mistake is enough.
+            let mut unread = Variables::new();
+            drop(read_variables(&file, shell, &mut unread));
+            input.gaps.extend(unread.into_keys().map(|name| (name, VariableGap::Unread(name_of(&file)))));
+        }
+        let mut from_files = Variables::new();
+        for file in env_files {
+            let before = from_files.clone();
+            let incomplete =
+                read_variables(file, shell, &mut from_files).map_err(|why| format!("{}: {why}", name_of(file)))?;
+            input.gaps.retain(|name, _| before.get(name) == from_files.get(name));
+            input.gaps.extend(incomplete.into_iter().map(|name| (name, VariableGap::Incomplete(name_of(file)))));
+        }
+        from_files.retain(|name, _| !shell.contains_key(name));
+        let mut known = from_files.clone();
+        known.retain(|name, _| !input.gaps.contains_key(name));
+        known.extend(shell.clone());
+        for file in files {
+            let name = name_of(file);
+            let bytes = read_file(file, FileKind::StackFile).map_err(|why| format!("{name}: {why}"))?;
+            let text = decode(bytes.clone()).map_err(|why| format!("{name}: {why}"))?;
+            if let Err(why) = input.dropped.add(&name, &text, &known) {
+                input.mistake.get_or_insert(format!("{name}: {why}"));
+            }
+            let words: std::collections::BTreeSet<&str> =
+                text.split(|c: char| !c.is_alphanumeric() && c != '_').collect();
+            input.variables.extend(from_files.extract_if(.., |name, _| words.contains(name.as_str())));
+            input.files.push((file.clone(), bytes));
+        }
+        input.mistake = input.mistake.take().or_else(|| input.dropped.image_mistake().map(str::to_owned));
+        Ok(input)
+    }
+
+    /// Returns the path of a `.env` that has a variable of this message.
+    pub fn unread_file_for(&self, message: &str) -> Option<&str> {
+        let mut words = message.split(|c: char| !c.is_alphanumeric() && c != '_');
+        words.find_map(
+            |word| if let VariableGap::Unread(file) = self.gaps.get(word)? { Some(file.as_str()) } else { None },
+        )
+    }
+
+    pub(super) fn names(&self) -> Vec<String> {
+        self.files.iter().map(|(file, _)| clean(&name_of(file.file_name().map_or(file, Path::new)))).collect()
+    }
+
+    /// Names the files to Docker. What came through a pipe goes through a private `folder`.
+    pub(super) fn give_to(&self, docker: &mut Command, folder: &Path) -> io::Result<()> {
+        docker.envs(&self.variables);
+        for (at, (file, bytes)) in self.files.iter().enumerate() {
+            let mut path = file.clone();
+            if is_standard_stream(file) || file == Path::new("/dev/stdin") {
+                let mut copy = tempfile::tempfile_in(folder)?;
+                copy.write_all(bytes)?;
+                copy.rewind()?;
+                docker.stdin(copy);
+            } else if !file.is_file() {
+                path = folder.join(format!("{at}.yml"));
+                std::fs::write(&path, bytes)?;
+            }
+            docker.arg("--compose-file").arg(path);
+        }
+        Ok(())
+    }
+
+    /// Lists the values of a service that change for want of a variable.
+    pub(super) fn emptied(&self, member: &str, now: &Value, proposed: &Value) -> Vec<EmptiedValue> {
+        let is_lost = |unset: &&UnsetUse| {
+            let [had, gets] = [now, proposed].map(|spec| values(spec, unset));
+            let was_empty = had.iter().any(|value| unset.was_empty_in(value)) || unset.was_empty_in(&had.join(" "));
+            had.iter().any(|value| !value.is_empty() && !gets.contains(value)) && !was_empty
+        };
+        let describe = |unset: &UnsetUse| EmptiedValue {
+            variable: unset.variable.clone(),
+            part: format!("{} {}", unset.key, unset.name).trim_end().to_owned(),
+            gap: self.gaps.get(&unset.variable).cloned().unwrap_or_default(),
+        };
+        self.dropped.unset(member).filter(is_lost).map(describe).collect()
+    }
+}
+
+fn read_variables(file: &Path, shell: &Variables, variables: &mut Variables) -> Result<Vec<String>, String> {
+    read_env_file(&read_text(file, FileKind::EnvFile).map_err(|why| why.to_string())?, shell, variables)
+}
+
+/// Returns the texts and numbers that a spec has in the place of a value.
+fn values(spec: &Value, unset: &UnsetUse) -> Vec<String> {
+    let place = spec.pointer(unset.path).unwrap_or(&Value::Null);
+    if !unset.name.is_empty() {
+        let listed = place
+            .as_array()
+            .into_iter()
+            .flatten()
+            .filter_map(|entry| entry.as_str()?.strip_prefix(&unset.name)?.strip_prefix('='));
+        return listed.chain(place[&unset.name].as_str()).map(str::to_owned).collect();
+    }
+    let mut found = Vec::new();
+    let mut open = vec![place];
+    while let Some(value) = open.pop() {
+        match value {
+            Value::Array(items) => open.extend(items.iter().rev()),
+            Value::Object(members) => open.extend(members.values()),
+            Value::String(text) => found.push(text.clone()),
+            Value::Number(number) => found.push(number.to_string()),
+            Value::Bool(_) | Value::Null => {}
+        }
+    }
+    found
+}

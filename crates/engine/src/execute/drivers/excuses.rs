@@ -1,0 +1,93 @@
+//! Sets aside the crashes that a deploy waits out, before a reading is judged. The rule is [`Crash::excuse`].
+
+use std::time::Duration;
+
+use pinnace_core::plan::StepState;
+use pinnace_core::rollout::{Crash, Excuse};
+use pinnace_core::text::problem::Problem;
+use pinnace_core::timeline::limits::{SETTLED, SLACK};
+
+use super::service::{Aim, Reading, ServiceMemory};
+use super::spec_edit::watch::Watch;
+use crate::execute::run::ChangeRun;
+
+/// The number of lines in which the error of a task is looked for.
+const LINES: u32 = 100;
+
+#[derive(Default)]
+pub(super) struct Excused {
+    /// The newest crash that was excused.
+    pub crash: Option<Problem>,
+    /// Set if one was for want of another service.
+    pub is_dependent: bool,
+    /// When the stuck time began, by the boot clock, if that is after the watch did.
+    since: Option<Duration>,
+    /// Set once a crash had no excuse.
+    is_over: bool,
+}
+
+impl ServiceMemory {
+    pub(super) async fn excuse_crashes(
+        &mut self,
+        run: &mut ChangeRun,
+        watch: &mut Watch<'_>,
+        seen: &Reading,
+        aim: Aim<'_>,
+    ) {
+        let record = run.record.clone();
+        let (at, step) = (watch.turn.at, watch.turn.step);
+        let has_running_job =
+            record.plan.active().any(|(at, step)| step.is_job() && run.state_of(at) == StepState::Updating);
+        // A job's time begins with its first failure, and that of a server with the end of a job beside it.
+        let is_before_its_time = if step.is_job() { self.excused.crash.is_none() } else { has_running_job };
+        if is_before_its_time {
+            self.excused.since = Some(seen.now);
+        }
+        let waited = seen.now.saturating_sub(self.excused.since.unwrap_or(watch.began));
+        let stuck = run.options.stuck;
+        while record.plan.deploy.is_some() && !self.excused.is_over {
+            let look = seen.observation(watch, aim, &self.known);
+            let Some(task) = look.failure() else { break };
+            let may_be_dependent =
+                !step.is_job() && record.plan.active().any(|(other, step)| other != at && !step.watches_client());
+            let output = if may_be_dependent { run.read_output(&task.id, LINES).await } else { None };
+            let last_words = output.as_ref().and_then(|output| output.last_words.as_ref().ok()?.as_ref());
+            let crash = Crash {
+                plan: &record.plan,
+                progress: &run.progress,
+                step,
+                look: &look,
+                task,
+                last_words,
+                stuck,
+                waited,
+            };
+            let Some(excuse) = crash.excuse() else {
+                self.excused.is_over = true;
+                break;
+            };
+            if excuse == Excuse::Restart && !start_again(run, seen).await {
+                break;
+            }
+            let problem = look.describe(task);
+            let note = format!("a task has failed; {}", excuse.describe(stuck));
+            if run.progress.steps[at].notes.iter().all(|said| **said != note) {
+                run.note(at, note);
+            }
+            self.excused.is_dependent |= matches!(excuse, Excuse::Job(_) | Excuse::Server(_));
+            self.excused.crash = Some(problem);
+            self.known.insert(task.id.clone());
+        }
+        if self.excused.crash.is_some() && step.settles() {
+            // Whatever the settle time is, the next task has to get further than those did.
+            let repair = seen.observation(watch, aim, &self.known).timeline().repair_watch();
+            watch.settle = watch.settle.max(repair.length(SETTLED));
+        }
+    }
+}
+
+/// Writes the spec of a job as it was read, which runs it once at most, however late the write arrives.
+async fn start_again(run: &ChangeRun, seen: &Reading) -> bool {
+    tokio::time::sleep(SLACK).await;
+    run.keeper.fresh().await.is_ok() && run.cluster.docker.post_as_read(&seen.revision).await.is_ok()
+}

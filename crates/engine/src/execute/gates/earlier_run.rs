@@ -1,0 +1,29 @@
+//! A deploy writes to no job while it runs: the engine would stop it halfway. Only Docker's retries of a failed run are replaced.
+
+use std::time::Duration;
+
+use async_trait::async_trait;
+use pinnace_core::plan::{GateWait, Target};
+use pinnace_core::swarm::nodes_by_id;
+use pinnace_core::timeline::{JobState, Setting, Timeline, Workload};
+
+use super::{Gate, Ruled, Ruling};
+use crate::execute::run::{ChangeRun, Turn};
+
+pub(super) struct EarlierRunGate;
+
+#[async_trait]
+impl Gate for EarlierRunGate {
+    async fn before(&mut self, run: &mut ChangeRun, turn: Turn<'_>, _: Duration) -> Ruled {
+        let (Workload::Job, Target::Service(id)) = (turn.step.expects.workload, turn.step.target()) else {
+            return Ok(Ruling::Pass);
+        };
+        let docker = run.cluster.docker.clone();
+        let Some(now) = run.insist(|| docker.service_named(&turn.step.name)).await? else { return Ok(Ruling::Pass) };
+        let tasks = run.insist(|| docker.tasks_of(id)).await?;
+        let nodes = nodes_by_id(run.insist(|| docker.nodes()).await?);
+        let setting = Setting { planned: Some(Workload::Job), ..Setting::at(docker.clock().now(), &nodes) };
+        let is_running = Timeline::new(&now.service, &tasks, setting).job_state() == JobState::Running;
+        Ok(if is_running { Ruling::Wait(GateWait::EarlierRun) } else { Ruling::Pass })
+    }
+}

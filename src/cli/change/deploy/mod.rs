@@ -1,0 +1,177 @@
+//! `pinnace deploy` and `pinnace set`: propose new specs, then plan and apply them like any other change.
+
+mod docker_errors;
+mod unfinished;
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::time::Duration;
+
+use pinnace_core::admission::{Need, plan_needs};
+use pinnace_core::finding::Code;
+use pinnace_core::finding::Severity;
+use pinnace_core::journal::ChangeSlot;
+use pinnace_core::plan::PlanOptions;
+use pinnace_core::plan::{Goal, Hotfix, Proposal, ServiceFate};
+use pinnace_core::swarm::GroupKey;
+use pinnace_core::swarm::member_of;
+use pinnace_core::text::fuzzy::nearest;
+use pinnace_core::text::sanitize::clean;
+use pinnace_core::world::World;
+use pinnace_engine::docker::StackCommand;
+use pinnace_engine::docker::StackInput;
+
+use self::unfinished::{Earlier, Successor};
+use crate::cli::args::{DeployArgs, PlanArgs, ProposalArgs, SetArgs};
+use crate::cli::change::planning;
+use crate::cli::change::planning::PlanWithInput;
+use crate::cli::change::progress_text::awaiting;
+use crate::cli::change::{apply, scale, stack_file};
+use crate::cli::connect::cluster_guard::consent;
+use crate::cli::connect::session::{CliContext, Session};
+use crate::cli::{Exit, Failure, trouble, usage};
+
+pub async fn deploy(cli: &CliContext, args: &DeployArgs) -> Result<Exit, Failure> {
+    let group = stack_file::named_stack(&args.stack)?;
+    let mut session = Session::open(cli)?;
+    let docker = &session.cluster.docker.clone();
+    session.deadline =
+        args.timeout.map(|seconds| docker.clock().boottime().saturating_add(Duration::from_secs(seconds)));
+    // This chooses the manager, and says what is wrong with one better than Docker would.
+    let world = session.world().await?;
+    let input = StackInput::read(&args.stack_file, &args.env_file, &stack_file::variables());
+    let command = StackCommand {
+        stack: group.name.clone(),
+        input: input.map_err(|why| usage(why, docker_errors::CORRECT_IT))?,
+        prune: args.prune,
+        with_registry_auth: args.with_registry_auth,
+        resolve_image: args.resolve_image.clone(),
+    };
+    let rested = if args.how.dry_run { None } else { unfinished::wait_for_turn(&session, &world, &group).await? };
+    let propose = || async {
+        let writes =
+            awaiting(&session, "Docker, which asks the registry of each image", docker.rehearse(&command)).await;
+        let writes = docker_errors::explain(writes, &command.input)?;
+        // They are about the file, so they would come with each of its deploys.
+        if args.how.dry_run || session.is_verbose || world.members(&group).next().is_none() {
+            writes.warnings.iter().for_each(|warning| session.out.note(&format!("docker: {warning}")));
+        }
+        Ok(docker.propose_stack(&command, &writes).await?)
+    };
+    Box::pin(carry_out(&session, group.clone(), &args.how, &args.skip, rested, propose)).await
+}
+
+pub async fn set(cli: &CliContext, args: &SetArgs) -> Result<Exit, Failure> {
+    if !args.stray.is_empty() {
+        return Err(usage(
+            "`set` takes one service",
+            "give each variable its own `--env-add`, and quote a value with blanks",
+        ));
+    }
+    let mut edits: Vec<Hotfix> = args.env_rm.iter().cloned().map(Hotfix::RemoveVariable).collect();
+    for text in &args.env_add {
+        let inherited = if text.is_empty() || text.contains('=') { None } else { std::env::var(text).ok() };
+        let text = inherited.map_or_else(|| text.clone(), |value| format!("{text}={value}"));
+        let hint = "a NAME alone has to be set and exported in your environment";
+        edits.push(Hotfix::variable(&text).map_err(|why| usage(format!("`--env-add`: {why}"), hint))?);
+    }
+    edits.extend(args.limit_memory.iter().chain(&args.limit_cpu).cloned());
+    if args.env_rm.iter().any(|name| name.contains('=')) {
+        return Err(usage("`--env-rm` takes a name without a value", "leave out the `=` and what follows"));
+    }
+    let session = Session::open(cli)?;
+    let world = session.world().await?;
+    let (group, service) = scale::service(&world, &args.service)?;
+    for name in args.env_rm.iter().filter(|name| service.names.environment.iter().all(|own| own != *name)) {
+        let meant = nearest(name, service.names.environment.iter()).map(|meant| format!("; did you mean {meant}?"));
+        session.out.note(&clean(&format!("{} has no variable {name}{}", service.name, meant.unwrap_or_default())));
+    }
+    let propose = || async { Ok(session.cluster.docker.propose_hotfix(&service.id, &edits).await?) };
+    Box::pin(carry_out(&session, group, &args.how, &[], None, propose)).await
+}
+
+/// `rested` is the change that was waited for, as it was last read.
+async fn carry_out<F>(
+    session: &Session,
+    group: GroupKey,
+    how: &ProposalArgs,
+    skip: &[String],
+    rested: Option<ChangeSlot>,
+    propose: impl Fn() -> F,
+) -> Result<Exit, Failure>
+where
+    F: Future<Output = Result<Proposal, Failure>>,
+{
+    let mut proposal = propose().await?;
+    let mut world = session.world().await?;
+    let left_out = skipped(&world, &group, &proposal, skip)?;
+    let successor = Successor { session, proposal: &proposal, left_out: &left_out, how, rested };
+    let earlier = if how.dry_run { Earlier::None } else { successor.end_unfinished(&mut world, &group).await? };
+    if let Earlier::Finished(exit) = earlier
+        && exit != Exit::Done
+    {
+        return Ok(exit);
+    }
+    if earlier != Earlier::None {
+        proposal = propose().await?;
+        world = session.world().await?;
+    }
+    // The file may have gained more since that change began.
+    let is_rest = earlier == Earlier::Finished(Exit::Done);
+    if is_rest {
+        proposal.services.iter_mut().for_each(|service| service.has_login &= service.fate != ServiceFate::Unchanged);
+    }
+    let ways = PlanArgs { allow: how.allow.clone(), care: how.care.clone(), ..PlanArgs::default() };
+    let options = PlanOptions { left_out, ..planning::options(&world, &group, &ways)? };
+    let is_busy = world.history(&group).unfinished().is_some();
+    let goal = Goal::Deploy { group, proposal: Arc::new(proposal) };
+    let drawn =
+        awaiting(session, "the checks of the plan", PlanWithInput::with_options(session, &mut world, goal, options))
+            .await?;
+    let plan = &drawn.draft.plan;
+    if is_rest && plan.has_nothing_to_do() && plan.count(Severity::Error) == 0 {
+        return Ok(Exit::Done);
+    }
+    let needs_decision = plan_needs(&drawn.draft, &consent(&how.apply)).iter().any(|need| *need != Need::NothingToDo);
+    let is_only_busy = is_busy
+        && plan
+            .findings
+            .iter()
+            .filter(|found| found.severity == Severity::Error)
+            .all(|found| found.is(Code::ChangeUnfinished));
+    let has_difference = plan.has_difference();
+    let failing = plan.deploy.as_ref().map(|source| source.failing.join(", ")).unwrap_or_default();
+    Ok(match apply::show_or_apply(session, drawn, &how.apply, how.dry_run, None, how.json).await? {
+        Exit::Done if how.exit_code && needs_decision => Exit::Choice,
+        Exit::Done if how.exit_code && has_difference => Exit::Differs,
+        Exit::Trouble if how.exit_code && is_only_busy => Exit::Choice,
+        Exit::Trouble if !failing.is_empty() => {
+            return Err(trouble(
+                format!("still failing since an earlier deploy: {failing}"),
+                "`pinnace why SERVICE` shows the cause",
+            ));
+        }
+        exit => exit,
+    })
+}
+
+/// Returns the whole names of the services of `--skip`.
+fn skipped(
+    world: &World,
+    group: &GroupKey,
+    proposal: &Proposal,
+    names: &[String],
+) -> Result<BTreeSet<String>, Failure> {
+    let services = || proposal.services.iter().map(|proposed| &proposed.after).chain(world.members(group));
+    let find = |name: &String| {
+        let found = services()
+            .find(|service| member_of(service) == *name)
+            .or_else(|| services().find(|service| service.name == *name));
+        found.map(|service| service.name.clone()).ok_or_else(|| {
+            let known: Vec<String> = services().map(member_of).collect();
+            let hint = nearest(name, known.iter().map(String::as_str)).map(|meant| format!("did you mean `{meant}`?"));
+            usage(format!("`--skip`: neither the file nor {group} has a service `{name}`"), hint.unwrap_or_default())
+        })
+    };
+    names.iter().map(find).collect()
+}

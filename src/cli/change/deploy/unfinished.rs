@@ -1,0 +1,153 @@
+//! What a deploy does about a change of its stack that has not ended: it waits for it, finishes it, or takes its place.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use pinnace_core::admission::Request;
+use pinnace_core::change::{ExecutionPolicy, OnFailure, OperatorCommand, Progress, Question};
+use pinnace_core::image::registry::{FactQuery, Facts};
+use pinnace_core::journal::ChangeSlot;
+use pinnace_core::plan::{EndedHold, Plan, Proposal, ServiceFate, StepState};
+use pinnace_core::swarm::GroupKey;
+use pinnace_core::world::World;
+use pinnace_engine::execute::{ChangeChannels, ExecuteOptions, ExecutionStart, RunOutcome, execute};
+use tokio::sync::mpsc::unbounded_channel;
+
+use crate::cli::args::ProposalArgs;
+use crate::cli::change::apply::{self, Rerun};
+use crate::cli::change::progress_text::awaiting;
+use crate::cli::connect::cluster_guard::admit_change;
+use crate::cli::connect::session::Session;
+use crate::cli::failure::{Exit, Failure};
+
+/// Waits while a change of the group runs, and returns it as it was last read.
+pub(super) async fn wait_for_turn(
+    session: &Session,
+    world: &World,
+    group: &GroupKey,
+) -> Result<Option<ChangeSlot>, Failure> {
+    let Some(mut slot) = world.history(group).unfinished().map(|entry| entry.slot.clone()) else { return Ok(None) };
+    let what = format!("change {} by {}", slot.name(), slot.labels.by);
+    let now = session.cluster.docker.clock().boottime();
+    let left = session.deadline.map_or(Duration::MAX, |deadline| deadline.saturating_sub(now));
+    match tokio::time::timeout(left, awaiting(session, &what, session.cluster.journal.await_rest(&mut slot))).await {
+        Ok(rested) => Ok(rested.map(|()| Some(slot))?),
+        Err(_) => Err(not_started(&slot, "has not ended within the timeout", "deploy again".to_owned())),
+    }
+}
+
+fn not_started(slot: &ChangeSlot, why: &str, hint: String) -> Failure {
+    Failure {
+        message: format!("not started: change {} by {} {why}", slot.name(), slot.labels.by),
+        hint,
+        exit: Exit::Choice,
+    }
+}
+
+/// What became of the change before.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Earlier {
+    /// There is none, or the plan deals with it.
+    None,
+    /// It asked for the same, and was carried on.
+    Finished(Exit),
+    /// It was ended where it stood.
+    Closed,
+}
+
+pub(super) struct Successor<'a> {
+    pub session: &'a Session,
+    pub proposal: &'a Proposal,
+    pub left_out: &'a BTreeSet<String>,
+    pub how: &'a ProposalArgs,
+    /// From [`wait_for_turn`].
+    pub rested: Option<ChangeSlot>,
+}
+
+impl Successor<'_> {
+    pub async fn end_unfinished(&self, world: &mut World, group: &GroupKey) -> Result<Earlier, Failure> {
+        let Self { session, proposal, how, .. } = *self;
+        let Some(slot) = world.history(group).unfinished().map(|entry| entry.slot.clone()) else {
+            return Ok(Earlier::None);
+        };
+        let is_hotfix = proposal.files.is_empty();
+        if !is_hotfix && self.rested.as_ref().is_none_or(|rested| rested.change != slot.change) {
+            return Err(not_started(&slot, "got in first", "deploy again if yours is the newer release".to_owned()));
+        }
+        session.cluster.learn(&[FactQuery::Record(slot.change.clone())].into(), world, &mut Facts::default()).await?;
+        let Some(record) = world.history(group).unfinished().and_then(|entry| entry.record.as_ref()) else {
+            return Ok(Earlier::None);
+        };
+        let plan = &record.plan;
+        let progress = &Progress::of_slot(&slot, plan.steps.len());
+        let request = |order| Request::TakeOver { change: &slot.change, plan, progress, order };
+        let rerun = Rerun {
+            silent_at: self.rested.as_ref().filter(|slot| slot.labels.question().is_none()).map(|slot| slot.index),
+        };
+        let is_same_verb = plan.deploy.is_some() && plan.is_hotfix() == is_hotfix;
+        if is_same_verb && self.asks_for_all(world, plan, progress) {
+            session.out.note(&format!("change {} is the same and has not ended; going on with it", slot.name()));
+            let admitted = admit_change(session, request(OperatorCommand::Continue), &how.apply).await?;
+            apply::compare_secrets(session, &proposal.kept_secrets).await?;
+            return apply::follow(session, admitted, &how.apply, Some(rerun), how.json).await.map(Earlier::Finished);
+        }
+        if is_hotfix
+            || (slot.is_unbegun() && !is_same_verb)
+            || EndedHold::of(world, group).is_some_and(|hold| !hold.stands)
+        {
+            return Ok(Earlier::None);
+        }
+        let choices = format!("`pinnace resume {}{}` lists the choices", slot.name(), session.option());
+        if !is_same_verb || needs_decision(&slot, plan, progress) {
+            return Err(not_started(&slot, "is not finished, and needs a decision", choices));
+        }
+
+        let admitted = admit_change(session, request(OperatorCommand::KeepAsIs), &how.apply).await?;
+        session.out.note(&format!("change {} was cut short; this deploy takes over what it has written", slot.name()));
+        let start =
+            ExecutionStart::prepare(&session.cluster, admitted, slot.change.clone(), |slot| rerun.is_silent(slot))
+                .await;
+        let start = start.map_err(|refusal| apply::not_taken_over(&slot.name(), refusal))?;
+        let mode = ExecutionPolicy { on_failure: OnFailure::Stop, step: false, asks: false };
+        let options = ExecuteOptions::new(session.cluster.docker.process(), &session.config.settings, mode);
+        let options = ExecuteOptions { is_rerun: true, settle: Duration::ZERO, ..options };
+        let control = ChangeChannels { orders: unbounded_channel().1, events: unbounded_channel().0 };
+        match awaiting(session, "the takeover", execute(session.cluster.clone(), start, options, control)).await? {
+            RunOutcome::Ended(_) => Ok(Earlier::Closed),
+            _ => Err(not_started(&slot, "could not be ended", choices)),
+        }
+    }
+
+    fn asks_for_all(&self, world: &World, plan: &Plan, progress: &Progress) -> bool {
+        // What that change has yet to write may count on something that only this file has, such as a migration.
+        let has_more = self.proposal.services.iter().any(|proposed| {
+            let name = &proposed.after.name;
+            let is_known = plan.steps.iter().any(|step| step.name == *name && !step.only_watches())
+                || plan.deploy.as_ref().is_some_and(|source| source.skipped.contains(name));
+            proposed.fate != ServiceFate::Unchanged && !is_known && !self.left_out.contains(name)
+        });
+        !has_more
+            && plan.active().all(|(at, step)| {
+                // Docker does not create or remove again what it finds done.
+                let is_past = step.object().is_some()
+                    && !step.creates_service()
+                    && progress.steps[at].state != StepState::Untouched;
+                let is_left = step.target().id().is_some_and(|id| world.services.contains_key(id));
+                let is_wanted = self.proposal.asks_for(step) && !self.left_out.contains(&step.name);
+                (is_past && !is_left) || (is_wanted && self.session.cluster.docker.proposes(step))
+            })
+    }
+}
+
+/// Returns whether an operator has stopped a deploy on purpose, or it has stopped for a risk.
+fn needs_decision(slot: &ChangeSlot, plan: &Plan, progress: &Progress) -> bool {
+    let is_asked =
+        slot.labels.question().is_some_and(|open| open.concern.is_some() || open.question == Question::StepPause);
+    // The canary of a probe waits for nobody.
+    let is_held = plan.active().any(|(at, step)| {
+        progress.hold(at).stands()
+            && progress.carries(at)
+            && step.canary().is_some_and(|canary| canary.release_after != Some(0))
+    });
+    is_asked || is_held || slot.held_unit().is_some()
+}

@@ -1,0 +1,102 @@
+//! What plain Docker gets wrong without a word, and the warnings that an ordinary release must not raise.
+
+use super::*;
+
+#[tokio::test(start_paused = true)]
+#[ignore = "needs docker"]
+async fn an_unset_variable_does_not_empty_a_value_unasked() {
+    let swarm = swarm(&[], "");
+    let operator = swarm.at("node-1");
+    let env_file = operator.home().join(".env");
+    std::fs::write(&env_file, format!("SHOP_PASSWORD='{MARKER}'\nPATH=/nowhere")).unwrap();
+    let with_file = ["--env-file", env_file.to_str().unwrap()];
+    let file = |tag| json!({ "api": server(tag, &["URL=db://shop:${SHOP_PASSWORD}@db", "FLAGS=$SHOP_FLAGS"]) });
+    deploy(&operator, &file("1"), &with_file).await.exit(0);
+    deploy(&operator, &file("2"), &with_file).await.exit(0);
+    assert!(swarm.spec("shop_api").await.contains(MARKER));
+
+    let path = stack_file(operator.home(), &file("3"));
+    let said = run(&operator, &["deploy", "shop", "-f", path.to_str().unwrap()]).await.exit(3);
+    says(&said, &["warning unset-variable", "SHOP_PASSWORD is not set", &with_file.join(" ")]);
+    std::fs::write(&env_file, "SHOP_PASSWORD=pa$sword").unwrap();
+    says(&deploy(&operator, &file("3"), &with_file).await.exit(3), &["single quotes"]);
+    says(&deploy(&operator, &file("$SHOP_TAG-3"), &[]).await.exit(2), &["stack.yml: line 1"]);
+}
+
+#[tokio::test(start_paused = true)]
+#[ignore = "needs docker"]
+async fn an_unchanged_line_keeps_its_digest_when_the_registry_fails() {
+    let (swarm, _) = deployed(&shop()).await;
+    let before = specs(&swarm).await;
+    for (status, note) in [(429, "failed when Docker looked up"), (404, "does not have"), (401, "--with-registry-auth")]
+    {
+        let operator =
+            swarm.filtered("node-1", move |call| call.path.contains("/distribution/").then_some((status, "no")));
+        says(&deploy(&operator, &shop(), &[]).await.exit(0), &[note, "keeps its digest"]);
+        assert_eq!(specs(&swarm).await, before);
+    }
+}
+
+#[tokio::test(start_paused = true)]
+#[ignore = "needs docker"]
+async fn a_port_opens_although_the_task_has_another_placement() {
+    let placed = app("1", &[], &json!({ "placement": { "constraints": ["node.platform.os==linux"] } }));
+    let mut published = placed.clone();
+    published["ports"] = json!(["81:80"]);
+    for earlier in [server("1", &[]), placed] {
+        let (swarm, operator) = deployed(&json!({ "api": server("1", &[]) })).await;
+        deploy(&operator, &json!({ "api": earlier }), &[]).await.exit(0);
+        says(
+            &deploy(&operator, &json!({ "api": published }), &[]).await.exit(0),
+            &["forced restart", "1 task restarts"],
+        );
+        assert_eq!(runs(&swarm, "api").await, "1 shutdown, 1 running");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+#[ignore = "needs docker"]
+async fn only_two_ports_in_host_mode_can_have_one_number() {
+    let with_port =
+        |mode| json!({ "image": format!("{HUB}/app:1"), "ports": [{ "target": 80, "published": 80, "mode": mode }] });
+    for (held, wanted, exit) in [("host", "ingress", 1), ("ingress", "host", 1), ("host", "host", 0)] {
+        let (_swarm, operator) = deployed(&json!({ "api": with_port(held) })).await;
+        deploy(&operator, &json!({ "web": with_port(wanted) }), &["--dry-run"]).await.exit(exit);
+    }
+}
+
+#[tokio::test(start_paused = true)]
+#[ignore = "needs docker"]
+async fn shared_storage_and_the_fix_of_a_rolled_back_release_need_no_acknowledgement() {
+    let release = |tag, variables: &[&str], labels: &[&str]| {
+        let mut api = app(tag, variables, &json!({ "labels": labels }));
+        api["volumes"] = json!(["uploads:/uploads"]);
+        json!({ "api": api })
+    };
+    let shared = ["pinnace.data=shared"];
+    let (_swarm, operator) = deployed(&release("1", &[], &shared)).await;
+    says(&deploy(&operator, &release("2", &["POOL=9"], &[]), &[]).await.exit(3), &["warning data-stays"]);
+    deploy(&operator, &release("2", &["POOL=9"], &shared), &[]).await.exit(0);
+    run(&operator, &["rollback", "shop"]).await.exit(0);
+    says(&deploy(&operator, &release("1", &["POOL=9"], &shared), &[]).await.exit(3), &["warning brings-back"]);
+    deploy(&operator, &release("3", &["POOL=9"], &shared), &[]).await.exit(0);
+}
+
+#[tokio::test(start_paused = true)]
+#[ignore = "needs docker"]
+async fn an_unsigned_image_that_already_runs_stops_a_deploy_as_it_stops_the_gate() {
+    let (_swarm, operator) = deployed(&json!({ "db": database("1", 0), "api": server("1", &[]) })).await;
+    let config = operator.home().join("trust.toml");
+    let rule = format!(
+        "[[trust]]\nrepositories = ['{HUB}/redis']\nidentity = 'ci@example.org'\nissuer = 'https://example.org'\n"
+    );
+    std::fs::write(&config, rule).unwrap();
+    let file = stack_file(operator.home(), &json!({ "db": database("1", 0), "api": server("2", &[]) }));
+    for verb in ["check", "deploy"] {
+        let said = operator
+            .run(&[verb, "shop", "--stack-file", file.to_str().unwrap(), "--config", config.to_str().unwrap()])
+            .await;
+        says(&said.exit(1), &["error not-signed"]);
+    }
+    assert!(operator.writes().is_empty());
+}

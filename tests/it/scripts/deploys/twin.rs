@@ -1,0 +1,192 @@
+//! Random stacks, deployed by pinnace and on a twin by plain Docker. `PINNACE_SEQUENCES=300` plays more, `PINNACE_SEED=17` a single one.
+
+use std::sync::Arc;
+
+use swarm_sim::{ServerKind, listen_unix};
+
+use super::*;
+use crate::scripts::random::number;
+use crate::scripts::random::sequence::Dice;
+
+const STUCK: u64 = 120;
+
+#[derive(Clone, Copy, PartialEq)]
+enum Kind {
+    Server,
+    Job,
+    Periodic,
+}
+
+struct Story {
+    kinds: BTreeMap<String, Kind>,
+    /// Empty for a first deploy.
+    old: Value,
+    new: Value,
+    /// Set if a server or a job of the new file fails by itself.
+    is_bad: bool,
+}
+
+impl Story {
+    /// A database, a migration and up to four others, each of which may use an earlier one.
+    fn draw(seed: u64) -> Self {
+        let mut dice = Dice(seed);
+        let mut pick = |count: usize| dice.below(count);
+        let mut story = Self { kinds: BTreeMap::new(), old: json!({}), new: json!({}), is_bad: false };
+        let is_first = pick(4) == 0;
+        let mut servers: Vec<String> = Vec::new();
+        let mut schema = "1";
+        for nth in 0..3 + pick(4) {
+            let kind = *[Kind::Server, Kind::Job]
+                .get(nth)
+                .unwrap_or(&[Kind::Server, Kind::Server, Kind::Job, Kind::Periodic][pick(4)]);
+            let name = ["db", "migrate", "d", "c", "b", "a"][nth].to_owned();
+            let used = (nth > 0 && pick(4) > 0).then(|| servers[pick(servers.len())].clone());
+            let is_new =
+                is_first || (nth > 1 && pick(4) == 0) || used.as_ref().is_some_and(|used| story.old[used].is_null());
+            let tag = if is_new || pick(4) > 0 { "2" } else { "1" };
+            let is_bad = nth > 0 && tag == "2" && kind != Kind::Periodic && pick(10) == 0;
+            let needs_schema = nth > 1 && kind == Kind::Server && pick(2) == 0;
+            let mut depends_on = Vec::from_iter(used.clone().filter(|_| pick(2) == 0));
+            depends_on.extend((needs_schema && pick(2) == 0).then(|| "migrate".to_owned()));
+            let seconds = [3, 3, 20, 45][pick(4)];
+            // Under Docker, a smoke test without retries passes only by testing the old server.
+            let is_smoke_test = kind == Kind::Job && used.as_ref().is_some_and(|used| used != "db");
+            let deploy = deploy_section(kind, pick(4).max(usize::from(is_smoke_test)), nth == 0);
+            let version = |tag: &str| {
+                let is_bad = is_bad && tag == "2";
+                let mut variables: Vec<String> = used.iter().map(|used| format!("SIM_USES={used}:1")).collect();
+                variables.extend(needs_schema.then(|| format!("SIM_SCHEMA=shop_migrate:{}", schema.min(tag))));
+                variables.push(match kind {
+                    Kind::Server if is_bad => "SIM_BEHAVIOUR=exit-after:4:1".to_owned(),
+                    Kind::Server => format!("SIM_STARTS={}", seconds - 3),
+                    _ => format!("SIM_BEHAVIOUR=exit-after:{seconds}:{}", u8::from(is_bad)),
+                });
+                variables.push(format!("SIM_MIGRATES={tag}"));
+                let image = if nth == 0 { format!("{HUB}/redis:7.2.{tag}") } else { format!("{HUB}/app:{tag}") };
+                json!({ "image": image, "environment": variables, "deploy": deploy, "depends_on": depends_on })
+            };
+            story.new[&name] = version(tag);
+            if !is_new {
+                story.old[&name] = version("1");
+            }
+            if nth == 1 {
+                schema = tag;
+            }
+            story.is_bad |= is_bad;
+            servers.extend((kind == Kind::Server).then(|| name.clone()));
+            story.kinds.insert(name, kind);
+        }
+        story
+    }
+
+    /// Deploys the old file a service at a time, so that it works whatever the policies are.
+    async fn swarm(&self) -> Swarm {
+        let swarm = swarm(&[], "");
+        for name in ["db", "migrate", "d", "c", "b", "a"].into_iter().filter(|name| !self.old[name].is_null()) {
+            docker_deploy(&swarm, &json!({ name: self.old[name] })).await;
+            pass(100).await;
+        }
+        pass(700).await;
+        swarm
+    }
+
+    /// Names the servers that do not run the new file for the next 20 s, and the jobs that have not completed it.
+    async fn broken(&self, swarm: &Swarm) -> Vec<&String> {
+        let mut found = Vec::new();
+        for _ in 0..2 {
+            let mut working = BTreeMap::new();
+            for (name, kind) in self.kinds.iter().filter(|(_, kind)| **kind != Kind::Periodic) {
+                let mut tasks = tasks(swarm, name).await;
+                tasks.retain(|task| {
+                    task["Status"]["State"] == if *kind == Kind::Job { "complete" } else { "running" }
+                        && task["Spec"]["ContainerSpec"]["Image"]
+                            .as_str()
+                            .unwrap()
+                            .starts_with(self.new[name]["image"].as_str().unwrap())
+                });
+                working.insert(name, tasks.iter().map(|task| task["ID"].clone()).collect::<Vec<_>>());
+            }
+            found.push(working);
+            pass(20).await;
+        }
+        let wanted = |name: &str| self.new[name]["deploy"]["replicas"].as_u64().unwrap_or(1);
+        found[0]
+            .iter()
+            .filter(|(name, ids)| ids.len() as u64 != wanted(name) || found[1][*name] != **ids)
+            .map(|(name, _)| *name)
+            .collect()
+    }
+}
+
+fn deploy_section(kind: Kind, variant: usize, is_database: bool) -> Value {
+    let restart = json!({ "condition": if variant == 0 { "none" } else { "on-failure" } });
+    match (kind, variant) {
+        (Kind::Server, 0) if !is_database => json!({ "replicas": 2 }),
+        (Kind::Server, 1) if !is_database => json!({ "update_config": { "order": "start-first" } }),
+        (Kind::Server, _) => json!({}),
+        (Kind::Job, 3) => json!({ "restart_policy": restart, "labels": ["pinnace.workload=job"] }),
+        (Kind::Job, _) => json!({ "mode": "replicated-job", "restart_policy": restart }),
+        (Kind::Periodic, 0) => json!({ "replicas": 0, "restart_policy": restart }),
+        (Kind::Periodic, _) => json!({ "restart_policy": { "delay": "1h" } }),
+    }
+}
+
+async fn docker_deploy(swarm: &Swarm, services: &Value) {
+    let folder = tempfile::tempdir().unwrap();
+    let socket = folder.path().join("s");
+    let server = listen_unix(Arc::clone(&swarm.sim), ServerKind::Engine(None), &socket).unwrap();
+    let mut docker = std::process::Command::new("docker");
+    docker
+        .args(["-H", &format!("unix://{}", socket.display()), "stack", "deploy", "shop", "-c"])
+        .arg(stack_file(folder.path(), services));
+    let output = tokio::task::spawn_blocking(move || docker.output()).await.unwrap().unwrap();
+    assert!(output.status.success(), "{output:?}");
+    server.abort();
+}
+
+/// Returns whether Docker's stack came up, and what pinnace did wrong.
+async fn play(story: &Story) -> (bool, Vec<String>) {
+    let twin = story.swarm().await;
+    docker_deploy(&twin, &story.new).await;
+    pass(STUCK).await;
+    let comes_up = story.broken(&twin).await.is_empty() && !story.is_bad;
+
+    let swarm = story.swarm().await;
+    let operator = swarm.at("node-1");
+    let said = deploy(&operator, &story.new, &["--ack"]).await;
+    let broken = story.broken(&swarm).await;
+    let mut faults = Vec::new();
+    if comes_up && (said.code != Some(0) || specs(&swarm).await != specs(&twin).await) {
+        faults.push("Docker brings it up, and pinnace fails or leaves other specs".to_owned());
+    }
+    if said.code == Some(0) && (story.is_bad || !broken.is_empty()) {
+        faults.push(format!("exit code 0 with {broken:?} broken"));
+    }
+    for (name, _) in story.kinds.iter().filter(|(_, kind)| **kind == Kind::Job) {
+        let writes = operator
+            .writes()
+            .into_iter()
+            .filter(|call| call.path.contains("/services/") && call.body.contains(&format!("\"shop_{name}\"")));
+        if writes.count() > usize::from(story.old[name] != story.new[name]) {
+            faults.push(format!("the job {name} was written again: {}", runs(&swarm, name).await));
+        }
+    }
+    faults.extend((!faults.is_empty()).then(|| format!("{}\n{}{}", story.new, said.out, said.err)));
+    (comes_up, faults)
+}
+
+#[test]
+#[ignore = "needs docker"]
+fn a_deploy_brings_up_what_docker_does_and_exits_with_0_only_then() {
+    let seeds = number("PINNACE_SEED").map_or(0..number("PINNACE_SEQUENCES").unwrap_or(20), |seed| seed..seed + 1);
+    let mut faults = Vec::new();
+    let mut good = 0;
+    for seed in seeds.clone() {
+        let runtime = tokio::runtime::Builder::new_current_thread().enable_all().start_paused(true).build().unwrap();
+        let (comes_up, found) = runtime.block_on(play(&Story::draw(seed)));
+        good += usize::from(comes_up);
+        faults.extend(found.iter().map(|fault| format!("seed {seed}: {fault}")));
+    }
+    assert!(faults.is_empty(), "{}", faults.join("\n"));
+    assert!(good >= seeds.count() / 4, "Docker brought up only {good} stacks");
+}
