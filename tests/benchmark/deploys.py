@@ -1,6 +1,7 @@
-"""The time of a deploy beside that of `docker stack deploy`, on the lab."""
+"""The time of a deploy beside that of `docker stack deploy`, on the lab, and the cost of its plan."""
 import json
 import os
+import resource
 import statistics
 import subprocess
 import time
@@ -8,6 +9,7 @@ import time
 from benchmark.figures import OPTIONS, ROOT, duration, ratio_of, row, verdict
 from benchmark.programs import environment
 from benchmark.rollbacks import SETTLE, docker
+from benchmark.swarms import simulated, world
 
 
 def stack_file(count: int, image: str) -> str:
@@ -67,3 +69,22 @@ def deploys() -> list[object]:
             rows.append(row(f"New image for {services}, by {name}", duration(own), f"`docker stack deploy` {duration(other)}",
                             ratio_of(ours, rival), verdict("at most the settle time longer", own <= other + SETTLE)))
     return rows
+
+
+def plan_cost(socket: str, count: int) -> float:
+    """Returns the seconds of CPU of a dry run, with those of `docker`. Each service has a port, and uses the one before it."""
+    services = {f"s{nth}": {"image": "127.0.0.1:1/app:1", "environment": {"URL": f"http://s{nth - 1}"}, "ports": [f"{10000 + nth}:80"]}
+                for nth in range(count)}
+    before = resource.getrusage(resource.RUSAGE_CHILDREN)
+    subprocess.run([OPTIONS.program, "deploy", "big", "--stack-file", "-", "--dry-run"], env={**environment(socket), "PATH": os.environ["PATH"]},
+                   input=json.dumps({"version": "3.8", "services": services}), text=True, check=True, capture_output=True)
+    after = resource.getrusage(resource.RUSAGE_CHILDREN)
+    return after.ru_utime + after.ru_stime - before.ru_utime - before.ru_stime
+
+
+def plans() -> list[object]:
+    with simulated(world(10, more='[[registry]]\nname = "127.0.0.1:1"\n[[image]]\nref = "127.0.0.1:1/app:1"\n')) as (socket, _):
+        few, many = zip(*((plan_cost(socket, 50), plan_cost(socket, 500)) for _ in range(OPTIONS.turns)), strict=True)
+    small, large = statistics.median(few), statistics.median(many)
+    return [row("CPU for the plan of 500 new services", duration(large), f"50 services {duration(small)}", ratio_of(many, few),
+                verdict("at most 15 times as much", large <= 15 * small))]
