@@ -10,6 +10,7 @@ use pinnace_core::finding::Code;
 use pinnace_core::image::registry::{Package, VersionManifest, VersionManifestOrigin};
 use pinnace_core::journal::StoredConfig;
 use pinnace_core::journal::local_log::{LocalEvent, fold};
+use pinnace_core::pinning::stack_file::{DroppedParts, Variables, read_env_file, write};
 use pinnace_core::pins;
 use pinnace_core::plan::SavedPlan;
 use pinnace_core::reference::ImageRef;
@@ -28,12 +29,13 @@ pub const TARGETS: &[FuzzTarget] = &[
     ("reference", &[], reference),
     ("pins", &[], pin_document),
     ("stack-file", &[], stack_file),
+    ("env-file", &[], env_file),
     ("version-manifest", &[], version_manifest),
     ("theme", &["themes"], theme),
     ("keymap", &["keymaps"], keymap),
     ("filter", &[], filter),
     ("plan", &[], saved_plan),
-    ("journal", &["tests/journal/v1", "tests/journal/v2", "tests/journal/v3"], journal),
+    ("journal", &["tests/journal/v1", "tests/journal/v2", "tests/journal/v3", "tests/journal/v6"], journal),
     ("engine", &["tests/captures"], answers::engine),
     ("manifest", &[], answers::manifest),
     ("image-config", &[], answers::image_config),
@@ -72,11 +74,21 @@ fn pin_document(data: &[u8]) {
 }
 
 fn stack_file(data: &[u8]) {
-    use pinnace_core::pinning::stack_file::{Variables, write};
+    if let Err(why) = DroppedParts::default().add("stack.yml", &text(data), &Variables::new()) {
+        assert!(!why.is_empty());
+    }
     let images = ["a", "b", "c", "d"].map(|service| (service.to_owned(), "r/a:9".to_owned())).into();
     if let Ok(written) = write(&text(data), &images, &Variables::new()) {
         let again = write(&written.text, &images, &Variables::new()).unwrap();
         assert_eq!((again.text, again.left.len()), (written.text, written.left.len()));
+    }
+}
+
+fn env_file(data: &[u8]) {
+    let mut variables = Variables::new();
+    match read_env_file(&text(data), &Variables::new(), &mut variables) {
+        Ok(_) => assert!(variables.iter().all(|(name, value)| !name.contains(['=', '\0']) && !value.contains('\0'))),
+        Err(why) => assert!(why.starts_with("line "), "{why}"),
     }
 }
 

@@ -75,6 +75,8 @@ struct Patterns {
     error: Regex,
     /// A level at which a word such as "failed" is no error.
     chatter: Regex,
+    /// A complaint after which the program says how it carries on.
+    fallback: Regex,
     timestamp: Regex,
     /// A pair of the format logfmt.
     pair: Regex,
@@ -87,6 +89,7 @@ static PATTERNS: LazyLock<Option<Patterns>> = LazyLock::new(|| {
         fatal: Regex::new(r"(?i-u)\b(?:fatal|panic|panicked|emerg|crit|critical)\b|^caused by|^[\w.]+(?:error|exception)\b").ok()?,
         error: Regex::new(r"(?i-u)(?:error|exception)\b|\b(?:err|fail|failed|failure|cannot|can't|could not|unable|denied|refused|invalid|missing|not found|no such|not set|bad|noauth|no space|segmentation)\b").ok()?,
         chatter: Regex::new(r"(?-u)\b(?:INFO|DEBUG|TRACE|NOTICE|WARN|WARNING|HINT|DETAIL)\b|\[(?:info|notice|warn)\]").ok()?,
+        fallback: Regex::new(r"(?i-u)[,;.-] (?:using|will use|defaulting|falling back|assuming|ignoring|skipping|continuing)\b").ok()?,
         timestamp: Regex::new(r"^\[?[0-9]{4}[-/][0-9]{2}[-/][0-9]{2}[T ][0-9:.,]+(?:Z| UTC| ?[+-][0-9:]{4,5})?\]? +").ok()?,
         pair: Regex::new(r#"([[:word:]]+)=("(?:\\.|[^"\\])*"|[^ ]*)"#).ok()?,
     })
@@ -130,7 +133,7 @@ impl Patterns {
         } else if self.fatal.is_match(line) {
             2
         } else {
-            u8::from(self.error.is_match(line))
+            u8::from(self.error.is_match(line) && !self.fallback.is_match(line))
         }
     }
 }

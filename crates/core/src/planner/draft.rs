@@ -10,7 +10,7 @@ use crate::plan::{Acceptance, DeploySource, Step};
 use crate::planner::Inputs;
 use crate::swarm::databases::control_plane::ManagedDatabase;
 use crate::swarm::databases::{DatabaseQuery, DatabaseReport};
-use crate::swarm::{EditableFields, Service, ServiceId};
+use crate::swarm::{EditableFields, PortClaims, Service, ServiceId};
 
 #[derive(Default)]
 pub(crate) struct Draft<'a> {
@@ -33,7 +33,7 @@ pub(crate) struct Draft<'a> {
     /// Set if it undoes a deploy, whose services go back together as they came.
     pub undoes_deploy: bool,
     /// The ports that services have afterwards, by their names, if a deploy or its rollback sets them.
-    pub claimed_ports: BTreeMap<String, super::check::ports::Claims>,
+    pub claimed_ports: BTreeMap<String, PortClaims>,
 }
 
 impl Draft<'_> {

@@ -188,6 +188,9 @@ mod tests {
             (1, "ERROR: relation \"orders\" does not exist", false),
             (1, "TypeError: Cannot read properties of null (reading 'get')", false),
             (1, "LOG_LEVEL is not set, using info", false),
+            (1, "Environment variable PORT is not set. Defaulting to 8000", false),
+            (1, "cannot write /tmp/cache: permission denied; continuing without a cache", false),
+            (1, "SECRET_KEY is not set", true),
             (2, "", false),
         ] {
             let mut task = sample::task("t", &sample::service("web", "app:1"), "n", TaskState::Failed, 1);

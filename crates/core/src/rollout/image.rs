@@ -409,7 +409,8 @@ mod tests {
         assert!(once(paused(), vec![ended("1"), task("2", NEW, TaskState::Failed, 5)]).fails().starts_with("failed"));
         let job = |tasks| Scene::of(None, tasks).with(|scene| scene.service.mode = ServiceMode::ReplicatedJob(3));
         let running = Task { desired: TaskState::Complete, ..task("1", NEW, TaskState::Running, 5) };
-        assert_eq!(job(vec![running.clone(), ended("2")]).waits().0, "2 of 3 tasks run as planned");
+        assert_eq!(job(vec![ended("2"), ended("3")]).waits().0, "2 of 3 tasks run as planned");
+        assert_eq!(job(vec![running.clone(), ended("2")]).waits(), ("the job is still running on a".into(), false));
         assert!(job(vec![running, ended("2"), ended("3")]).waits().0.starts_with("the job is still running"));
         assert_eq!(job(vec![ended("1"), ended("2"), ended("3")]).verdict(), Verdict::Converged);
     }

@@ -55,6 +55,7 @@ pub use placement::{
     candidates,
 };
 pub(crate) use placement::{admits, admitted_platforms, compared_value, impossible, listed, satisfies};
+pub(crate) use ports::PortClaims;
 pub use ports::{Port, PublishMode, PublishedPort};
 pub use probe::{Probe, ProbeAnswer};
 use serde::{Deserialize, Serialize};
@@ -368,6 +369,10 @@ impl Service {
     /// Returns the value of a service label; `None` if it is not set.
     pub fn label(&self, key: &str) -> Option<&str> {
         self.labels.get(key).map(String::as_str)
+    }
+
+    pub(crate) fn port_claims(&self) -> PortClaims {
+        PublishedPort::claims(&self.names.ports)
     }
 
     /// Returns whether its tasks need addresses in a network, the ingress network included.

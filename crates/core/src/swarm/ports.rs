@@ -1,8 +1,12 @@
 //! The ports that a service publishes.
 
+use std::collections::BTreeMap;
 use std::fmt;
 
 use serde_json::Value;
+
+/// The ports with a fixed number that a service occupies.
+pub(crate) type PortClaims = BTreeMap<Port, PublishMode>;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum PublishMode {
@@ -32,6 +36,10 @@ impl PublishedPort {
     /// Reads the ports of an `EndpointSpec`.
     pub fn of_endpoint(endpoint: &Value) -> Vec<Self> {
         endpoint["Ports"].as_array().into_iter().flatten().map(Self::read).collect()
+    }
+
+    pub(crate) fn claims(ports: &[Self]) -> PortClaims {
+        ports.iter().filter_map(|port| Some((port.claim(port.mode)?, port.mode))).collect()
     }
 
     fn read(entry: &Value) -> Self {

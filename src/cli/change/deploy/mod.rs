@@ -16,7 +16,7 @@ use pinnace_core::plan::{Goal, Hotfix, Proposal, ServiceFate};
 use pinnace_core::swarm::GroupKey;
 use pinnace_core::swarm::member_of;
 use pinnace_core::text::fuzzy::nearest;
-use pinnace_core::text::sanitize::clean;
+use pinnace_core::text::sanitize::{clean, quoted};
 use pinnace_core::world::World;
 use pinnace_engine::docker::StackCommand;
 use pinnace_engine::docker::StackInput;
@@ -140,16 +140,14 @@ where
             .filter(|found| found.severity == Severity::Error)
             .all(|found| found.is(Code::ChangeUnfinished));
     let has_difference = plan.has_difference();
+    let why = format!("`pinnace why {}{}` shows the cause", quoted(&plan.group.name), session.option());
     let failing = plan.deploy.as_ref().map(|source| source.failing.join(", ")).unwrap_or_default();
     Ok(match apply::show_or_apply(session, drawn, &how.apply, how.dry_run, None, how.json).await? {
         Exit::Done if how.exit_code && needs_decision => Exit::Choice,
         Exit::Done if how.exit_code && has_difference => Exit::Differs,
         Exit::Trouble if how.exit_code && is_only_busy => Exit::Choice,
         Exit::Trouble if !failing.is_empty() => {
-            return Err(trouble(
-                format!("still failing since an earlier deploy: {failing}"),
-                "`pinnace why SERVICE` shows the cause",
-            ));
+            return Err(trouble(format!("still failing since an earlier deploy: {failing}"), why));
         }
         exit => exit,
     })

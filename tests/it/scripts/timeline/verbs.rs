@@ -147,7 +147,8 @@ async fn the_console_calls_no_step_done_while_it_is_too_early() {
     release(&swarm, "s_api", "2");
     pass(415).await;
     let operator = swarm.at("node-1");
-    let mut desk = Desk::open(&operator, (80, 24));
+    // With the default settle time: that of `Desk::open` skips the watch.
+    let mut desk = Desk::configured(&operator.given, (80, 24), "");
     desk.wait("the loop", 10, |text| text.contains("crash-loop")).await;
     desk.press("R");
     desk.wait("the plan", 10, |text| text.contains("a apply")).await;

@@ -5,20 +5,10 @@ use std::collections::BTreeMap;
 use crate::finding::{Code, Finding, Severity};
 use crate::planner::check::Checked;
 use crate::planner::{Draft, Inputs};
-use crate::swarm::{Port, PublishMode, PublishedPort, Service, member_of};
+use crate::swarm::{Port, PortClaims, PublishMode, Service, member_of};
 use crate::text::sanitize::{clean, quoted};
 
-pub(crate) type Claims = BTreeMap<Port, PublishMode>;
-
-pub(crate) fn claims(ports: &[PublishedPort]) -> Claims {
-    ports.iter().filter_map(|port| Some((port.claim(port.mode)?, port.mode))).collect()
-}
-
-pub(crate) fn published(service: &Service) -> Claims {
-    claims(&service.names.ports)
-}
-
-fn excludes(claims: &Claims, port: &Port, mode: PublishMode) -> bool {
+fn excludes(claims: &PortClaims, port: &Port, mode: PublishMode) -> bool {
     claims.get(port).is_some_and(|held| held.excludes(mode))
 }
 
@@ -29,13 +19,13 @@ pub(super) fn check(input: &Inputs<'_>, draft: &Draft<'_>) -> Checked {
     let results = || draft.proposed(input).map(|proposed| &proposed.after);
     let mut holders: BTreeMap<_, Vec<_>> = BTreeMap::new();
     for service in results().chain(input.world.services.values()) {
-        for (port, mode) in published(service) {
+        for (port, mode) in service.port_claims() {
             holders.entry(port).or_default().push((service, mode));
         }
     }
     for after in results() {
-        let own = input.world.services.get(&after.id).map(published).unwrap_or_default();
-        for (port, mode) in published(after).into_iter().filter(|(port, mode)| own.get(port) != Some(mode)) {
+        let own = input.world.services.get(&after.id).map(Service::port_claims).unwrap_or_default();
+        for (port, mode) in after.port_claims().into_iter().filter(|(port, mode)| own.get(port) != Some(mode)) {
             let holder = holders[&port].iter().find(|(other, held)| other.name != after.name && held.excludes(mode));
             let Some((holder, _)) = holder else { continue };
             let (why, hint) = match draft.claimed_ports.get(&holder.name) {

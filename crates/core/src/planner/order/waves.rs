@@ -8,7 +8,6 @@ use std::collections::BTreeSet;
 use super::graph::{Edge, Graph};
 use super::uses::{Party, parties};
 use crate::plan::{Stage, Step};
-use crate::planner::check::ports::published;
 use crate::planner::{Draft, Inputs};
 use crate::swarm::{Database, Service};
 use crate::timeline::Workload;
@@ -127,7 +126,9 @@ fn goes_alone(input: &Inputs<'_>, step: &Step, service: &Service) -> bool {
 fn port_edges(input: &Inputs<'_>, draft: &Draft<'_>, parties: &[Party<'_>]) -> Vec<Edge> {
     let mut holders: BTreeMap<_, Vec<_>> = BTreeMap::new();
     for (at, party) in parties.iter().enumerate() {
-        for (port, mode) in party.step.and_then(|step| input.service(step)).map(published).unwrap_or_default() {
+        for (port, mode) in
+            party.step.and_then(|step| input.service(step)).map(Service::port_claims).unwrap_or_default()
+        {
             holders.entry(port).or_default().push((at, mode));
         }
     }

@@ -1,7 +1,6 @@
 //! The drivers, one for each kind of step. The loop decides which step is taken; its driver takes it.
 
 mod control_plane;
-mod excuses;
 mod image;
 mod node;
 mod object;

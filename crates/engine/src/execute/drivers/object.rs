@@ -7,6 +7,7 @@ use pinnace_core::plan::{ObjectStep, StepState};
 use pinnace_core::rollout::{assess_image, assess_recovery, assess_unchanged};
 use pinnace_core::swarm::{HealthCheck, Service};
 use pinnace_core::text::problem::Problem;
+use pinnace_core::text::sanitize::quoted;
 use pinnace_core::timeline::limits::USUAL_START;
 
 use super::service::{self, Aim, Reading, ServiceMemory};
@@ -97,10 +98,8 @@ impl Observer for UneditedService {
             && now.is_rolled_back_by_engine()
             && (now.image() != image || now.template != *template)
         {
-            return Some(WatchEnd::Failed(Problem::new(
-                "the engine rolled it back",
-                "`pinnace why SERVICE` shows the cause",
-            )));
+            let hint = format!("`pinnace why {}` shows the cause", quoted(&step.name));
+            return Some(WatchEnd::Failed(Problem::new("the engine rolled it back", hint)));
         }
         let aim = Aim { image: now.image(), scaling: None, since: self.memory.since(now.job_started) };
         let is_started = step.creates_service() || step.is_job();

@@ -1,5 +1,7 @@
 //! What the drivers of images and of replicas share: a service as the object of an edit, and the watch over its tasks.
 
+mod excuses;
+
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -233,7 +235,7 @@ pub(crate) struct ServiceMemory {
     posted: bool,
     /// The first failure seen; kept because the engine stores only five tasks a slot.
     first: Option<Problem>,
-    pub(super) excused: super::excuses::Excused,
+    pub(super) excused: excuses::Excused,
     /// Its node, if that could not get the image.
     without_image: Option<AssignedNode>,
     /// How often a rollout was continued that the engine had paused for no fault of the image, without a further task completing.

@@ -18,7 +18,6 @@ use crate::plan::{
     ProposedService, ReplicaTarget, Replicas, Rewrite, ServiceFate, Step, StepAction, StepKind, TaskImpact,
 };
 use crate::plan::{Replaced, WatchReason};
-use crate::planner::check::ports::published;
 use crate::planner::check::{planned_update, replicas};
 use crate::planner::goal::deploy::tasks::{effect_of, wanted_tasks};
 use crate::planner::goal::image::credentials;
@@ -104,7 +103,7 @@ pub(crate) fn deploy(input: &Inputs<'_>, draft: &mut Draft<'_>, proposal: &Propo
     if input.deploys_file() {
         pin_file_images(input, draft, proposal);
         let results = draft.proposed(input).map(|proposed| &proposed.after);
-        draft.claimed_ports = results.map(|after| (after.name.clone(), published(after))).collect();
+        draft.claimed_ports = results.map(|after| (after.name.clone(), after.port_claims())).collect();
     }
 }
 

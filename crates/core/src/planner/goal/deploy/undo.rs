@@ -9,7 +9,6 @@ use crate::plan::{
     ObjectStep, PartChange, Replaced, Replicas, Scope, SpecEdit, Step, StepAction, StepState, TaskImpact,
     forbids_start_first, has_start_first,
 };
-use crate::planner::check::ports::claims;
 use crate::planner::goal::scale::unscale;
 use crate::planner::{Draft, Inputs, about};
 use crate::swarm::{
@@ -58,7 +57,7 @@ pub(crate) fn restore_settings(input: &Inputs<'_>, draft: &mut Draft<'_>, servic
     for setting in &rewrite.settings {
         if setting.path == PORTS {
             let ports = setting.before.as_ref().map(PublishedPort::of_endpoint).unwrap_or_default();
-            draft.claimed_ports.insert(service.name.clone(), claims(&ports));
+            draft.claimed_ports.insert(service.name.clone(), PublishedPort::claims(&ports));
         }
         if !can_restore(service, step, setting) {
             continue;

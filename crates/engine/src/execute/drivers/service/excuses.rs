@@ -7,15 +7,15 @@ use pinnace_core::rollout::{Crash, Excuse};
 use pinnace_core::text::problem::Problem;
 use pinnace_core::timeline::limits::{SETTLED, SLACK};
 
-use super::service::{Aim, Reading, ServiceMemory};
-use super::spec_edit::watch::Watch;
+use super::{Aim, Reading, ServiceMemory};
+use crate::execute::drivers::spec_edit::watch::Watch;
 use crate::execute::run::ChangeRun;
 
 /// The number of lines in which the error of a task is looked for.
 const LINES: u32 = 100;
 
 #[derive(Default)]
-pub(super) struct Excused {
+pub(crate) struct Excused {
     /// The newest crash that was excused.
     pub crash: Option<Problem>,
     /// Set if one was for want of another service.
@@ -27,7 +27,7 @@ pub(super) struct Excused {
 }
 
 impl ServiceMemory {
-    pub(super) async fn excuse_crashes(
+    pub(crate) async fn excuse_crashes(
         &mut self,
         run: &mut ChangeRun,
         watch: &mut Watch<'_>,
