@@ -6,7 +6,7 @@ use pinnace_core::change::Progress;
 use pinnace_core::image::registry::{FactQuery, Facts};
 use pinnace_core::plan::{Plan, StepState};
 use pinnace_core::reference::ImageRef;
-use pinnace_core::swarm::{HealthState, member_of};
+use pinnace_core::swarm::{HealthState, Service, member_of};
 use pinnace_core::text::name_list::join_names;
 use pinnace_core::text::sanitize::clean;
 use pinnace_core::timeline::{JobState, Workload};
@@ -16,7 +16,7 @@ use crate::cli::connect::session::Session;
 /// The most names in a list.
 const NAMED: usize = 6;
 
-/// Describes the services of the plan, and any other of its stack that is in trouble. `None` if the swarm cannot be read.
+/// Describes the services of the plan, and any other of its stack that was left out or is in trouble. `None` if the swarm cannot be read.
 pub(super) async fn describe(session: &Session, plan: &Plan, progress: &Progress) -> Option<String> {
     let mut world = session.cluster.world().await.ok()?;
     let jobs = plan.steps.iter().filter(|step| step.is_job()).filter_map(|step| world.service_named(&step.name));
@@ -28,6 +28,8 @@ pub(super) async fn describe(session: &Session, plan: &Plan, progress: &Progress
         .map(|(at, step)| (&step.name, (at, step)))
         .collect();
     let is_done = plan.active().all(|(at, _)| progress.steps[at].state == StepState::Done);
+    let is_skipped =
+        |service: &Service| plan.deploy.as_ref().is_some_and(|source| source.skipped.contains(&service.name));
     let mut servers: BTreeMap<String, Vec<String>> = BTreeMap::new();
     let mut jobs = Vec::new();
     for service in world.members(&plan.group) {
@@ -47,10 +49,14 @@ pub(super) async fn describe(session: &Session, plan: &Plan, progress: &Progress
                 };
                 jobs.push(format!("the job {} ({image}) {state}", step.member));
             }
-            step if health.state.is_trouble() || step.is_some_and(|(_, step)| !step.watches_client()) => {
+            step if health.state.is_trouble()
+                || is_skipped(service)
+                || step.is_some_and(|(_, step)| !step.watches_client()) =>
+            {
                 let state = match health.state {
                     state if health.workload == Workload::Periodic && !state.is_trouble() => " (periodic)".to_owned(),
                     HealthState::Ok => String::new(),
+                    HealthState::Finished => " (finished)".to_owned(),
                     _ => format!(" ({}, {}/{} tasks)", health.label(), health.running, health.desired),
                 };
                 servers.entry(format!("{image}{state}")).or_default().push(member_of(service));

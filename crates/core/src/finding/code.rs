@@ -651,7 +651,7 @@ codes! {
         "Allow the call in the proxy or authorization plugin before the engine, or use `--journal disk`.";
         "pinnace's journal";
     ChangeUnfinished = "change-unfinished", "error":
-        "An earlier change of this group is unfinished.";
+        "An earlier change of this group is unfinished. The dry run of a deploy that would wait for it, or take it over, only names it.";
         "change shop#3 by root is not finished (running)";
         "Watch it, or finish it first: `pinnace resume CHANGE`.";
         "pinnace's journal";

@@ -42,6 +42,9 @@ pub struct PlanOptions {
     /// The names of the services that stay as they are.
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
     pub left_out: BTreeSet<String>,
+    /// Set for the dry run of a deploy that would first wait for the unfinished one, or take it over.
+    #[serde(skip)]
+    pub follows_unfinished: bool,
 }
 
 /// The operator's choice of precautions; `None` leaves one to the service.

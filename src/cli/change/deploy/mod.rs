@@ -122,7 +122,9 @@ where
         proposal.services.iter_mut().for_each(|service| service.has_login &= service.fate != ServiceFate::Unchanged);
     }
     let ways = PlanArgs { allow: how.allow.clone(), care: how.care.clone(), ..PlanArgs::default() };
-    let options = PlanOptions { left_out, ..planning::options(&world, &group, &ways)? };
+    let follows_unfinished =
+        how.dry_run && !proposal.files.is_empty() && unfinished::would_give_way(session, &mut world, &group).await?;
+    let options = PlanOptions { left_out, follows_unfinished, ..planning::options(&world, &group, &ways)? };
     let is_busy = world.history(&group).unfinished().is_some();
     let goal = Goal::Deploy { group, proposal: Arc::new(proposal) };
     let drawn =

@@ -7,7 +7,7 @@ use pinnace_core::admission::Request;
 use pinnace_core::change::{ExecutionPolicy, OnFailure, OperatorCommand, Progress, Question};
 use pinnace_core::image::registry::{FactQuery, Facts};
 use pinnace_core::journal::ChangeSlot;
-use pinnace_core::plan::{EndedHold, Plan, Proposal, ServiceFate, StepState};
+use pinnace_core::plan::{EndedHold, ObjectStep, Plan, Proposal, ServiceFate, Step, StepState, Target};
 use pinnace_core::swarm::GroupKey;
 use pinnace_core::world::World;
 use pinnace_engine::execute::{ChangeChannels, ExecuteOptions, ExecutionStart, RunOutcome, execute};
@@ -34,6 +34,24 @@ pub(super) async fn wait_for_turn(
         Ok(rested) => Ok(rested.map(|()| Some(slot))?),
         Err(_) => Err(not_started(&slot, "has not ended within the timeout", "deploy again".to_owned())),
     }
+}
+
+/// Returns whether the unfinished change of a stack is a deploy that the next one would wait for or take over, without a decision.
+pub(super) async fn would_give_way(session: &Session, world: &mut World, group: &GroupKey) -> Result<bool, Failure> {
+    let Some(slot) = world.history(group).unfinished().map(|entry| entry.slot.clone()) else { return Ok(false) };
+    let plan = plan_of(session, world, group, &slot).await?.filter(|plan| plan.deploys_file());
+    Ok(plan.is_some_and(|plan| !needs_decision(&slot, &plan, &Progress::of_slot(&slot, plan.steps.len()))))
+}
+
+/// Reads the plan of the unfinished change.
+async fn plan_of(
+    session: &Session,
+    world: &mut World,
+    group: &GroupKey,
+    slot: &ChangeSlot,
+) -> Result<Option<Plan>, Failure> {
+    session.cluster.learn(&[FactQuery::Record(slot.change.clone())].into(), world, &mut Facts::default()).await?;
+    Ok(world.history(group).unfinished().and_then(|entry| entry.record.as_ref()).map(|record| record.plan.clone()))
 }
 
 fn not_started(slot: &ChangeSlot, why: &str, hint: String) -> Failure {
@@ -74,11 +92,7 @@ impl Successor<'_> {
         if !is_hotfix && self.rested.as_ref().is_none_or(|rested| rested.change != slot.change) {
             return Err(not_started(&slot, "got in first", "deploy again if yours is the newer release".to_owned()));
         }
-        session.cluster.learn(&[FactQuery::Record(slot.change.clone())].into(), world, &mut Facts::default()).await?;
-        let Some(record) = world.history(group).unfinished().and_then(|entry| entry.record.as_ref()) else {
-            return Ok(Earlier::None);
-        };
-        let plan = &record.plan;
+        let Some(plan) = &plan_of(session, world, group, &slot).await? else { return Ok(Earlier::None) };
         let progress = &Progress::of_slot(&slot, plan.steps.len());
         let request = |order| Request::TakeOver { change: &slot.change, plan, progress, order };
         let rerun = Rerun {
@@ -127,6 +141,7 @@ impl Successor<'_> {
             proposed.fate != ServiceFate::Unchanged && !is_known && !self.left_out.contains(name)
         });
         !has_more
+            && !plan.active().any(|(at, step)| is_removed_since(world, step, progress.steps[at].state))
             && plan.active().all(|(at, step)| {
                 // Docker does not create or remove again what it finds done.
                 let is_past = step.object().is_some()
@@ -136,6 +151,18 @@ impl Successor<'_> {
                 let is_wanted = self.proposal.asks_for(step) && !self.left_out.contains(&step.name);
                 (is_past && !is_left) || (is_wanted && self.session.cluster.docker.proposes(step))
             })
+    }
+}
+
+/// Returns whether a service that a change counts on is gone, as after `docker stack rm`.
+fn is_removed_since(world: &World, step: &Step, state: StepState) -> bool {
+    match (step.object(), step.target()) {
+        (Some(ObjectStep::RemoveService { .. }), _) => false,
+        (_, Target::Service(id)) => !world.services.contains_key(id),
+        _ => {
+            let was_there = step.only_watches() || (step.creates_service() && state == StepState::Done);
+            was_there && world.service_named(&step.name).is_none()
+        }
     }
 }
 

@@ -121,7 +121,8 @@ async fn a_reverted_commit_deploys_without_its_job() {
             &deploy(&operator, &release("3", &job("3", 1, 1)), &["--skip", "migrat"]).await.exit(2),
             &["did you mean `migrate`"],
         );
-        deploy(&operator, &release("3", &job("3", 1, 1)), &["--skip", "migrate"]).await.exit(0);
+        let said = deploy(&operator, &release("3", &job("3", 1, 1)), &["--skip", "migrate"]).await.exit(0);
+        says(&said, &["migrate on app:2"]);
         assert_eq!([tag(&swarm, "api").await, tag(&swarm, "migrate").await], ["3", "2"]);
     }
 }
@@ -209,4 +210,22 @@ async fn a_job_with_one_attempt_does_not_meet_a_database_that_is_still_starting(
 async fn a_new_service_with_a_long_restart_delay_is_not_waited_for() {
     let file = json!({ "report": app("crash", &[], &json!({ "restart_policy": { "delay": "1h" } })) });
     says(&deploy(&swarm(&[], "").at("node-1"), &file, &[]).await.exit(0), &["periodic", "this starts a run"]);
+}
+
+#[tokio::test(start_paused = true)]
+#[ignore = "needs docker"]
+async fn a_periodic_service_that_has_not_run_does_not_stop_a_revert() {
+    let file = |tag: &str| {
+        let mut nightly = cron("1");
+        nightly["image"] = json!(format!("{HUB}/tool:{tag}"));
+        json!({ "nightly": nightly })
+    };
+    let tags = ["1.0.0", "1.1.0", "1.2.0", "1.3.0"];
+    let images: Vec<String> = tags.iter().map(|tag| format!("[[image]]\nref = '{HUB}/tool:{tag}'\n")).collect();
+    let operator = swarm(&[], &images.concat()).at("node-1");
+    for tag in &tags[1..] {
+        deploy(&operator, &file(tag), &[]).await.exit(0);
+    }
+    says(&deploy(&operator, &file("1.0.0"), &[]).await.exit(3), &["--ack=downgrade:nightly"]);
+    deploy(&operator, &file("1.1.0"), &[]).await.exit(0);
 }

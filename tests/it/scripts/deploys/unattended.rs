@@ -72,6 +72,7 @@ async fn what_an_operator_has_stopped_needs_a_decision() {
             deploy(&operator, &stack("2", "1"), &[option]).await.exit(5);
         }
         let next = swarm.at("node-2");
+        deploy(&next, &stack("3", "3"), &["--ack", "--dry-run", "--exit-code"]).await.exit(3);
         says(&deploy(&next, &stack("3", "3"), &["--ack"]).await.exit(3), &["needs a decision"]);
         assert!(next.writes().is_empty());
     }
@@ -111,4 +112,30 @@ async fn a_dry_run_tells_no_change_a_change_and_a_decision_apart() {
     }
     says(&deploy(&operator, &one_task, &[]).await.exit(3), &["add `--ack=replicas-reset:api`"]);
     assert!(operator.writes().is_empty());
+}
+
+#[tokio::test(start_paused = true)]
+#[ignore = "needs docker"]
+async fn a_dry_run_asks_for_no_decision_that_the_deploy_would_not_need() {
+    let (swarm, operator) = deployed(&stack("1", "1")).await;
+    assert_eq!(deploy(&killed_at(&swarm, "api"), &stack("2", "2"), &[]).await.code, None);
+    for tag in ["2", "3"] {
+        let said = deploy(&operator, &stack(tag, tag), &["--dry-run", "--exit-code"]).await.exit(7);
+        says(&said, &["take it over"]);
+    }
+    assert!(operator.writes().is_empty());
+}
+
+#[tokio::test(start_paused = true)]
+#[ignore = "needs docker"]
+async fn the_same_file_brings_back_what_was_removed_after_a_kill() {
+    for removed in [&["api"][..], &["web"], &["api", "web"]] {
+        let (swarm, operator) = deployed(&stack("1", "1")).await;
+        assert_eq!(deploy(&killed_at(&swarm, "api"), &stack("2", "2"), &[]).await.code, None);
+        for name in removed {
+            swarm.sim.with(|world| world.remove_service(&format!("shop_{name}"))).unwrap();
+        }
+        deploy(&operator, &stack("2", "2"), &[]).await.exit(0);
+        assert_eq!([tag(&swarm, "api").await, tag(&swarm, "web").await], ["2", "2"], "{removed:?}");
+    }
 }

@@ -17,8 +17,13 @@ pub(crate) fn check(input: &Inputs<'_>, draft: &Draft<'_>) -> Checked {
     {
         let message =
             format!("change {} by {} is not finished ({})", slot.name(), slot.labels.by, slot.labels.state.label());
-        let finding = input.finding(Severity::Error, Code::ChangeUnfinished, message).hint(wait_or_end(slot));
-        checked.findings.push(finding.on(draft.steps.iter().map(|step| step.name.clone())));
+        checked.findings.push(if input.options.follows_unfinished {
+            let message = format!("{message}; a deploy would wait for it, or take it over if it was cut short");
+            input.finding(Severity::Info, Code::ChangeUnfinished, message)
+        } else {
+            let finding = input.finding(Severity::Error, Code::ChangeUnfinished, message).hint(wait_or_end(slot));
+            finding.on(draft.steps.iter().map(|step| step.name.clone()))
+        });
     }
     if touched_services(&draft.steps).is_empty() {
         return checked;

@@ -12,8 +12,9 @@ use crate::planner::check::image_check_input::{ImageCheckInput, ImageCheckReason
 use crate::reference::base_system::BaseSystem;
 use crate::reference::release::{Release, is_older};
 use crate::reference::tag::{PgEdgeTag, TagScheme, Version};
-use crate::reference::{ImageRef, apart, short};
+use crate::reference::{ImageRef, apart, same, short};
 use crate::swarm::{Service, is_postgres};
+use crate::timeline::Workload;
 
 /// Returns the findings about versions, beside those of [`data_step`]; for a rollback, only a downgrade.
 pub fn check(case: &ImageCheckInput<'_>) -> Vec<Finding> {
@@ -114,12 +115,21 @@ fn older(case: &ImageCheckInput<'_>, service: &Service) -> Option<FindingWithout
     let resolved = case.fact().map_or_else(|| case.image.text.clone(), |fact| case.image.pinned(&fact.digest));
     let (new, old) = apart(&resolved, &before.text);
     let message = format!("{new} is older than {old}, {known}");
-    if case.ran_in(service) {
+    if case.ran_in(service) || was_scheduled_with(case, service, &resolved) {
         return Some(FindingWithoutSubject::new(Severity::Info, Code::Downgrade, message, ""));
     }
     let hint =
         "the newer version may have written data that the older one cannot read; pin the newer one, or acknowledge";
     Some(FindingWithoutSubject::new(Severity::Warning, Code::Downgrade, message, hint))
+}
+
+/// Returns whether a periodic service had an image before. It may have had it only between two runs, so no task proves that.
+fn was_scheduled_with(case: &ImageCheckInput<'_>, service: &Service, image: &str) -> bool {
+    let records = case.world.history(case.group).newest_first().filter_map(|entry| entry.record.as_ref());
+    let updates = records.filter_map(|record| record.plan.image_update(&service.id));
+    let mut earlier =
+        updates.map(|placed| &placed.image.from.image).chain(service.previous.iter().map(|spec| &spec.image));
+    case.world.timeline(service).workload == Workload::Periodic && earlier.any(|earlier| same(earlier, image))
 }
 
 /// Warns about another base system under a database: its C library sorts text differently, which can

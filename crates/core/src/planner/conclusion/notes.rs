@@ -78,7 +78,8 @@ fn note_effects(input: &Inputs<'_>, draft: &Draft<'_>, step: &mut Step, others_f
     if let Err(why) = pull(input, step, service) {
         step.remark(Remark::fact(format!("the image is not pulled first: {why}")));
     }
-    if !is_rollback && step.canary().is_none() && !image.keeps_image() {
+    // In a pipeline it would come with every release.
+    if !is_rollback && step.canary().is_none() && !image.keeps_image() && !input.deploys_file() {
         step.remarks.extend(unchecked_risk(draft.subject(service), step.effect.restarts, image.health_check));
     }
     // The release of a canary overwrites the previous spec, and tasks keep no copy of these.

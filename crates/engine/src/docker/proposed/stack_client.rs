@@ -7,7 +7,7 @@ use std::convert::Infallible;
 use std::io;
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::PathBuf;
-use std::process::{Command, Stdio};
+use std::process::{Command, ExitStatus, Stdio};
 use std::sync::{Arc, Mutex};
 
 use bytes::Bytes;
@@ -83,7 +83,7 @@ pub enum StackError {
 }
 
 impl StackError {
-    fn of_message(message: String) -> Self {
+    fn of_failure(status: ExitStatus, message: String) -> Self {
         let has = |parts: &[&str]| parts.iter().any(|part| message.contains(part));
         if has(&["docker-credential-", "error getting credentials"]) {
             Self::Credentials(message)
@@ -100,8 +100,11 @@ impl StackError {
             "Compose file version: 3.",
         ]) {
             Self::TooOld(message)
-        } else {
+        } else if status.code() == Some(1) && !message.is_empty() {
             Self::Refused(message)
+        } else {
+            // Docker reports what it finds wrong in a file with a message and exit code 1. Anything else is its own failure.
+            Self::NotRun(io::Error::other(format!("{message} ({status})").trim_start().to_owned()))
         }
     }
 }
@@ -154,9 +157,8 @@ impl Docker {
             // Docker goes on after some failed reads, and would leave something out.
             Some(fault) => Err(StackError::Engine(fault)),
             None if ended.status.success() => Ok(writes),
-            None if writes.warnings.is_empty() => Err(StackError::Refused(ended.status.to_string())),
             None if said.contains(&*socket.to_string_lossy()) => Err(StackError::NoSocket(parent)),
-            None => Err(StackError::of_message(writes.warnings.join(" "))),
+            None => Err(StackError::of_failure(ended.status, writes.warnings.join(" "))),
         }
     }
 
@@ -277,7 +279,13 @@ fn reply(status: StatusCode, body: &Value) -> Response<Full<Bytes>> {
 
 #[cfg(test)]
 mod tests {
+    use std::os::unix::process::ExitStatusExt as _;
+
     use super::*;
+
+    fn exit(code: i32) -> ExitStatus {
+        ExitStatus::from_raw(code << 8)
+    }
 
     #[test]
     fn only_a_mistake_in_the_file_is_blamed_on_it() {
@@ -296,7 +304,16 @@ mod tests {
             ("service migrate: unknown mode: job", "Refused"),
             ("services.api Additional property imag is not allowed", "Refused"),
         ] {
-            assert!(format!("{:?}", StackError::of_message(message.to_owned())).starts_with(owner), "{message}");
+            let found = StackError::of_failure(exit(1), message.to_owned());
+            assert!(format!("{found:?}").starts_with(owner), "{message}");
+        }
+        for (status, message) in [
+            (exit(127), "docker: error while loading shared libraries: libc.so.6"),
+            (exit(2), "panic: runtime error: invalid memory address"),
+            (exit(1), ""),
+            (ExitStatus::from_raw(9), "Ignoring unsupported options: build"),
+        ] {
+            assert!(matches!(StackError::of_failure(status, message.to_owned()), StackError::NotRun(_)), "{status}");
         }
     }
 }
