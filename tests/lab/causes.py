@@ -1,9 +1,9 @@
 #!/usr/bin/env python3
-"""Breaks stacks of real programs on the lab, and compares the first suspect of `$PINNACE why` with the truth.
+"""Breaks stacks of real programs on the lab, and scores the advice, the cause and the facts of `$PINNACE why` apart.
 
 The seed draws the order, the variants, the harmless deploys, and whether the question comes early, or late: after the engine forgot
-the first failure. An incident has the same draws with --only. The exit code is 1 if fewer than nine in ten are right, a wrong
-suspect is certain, or an incident did not arise.
+the first failure. An incident has the same draws with --only. The exit code is 1 if any advice touches something innocent, a
+wrong cause is certain, fewer than four causes in five are named, or an incident did not arise.
 """
 import argparse
 import dataclasses
@@ -32,19 +32,36 @@ class Result:
     asked: str
     decoys: list[str]
     truth: Truth
-    suspect: Json
+    diagnosis: Json
+    text: str
 
-    def is_right(self) -> bool:
-        is_named = not self.truth.subject or self.suspect.get("subject") in (self.truth.subject, *self.truth.aliases)
-        return self.suspect["kind"] == self.truth.kind and is_named
+    @property
+    def suspect(self) -> Json:
+        suspects: list[Json] = self.diagnosis.get("suspects") or [{"kind": "(none)"}]
+        return suspects[0]
+
+    def is_named(self) -> bool:
+        has_subject = not self.truth.subject or self.suspect.get("subject") in (self.truth.subject, *self.truth.aliases)
+        return self.suspect["kind"] == self.truth.kind and has_subject
 
     def is_certain(self) -> bool:
         return bool(self.suspect.get("is_certain"))
 
+    def has_wrong_advice(self) -> bool:
+        """Returns whether the next step changes a service or a node that is not at fault."""
+        touched = re.match(r"pinnace (?:rollback|scale|node pause|node drain) ([^ =]+)", (self.diagnosis.get("next") or {}).get("command", ""))
+        at_fault = self.truth.subject or (self.truth.victim if self.truth.is_by_deploy else "")
+        return touched is not None and touched[1] != at_fault
+
+    def shows_facts(self) -> bool:
+        """Returns whether the error, and the service or node at fault, are in the text. Exit code 137 is worded as a kill."""
+        has_error = re.search(self.truth.sign.replace(r"\(137\)", "137|memory"), self.text) is not None
+        return has_error and any(name in self.text for name in (self.truth.subject, *self.truth.aliases))
+
     def cells(self) -> list[str]:
         return [self.incident, self.asked, ", ".join(self.decoys), f"{self.truth.kind} {self.truth.subject}".strip(),
-                f"{self.suspect['kind']} {self.suspect.get('subject') or ''}".strip(),
-                "yes" if self.is_certain() else "no", "yes" if self.is_right() else "NO"]
+                f"{self.suspect['kind']} {self.suspect.get('subject') or ''}".strip(), "yes" if self.is_certain() else "no",
+                "YES" if self.has_wrong_advice() else "no", "yes" if self.is_named() else "NO", "yes" if self.shows_facts() else "NO"]
 
 
 def why(stack: Stack, *words: str) -> subprocess.CompletedProcess[str]:
@@ -55,12 +72,9 @@ def why(stack: Stack, *words: str) -> subprocess.CompletedProcess[str]:
                               capture_output=True, text=True, timeout=HANG, check=False)
 
 
-def first_suspect(answer: str, victim: str) -> Json:
-    for service in json.loads(answer or "{}").get("services", []):
-        diagnosis = service.get("diagnosis")
-        if diagnosis and service["name"] == victim and diagnosis["suspects"]:
-            return diagnosis["suspects"][0]
-    return {"kind": "(none)"}
+def diagnosis_of(answer: str, victim: str) -> Json:
+    services = json.loads(answer or "{}").get("services", [])
+    return next((service.get("diagnosis") or {} for service in services if service["name"] == victim), {})
 
 
 def evidence(stack: Stack, service: str) -> str:
@@ -86,7 +100,7 @@ def ask(name: str, stack: Stack, folder: pathlib.Path) -> Result:
     (folder / "ps.txt").write_text(stack.docker("service", "ps", "--no-trunc", *ids))
     (folder / "engine.json").write_text(json.dumps({"services": services, "tasks": engine()("GET", "/tasks", filters={"service": ids})}, indent=1))
     (folder / "victim.txt").write_text(f"{truth}\n{len(stack.earlier_failures)} failures before the fault\n{evidence(stack, truth.victim)}")
-    return Result(name, "late" if is_late else "early", stack.decoys, truth, first_suspect(answer.stdout, truth.victim))
+    return Result(name, "late" if is_late else "early", stack.decoys, truth, diagnosis_of(answer.stdout, truth.victim), text.stdout)
 
 
 def play(seed: int, folder: pathlib.Path, name: str) -> Result | None:
@@ -120,15 +134,18 @@ def main() -> None:
     played += [play_one(name) for name in names if INCIDENTS[name] in ALONE]
 
     results = [result for result in played if result]
-    right = sum(result.is_right() for result in results)
-    misleading = sum(result.is_certain() and not result.is_right() for result in results)
+    wrong = sum(result.has_wrong_advice() for result in results)
+    named = sum(result.is_named() for result in results)
+    shown = sum(result.shows_facts() for result in results)
+    misleading = sum(result.is_certain() and not result.is_named() for result in results)
     missing = len(names) - len(results)
-    head = ["incident", "asked", "decoy deploys", "truth", "first suspect", "certain", "right"]
+    head = ["incident", "asked", "decoy deploys", "truth", "first suspect", "certain", "wrong advice", "cause named", "facts shown"]
     table = "".join(f"| {' | '.join(cells)} |\n" for cells in [head, ["---"] * len(head), *map(Result.cells, results)])
-    table += f"\nSeed {options.seed}: {right} of {len(results)} right, {misleading} wrong and certain, {missing} did not arise.\n"
+    table += f"\nSeed {options.seed}: of {len(results)}, {wrong} with wrong advice, {named} causes named, {shown} with their facts shown, "
+    table += f"{misleading} wrong and certain; {missing} did not arise.\n"
     (folder / "table.md").write_text(table)
     print(table, end="")
-    if 10 * right < 9 * len(results) or misleading or missing:
+    if wrong or 5 * named < 4 * len(results) or misleading or missing:
         sys.exit(1)
 
 

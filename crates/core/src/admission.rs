@@ -8,8 +8,7 @@ mod acknowledgement;
 pub use acknowledgement::Acknowledgement;
 
 use crate::change::{OperatorCommand, Progress};
-use crate::finding::Code;
-use crate::finding::Severity;
+use crate::finding::{Code, Severity};
 use crate::plan::{ImageStep, Plan, StepAction};
 use crate::planner::{PlanDraft, moved};
 use crate::settings::{ConfigWarning, Settings, WriteProtection};

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::StreamExt as _;
-use pinnace_core::diagnosis::cause;
+use pinnace_core::diagnosis::{cause, circumstances};
 use pinnace_core::image::registry::{
     Fact, FactQuery, FactSource, FactUpdate, Facts, ImageFilesState, ImageInfo, LayerReadProgress, LookupError,
     PackageList, ResolvedImage, Tags, VersionManifest,
@@ -16,6 +16,7 @@ use pinnace_core::plan::{Goal, PlanOptions};
 use pinnace_core::planner::{PlanDraft, check, plan};
 use pinnace_core::reference::ImageRef;
 use pinnace_core::swarm::id::ServiceId;
+use pinnace_core::swarm::postmortem::Postmortem;
 use pinnace_core::swarm::{Checkup, GroupKey};
 use pinnace_core::world::{Observation, World};
 
@@ -37,8 +38,6 @@ const PATIENCE_WITH_TAG: Duration = Duration::from_secs(20);
 /// The most rounds of queries before a draft is used as it is; each round answers all queries of the draft
 /// before.
 const ROUNDS: usize = 12;
-/// The lines in which a task's last words are looked for; a Java stack trace takes most of them.
-const LAST_LINES: u32 = 200;
 
 pub(crate) enum Answer {
     /// What the swarm said, for the world.
@@ -83,6 +82,18 @@ impl Cluster {
                 cause::queries(world, facts, named.chain(others)).into_iter().filter(FactQuery::is_for_cluster),
             );
             if wants.is_empty() || self.learn(&wants, world, facts).await.is_err() {
+                break;
+            }
+        }
+    }
+
+    /// Reads what happened around these services. What cannot be read stays unknown.
+    pub async fn learn_circumstances(&self, services: &[ServiceId], world: &mut World) {
+        let mut facts = Facts::default();
+        for _ in 0..ROUNDS {
+            let wants =
+                circumstances::queries(world, &facts, services.iter().filter_map(|id| world.services.get(id)), None);
+            if wants.is_empty() || self.learn(&wants, world, &mut facts).await.is_err() {
                 break;
             }
         }
@@ -219,9 +230,7 @@ impl Cluster {
                 learned(FactUpdate::Comparison(query.clone(), found, self.docker.clock().now()))
             }
             FactQuery::Postmortem { service, task, .. } => {
-                let found =
-                    Box::pin(self.docker.postmortem(task, crate::logs::last_lines(&self.docker, task, LAST_LINES)))
-                        .await;
+                let found = Box::pin(self.postmortem(task)).await;
                 seen(Observation::Postmortem(service.clone(), Box::new(found)))
             }
             FactQuery::Checkup(task) => {
@@ -251,6 +260,11 @@ impl Cluster {
                 learned(FactUpdate::Exists(want.clone(), self.learned(exists, FactSource::Engine)))
             }
         })
+    }
+
+    /// Reads what a task has written, masked, and how it ended.
+    pub async fn postmortem(&self, task: &str) -> Postmortem {
+        self.docker.postmortem(task, |lines| crate::logs::last_lines(&self.docker, task, lines)).await
     }
 
     fn learned<T>(&self, answer: Result<T, LookupError>, via: FactSource) -> Fact<T> {

@@ -61,11 +61,12 @@ pub enum Fault {
         host: String,
     },
     /// A node loses its link (`down`), hangs (`frozen`), recovers from both (`up`), or becomes `active`, `pause` or `drain`.
-    /// Until it is `repaired`, its tasks crash (`crashing`), or new ones find no room (`full`) or network (`no-network`).
+    /// Until it is `repaired`, its tasks crash (`crashing`) or reach no service (`isolated`),
+    /// or new ones find no room (`full`) or network (`no-network`).
     Node {
         /// Name or id of the node.
         name: String,
-        /// One of `down`, `frozen`, `up`, `active`, `pause`, `drain`, `crashing`, `full`, `no-network`, `repaired`.
+        /// One of `down`, `frozen`, `up`, `active`, `pause`, `drain`, `crashing`, `full`, `no-network`, `isolated`, `repaired`.
         to: String,
     },
     /// Election of another manager as leader.
@@ -308,6 +309,7 @@ pub(crate) fn set_node(world: &mut World, name: &str, to: &str) -> Result<(), Ap
         "crashing" => world.set_defect(name, Some(NodeDefect::Crashing)),
         "full" => world.set_defect(name, Some(NodeDefect::DiskFull)),
         "no-network" => world.set_defect(name, Some(NodeDefect::NoNetwork)),
+        "isolated" => world.set_defect(name, Some(NodeDefect::Isolated)),
         "repaired" => world.set_defect(name, None),
         _ => {
             let node = world.find_node(name)?;

@@ -3,9 +3,8 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use pinnace_core::change::StepPhase;
 use pinnace_core::change::{
-    ChangeAdvance, ChangeEvent, ChangeEventKind, OperatorCommand, Progress, Question, StepProgress, WHOLE,
+    ChangeAdvance, ChangeEvent, ChangeEventKind, OperatorCommand, Progress, Question, StepPhase, StepProgress, WHOLE,
 };
 use pinnace_core::plan::{Plan, Step, StepState};
 use pinnace_core::swarm::Comparison;

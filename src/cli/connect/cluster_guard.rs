@@ -6,14 +6,12 @@
 use std::time::Duration;
 
 use futures_util::stream::{FuturesUnordered, StreamExt as _};
-use pinnace_core::admission::Acknowledgement;
-use pinnace_core::admission::{Admitted, Consent, Guard, Need, Request, admit};
+use pinnace_core::admission::{Acknowledgement, Admitted, Consent, Guard, Need, Request, admit};
 use pinnace_core::finding::{Code, Severity};
 use pinnace_core::plan::Plan;
 use pinnace_core::planner::PlanDraft;
 use pinnace_core::settings::WriteProtection;
-use pinnace_core::text::sanitize::clean;
-use pinnace_core::text::sanitize::quoted;
+use pinnace_core::text::sanitize::{clean, quoted};
 use pinnace_engine::docker::DockerError;
 
 use super::clusters::{ClusterChoice, ClusterReach, contexts, guard_of, tables};

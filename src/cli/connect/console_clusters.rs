@@ -3,16 +3,17 @@
 //! A context that the configuration does not name is connected only when it is opened, or with `--all`: a login to every host
 //! of a laptop, unasked, can lock accounts or ask for a second factor.
 
+use pinnace_core::settings::WriteProtection;
+use pinnace_engine::cluster::Cluster;
+use pinnace_engine::docker::EndpointInputs;
+use pinnace_tui::config::Config;
+
 use super::clusters::{self, ClusterChoice, ClusterReach, canonical, guard_of};
 use super::config_files::{Configuration, settings};
 use super::session::{CliContext, Session, offset, operator_credentials};
 use crate::cli::Failure;
 use crate::cli::args::CommonArgs;
 use crate::console::{ConsoleCluster, ConsoleSetup};
-use pinnace_core::settings::WriteProtection;
-use pinnace_engine::cluster::Cluster;
-use pinnace_engine::docker::EndpointInputs;
-use pinnace_tui::config::Config;
 
 /// Collects the clusters, the one that the command line selects first.
 pub fn console_setup(cli: &CliContext) -> Result<ConsoleSetup, Failure> {
@@ -90,12 +91,13 @@ impl Session {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
-    use crate::out::Out;
     use pinnace_engine::credentials::CredentialStore;
     use pinnace_engine::docker::{Docker, Endpoint, EngineAddress};
     use pinnace_engine::version_manifest::VersionManifestLoader;
     use pinnace_tui::config::{ConfigTexts, SourceText};
+
+    use super::*;
+    use crate::out::Out;
 
     /// Returns a session at an endpoint, with this configuration.
     fn session(endpoint: Endpoint, text: &str) -> Session {

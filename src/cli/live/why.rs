@@ -1,6 +1,7 @@
 //! `pinnace why`: shows what is wrong with a service or a node, why, and what would help.
 
 use pinnace_core::diagnosis::cause::{causes, diagnose_node, way_back};
+use pinnace_core::diagnosis::circumstances::{Circumstances, absences};
 use pinnace_core::diagnosis::placement::{
     ConditionState, NodeVerdict, PlacementDiagnosis, RemedyAction, diagnose, waits_for_placement,
 };
@@ -75,6 +76,9 @@ pub async fn run(cli: &CliContext, target: &str, json: bool) -> Result<Exit, Fai
         let networks = service.names.networks.iter().map(|id| FactQuery::Network(id.to_owned())).collect();
         let _ = session.cluster.learn(&networks, &mut world, &mut Facts::default()).await;
     }
+    let ids: Vec<_> = services.iter().map(|service| service.id.clone()).collect();
+    session.cluster.learn_circumstances(&ids, &mut world).await;
+    let now = session.cluster.docker.clock().now();
     let checks =
         futures_util::future::join_all(services.iter().map(|service| health_check(&session, &world, service))).await;
     let (mut views, mut is_wrong) = (Vec::new(), false);
@@ -94,20 +98,22 @@ pub async fn run(cli: &CliContext, target: &str, json: bool) -> Result<Exit, Fai
                 remedy: None,
             });
         }
+        let circumstances = Circumstances::of(&world, &facts, service);
         if !json {
             if !views.is_empty() {
                 session.out.line("");
             }
             if !(waits && is_in_table) {
                 headline(&session.out, &world, service, diagnosis.as_ref());
-                diagnoses::print(&session, &diagnosis.as_ref().map(Diagnosis::lines).unwrap_or_default());
-            }
-            for (label, text) in check {
-                session.out.line(&format!("  {label:<7} {text}"));
+                let found = diagnosis.clone().unwrap_or_default();
+                diagnoses::print(
+                    &session,
+                    &[found.log_lines(), check.clone(), circumstances.lines(now), found.cause_lines()].concat(),
+                );
             }
             text(&session.out, service, &placement);
         }
-        views.push(PendingService { diagnosis, ..view(service, &placement, check) });
+        views.push(PendingService { diagnosis, circumstances, ..view(service, &placement, check) });
     }
     if json {
         session.out.json(&WhyOutput { services: views, node: None });
@@ -129,7 +135,7 @@ fn headline(out: &Out, world: &World, service: &Service, diagnosis: Option<&Diag
 /// Returns the lines about the health check that may explain a service's trouble.
 async fn health_check(session: &Session, world: &World, service: &Service) -> Vec<(&'static str, String)> {
     match health_check::suspect(world, service) {
-        Some(task) => session.cluster.checkup(&task.id).await.lines(world, task),
+        Some(task) => session.cluster.checkup(&task.id).await.lines(world, task, &session.config.settings.node_host),
         None => Vec::new(),
     }
 }
@@ -139,6 +145,8 @@ async fn of_node(session: &Session, world: &mut World, id: &NodeId, json: bool) 
     node_conditions::read(session, world).await;
     node_conditions::read_tasks(session, world, id).await;
     let facts = diagnoses::read(session, world, |_| false).await;
+    // Without them, it only does not say when the node was away.
+    let _ = session.cluster.learn(&[FactQuery::EngineEvents].into(), world, &mut Facts::default()).await;
     let now = session.cluster.docker.clock().now();
     let (Some(node), Some(report)) = (world.nodes.get(id), node_report(world, id, Time(i64::MIN), now)) else {
         return Ok(Exit::Done);
@@ -162,6 +170,9 @@ async fn of_node(session: &Session, world: &mut World, id: &NodeId, json: bool) 
         }
         for condition in &report.conditions {
             out.line(&clean(&format!("{}: {}", node.hostname, condition.describe(now))));
+        }
+        for absence in absences(world, node) {
+            out.line(&absence.describe(now));
         }
         if !report.moved.is_empty() {
             out.line(&format!("tasks moved {}", describe_moves(&report.moved)));
@@ -263,5 +274,6 @@ fn view(service: &Service, found: &PlacementDiagnosis, check: &[(&str, String)])
         notes: found.notes.iter().cloned().chain(check).collect(),
         remedies: remedies.collect(),
         diagnosis: None,
+        circumstances: Circumstances::default(),
     }
 }

@@ -5,7 +5,6 @@ use pinnace_core::report::handover::{Handover, Period, troubled};
 use pinnace_core::swarm::logs::parse_since;
 use pinnace_core::swarm::{GroupKey, Service};
 use pinnace_core::world::{World, selector};
-use pinnace_engine::logs::last_lines;
 
 use super::history::read_timeline;
 use crate::cli::args::ReportArgs;
@@ -15,7 +14,7 @@ use crate::cli::{Exit, Failure, usage};
 
 /// The most services whose logs are read, and the lines of each.
 const SERVICES: usize = 10;
-const LINES: u32 = 10;
+const LINES: usize = 10;
 
 /// Prints the handover; the exit code is 0 whatever it says.
 pub async fn run(cli: &CliContext, args: &ReportArgs) -> Result<Exit, Failure> {
@@ -34,6 +33,8 @@ pub async fn run(cli: &CliContext, args: &ReportArgs) -> Result<Exit, Failure> {
     returned::read(&session, &mut world, group).await?;
     node_conditions::read(&session, &mut world).await;
     let facts = diagnoses::read(&session, &mut world, |service| is_meant(&GroupKey::of(service))).await;
+    let ids: Vec<_> = troubled(&world, only).iter().map(|service| service.id.clone()).collect();
+    session.cluster.learn_circumstances(&ids, &mut world).await;
     let mut report = Handover::new(&session.name, &world, &facts, only, Period::until(clock.now(), since, offset()));
     if args.logs {
         let read = async |service: &Service| (service.name.clone(), last_of(&session, &world, service).await);
@@ -56,9 +57,13 @@ async fn last_of(session: &Session, world: &World, service: &Service) -> Vec<Str
     let Some(task) = witness.or_else(|| started.max_by_key(|task| task.created)) else {
         return vec!["(no task has started)".to_owned()];
     };
-    match last_lines(&session.cluster.docker, &task.id, LINES).await {
-        Ok(lines) if lines.is_empty() => vec!["(it wrote no log)".to_owned()],
-        Ok(lines) => lines.iter().map(|line| line.text.as_str().to_owned()).collect(),
-        Err(fault) => vec![pinnace_core::text::sanitize::clean(&format!("(its log cannot be read: {fault})"))],
+    let found = session.cluster.postmortem(&task.id).await;
+    let lines: Vec<String> = found.output.into_iter().rev().take(LINES).rev().map(|line| line.text).collect();
+    match found.last_words {
+        Ok(None) => vec!["(it wrote no log)".to_owned()],
+        // A stack trace may have pushed the error out of the last lines.
+        Ok(Some(words)) if !lines.iter().any(|line| line.contains(&words.excerpt[words.main])) => words.excerpt,
+        Ok(Some(_)) => lines,
+        Err(why) => vec![pinnace_core::text::sanitize::clean(&format!("(its log cannot be read: {why})"))],
     }
 }

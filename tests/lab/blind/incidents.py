@@ -21,6 +21,7 @@ class Truth:
     subject: str = ""
     aliases: tuple[str, ...] = ()
     keeps_failing: bool = True
+    is_by_deploy: bool = False  # set if a resource is lacking since a deploy of the victim
 
 
 def api_with_redis(stack: Stack, deploy: Json | None = None) -> str:
@@ -153,7 +154,7 @@ def memory_lowered(stack: Stack) -> Truth:
     api = api_with_redis(stack, LIMITED | on(stack.draw.choice(NODES)))
     stack.run_well(api)
     stack.update(api, "--limit-memory", "12M")
-    return Truth(api, "memory", r"\(137\)")
+    return Truth(api, "memory", r"\(137\)", is_by_deploy=True)
 
 
 def bind_source(stack: Stack) -> Truth:
@@ -180,7 +181,7 @@ def private_image(stack: Stack) -> Truth:
     stack.docker("login", "-u", os.environ["PINNACE_LAB_AUTH_USER"], "--password-stdin", host, given=os.environ["PINNACE_LAB_AUTH_PASSWORD"])
     stack.run_well(api)
     stack.update(api, "--image", stack.image("api", host=host))
-    return Truth(api, "login", "No such image|no basic auth")
+    return Truth(api, "login", "No such image|no basic auth", is_by_deploy=True)
 
 
 def dropped_digest(stack: Stack) -> Truth:

@@ -5,7 +5,8 @@ use std::str::FromStr;
 
 use crate::finding::{Code, Finding};
 use crate::plan::Plan;
-use crate::text::{clean, fuzzy::nearest};
+use crate::text::clean;
+use crate::text::fuzzy::nearest;
 
 /// `CODE` or `CODE:SERVICE`.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -7,8 +7,7 @@ use super::{
     ChangeEvent, ChangeEventKind, ChangeState, Concern, HoldState, OpenQuestion, OperatorCommand, Question, StepPhase,
     TaskLine, Wait,
 };
-use crate::plan::Inverse;
-use crate::plan::{Direction, NoWayBack, Plan, PlannedGate, Step, StepState};
+use crate::plan::{Direction, Inverse, NoWayBack, Plan, PlannedGate, Step, StepState};
 use crate::swarm::has_started;
 use crate::swarm::postmortem::OutputLine;
 use crate::text::{Hint, Problem};
@@ -56,6 +55,8 @@ pub struct StepProgress {
     pub watch: Option<Duration>,
     /// Why it is too early to tell whether that has helped.
     pub doubt: Option<String>,
+    /// Set if it was done, and is watched again.
+    pub has_relapsed: bool,
 }
 
 impl StepProgress {
@@ -309,6 +310,7 @@ impl Progress {
             ChangeEventKind::Unit { state, .. } => {
                 let was = step.state;
                 step.is_refused = step.is_refused_by(*state);
+                step.has_relapsed |= was == StepState::Done && *state == StepState::Updating;
                 step.state = *state;
                 self.preferred = None;
                 if !state.is_open() {

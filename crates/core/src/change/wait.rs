@@ -5,8 +5,7 @@ use std::time::Duration;
 
 use super::failure_hints::{ACTIVATE, for_pending};
 use crate::plan::GateWait;
-use crate::swarm::HealthState;
-use crate::swarm::{Availability, NodeState, TaskState};
+use crate::swarm::{Availability, HealthState, NodeState, TaskState};
 use crate::text::name_list::{join_names, plural};
 use crate::time::{age, span};
 

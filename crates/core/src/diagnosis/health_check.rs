@@ -2,7 +2,6 @@
 //!
 //! The swarm has neither the output nor a check that comes from the image. Only the engine that ran the container has both.
 
-use crate::settings::NODE_HOST;
 use crate::swarm::{Checkup, HealthCheck, HealthState, Service, Task, TaskState};
 use crate::text::sanitize::quoted;
 use crate::world::World;
@@ -49,14 +48,14 @@ fn engine_of(world: &World, task: &Task, node_host: &str) -> Option<String> {
 
 impl Checkup {
     /// Returns it as labelled lines; none for a task without a known health check, unless the engine called it unhealthy.
-    pub fn lines(&self, world: &World, task: &Task) -> Vec<(&'static str, String)> {
+    pub fn lines(&self, world: &World, task: &Task, node_host: &str) -> Vec<(&'static str, String)> {
         let command = self.command.clone().or_else(|| task.was_unhealthy().then(|| "that of its image".to_owned()));
         let Some(command) = command else { return Vec::new() };
         let last = match (&self.last, &task.container) {
             (Ok(last), _) => last.clone(),
             (Err(_), Some(id))
                 if !is_near(world, task)
-                    && let Some(host) = engine_of(world, task, NODE_HOST) =>
+                    && let Some(host) = engine_of(world, task, node_host) =>
             {
                 let docker = format!("docker -H {}", quoted(&host));
                 format!("only its node has it: {docker} inspect -f '{{{{json .State.Health}}}}' {}", quoted(id))
@@ -71,7 +70,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn values_of_variables_are_replaced_by_their_names() {
+    fn secret_variables_are_replaced_by_their_names() {
         let words = |text: &str| text.split(' ').map(str::to_owned).collect::<Vec<_>>();
         let last = Ok((1, "AUTH hunter22\n  failed\x1b[2J".to_owned()));
         let found = Checkup::new(&words("CMD redis-cli -a hunter22 -n 1"), last, &words("PW=hunter22 DB=1"), &[]);
@@ -86,7 +85,7 @@ mod tests {
         let test = words("CMD check first second db://u:first@db --token third");
         let last = Ok((1, "third is wrong".to_owned()));
         let found = Checkup::new(&test, last, &words("URL=db://u:first@db"), &words("--requirepass second"));
-        assert_eq!(found.command.unwrap(), "check *** *** $URL --token ***");
+        assert_eq!(found.command.unwrap(), "check *** *** db://u:***@db --token ***");
         assert_eq!(found.last.unwrap(), "exit 1: *** is wrong");
     }
 }

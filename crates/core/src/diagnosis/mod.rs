@@ -1,6 +1,7 @@
 //! Reports on what is wrong and why. They plan nothing.
 
 pub mod cause;
+pub mod circumstances;
 pub mod health_check;
 pub mod last_words;
 mod model;

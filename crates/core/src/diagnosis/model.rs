@@ -9,8 +9,14 @@ pub struct Diagnosis {
     pub is_wrong: bool,
     /// What the engine shows.
     pub symptom: String,
-    /// The telling line in the log of the task that ended last, with the names of variables in place of their values.
+    /// The telling line in the log of the task that ended last, without secrets.
     pub last_words: Option<String>,
+    /// Up to five lines of that log: the final error, or else its end.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub excerpt: Vec<String>,
+    /// The place of the telling line in the excerpt.
+    #[serde(skip)]
+    pub main_line: usize,
     /// Why there are no last words, if the log was asked for.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub no_last_words: Option<String>,
@@ -77,7 +83,6 @@ pub enum Remedy {
     ReadLog(String),
     ChooseRevision(String),
     RaiseLimit(String),
-    SetVariable(String),
     SeePlacement(String),
     Redeploy(String),
     Pause(String),
@@ -96,10 +101,17 @@ impl DiagnosisSuspect {
 }
 
 impl Diagnosis {
-    /// Returns all but the symptom as labelled lines.
+    /// Returns all but the symptom as labelled lines. One without a label continues the line before.
     pub fn lines(&self) -> Vec<(&'static str, String)> {
-        let mut lines = Vec::from_iter(self.last_words.clone().map(|words| ("last words", words)));
-        lines.extend(self.no_last_words.clone().map(|why| ("log", why)));
+        [self.log_lines(), self.cause_lines()].concat()
+    }
+
+    pub fn log_lines(&self) -> Vec<(&'static str, String)> {
+        labelled("last words", self.excerpt.clone()).chain(self.no_last_words.clone().map(|why| ("log", why))).collect()
+    }
+
+    pub fn cause_lines(&self) -> Vec<(&'static str, String)> {
+        let mut lines = Vec::new();
         for (at, suspect) in self.suspects.iter().enumerate() {
             let (label, lead) = match at {
                 0 => ("cause", if suspect.is_likely() { "likely: " } else { "" }),
@@ -113,4 +125,9 @@ impl Diagnosis {
         lines.extend(self.next.as_ref().map(|next| ("next", next.to_string())));
         lines
     }
+}
+
+/// Gives the first of some lines a label.
+pub(super) fn labelled(label: &'static str, lines: Vec<String>) -> impl Iterator<Item = (&'static str, String)> {
+    std::iter::once(label).chain(std::iter::repeat("")).zip(lines)
 }

@@ -373,7 +373,12 @@ codes! {
     OtherCause = "other-cause", "warning":
         "The trouble of this service did not begin with its deploy, and another service or a node is a better suspect.";
         "its own rollback will likely not help; likely cause: shop_redis was scaled to 0";
-        "Mend that suspect first.";
+        "Fix that first.";
+        "the diagnosis";
+    MayNotHelp = "may-not-help", "info":
+        "Something speaks against the last deploy of this service as the cause of its trouble.";
+        "the rollback may not help: its last deploy ran for 5 min before the trouble began";
+        "Read `pinnace why SERVICE` first.";
         "the diagnosis";
     AlreadyFailing = "already-failing", "info":
         "A service fails already. If it is one of several in an edit of pins and fails with the new image too, all of them are rolled back. A deploy keeps the others.";

@@ -7,11 +7,12 @@ use std::collections::BTreeSet;
 
 use super::candidates::replaced_targets;
 use super::docker_rollback::DockerRollback;
+use super::edit_description::describe_edits;
 use crate::change::ChangeState;
 use crate::image::registry::FactQuery;
 use crate::journal::ChangeEntry;
 use crate::plan::StepState;
-use crate::reference::same;
+use crate::reference::{apart, same};
 use crate::swarm::{ChangeId, GroupKey, STACK_IMAGE, Service, SpecDifference, Task};
 use crate::time::Time;
 use crate::timeline::limits::{CERTAIN_DEPLOY, POSSIBLE_DEPLOY, RECENT};
@@ -56,6 +57,17 @@ impl<'a> Write<'a> {
         let edits =
             new.parts.as_ref().zip(old.parts.as_ref()).map(|(new, old)| new.differences(old)).unwrap_or_default();
         Some(Self::new(new.created?, &old.image, &new.image, edits))
+    }
+
+    /// Returns the words after "changed" or "deploy"; `lead` stands before edits that came without another image.
+    pub fn describe(&self, lead: &str) -> String {
+        let edits = describe_edits(&self.edits);
+        match self.images.map(|(from, to)| apart(from, to)) {
+            Some((from, to)) if self.edits.is_empty() => format!(" from {from} to {to}"),
+            Some((from, to)) => format!(" from {from} to {to}, with {edits}"),
+            None if self.edits.is_empty() => String::new(),
+            None => format!("{lead} {edits}"),
+        }
     }
 
     fn new(at: Time, from: &'a str, to: &'a str, edits: Vec<SpecDifference>) -> Self {

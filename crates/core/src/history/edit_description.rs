@@ -77,6 +77,9 @@ pub(crate) fn part_words(part: &PartDifference<'_>) -> (String, String) {
 /// Returns a name without the words at its start that another one has too: `v3` of `db_pw_v3`, beside `db_pw_v2`.
 fn own_end<'a>(other: &str, name: &'a str) -> &'a str {
     let ends = name.match_indices(['_', '-', '.']).map(|(at, _)| at + 1);
+    // A version stays whole.
+    let ends =
+        ends.filter(|end| !name[..*end].strip_suffix('.').is_some_and(|before| before.ends_with(char::is_numeric)));
     let shared = ends.take_while(|end| *end < name.len() && other.starts_with(&name[..*end])).last();
     &name[shared.unwrap_or(0)..]
 }
@@ -103,6 +106,11 @@ pub(super) fn describe_edit(edit: &SpecDifference, most: usize) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_name_loses_only_whole_words() {
+        assert_eq!([own_end("db_pw_v2", "db_pw_v3"), own_end("cfg_1.4.0", "cfg_1.4.1")], ["v3", "1.4.1"]);
+    }
 
     #[test]
     fn edits_are_named_without_their_values() {

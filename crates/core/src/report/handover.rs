@@ -8,6 +8,7 @@ use serde::Serialize;
 
 use crate::change::ChangeState;
 use crate::diagnosis::cause::{diagnose, diagnose_node};
+use crate::diagnosis::circumstances::{Circumstances, absences};
 use crate::history::{Episode, TimelineEntry, episodes, incident_timeline, node_conditions, returned, unread};
 use crate::image::registry::{FactQuery, Facts};
 use crate::journal::{ChangeEntry, ExternalEventKind, operator_name};
@@ -127,6 +128,7 @@ impl Handover {
             }
             unfolded.push(episode);
         }
+        let mut times = Vec::new();
         for episode in unfolded.iter().rev() {
             match episode.entry {
                 TimelineEntry::Gap(gap) => {
@@ -139,6 +141,7 @@ impl Handover {
                         all.rolled_back.push(format!("{line}{}", steps_back(&entry)));
                     }
                     all.changed.push(line);
+                    times.push(entry.at());
                     all.weights.push(match entry {
                         _ if went_back(&entry) => None,
                         TimelineEntry::Change(_) => Some(Weight::Change),
@@ -146,6 +149,18 @@ impl Handover {
                         _ => Some(Weight::Trouble),
                     });
                 }
+            }
+        }
+        // What no console saw, the engine may still remember.
+        let has_event =
+            |node: &Node| entries.iter().any(|entry| entry.change().is_none() && entry.group_name() == node.hostname);
+        for node in world.nodes.values().filter(|node| only.is_none() && !has_event(node)) {
+            for absence in absences(world, node).filter(|absence| absence.at >= period.since) {
+                let line = format!("{} {}", period.clock(absence.at), absence.text);
+                let place = times.partition_point(|at| *at <= Some(absence.at));
+                times.insert(place, Some(absence.at));
+                all.changed.insert(place, line);
+                all.weights.insert(place, Some(Weight::Event));
             }
         }
         all
@@ -254,7 +269,15 @@ fn wrong(world: &World, facts: &Facts, only: Only<'_>, period: Period) -> Vec<St
         let cause = diagnosis.suspects.first().map(|first| format!("; {}", first.headline())).unwrap_or_default();
         let why = format!(": {}{cause}", diagnosis.symptom);
         let (state, running, desired) = (health.state.label(), health.running, health.desired);
-        all.push(format!("{}: {state}{since}, {running}/{desired} tasks run{why}", service.name));
+        let around = Circumstances::of(world, facts, service).without_log();
+        let events = around
+            .events
+            .iter()
+            .filter(|event| event.at >= period.since)
+            .map(|event| format!("{} {}", period.clock(event.at), event.text));
+        let around: Vec<String> =
+            around.places.iter().chain(&around.facts).cloned().chain(events).map(|text| format!(". {text}")).collect();
+        all.push(format!("{}: {state}{since}, {running}/{desired} tasks run{why}{}", service.name, around.concat()));
     }
     for service in services(world, only) {
         let back = returned::of(world, &GroupKey::of(service), service);

@@ -7,47 +7,13 @@ use super::ServiceObservation;
 use super::start::TRIES;
 use crate::change::Progress;
 use crate::plan::{Plan, Step};
-use crate::swarm::ServiceMode;
-use crate::swarm::Task;
 use crate::swarm::host_names::HostName;
-use crate::swarm::postmortem::{LastWords, Topic};
+use crate::swarm::postmortem::LastWords;
 use crate::swarm::reason::{Reason, reports_out_of_memory};
+use crate::swarm::{ServiceMode, Task};
 use crate::time::span;
 use crate::timeline::Workload;
 use crate::timeline::limits::PATIENCE;
-
-/// Errors of a program itself, or of its settings, in lower case. Programs have too many ways to say that another one is not
-/// ready, so those cannot be listed instead.
-const OWN_ERRORS: [&str; 28] = [
-    "syntax",
-    "indentationerror",
-    "importerror",
-    "no module",
-    "cannot find module",
-    "cannot find package",
-    "cannot load such file",
-    "classnotfound",
-    "noclassdeffound",
-    "nameerror",
-    "referenceerror",
-    "keyerror",
-    "undefined symbol",
-    "shared libraries",
-    "exec format",
-    "segmentation fault",
-    "unknown directive",
-    "unknown flag",
-    "unknown option",
-    "unrecognized",
-    "invalid config",
-    "environment variable",
-    "not set",
-    "must be set",
-    "unbound variable",
-    "missing required",
-    "is required",
-    "permission denied",
-];
 
 /// A failed task of a step.
 #[derive(Clone, Copy)]
@@ -119,6 +85,8 @@ impl Crash<'_> {
             return None;
         }
         let is_new = self.step.creates_service();
+        let has_worked =
+            self.plan.active().any(|(at, own)| own.name == self.step.name && self.progress.steps[at].has_relapsed);
         let mut excuses = Vec::new();
         for (at, other) in self.plan.active().filter(|(_, other)| other.name != self.step.name && other.disturbs()) {
             let was_done = self.progress.steps[at].ended.is_some_and(|end| Some(end) <= self.task.created);
@@ -129,8 +97,8 @@ impl Crash<'_> {
                     excuses.push((false, true, Excuse::Job(other.name.clone())));
                 }
                 Workload::Server if self.has_time() && !(was_done && need.is_some_and(|need| need.is_checked)) => {
-                    // What a new service needs may be in a file, as for a proxy.
-                    let is_possible = need.is_some() || (is_new && other.creates_service());
+                    // What a service needs may be in a file, as for a proxy.
+                    let is_possible = need.is_some() || (is_new && other.creates_service()) || has_worked;
                     let is_named = self.names(other) && !other.watches_client();
                     excuses.extend(
                         (is_named || is_possible)
@@ -145,7 +113,7 @@ impl Crash<'_> {
 
     fn names(&self, other: &Step) -> bool {
         self.last_words.is_some_and(|words| {
-            words.topic == Topic::Peer
+            words.topic.is_about_peer()
                 && [&other.name, &other.member].iter().any(|name| words.hosts.contains(HostName::of(name)))
         })
     }
@@ -158,19 +126,13 @@ fn is_own_fault(task: &Task, last_words: Option<&LastWords>) -> bool {
     if !has_run || matches!(task.exit_code, Some(126 | 127)) || reports_out_of_memory(&task.error) {
         return true;
     }
-    last_words.is_some_and(|words| {
-        let text = words.text.to_lowercase();
-        match words.topic {
-            Topic::Memory | Topic::Disk => true,
-            Topic::NoError => false,
-            Topic::Peer | Topic::OtherError => OWN_ERRORS.iter().any(|error| text.contains(error)),
-        }
-    })
+    last_words.is_some_and(|words| words.topic.is_own())
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::diagnosis::last_words::LogTail;
     use crate::sample;
     use crate::swarm::TaskState;
 
@@ -196,7 +158,11 @@ mod tests {
             let mut task = sample::task("t", &sample::service("web", "app:1"), "n", TaskState::Failed, 1);
             task.exit_code = Some(exit);
             task.error = format!("task: non-zero exit ({exit})").into();
-            assert_eq!(is_own_fault(&task, LastWords::find(&[line], &[], &[]).as_ref()), expected, "{line}");
+            assert_eq!(
+                is_own_fault(&task, LogTail::read(vec![line], &[], &[]).last_words().as_ref()),
+                expected,
+                "{line}"
+            );
         }
     }
 }

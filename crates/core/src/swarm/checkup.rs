@@ -13,12 +13,11 @@ pub struct Checkup {
 }
 
 impl Checkup {
-    /// Makes it from the engine's words, with the name of each of the variables (`NAME=value`) in the place of its value.
-    /// Passwords are hidden too: those of the check, and those in the variables and in the task's own `command`.
+    /// Makes it from the engine's words, without the secrets of the check, the variables (`NAME=value`) and the task's own `command`.
     pub fn new(test: &[String], last: Result<(i64, String), String>, variables: &[String], command: &[String]) -> Self {
         let mut mask = Mask::new(variables, command);
         let test = mask.take_passwords(test);
-        let shown = |text: &str| cut(mask.apply(text), LENGTH);
+        let shown = |text: &str| cut(mask.apply(text.trim()), LENGTH);
         let command = test.split_first().filter(|(kind, _)| *kind != "NONE").map(|(_, words)| shown(&words.join(" ")));
         let result = |(exit, output): (i64, String)| match shown(&output) {
             output if output.is_empty() => format!("exit {exit}, no output"),

@@ -1,8 +1,9 @@
-//! What a task left behind. It is kept in memory only.
+//! What a task left behind, or has written so far. It is kept in memory only.
+
+use std::time::Duration;
 
 use super::host_names::{HostName, HostNames};
 use crate::swarm::id::NodeId;
-
 use crate::time::Time;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -15,6 +16,9 @@ pub struct Postmortem {
     pub last_words: Result<Option<LastWords>, String>,
     /// The end of its log, masked like the last words.
     pub output: Vec<OutputLine>,
+    pub is_running: bool,
+    /// Only of a task that runs.
+    pub recurring: Option<RecurringError>,
     /// `None` if its container cannot be read: only the engine of its node has it.
     pub was_out_of_memory: Option<bool>,
     pub stale_volume: Option<StaleVolume>,
@@ -36,25 +40,66 @@ pub struct StaleVolume {
     pub is_certain: bool,
 }
 
-/// The telling line of a log, masked, and what it said before that.
+/// An error that a program keeps writing.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct RecurringError {
+    pub words: LastWords,
+    pub count: usize,
+    pub first: Time,
+    pub last: Time,
+}
+
+impl RecurringError {
+    pub(crate) fn interval(&self) -> Duration {
+        self.last.since(self.first) / u32::try_from(self.count.saturating_sub(1).max(1)).unwrap_or(u32::MAX)
+    }
+}
+
+/// The excerpt of a log, masked, and what it is about.
 #[derive(Clone, PartialEq, Eq, derive_more::Debug)]
 #[debug("..")]
 pub struct LastWords {
+    /// The line that says most.
     pub text: String,
+    pub excerpt: Vec<String>,
+    /// The place of that line in the excerpt.
+    pub main: usize,
     pub(crate) topic: Topic,
+    /// All words that may be the name of a service.
     pub(crate) hosts: HostNames,
     /// The variables whose names, values or hosts it has.
     pub(crate) variables: Vec<String>,
-    /// The hosts that may not have resolved, each as it may be shown.
-    pub(crate) unresolved: Vec<(HostName, String)>,
+    /// The hosts that it could not use, each as it may be shown.
+    pub(crate) addresses: Vec<(HostName, String)>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Topic {
-    /// Another program did not answer, or refused.
-    Peer,
+    /// A host name did not resolve.
+    Unresolved,
+    /// Another program did not answer.
+    Timeout,
+    /// Another program refused, or broke off.
+    Connection,
     Memory,
     Disk,
+    /// Another fault of its node.
+    Machine,
+    /// A mistake in the image or the spec, which every task of that revision runs into.
+    Defect,
+    /// The program's own error, which its data may bring about at any time.
+    OwnError,
     OtherError,
     NoError,
+}
+
+impl Topic {
+    pub(crate) fn is_about_peer(self) -> bool {
+        matches!(self, Self::Unresolved | Self::Timeout | Self::Connection)
+    }
+
+    /// Returns whether no other service can be the cause. Programs have too many ways to say that one is, so those cannot be listed.
+    pub(crate) fn is_own(self) -> bool {
+        matches!(self, Self::Memory | Self::Disk | Self::Machine | Self::Defect | Self::OwnError)
+    }
 }

@@ -1,50 +1,209 @@
-//! Hides what is secret in a task's spec wherever the task repeats it.
+//! Hides secrets in all that pinnace quotes of a task: its log, and its health check. Hosts, ports and plain words stay.
 
-use super::passwords::{MASK, replace_passwords};
+use std::collections::HashSet;
+use std::ops::Range;
+use std::sync::LazyLock;
+
+use regex::Regex;
+
+use super::passwords::{MASK, is_plain, is_secret_name, keys_in, passwords_in_line, replace_passwords};
 use super::sanitize::clean;
 
-/// The least length of a value that is hidden; shorter ones match by chance.
-const HIDDEN: usize = 4;
+/// The least length of a secret that is looked for; shorter ones match by chance.
+const SHORTEST: usize = 4;
+/// The least length of a piece of a secret that is hidden. One that reads as words has to be twice as long.
+const PIECE: usize = 8;
+/// The most bytes of a line that are kept.
+const LONGEST: usize = 16 << 10;
+/// To hide such a password within a sentence would garble that, and tell the password.
+const DEFAULTS: [&str; 12] = [
+    "password", "secret", "admin", "root", "user", "test", "guest", "default", "postgres", "mysql", "redis", "example",
+];
 
-pub(crate) struct Mask<'a> {
-    variables: Vec<(&'a str, &'a str)>,
-    /// Each text with what is shown instead.
-    hidden: Vec<(String, String)>,
+/// What the runners of GitHub, Azure and `TeamCity` obey in a job's output.
+static RUNNER_COMMAND: LazyLock<Option<Regex>> =
+    LazyLock::new(|| Regex::new(r"(##)([[:word:]]*\[)|((?:^| ):)(:[A-Za-z][[:word:]-]*(?: |::))").ok());
+
+#[derive(Default)]
+pub(crate) struct Mask {
+    /// Each with what is shown instead, the longest first.
+    secrets: Vec<(String, String)>,
+    pieces: HashSet<[u8; PIECE]>,
+    /// The values of the other variables.
+    public: Vec<String>,
 }
 
-impl<'a> Mask<'a> {
-    /// Hides the values of the variables (`NAME=value`), and the passwords in them and in the task's command.
-    pub(crate) fn new(variables: &'a [String], command: &[String]) -> Self {
-        let variables: Vec<(&str, &str)> = variables.iter().filter_map(|entry| entry.split_once('=')).collect();
-        let mut mask = Self { variables: variables.clone(), hidden: Vec::new() };
-        mask.take_passwords(command);
-        for (name, value) in variables {
-            // In a text, a value such as a URL may have lost its password by now.
-            let mut forms = mask.take_passwords(&[value.to_owned()]);
-            forms.push(value.to_owned());
-            forms.extend(value.lines().map(clean));
-            mask.hidden.extend(forms.into_iter().map(|form| (form, format!("${name}"))));
+impl Mask {
+    /// Finds the secrets in the variables (`NAME=value`) and the command of a task.
+    pub(crate) fn new(variables: &[String], command: &[String]) -> Self {
+        let variables = variables.iter().filter_map(|entry| entry.split_once('='));
+        let (secret, public): (Vec<_>, Vec<_>) = variables.partition(|(name, value)| is_secret_variable(name, value));
+        let mut mask =
+            Self { public: public.iter().map(|(_, value)| (*value).to_owned()).collect(), ..Self::default() };
+        for (name, value) in secret {
+            value.lines().for_each(|line| mask.add(&clean(line), format!("${name}")));
         }
+        for (_, value) in public {
+            mask.learn(value);
+            mask.take_passwords(&[value.to_owned()]);
+        }
+        mask.take_passwords(command);
         mask
     }
 
-    /// Returns words without their passwords, which are hidden in other texts from now on.
+    fn add(&mut self, secret: &str, shown: String) {
+        let is_public = is_plain(secret) && self.public.iter().any(|value| value == secret);
+        if secret.len() < SHORTEST || is_public || DEFAULTS.contains(&secret) || self.shown(secret).is_some() {
+            return;
+        }
+        self.pieces.extend(secret.as_bytes().array_windows().copied());
+        let place = self.secrets.partition_point(|(known, _)| known.len() > secret.len());
+        self.secrets.insert(place, (secret.to_owned(), shown));
+    }
+
+    fn shown(&self, secret: &str) -> Option<&str> {
+        self.secrets.iter().find(|(known, _)| known == secret).map(|(_, shown)| shown.as_str())
+    }
+
+    /// Returns the words of a command without their passwords, which are hidden in other texts from now on.
     pub(crate) fn take_passwords(&mut self, words: &[String]) -> Vec<String> {
         replace_passwords(words, &mut |password| {
-            let variable = self.variables.iter().find(|(_, value)| *value == password);
-            let shown = variable.map_or_else(|| MASK.to_owned(), |(name, _)| format!("${name}"));
             // A header's scheme is not always echoed with its token.
-            let token = password.rsplit(' ').next().unwrap_or(password);
-            self.hidden.extend([password, token].map(|text| (text.to_owned(), shown.clone())));
-            shown
+            self.add(password.rsplit(' ').next().unwrap_or(password), MASK.to_owned());
+            self.shown(password).unwrap_or(MASK).to_owned()
         })
     }
 
-    /// Returns a text as one clean line, without what is hidden.
+    /// Notes the secrets that a line shows by their place, since other lines may have them without it.
+    pub(crate) fn learn(&mut self, line: &str) {
+        let line = &line[..line.floor_char_boundary(LONGEST)];
+        for place in passwords_in_line(line).into_iter().filter(|place| !is_plain(&line[place.clone()])) {
+            self.add(line[place].rsplit(' ').next().unwrap_or_default(), MASK.to_owned());
+        }
+    }
+
+    /// Returns a text as one clean line, without secrets, and without commands to a CI runner. It keeps its indentation.
     pub(crate) fn apply(&self, text: &str) -> String {
-        let mut hidden: Vec<_> = self.hidden.iter().filter(|(value, _)| value.len() >= HIDDEN).collect();
-        hidden.sort_by_key(|(value, _)| std::cmp::Reverse(value.len()));
-        let text = hidden.into_iter().fold(text.to_owned(), |text, (value, shown)| text.replace(value, shown));
-        clean(&text.split_whitespace().collect::<Vec<_>>().join(" "))
+        let text = clean(&text[..text.floor_char_boundary(LONGEST)]);
+        let mut places = passwords_in_line(&text);
+        places.extend(self.secrets.iter().flat_map(|(secret, _)| whole(&text, secret)));
+        places.extend(self.pieces_in(&text));
+        places.sort_by_key(|place| place.start);
+        let mut merged: Vec<Range<usize>> = Vec::new();
+        for place in places {
+            match merged.last_mut() {
+                Some(last) if place.start <= last.end => last.end = last.end.max(place.end),
+                _ => merged.push(place),
+            }
+        }
+        let mut masked = text.clone();
+        for place in merged.into_iter().rev() {
+            masked.replace_range(place.clone(), self.shown(&text[place]).unwrap_or(MASK));
+        }
+        let indentation = &masked[..masked.len() - masked.trim_start().len()];
+        let masked = indentation.to_owned() + &masked.split_whitespace().collect::<Vec<_>>().join(" ");
+        RUNNER_COMMAND
+            .as_ref()
+            .map(|command| command.replace_all(&masked, "$1$3 $2$4").into_owned())
+            .unwrap_or_default()
+    }
+
+    /// Finds long pieces of secrets: a program that fails to parse a URL repeats a part of its password.
+    fn pieces_in(&self, text: &str) -> Vec<Range<usize>> {
+        let mut found: Vec<Range<usize>> = Vec::new();
+        for (at, _) in text.as_bytes().array_windows().enumerate().filter(|(_, piece)| self.pieces.contains(*piece)) {
+            let place = text.floor_char_boundary(at)..text.ceil_char_boundary(at + PIECE);
+            match found.last_mut() {
+                Some(last) if place.start < last.end => last.end = place.end,
+                _ => found.push(place),
+            }
+        }
+        found.retain(|place| place.len() >= 2 * PIECE || !is_plain(&text[place.clone()]));
+        found
+    }
+}
+
+fn is_secret_variable(name: &str, value: &str) -> bool {
+    let is_hash = value.len() >= 32 && value.bytes().all(|byte| byte.is_ascii_hexdigit());
+    is_secret_name(name, value) || is_hash || keys_in(value).next() == Some(0..value.len())
+}
+
+/// Finds a secret in a text. One that reads as a word does not count within a longer word.
+fn whole<'a>(text: &'a str, secret: &'a str) -> impl Iterator<Item = Range<usize>> {
+    let places = text.match_indices(secret).map(|(at, _)| at..at + secret.len());
+    places.filter(|place| {
+        let is_inner = text[..place.start].ends_with(char::is_alphanumeric)
+            || text[place.end..].starts_with(char::is_alphanumeric);
+        !is_inner || !is_plain(secret)
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn mask() -> Mask {
+        let variables = "LOG_LEVEL=error QUEUE=database DB_HOST=postgres DB_PORT=5432 AUTH_URL=http://auth:9000 USE_AUTH=true \
+            KEY_FILE=/run/secrets/key DB_PASSWORD=Xk29vLq7mZ ADMIN_PASSWORD=password SECRET_KEY_BASE=production-2024-x \
+            REDIS_URL=redis://:q3Zk9Lw0pXv1bN7/aA=@redis:6379/0 STRIPE=Zx81kQp0Lm29vB7nR4tY6wE3";
+        Mask::new(&variables.split_whitespace().map(str::to_owned).collect::<Vec<_>>(), &[])
+    }
+
+    #[test]
+    fn hosts_ports_and_words_stay() {
+        for line in [
+            "PHP Fatal error: database \"shop\" does not exist at postgres:5432 in production",
+            "  could not translate host name \"postgress\"",
+            "password authentication failed (using password: YES), true",
+            "dial tcp auth:9000: connection refused at http://auth:9000/users/a@b.example",
+            "cannot load key: no such file /run/secrets/key",
+            "missing key: 'STRIPE_KEY'; invalid token: expired",
+            "SECRET_KEY: unbound variable, PWD=/app, JWT_SECRET: Required",
+            "no such image r.io/app:1@sha256:6c3c624b58dbbcd3c0dd82b4c53f04194d1247c6eebdaab7c610cf7d66709b3b",
+            "at com.acme.OAuth2AuthorizationCodeGrantFilter on ::1 in std::vec::Vec",
+        ] {
+            assert_eq!(mask().apply(line), line);
+        }
+    }
+
+    #[test]
+    fn secrets_are_hidden_by_their_name_their_place_or_their_shape() {
+        for (line, secret) in [
+            ("{'db_host': 'postgres', '...password': '$DB_PASSWORD'}", "Xk29vLq7mZ"),
+            ("no account for $STRIPE", "Zx81kQp0Lm29vB7nR4tY6wE3"),
+            ("Port could not be cast to integer value as '***'", "q3Zk9Lw0pXv1bN7"),
+            ("+ export PGPASSWORD=***", "sesame"),
+            ("settings: password: ***", "sesame"),
+            ("{\"apiKey\": \"***\", \"a\": 1}", "open sesame"),
+            ("401 for url: http://auth:9000/flags?api_key=***&a=1", "ak9f83"),
+            ("run --client-secret *** --fast", "sesame"),
+            ("+ redis-cli -a *** ping", "s3same"),
+            ("ERROR 401, sent Authorization: *** again", "Bearer abc.def"),
+            ("ERROR request failed; authorization=***", "Token dXNlcg=="),
+            ("invalid token: *** for user", "ab12cd34"),
+            ("ERROR cannot open app:***@tcp(mysql:3306)/db", "s3c/r@t"),
+            ("ERROR cannot open app:***@db:5432", "s3cret"),
+            ("ERROR expired: ***", "eyJhbGc.eyJzdWI.c2ln"),
+            ("POST https://hooks.example/services/T01/*** failed", "a8Fk29dLq0Zx7Vb3Nm5Tr1Yw"),
+        ] {
+            let shown = line.split(['\'', ' ']).find(|word| word.starts_with('$')).unwrap_or(MASK);
+            assert_eq!(mask().apply(&line.replace(shown, secret)), line);
+        }
+    }
+
+    #[test]
+    fn a_secret_that_one_line_names_is_hidden_in_the_others() {
+        let mut mask = mask();
+        mask.learn("+ PGPASSWORD=Fi1eS3cret key=user");
+        assert_eq!(mask.apply("Fi1eS3cret is wrong for this user"), "*** is wrong for this user");
+    }
+
+    #[test]
+    fn no_line_is_a_command_to_a_runner() {
+        let line = "  ::error file=a::one ##[error]two ##vso[task.complete]three ::add-mask::four";
+        assert_eq!(
+            mask().apply(line),
+            "  : :error file=a::one ## [error]two ## vso[task.complete]three : :add-mask::four"
+        );
     }
 }

@@ -1,7 +1,10 @@
 //! Passwords in a command, recognized by their place: after an option, in an assignment, a URL or a header.
 
+mod in_text;
+
 use std::sync::LazyLock;
 
+pub(crate) use in_text::{is_plain, is_secret_name, keys_in, passwords_in_line};
 use regex::{Captures, Regex};
 
 /// What is shown instead of a password.
@@ -19,6 +22,16 @@ const CLIENTS: [(&[&str], &str); 6] = [
 
 /// The name of an option, variable, parameter or header that holds a password.
 const NAME: &str = r"[[:word:].-]*(?i-u:pass|passwd|password|passphrase|pwd?|secret|token|auth|authorization|bearer|key|cookie|credentials?)";
+
+/// The places that hold a password in any text; the first group is the password.
+const LOGINS: [&str; 4] = [
+    r"://[^\s:/]*:(\S+)@",
+    r"(?:https?|rediss?|nats)://([^\s:/@]+)@",
+    // A login without a scheme before an address, as Go's MySQL driver has it.
+    r"[[:word:]]:([^\s/]\S*)@(?:(?:tcp[46]?|unix)\(|[[:word:].-]+:[0-9]+(?-u:\b))",
+    // A JSON web token.
+    r"(?-u:\b)(eyJ[[:word:]-]+\.[[:word:]-]+\.[[:word:]-]*)",
+];
 
 /// The most shells within shells that are looked into.
 const DEEPEST: usize = 4;
@@ -42,13 +55,7 @@ static PATTERNS: LazyLock<Option<Patterns>> = LazyLock::new(|| {
         // The scheme must not be taken for the password.
         r#"(?i-u:authorization)\\?["']?\s*[=:]\s*([[:word:]-]+ +[^\s&;"']+)"#.to_owned(),
         format!(r#"(?:^|[^[:word:]./:@-]){NAME}\\?["']?\s*[=:]\s*(\\?"[^"]*"|'[^']*'|[^\s&;"']+)"#),
-        r"://[^\s:/]*:(\S+)@".to_owned(),
-        r"(?:https?|rediss?|nats)://([^\s:/@]+)@".to_owned(),
         r"^[[:word:]]+[:/]([^\s/]\S*)@".to_owned(),
-        // A login without a scheme before an address, as Go's MySQL driver has it.
-        r"[[:word:]]:([^\s/]\S*)@(?:(?:tcp[46]?|unix)\(|[[:word:].-]+:[0-9]+\b)".to_owned(),
-        // A JSON web token.
-        r"\b(eyJ[[:word:]-]+\.[[:word:]-]+\.[[:word:]-]*)".to_owned(),
         r#"\b(?:AUTH|Bearer|Basic|^auth)\s+([^"'\\\r\n]+)"#.to_owned(),
         r"(?i-u:auth)=?\([^,)]*,\s*([^)]+)".to_owned(),
     ];
@@ -56,7 +63,9 @@ static PATTERNS: LazyLock<Option<Patterns>> = LazyLock::new(|| {
         word: Regex::new(r#"(?:"(?:\\.|[^"\\])*"|'[^']*'|\\.|[^\s;|&])+"#).ok()?,
         announcement: Regex::new(&format!("^(?:-{NAME}|AUTH|auth)$")).ok()?,
         reference: Regex::new(r"^(?:\$[A-Z_][A-Z0-9_]*|\$\{[[:word:]]+\}|(?:\$\(|`)cat(?: [^)`]*[)`])?)$").ok()?,
-        places: places.iter().map(|place| Regex::new(place).ok()).collect::<Option<_>>()?,
+        places: (places.iter().map(String::as_str).chain(LOGINS))
+            .map(|place| Regex::new(place).ok())
+            .collect::<Option<_>>()?,
     })
 });
 

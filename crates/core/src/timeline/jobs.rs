@@ -2,8 +2,7 @@
 //! within the monitor time as a failure, and pauses or rolls back (seen on 28.5).
 
 use super::{Run, RunState, Timeline, Workload};
-use crate::swarm::{RestartCondition, Task, TaskState};
-use crate::swarm::{ServiceMode, share_slot};
+use crate::swarm::{RestartCondition, ServiceMode, Task, TaskState, share_slot};
 
 /// Returns the newest run of a slot that began, or is due.
 pub(super) fn last_run<'t>(slot: &'t [Run<'t>]) -> Option<&'t Run<'t>> {

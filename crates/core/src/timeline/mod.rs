@@ -20,7 +20,7 @@ pub use endangered::{ENDANGERED_KEPT, endangered_task};
 pub use health::{Health, ReplacedImage, TaskError};
 pub(crate) use incident::Onset;
 pub use jobs::JobState;
-use limits::{LONGEST_PULL, SETTLED, USUAL_START, time_to_outlive};
+use limits::{LONGEST_PULL, SETTLED, SLACK, USUAL_START, time_to_outlive};
 pub(crate) use log::TaskLog;
 pub use repair::RepairWatch;
 pub use run::{Run, RunState};
@@ -28,7 +28,7 @@ pub(crate) use standing::{Clue, Sign};
 pub use standing::{Evidence, RunVerdict};
 pub use workload::Workload;
 
-use crate::swarm::{Node, NodeId, RestartCondition, Service, Task, share_slot, tasks_by_slot};
+use crate::swarm::{Node, NodeId, RestartCondition, Service, Task, TaskState, share_slot, tasks_by_slot};
 use crate::time::Time;
 
 /// A node that was ready again after it had been away.
@@ -36,6 +36,8 @@ use crate::time::Time;
 pub struct NodeReturn {
     pub node: NodeId,
     pub at: Time,
+    /// When it was found down, if that is known.
+    pub left: Option<Time>,
 }
 
 /// What tasks are interpreted with, besides their service.
@@ -45,7 +47,7 @@ pub struct Setting<'a> {
     pub node_returns: &'a [NodeReturn],
     /// Set if the journal knows the service as a job.
     pub was_job: bool,
-    /// What the plan of a running change took it for, if not for a server.
+    /// What the plan of a running change knows it to be.
     pub planned: Option<Workload>,
     pub now: Time,
     /// A task is known to have stayed up only until it was listed.
@@ -126,6 +128,20 @@ impl<'a> Timeline<'a> {
     /// Iterates over the tasks with the present revision that run, and have lasted.
     pub(crate) fn survivors(&self) -> impl Iterator<Item = &'a Task> {
         self.runs.iter().filter(|run| run.is_current && run.is_running() && run.has_lasted).map(|run| run.task)
+    }
+
+    /// Returns whether a task of its revision has failed since then. Without a time, whether none has outlived such a failure.
+    pub fn has_failed_since(&self, since: Option<Time>) -> bool {
+        match since {
+            Some(_) => self.runs.iter().any(|run| run.is_current && run.has_failed() && run.task.since > since),
+            None => self.incidents().iter().any(|incident| !incident.failures.is_empty() && !incident.is_over()),
+        }
+    }
+
+    /// Returns when all of its present tasks were made, if that was not with the service. While one stayed, it did not restart.
+    pub(crate) fn restart(&self) -> Option<Time> {
+        let wanted = self.tasks.iter().filter(|task| task.desired == TaskState::Running);
+        wanted.filter_map(|task| task.created).min().filter(|at| at.since(self.service.created.unwrap_or(*at)) > SLACK)
     }
 
     /// Returns whether to write it may run a job again: it is one, or is never restarted and has not served yet.

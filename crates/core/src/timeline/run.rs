@@ -220,8 +220,11 @@ mod tests {
             ("unhealthy:60", 2, false),
             ("killed:60 killed:60", 2, false),
         ] {
-            let node_returns =
-                &[NodeReturn { node: "a-id".into(), at: sample::NOW.before(Duration::from_secs(returned)) }];
+            let node_returns = &[NodeReturn {
+                node: "a-id".into(),
+                at: sample::NOW.before(Duration::from_secs(returned)),
+                left: None,
+            }];
             let tasks = sample::story(&service, story);
             let timeline =
                 Timeline::new(&service, &tasks, Setting { node_returns, ..Setting::at(sample::NOW, &nodes) });

@@ -1,18 +1,22 @@
 //! What the search for causes needs beyond one service: who answers to which name, what tasks left behind, and its last result.
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use super::World;
 use crate::swarm::host_names::HostName;
-use crate::swarm::postmortem::Postmortem;
-use crate::swarm::{NodeId, Service, ServiceId};
+use crate::swarm::postmortem::{LastWords, Postmortem, RecurringError};
+use crate::swarm::{HealthState, NodeId, Service, ServiceId, Task};
+use crate::text::join_names;
 use crate::time::Time;
+use crate::timeline::Workload;
 
 /// The number of services in trouble from which the causes are kept for [`KEPT`], whatever is observed: no key waits for them.
 const MANY: usize = 50;
 const KEPT: Duration = Duration::from_secs(3);
+/// An error that has not come for this long, or for three of its intervals, has stopped.
+const QUIET: Duration = Duration::from_secs(60);
 
 /// The services and nodes that others fail for.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -46,11 +50,22 @@ pub enum RootRemedy {
 #[derive(Clone, Debug, Default)]
 pub(super) struct CauseTable {
     /// The services by network and name.
-    pub directory: OnceLock<HashMap<(HostName, HostName), Vec<ServiceId>>>,
+    directory: OnceLock<HashMap<(HostName, HostName), Vec<ServiceId>>>,
+    /// The services by the names in their specs.
+    clients: OnceLock<HashMap<HostName, Vec<ServiceId>>>,
     /// The newest of each service, with the time at which it was read.
     pub postmortems: HashMap<ServiceId, (Box<Postmortem>, Time)>,
+    /// The same for tasks that run.
+    pub running_logs: HashMap<ServiceId, (Box<Postmortem>, Time)>,
     causes: OnceLock<Arc<Causes>>,
     outdated: Time,
+}
+
+impl CauseTable {
+    pub(super) fn forget_names(&mut self) {
+        self.directory.take();
+        self.clients.take();
+    }
 }
 
 impl World {
@@ -68,8 +83,53 @@ impl World {
         self.causes.postmortems.get(service).map(|(found, read)| (&**found, *read))
     }
 
-    pub(crate) fn postmortems(&self) -> impl Iterator<Item = (&ServiceId, &Postmortem)> {
-        self.causes.postmortems.iter().map(|(service, (found, _))| (service, &**found))
+    pub(crate) fn running_log(&self, service: &ServiceId) -> Option<(&Postmortem, Time)> {
+        self.causes.running_logs.get(service).map(|(found, read)| (&**found, *read))
+    }
+
+    pub(crate) fn last_log_read(&self, service: &ServiceId) -> Option<Time> {
+        self.postmortem(service).into_iter().chain(self.running_log(service)).map(|(_, read)| read).max()
+    }
+
+    /// Returns the error that a running task kept writing until its log was read.
+    pub fn recurring_error(&self, service: &ServiceId) -> Option<&RecurringError> {
+        let (found, read) = self.running_log(service)?;
+        let still_runs = self.tasks(service).iter().any(|task| task.id == found.task && task.is_up());
+        found.recurring.as_ref().filter(|error| still_runs && read.since(error.last) <= QUIET.max(3 * error.interval()))
+    }
+
+    /// Returns whether a server is up, and has outlived any crashes.
+    pub(crate) fn is_serving(&self, service: &ServiceId) -> bool {
+        self.health(service).is_some_and(|health| {
+            health.state == HealthState::Ok && health.workload == Workload::Server && !health.is_up_again()
+        })
+    }
+
+    /// Names the nodes of some tasks.
+    pub(crate) fn host_names(&self, tasks: &[&Task]) -> String {
+        let nodes = tasks.iter().filter_map(|task| self.nodes.get(task.node.as_ref()?));
+        let names: BTreeSet<&str> = nodes.map(|node| node.hostname.as_str()).collect();
+        if names.is_empty() { "its node".to_owned() } else { join_names(&Vec::from_iter(names), 3) }
+    }
+
+    /// Iterates over the services whose specs have a name.
+    pub(crate) fn naming(&self, name: HostName) -> impl Iterator<Item = &Service> {
+        let clients = self.causes.clients.get_or_init(|| {
+            let mut all: HashMap<_, Vec<ServiceId>> = HashMap::new();
+            for service in self.services.values() {
+                for name in service.names.hosts.iter().collect::<BTreeSet<_>>() {
+                    all.entry(name).or_default().push(service.id.clone());
+                }
+            }
+            all
+        });
+        clients.get(&name).into_iter().flatten().filter_map(|id| self.services.get(id))
+    }
+
+    /// Iterates over the services whose specs name this one.
+    pub(crate) fn clients_of<'a>(&'a self, server: &'a Service) -> impl Iterator<Item = &'a Service> {
+        let naming = server.names.aliases.iter().flat_map(|name| self.naming(name));
+        naming.filter(|client| self.used_by(client).any(|used| used.id == server.id))
     }
 
     /// Iterates over the services that answer to a name in the networks of a client.
@@ -80,6 +140,16 @@ impl World {
             .iter()
             .filter_map(move |network| self.directory().get(&(HostName::of(network), name)));
         found.flatten().filter_map(|id| self.services.get(id))
+    }
+
+    /// Returns the services that the error of a client names. Unless that is about a peer, `worker` may be just a word.
+    pub(crate) fn named_in<'a>(&'a self, client: &'a Service, words: &LastWords) -> Vec<&'a Service> {
+        let names = words.hosts.iter().chain(words.addresses.iter().map(|(host, _)| *host));
+        let mut found: Vec<&Service> = names.flat_map(|name| self.answering(client, name)).collect();
+        found.retain(|other| other.id != client.id && words.topic.is_about_peer());
+        found.sort_by_key(|other| &other.name);
+        found.dedup_by_key(|other| other.id.clone());
+        found
     }
 
     /// Iterates over the services that the spec of a client names.

@@ -64,7 +64,9 @@ pub struct World {
     on_node: Option<(NodeId, Vec<Task>, Time)>,
     pub(crate) node_uses: node_uses::NodeUses,
     /// As far as the manager remembers them, or they were seen.
-    node_returns: Vec<NodeReturn>,
+    pub(crate) node_returns: Vec<NodeReturn>,
+    /// Since when the events of the engine are known.
+    pub(crate) oldest_event: Option<Time>,
     /// Set while services are listed whose tasks have not been read. Until then, a crash loop can look healthy.
     pub is_checking: bool,
     /// What the present state does not show any more.
@@ -111,7 +113,8 @@ impl World {
             Observation::Database(group, report) => touched = Some(self.take_report(group, report)),
             Observation::Postmortem(service, found) => {
                 touched = Some(vec![service.clone()]);
-                self.causes.postmortems.insert(service, (found, now));
+                let logs = if found.is_running { &mut self.causes.running_logs } else { &mut self.causes.postmortems };
+                logs.insert(service, (found, now));
             }
             Observation::Link(link) => self.link = link,
             Observation::Calls(health) => self.calls = health,
@@ -122,6 +125,7 @@ impl World {
             Observation::Unwatched(times) => self.unwatched = times,
             Observation::Network { id, name } => drop(self.networks.insert(id, name)),
             Observation::ServiceEvents(events) => self.service_events.learn(events),
+            Observation::OldestEvent(at) => self.oldest_event = self.oldest_event.or(at),
             Observation::NodeReturns(returns) => touched = self.learn_returns(returns),
             Observation::Checking(is_checking) => self.is_checking = is_checking,
             seen @ Observation::Nodes(_) if self.knows(&seen) => {}
@@ -245,7 +249,7 @@ impl World {
     }
 
     fn regroup(&mut self) {
-        self.causes.directory.take();
+        self.causes.forget_names();
         let mut groups: HashMap<GroupKey, Vec<&Service>> = HashMap::new();
         for service in self.services.values() {
             groups.entry(GroupKey::of(service)).or_default().push(service);

@@ -30,6 +30,8 @@ pub enum Observation {
     },
     /// The events of services that the engine remembers, the oldest first; none if it does not tell.
     ServiceEvents(Vec<ServiceEvent>),
+    /// The time of the oldest event that the engine remembers.
+    OldestEvent(Option<crate::time::Time>),
     /// The returns of nodes that the engine remembers.
     NodeReturns(Vec<NodeReturn>),
     /// Whether the tasks of the first list of services are still being read.

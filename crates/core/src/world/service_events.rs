@@ -82,7 +82,8 @@ impl ServiceEvents {
 impl World {
     /// Adds returns of nodes; returns the services that have to be assessed again.
     pub(super) fn learn_returns(&mut self, mut returns: Vec<NodeReturn>) -> Option<Vec<ServiceId>> {
-        returns.retain(|event| !self.node_returns.contains(event));
+        let is_same = |one: &NodeReturn, other: &NodeReturn| one.node == other.node && one.at.apart(other.at) <= SLACK;
+        returns.retain(|event| !self.node_returns.iter().any(|known| is_same(known, event)));
         let touched = (!returns.is_empty()).then(|| self.afflicted().map(|service| service.id.clone()).collect());
         self.node_returns.append(&mut returns);
         self.node_returns.drain(..self.node_returns.len().saturating_sub(MOST));
@@ -93,7 +94,12 @@ impl World {
         let was_away = |node: &&Node| self.nodes.get(&node.id).is_some_and(|known| known.state != NodeState::Ready);
         let back = nodes.iter().filter(|node| node.state == NodeState::Ready).filter(was_away);
         self.learn_returns(
-            back.map(|node| NodeReturn { node: node.id.clone(), at: node.written.unwrap_or(now) }).collect(),
+            back.map(|node| NodeReturn {
+                node: node.id.clone(),
+                at: node.written.unwrap_or(now),
+                left: self.nodes[&node.id].written,
+            })
+            .collect(),
         );
     }
 

@@ -58,7 +58,7 @@ impl World {
             log.note_update(old, service.last_update());
         }
         if old.names != service.names {
-            self.causes.directory.take();
+            self.causes.forget_names();
         }
         let place = |service: &Service| (GroupKey::of(service), member_of(service), service.name.clone());
         let (before, after) = (place(old), place(&service));
@@ -95,6 +95,7 @@ impl World {
         }
         self.tasks.remove(id);
         self.causes.postmortems.remove(id);
+        self.causes.running_logs.remove(id);
         self.health.remove(id);
     }
 }

@@ -1,12 +1,13 @@
 //! The events of services and nodes that a manager still has in its memory.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use pinnace_core::time::SwarmTime;
 use pinnace_core::timeline::NodeReturn;
 use pinnace_core::world::{Observation, ServiceEvent, ServiceEventKind};
 
-use super::client::{Docker, filters};
+use super::client::Docker;
 use super::events::Event;
 use super::http_client::LongRequest;
 
@@ -20,10 +21,11 @@ impl Docker {
     pub(crate) async fn remembered_events(&self) -> Vec<Observation> {
         let offset = self.clock_offset();
         let until = offset.to_swarm(self.clock().now()).millis();
-        let filter = filters(&[("scope", &["swarm"]), ("type", &["service", "node"])]);
-        let query = format!("{filter}&since=1&until={}.{:03}000000", until / 1000, until % 1000);
+        // The events of all kinds share one memory, so the oldest of any says how far that reaches.
+        let query = format!("since=1&until={}.{:03}000000", until / 1000, until % 1000);
         let mut found = Vec::new();
         let mut returns = Vec::new();
+        let (mut oldest, mut left) = (None, BTreeMap::new());
         let read = async {
             // Over SSH, the observer and a log may hold all turns for streams without an end.
             let Ok(mut stream) = self.open_events(&query, LongRequest::Slow).await else { return };
@@ -31,8 +33,13 @@ impl Docker {
                 && let Some(Ok(event)) = stream.next().await
             {
                 let at = offset.to_local(SwarmTime::from_millis(event.time_nano / 1_000_000));
-                if event.kind == "node" && event.attributes.get("state.new").is_some_and(|state| state == "ready") {
-                    returns.push(NodeReturn { node: event.id.as_str().into(), at });
+                oldest.get_or_insert(at);
+                match event.attributes.get("state.new").filter(|_| event.kind == "node").map(String::as_str) {
+                    Some("ready") => {
+                        returns.push(NodeReturn { node: event.id.as_str().into(), at, left: left.remove(&event.id) });
+                    }
+                    Some("down") => drop(left.entry(event.id.clone()).or_insert(at)),
+                    _ => {}
                 }
                 for kind in kinds(&event) {
                     found.push(ServiceEvent { service: event.id.as_str().into(), name: event.name.clone(), at, kind });
@@ -40,7 +47,7 @@ impl Docker {
             }
         };
         let _ = tokio::time::timeout(PATIENCE, read).await;
-        vec![Observation::NodeReturns(returns), Observation::ServiceEvents(found)]
+        vec![Observation::OldestEvent(oldest), Observation::NodeReturns(returns), Observation::ServiceEvents(found)]
     }
 }
 

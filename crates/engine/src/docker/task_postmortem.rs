@@ -1,11 +1,11 @@
-//! What an ended task left behind: its log, and on the connected node its container and its volumes.
+//! What a task left behind: its log, and on the connected node its container and its volumes.
 
 use std::collections::BTreeMap;
 
-use pinnace_core::diagnosis::last_words::last_output;
+use pinnace_core::diagnosis::last_words::LogTail;
 use pinnace_core::swarm::id::NodeId;
 use pinnace_core::swarm::logs::{LogEntry, LogOrigin};
-use pinnace_core::swarm::postmortem::{LastWords, OutputLine, Postmortem, StaleVolume};
+use pinnace_core::swarm::postmortem::{Postmortem, StaleVolume};
 use pinnace_core::text::sanitize::clean;
 use serde::Deserialize as _;
 use serde_json::Value;
@@ -14,32 +14,49 @@ use super::client::{Docker, encoded};
 use super::error::DockerError;
 use super::task_health::words;
 
+/// The lines that are read of a log: more if a stack trace fills the first, as that of a Go program does.
+const LINES: [u32; 2] = [200, 5000];
+
 impl Docker {
-    /// `log` reads the task's last lines. Without its spec they could not be masked, and are not read.
-    pub(crate) async fn postmortem(
-        &self,
-        id: &str,
-        log: impl Future<Output = Result<Vec<LogEntry>, DockerError>>,
-    ) -> Postmortem {
+    /// `log` reads so many of the task's last lines. Without its spec they could not be masked, and are not read.
+    pub(crate) async fn postmortem<F>(&self, id: &str, log: impl Fn(u32) -> F) -> Postmortem
+    where
+        F: Future<Output = Result<Vec<LogEntry>, DockerError>>,
+    {
         let task = self.get::<Value>("reading a task", &format!("/tasks/{}", encoded(id))).await;
         let (fault, task) = (task.as_ref().err().map(DockerError::why), task.unwrap_or_default());
         let (spec, status) = (&task["Spec"]["ContainerSpec"], &task["Status"]);
-        let (mut last_words, mut container) = (fault.map_or(Ok(None), Err), None);
-        let mut output = Vec::new();
-        if let Some(id) = status["ContainerStatus"]["ContainerID"].as_str().filter(|id| !id.is_empty()) {
-            let (lines, found) = tokio::join!(log, self.container(id));
-            (last_words, container) =
-                (lines.map_err(|fault| fault.why()).and_then(|lines| telling(&lines, spec, &mut output)), found.ok());
-        }
-        Postmortem {
+        let mut found = Postmortem {
             task: id.to_owned(),
             created: task["CreatedAt"].as_str().and_then(|at| self.clock_offset().read(at)),
             node: task["NodeID"].as_str().map(NodeId::from),
-            last_words,
-            output,
-            was_out_of_memory: container.as_ref().and_then(|container| container["State"]["OOMKilled"].as_bool()),
-            stale_volume: self.stale_volume(&task).await,
+            last_words: fault.map_or(Ok(None), Err),
+            output: Vec::new(),
+            is_running: status["State"] == "running",
+            recurring: None,
+            was_out_of_memory: None,
+            stale_volume: None,
+        };
+        let container = status["ContainerStatus"]["ContainerID"].as_str().filter(|id| !id.is_empty());
+        for lines in container.into_iter().flat_map(|_| LINES) {
+            let read = log(lines).await.map_err(|fault| fault.why());
+            match read
+                .and_then(|log| add_log(&mut found, &log, spec).map(|is_cut| is_cut && log.len() >= lines as usize))
+            {
+                Ok(true) => continue,
+                Err(why) if found.output.is_empty() => found.last_words = Err(why),
+                _ => {}
+            }
+            break;
         }
+        if !found.is_running {
+            if let Some(id) = container {
+                found.was_out_of_memory =
+                    self.container(id).await.ok().and_then(|it| it["State"]["OOMKilled"].as_bool());
+            }
+            found.stale_volume = self.stale_volume(&task).await;
+        }
+        found
     }
 
     async fn stale_volume(&self, task: &Value) -> Option<StaleVolume> {
@@ -81,14 +98,17 @@ fn tried_others(error: &str, options: &BTreeMap<String, String>) -> bool {
             || server.is_some_and(|server| !error.contains(server)))
 }
 
-fn telling(log: &[LogEntry], spec: &Value, output: &mut Vec<OutputLine>) -> Result<Option<LastWords>, String> {
+/// Returns whether the error may be above these lines.
+fn add_log(found: &mut Postmortem, log: &[LogEntry], spec: &Value) -> Result<bool, String> {
     let own: Vec<&LogEntry> = log.iter().filter(|line| line.origin != LogOrigin::Engine).collect();
-    let lines: Vec<&str> = own.iter().map(|line| line.text.as_str()).collect();
-    if let ([], [refusal, ..]) = (&lines[..], log) {
+    if let ([], [refusal, ..]) = (&own[..], log) {
         return Err(refusal.text.as_str().to_owned());
     }
     let command = [words(&spec["Command"]), words(&spec["Args"]), words(&spec["Healthcheck"]["Test"])].concat();
     let variables = words(&spec["Env"]);
-    *output = last_output(&own, &variables, &command);
-    Ok(LastWords::find(&lines, &variables, &command))
+    let tail = LogTail::read(own.iter().map(|line| line.text.as_str()).collect(), &variables, &command);
+    found.output = tail.output(&own);
+    found.last_words = Ok(tail.last_words());
+    found.recurring = tail.recurring_error(&own).filter(|_| found.is_running);
+    Ok(tail.is_all_trace())
 }

@@ -7,9 +7,8 @@ use pinnace_core::change::{ChangeEventKind, TaskLine};
 use pinnace_core::swarm::postmortem::Postmortem;
 
 use super::run::ChangeRun;
-use crate::logs::last_lines;
 
-const LINES: u32 = 10;
+const LINES: usize = 10;
 /// The most time by which a silent node delays the rollback.
 const PATIENCE: Duration = Duration::from_secs(5);
 
@@ -19,13 +18,13 @@ impl ChangeRun {
         let failed_run =
             tasks.iter().find(|task| self.record.plan.steps[at].is_job() && task.is_over() && !task.error.is_empty());
         let Some(task) = failed_run.or_else(|| TaskLine::surviving(tasks)) else { return };
-        if let Some(found) = self.read_output(&task.id, LINES).await {
+        if let Some(mut found) = self.read_output(&task.id).await {
+            found.output.drain(..found.output.len().saturating_sub(LINES));
             self.emit(ChangeEventKind::Quoted { unit: at, output: found.output });
         }
     }
 
-    pub(super) async fn read_output(&self, task: &str, lines: u32) -> Option<Postmortem> {
-        let docker = &self.cluster.docker;
-        tokio::time::timeout(PATIENCE, Box::pin(docker.postmortem(task, last_lines(docker, task, lines)))).await.ok()
+    pub(super) async fn read_output(&self, task: &str) -> Option<Postmortem> {
+        tokio::time::timeout(PATIENCE, Box::pin(self.cluster.postmortem(task))).await.ok()
     }
 }

@@ -21,6 +21,16 @@ impl World {
         Ok(())
     }
 
+    /// Lets the tasks of a service fail with these words from now on, whatever its spec is: as for bad data, or a provider's outage.
+    pub fn spoil(&mut self, name: &str, words: &str) -> Result<(), ApiError> {
+        let tasks: Vec<Id> = self.tasks_of(&self.find_service(name)?.id).map(|task| Id::clone(&task.id)).collect();
+        self.spoiled.insert(name.to_owned(), words.to_owned());
+        for task in tasks {
+            self.try_to_serve(task);
+        }
+        Ok(())
+    }
+
     pub(super) fn defect_under(&self, task: &Task) -> Option<NodeDefect> {
         self.nodes.get(task.node.as_ref()?)?.defect
     }
@@ -30,7 +40,11 @@ impl World {
         if self.defect_under(task) == Some(NodeDefect::Crashing) {
             return Some("FATAL open /tmp/app.lock: input/output error".to_owned());
         }
-        self.connection_error(task).or_else(|| self.schema_error(task))
+        self.spoiled
+            .get(&task.spec.name)
+            .cloned()
+            .or_else(|| self.connection_error(task))
+            .or_else(|| self.schema_error(task))
     }
 
     /// Lets a task that started or ended, and all tasks that use a service, notice their surroundings.

@@ -8,7 +8,7 @@ use serde_json::json;
 
 use super::World;
 use super::images::Behaviour;
-use super::model::{Service, Task, TaskState};
+use super::model::{NodeDefect, Service, Task, TaskState};
 use super::spec::{Spec, list};
 
 /// What the program of a service cannot run without.
@@ -67,6 +67,9 @@ impl World {
         let dependency = self.dependencies.get(&task.spec.name)?;
         let url = variable(&task.spec, &dependency.variable)?;
         let (host, port) = url.rsplit("://").next()?.rsplit('@').next()?.split('/').next()?.split_once(':')?;
+        if self.defect_under(task) == Some(NodeDefect::Isolated) {
+            return Some(format!("FATAL connection to server at \"{host}\", port {port} failed: timeout expired"));
+        }
         let mut refused_at = None;
         if let Some((service, address)) = self.resolve(task, host) {
             for server in self.tasks_of(&service.id).filter(|server| server.state == TaskState::Running) {

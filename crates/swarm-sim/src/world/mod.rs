@@ -153,6 +153,8 @@ pub struct World {
     pub addresses: BTreeMap<String, usize>,
     /// What services use, by the name of the client.
     pub dependencies: BTreeMap<String, Dependency>,
+    /// What the tasks of a service log as they fail, by its name.
+    spoiled: BTreeMap<String, String>,
     /// Paths that no node has, beside those that begin with `/nosuch`.
     pub missing_paths: BTreeSet<String>,
     /// The control plane of pgEdge, if one runs.

@@ -310,6 +310,8 @@ pub enum NodeDefect {
     DiskFull,
     /// It cannot join new tasks to their networks.
     NoNetwork,
+    /// Its tasks start, but reach no other service.
+    Isolated,
 }
 
 #[derive(Clone, Debug)]

@@ -7,6 +7,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use pinnace_core::diagnosis::cause::watch_queries;
+use pinnace_core::diagnosis::circumstances;
 use pinnace_core::finding::Severity;
 use pinnace_core::history::recording::{ASK_AGAIN, failed_image_queries};
 use pinnace_core::image::registry::{Fact, FactQuery};
@@ -49,6 +50,7 @@ pub(super) fn watch(state: &mut State, effects: &mut Vec<Effect>) {
             wants.extend(one.world.watch_databases(&mut one.facts, is_close, state.model.now));
             wants.extend(searched(state, cluster));
             wants.extend(cause_queries(state, cluster));
+            wants.extend(circumstance_queries(state, cluster, at_keys));
         }
         if is_shown && at_keys {
             wants.extend(tags(state));
@@ -89,6 +91,15 @@ fn cause_queries(state: &State, cluster: ClusterId) -> BTreeSet<FactQuery> {
     // A key waits only for the first. The others follow with the next observation.
     let most = if state.fleet.is_awaited { 1 } else { usize::MAX };
     watch_queries(world, &one.facts, troubled.take(most), state.model.now)
+}
+
+/// Returns what the facts around the selected service need. The log of one that runs is read only for an operator who is there.
+fn circumstance_queries(state: &State, cluster: ClusterId, at_keys: bool) -> BTreeSet<FactQuery> {
+    let (one, selection) = (&state.model.clusters[cluster], state.selection());
+    let is_wanted = selection.cluster == cluster && one.world.link == ConnectionState::Live && !state.fleet.is_awaited;
+    let service = selection.service_id().ok().and_then(|id| one.world.services.get(id));
+    let service = service.filter(|service| is_wanted && (at_keys || one.world.state(&service.id).is_trouble()));
+    circumstances::queries(&one.world, &one.facts, service, Some(state.model.now))
 }
 
 /// Emits what to poll closely in each cluster that is or was on the screen.

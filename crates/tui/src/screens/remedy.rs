@@ -1,7 +1,7 @@
 //! The key that takes the next step of a diagnosis.
 
 use pinnace_core::diagnosis::cause::diagnose;
-use pinnace_core::diagnosis::{NextStep, Remedy};
+use pinnace_core::diagnosis::{NextStep, Remedy, SuspectKind};
 use pinnace_core::text::sentence::instruction;
 
 use crate::action::Action;
@@ -20,9 +20,7 @@ fn action(model: &Model, screen: &dyn Screen, selection: &Selection<'_>, next: &
         Remedy::RollBack(name) | Remedy::Start(name, _) if (name == own) != offers_root() => Action::Rollback,
         Remedy::ReadLog(name) if name == own => Action::Logs,
         Remedy::ChooseRevision(_) => Action::Candidates,
-        Remedy::RaiseLimit(_) | Remedy::SetVariable(_) if model.guard(selection.cluster).read_only().is_none() => {
-            Action::Variables
-        }
+        Remedy::RaiseLimit(_) if model.guard(selection.cluster).read_only().is_none() => Action::Variables,
         Remedy::SeePlacement(_) if commands::is_misplaced(model, selection) => Action::Why,
         Remedy::Redeploy(_) => Action::Redeploy,
         Remedy::Pause(host) | Remedy::Activate(host)
@@ -39,7 +37,12 @@ fn action(model: &Model, screen: &dyn Screen, selection: &Selection<'_>, next: &
 pub(crate) fn of_selection(model: &Model, screen: &dyn Screen, selection: &Selection<'_>) -> Option<Action> {
     let one = &model.clusters[selection.cluster];
     let service = one.world.services.get(selection.service_id().ok()?)?;
-    action(model, screen, selection, &diagnose(&one.world, &one.facts, service)?.next?)
+    let Some(found) = diagnose(&one.world, &one.facts, service).filter(|found| found.next.is_some()) else {
+        return one.world.recurring_error(&service.id).map(|_| Action::Logs);
+    };
+    // If no key leads to the service at fault, the first one still must not be its victim's rollback.
+    let is_victim = found.suspects.first().is_some_and(|first| first.kind == SuspectKind::Service);
+    action(model, screen, selection, &found.next?).or(is_victim.then_some(Action::Logs))
 }
 
 /// Describes a step with its key, or with its command if the screen has no key for it.

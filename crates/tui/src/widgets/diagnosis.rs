@@ -1,20 +1,44 @@
 //! A diagnosis as labelled lines.
 
 use pinnace_core::diagnosis::cause::diagnose;
-use pinnace_core::diagnosis::{NextStep, SuspectKind};
+use pinnace_core::diagnosis::circumstances::Circumstances;
+use pinnace_core::diagnosis::{Diagnosis, NextStep, SuspectKind};
 use pinnace_core::swarm::Service;
+use pinnace_core::time::Time;
 
 use crate::config::StyleRole;
 use crate::model::clusters::ClusterState;
 use crate::widgets::detail_lines::{StyledText, SummaryLine};
 
-/// `describe` words the next step, whose key only the screen knows.
+/// Returns it with its excerpt and the facts around it. `describe` words the next step, whose key only the screen knows.
 pub(crate) fn lines(
+    cluster: &ClusterState,
+    service: &Service,
+    now: Time,
+    describe: impl FnOnce(&NextStep) -> StyledText,
+) -> Vec<SummaryLine> {
+    let found = diagnose(&cluster.world, &cluster.facts, service).unwrap_or_default();
+    let mut lines = styled(found.log_lines());
+    let has_trouble = found.is_wrong || cluster.world.recurring_error(&service.id).is_some();
+    lines.extend(conclusion(found, describe));
+    if has_trouble {
+        lines.extend(styled(Circumstances::of(&cluster.world, &cluster.facts, service).lines(now)));
+    }
+    lines
+}
+
+/// Returns it with one line of the log.
+pub(crate) fn brief(
     cluster: &ClusterState,
     service: &Service,
     describe: impl FnOnce(&NextStep) -> StyledText,
 ) -> Vec<SummaryLine> {
-    let Some(mut found) = diagnose(&cluster.world, &cluster.facts, service) else { return Vec::new() };
+    let found = diagnose(&cluster.world, &cluster.facts, service).unwrap_or_default();
+    let found = Diagnosis { excerpt: Vec::from_iter(found.last_words.clone()), ..found };
+    [styled(found.log_lines()), conclusion(found, describe)].concat()
+}
+
+fn conclusion(mut found: Diagnosis, describe: impl FnOnce(&NextStep) -> StyledText) -> Vec<SummaryLine> {
     // The engine's reason stands beside these lines, and a key leads to the table of nodes.
     if found.suspects.first().is_some_and(|first| {
         first.kind == SuspectKind::Placement || (first.kind == SuspectKind::Unknown && !found.is_wrong)
@@ -22,19 +46,23 @@ pub(crate) fn lines(
         (found.suspects, found.next) = (Vec::new(), None);
     }
     let next = found.next.take().map(|next| SummaryLine { label: "next", parts: describe(&next) });
-    found
-        .lines()
-        .into_iter()
-        .map(|(label, text)| SummaryLine { label, parts: vec![(role(label), text)] })
-        .chain(next)
-        .collect()
+    styled(found.cause_lines()).into_iter().chain(next).collect()
+}
+
+fn styled(lines: Vec<(&'static str, String)>) -> Vec<SummaryLine> {
+    let mut style = StyleRole::Text;
+    let line = |(label, text): (&'static str, String)| {
+        style = if label.is_empty() { style } else { role(label) };
+        SummaryLine { label, parts: vec![(style, text)] }
+    };
+    lines.into_iter().map(line).collect()
 }
 
 pub(crate) fn role(label: &str) -> StyleRole {
     match label {
-        "last words" => StyleRole::Failing,
+        "last words" | "logging" => StyleRole::Failing,
         "next" => StyleRole::Hint,
-        "or" | "log" => StyleRole::Dim,
+        "or" | "log" | "lately" => StyleRole::Dim,
         _ => StyleRole::Text,
     }
 }

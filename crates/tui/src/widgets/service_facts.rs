@@ -68,12 +68,12 @@ pub(crate) fn beside_diagnosis(
             vec![(StyleRole::Text, clean(&short(&changed.from))), (StyleRole::Dim, format!("{when}{}", clean(&other)))],
         );
     }
-    lines.extend(trouble(cluster, service));
+    lines.extend(trouble(cluster, service, &model.config.settings.node_host));
     lines
 }
 
 /// Lists what is wrong with a service, and why.
-fn trouble(cluster: &ClusterState, service: &Service) -> Vec<SummaryLine> {
+fn trouble(cluster: &ClusterState, service: &Service, node_host: &str) -> Vec<SummaryLine> {
     let mut lines = Vec::new();
     let mut pair = |label: &'static str, parts: StyledText| lines.push(SummaryLine { label, parts });
     let health = cluster.world.health(&service.id);
@@ -95,7 +95,8 @@ fn trouble(cluster: &ClusterState, service: &Service) -> Vec<SummaryLine> {
         pair("error", vec![(StyleRole::Failing, clean(&error.text)), (StyleRole::Dim, on)]);
     }
     if let Some(task) = health_check::suspect(&cluster.world, service) {
-        for (label, text) in cluster.facts.checkup(&task.id).iter().flat_map(|found| found.lines(&cluster.world, task))
+        for (label, text) in
+            cluster.facts.checkup(&task.id).iter().flat_map(|found| found.lines(&cluster.world, task, node_host))
         {
             pair(label, vec![(StyleRole::Text, text)]);
         }

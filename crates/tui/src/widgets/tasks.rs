@@ -143,7 +143,11 @@ pub(crate) fn task_dialog(model: &Model, cluster: ClusterId, task: &Task, servic
         }
     }
     lines.extend(task.exit_code.map(|code| format!("exit      {code}")));
-    let check = one.facts.checkup(&task.id).map(|found| found.lines(world, task)).unwrap_or_default();
+    let check = one
+        .facts
+        .checkup(&task.id)
+        .map(|found| found.lines(world, task, &model.config.settings.node_host))
+        .unwrap_or_default();
     lines.extend(check.into_iter().map(|(label, text)| format!("{label:<9} {text}")));
     lines.extend(task.container.as_ref().map(|id| format!("container {id}")));
     let copy = shell::command(model, cluster, task)

@@ -39,7 +39,7 @@ pub(super) async fn wait_for_turn(
 /// Returns whether the unfinished change of a stack is a deploy that the next one would wait for or take over, without a decision.
 pub(super) async fn would_give_way(session: &Session, world: &mut World, group: &GroupKey) -> Result<bool, Failure> {
     let Some(slot) = world.history(group).unfinished().map(|entry| entry.slot.clone()) else { return Ok(false) };
-    let plan = plan_of(session, world, group, &slot).await?.filter(|plan| plan.deploys_file());
+    let plan = plan_of(session, world, group, &slot).await?.filter(Plan::deploys_file);
     Ok(plan.is_some_and(|plan| !needs_decision(&slot, &plan, &Progress::of_slot(&slot, plan.steps.len()))))
 }
 

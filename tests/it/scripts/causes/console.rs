@@ -123,7 +123,7 @@ async fn a_crash_loop_shows_its_key_everywhere_and_never_looks_pending() {
     incident.deploy(WORKER, CRASHING);
     pass(20).await;
     let mut desk = Desk::open(&incident.swarm.at("node-1"), (100, 36));
-    desk.wait("the cause", 10, |text| text.contains("its own deploy")).await;
+    desk.wait("the cause", 10, |text| text.contains("Its own deploy")).await;
     for _ in 0..300 {
         desk.pass(100, |_| ()).await;
         assert!(!["why pending", "up again"].iter().any(|word| desk.text().contains(word)), "{}", desk.text());
@@ -154,12 +154,12 @@ async fn a_harmless_deploy_is_not_blamed_for_the_one_before_it() {
     pass(12).await;
     incident.edit_container(API, &json!({ "Dir": "/srv" }));
     pass(12).await;
-    let (_operator, mut desk) = open(&incident, "LIKELY CAUSE").await;
+    let (_operator, mut desk) = open(&incident, "CAUSE").await;
     desk.press("enter");
     // The engine has the earlier failures, and then no longer.
     for seconds in [1, 60] {
         desk.pass(seconds * 1000, |_| ()).await;
-        assert!(desk.text().contains("likely: something from before its last deploy."), "{}", desk.text());
+        assert!(desk.text().contains("not known. It was failing before its last deploy."), "{}", desk.text());
     }
     assert!(!desk.text().contains("Roll it back"), "{}", desk.text());
     desk.press("B");

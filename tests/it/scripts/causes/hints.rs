@@ -1,7 +1,5 @@
 //! The next step works when it is followed, and the diagnosis afterwards is about the past.
 
-use swarm_sim::LogStyle;
-
 use super::injection::Cause;
 use super::*;
 
@@ -13,7 +11,6 @@ fn next_command(diagnosis: &Value) -> Vec<&str> {
 #[tokio::test(start_paused = true)]
 async fn a_rollback_is_advised_only_where_there_is_one() {
     let mut incident = Incident::of(SHOP);
-    incident.swarm.sim.with(|world| world.dependencies.get_mut(WORKER).unwrap().logs = LogStyle::Vague);
     incident.swarm.sim.with(|world| [API, WEB].map(|name| world.remove_service(name).unwrap()));
     Cause::RootVariable.inject(&mut incident, WORKER).await;
     let operator = incident.swarm.at("node-1");

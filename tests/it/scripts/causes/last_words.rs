@@ -7,11 +7,13 @@ use crate::process::machine::{self, Machine};
 use crate::scripts::keys::Desk;
 
 #[tokio::test(start_paused = true)]
-async fn they_are_the_error_without_its_trace_its_wrapper_or_the_values_of_variables() {
+async fn they_are_the_error_without_its_trace_its_wrapper_or_secrets() {
     let operator = Incident::deaf_redis().await.swarm.at("node-1");
-    for (service, wanted) in
-        [(API, "Error: connect ECONNREFUSED"), (WORKER, "cannot reach $REDIS_URL"), (WEB, "dial tcp")]
-    {
+    for (service, wanted) in [
+        (API, "Error: connect ECONNREFUSED"),
+        (WORKER, "cannot reach redis://worker:***@redis:6379/0"),
+        (WEB, "dial tcp"),
+    ] {
         let found = diagnosis(&operator, service).await;
         let words = found["last_words"].as_str().unwrap_or_default();
         assert!(words.contains(wanted) && !words.contains(['{', '\n']), "{found:#}");

@@ -1,5 +1,7 @@
 //! What pinnace names as the cause of an incident that began before it was started.
 
+mod advice;
+mod circumstances;
 mod console;
 mod hints;
 mod injection;

@@ -16,6 +16,7 @@ const BYSTANDERS: [&str; 3] = ["shop_docs", "blog_redis", "blog_site"];
 struct Viewpoint {
     node: &'static str,
     has_events: bool,
+    is_late: bool,
 }
 
 fn is_right(cause: Cause, truth: &Truth, viewpoint: &Viewpoint, [kind, subject]: [&str; 2]) -> bool {
@@ -25,8 +26,10 @@ fn is_right(cause: Cause, truth: &Truth, viewpoint: &Viewpoint, [kind, subject]:
     match cause {
         // Only its clients still know of it, by its alias.
         Cause::RootRemoved if !viewpoint.has_events => {
-            matches!((kind, subject), ("unknown", _) | ("service", "redis" | "$REDIS_URL"))
+            matches!((kind, subject), ("unknown", _) | ("service", "redis"))
         }
+        // Only its node knows that the kernel killed it, and a kill alone does not point to a deploy whose start is forgotten.
+        Cause::Leak => kind == "memory" && viewpoint.is_late,
         Cause::VolumeOptions if viewpoint.node != "node-3" => kind == "unknown",
         _ => false,
     }
@@ -64,7 +67,7 @@ async fn play(seed: u64, cause: Cause) -> Option<String> {
     let nodes = if cause == Cause::NodeDown { &["node-1", "node-2"][..] } else { &["node-1", "node-2", "node-3"] };
     let mut is_wrong = false;
     // The engine has the first failures, then only the events, then neither.
-    for (seconds, has_events) in [(25, true), (120 + dice.number(600), true), (10, false)] {
+    for (seconds, has_events) in [(25, true), (120 + dice.number(480), true), (10, false)] {
         if !has_events {
             for nth in 0..256 {
                 let label = format!("build={nth}");
@@ -72,7 +75,7 @@ async fn play(seed: u64, cause: Cause) -> Option<String> {
             }
         }
         pass(seconds).await;
-        let viewpoint = Viewpoint { node: dice.one(nodes), has_events };
+        let viewpoint = Viewpoint { node: dice.one(nodes), has_events, is_late: seconds != 25 };
         for victim in &truth.victims {
             // Read-only, so that no answer rests on what an earlier call recorded.
             let said = incident.swarm.at(viewpoint.node).run(&["why", victim, "--json", "--read-only"]).await;

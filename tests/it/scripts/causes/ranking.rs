@@ -15,7 +15,7 @@ async fn vague_worker() -> Incident {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_used_service_is_suspected_although_the_error_does_not_name_it() {
+async fn an_error_that_names_nothing_is_linked_to_an_outage_and_not_to_a_change() {
     for cause in [Cause::RootImage, Cause::RootCrashes, Cause::RootScaledToZero, Cause::RootRemoved] {
         let mut incident = vague_worker().await;
         cause.inject(&mut incident, WORKER).await;
@@ -23,14 +23,16 @@ async fn a_used_service_is_suspected_although_the_error_does_not_name_it() {
         for seconds in [15, 200] {
             pass(seconds).await;
             let found = diagnosis(&incident.swarm.at("node-1"), WORKER).await;
-            assert_eq!(first_suspect(&found), ["service", REDIS], "{cause:?} after {seconds} s: {found:#}");
+            let expected = if cause == Cause::RootImage { ["unknown", ""] } else { ["service", REDIS] };
+            assert_eq!(first_suspect(&found), expected, "{cause:?} after {seconds} s: {found:#}");
         }
     }
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_restart_of_a_used_service_does_not_excuse_a_deploy_that_failed_at_once() {
-    for on_failure in ["pause", "continue"] {
+async fn a_later_restart_of_a_used_service_is_not_blamed_for_a_bad_deploy() {
+    // Without a pause, nothing shows any more that the first task failed.
+    for (on_failure, expected) in [("pause", ["deploy", API]), ("continue", ["unknown", ""])] {
         let mut incident = Incident::of(SHOP);
         incident.edit(API, &json!({ "UpdateConfig": { "Parallelism": 1, "FailureAction": on_failure } }));
         incident.deploy(API, CRASHING);
@@ -38,12 +40,12 @@ async fn a_restart_of_a_used_service_does_not_excuse_a_deploy_that_failed_at_onc
         incident.edit_task(REDIS, &json!({ "ForceUpdate": 1 }));
         pass(120).await;
         let found = diagnosis(&incident.swarm.at("node-1"), API).await;
-        assert_eq!(first_suspect(&found), ["deploy", API], "{on_failure}: {found:#}");
+        assert_eq!(first_suspect(&found), expected, "{on_failure}: {found:#}");
     }
 }
 
 #[tokio::test(start_paused = true)]
-async fn used_up_restarts_come_before_a_deploy_that_ran_for_a_while() {
+async fn used_up_restarts_are_the_cause_and_a_deploy_that_ran_for_a_while_is_not() {
     let mut incident = Incident::of(SHOP);
     Cause::RestartsUsedUp.prepare(&mut incident, API);
     pass(3600).await;
@@ -52,7 +54,7 @@ async fn used_up_restarts_come_before_a_deploy_that_ran_for_a_while() {
     Cause::RestartsUsedUp.inject(&mut incident, API).await;
     pass(60).await;
     let found = diagnosis(&incident.swarm.at("node-1"), API).await;
-    assert_eq!([0, 1].map(|nth| &found["suspects"][nth]["kind"]), ["restarts", "deploy"], "{found:#}");
+    assert_eq!([0, 1].map(|nth| found["suspects"][nth]["kind"].as_str()), [Some("restarts"), None], "{found:#}");
 }
 
 #[tokio::test(start_paused = true)]
@@ -79,8 +81,7 @@ async fn a_later_change_of_a_used_service_is_not_blamed_for_what_may_never_have_
     incident.edit_container(REDIS, &json!({ "Env": ["LOG_LEVEL=debug"] }));
     pass(90).await;
     let found = diagnosis(&incident.swarm.at("node-1"), "shop_new").await;
-    let kinds = [0, 1, 2].map(|nth| &found["suspects"][nth]["kind"]);
-    assert_eq!(kinds, ["unknown", "service", "deploy"], "{found:#}");
+    assert_eq!([0, 1].map(|nth| found["suspects"][nth]["kind"].as_str()), [Some("unknown"), None], "{found:#}");
 }
 
 #[tokio::test(start_paused = true)]
@@ -144,7 +145,6 @@ async fn without_a_suspect_a_neighbour_that_was_just_scaled_is_named() {
     incident.scale(API, 0);
     incident.set_node_3("crashing");
     pass(20).await;
-    let found = diagnosis(&incident.swarm.at("node-1"), "shop_files").await;
-    let reason = found["suspects"][0]["reason"].as_str().unwrap();
-    assert!(reason.starts_with("shop_api was scaled (1 replica → 0 replicas)"), "{found:#}");
+    let said = incident.swarm.at("node-1").run(&["why", "shop_files"]).await.exit(1);
+    assert!(said.has("not known") && said.has("shop_api was scaled from 1 to 0"), "{said:?}");
 }

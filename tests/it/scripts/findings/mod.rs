@@ -315,6 +315,7 @@ fn no_finding_is_left_out() {
         Code::NewCombination,
         Code::UndoesHotfix,
         Code::ReplicasReset,
+        Code::MayNotHelp,
         Code::UnsetVariable,
         Code::NotResolved,
         Code::LeftOut,

@@ -1,6 +1,7 @@
 //! What is wrong, and why: the one diagnosis that rows, panels, verbs and rollbacks read.
 //!
-//! `trouble` says what has to be explained. `own_causes`, `chain` and `ranking` find suspects, and `suspect::Weight` orders them.
+//! `trouble` says what has to be explained. The rules in `own_causes`, `chain` and `ranking` find suspects with their signs, and
+//! `suspect::decide` says which of them hold.
 
 mod chain;
 mod own_causes;
@@ -11,13 +12,14 @@ mod symptom;
 mod trouble;
 mod words;
 
+pub(super) use queries::{BUDGET, running_log};
 pub use queries::{queries, watch_queries};
 pub(crate) use ranking::{breaks_others, is_innocent};
 pub use ranking::{causes, is_suspect_node, outgrows_memory_limit, root_to_mend, way_back};
 pub use symptom::{Symptom, short_error};
 
-use self::suspect::{Cause, Weight};
-use self::trouble::Trouble;
+use self::suspect::Cause;
+pub(super) use self::trouble::Trouble;
 use crate::diagnosis::{Diagnosis, SuspectKind};
 use crate::image::registry::Facts;
 use crate::swarm::id::ServiceId;
@@ -45,18 +47,23 @@ pub fn diagnose(world: &World, facts: &Facts, service: &Service) -> Option<Diagn
         return Some(diagnosis);
     }
     match trouble.postmortem().map(|found| &found.last_words) {
-        Some(Ok(words)) => diagnosis.last_words = words.as_ref().map(|words| words.text.clone()),
+        Some(Ok(Some(words))) => {
+            diagnosis.last_words = Some(words.text.clone());
+            diagnosis.excerpt.clone_from(&words.excerpt);
+            diagnosis.main_line = words.main;
+        }
         Some(Err(why)) => diagnosis.no_last_words = Some(format!("cannot be read: {why}")),
-        None => {}
+        _ => {}
     }
-    let mut suspects = ranking::rank(&trouble);
-    let best = suspects.first().map_or(Weight::Remote, |first| first.weight);
-    suspects.retain(|one| one.weight > Weight::Remote || best < Weight::BeganWithIt);
-    let mut worded = Vec::from_iter((best == Weight::Remote).then(|| trouble.not_known()));
-    worded.extend(suspects.iter().take(SUSPECTS).map(|one| trouble.word(facts, &one.cause)));
+    let suspects = ranking::rank(&trouble);
+    let holding = suspects.iter().take_while(|suspect| suspect.holds());
+    let mut worded: Vec<_> = holding.take(SUSPECTS).map(|suspect| trouble.word(facts, suspect)).collect();
+    if worded.is_empty() {
+        worded.push(trouble.not_known(&suspects));
+    }
     // What a deploy took away, its rollback brings back.
     let is_by_deploy = chain::blames_deploy(&suspects)
-        && matches!(suspects[0].cause, Cause::Memory { .. } | Cause::BindSource(_) | Cause::Image | Cause::Port)
+        && matches!(suspects[0].cause, Cause::Memory | Cause::BindSource(_) | Cause::Image | Cause::Port)
         && worded[0].suspect.kind != SuspectKind::Login;
     if is_wrong || trouble.health.state == HealthState::Updating {
         let mended = worded.iter().find(|one| !is_by_deploy || one.suspect.kind == SuspectKind::Deploy);
@@ -64,6 +71,12 @@ pub fn diagnose(world: &World, facts: &Facts, service: &Service) -> Option<Diagn
     }
     diagnosis.suspects = worded.into_iter().map(|one| one.suspect).collect();
     Some(diagnosis)
+}
+
+/// Says what speaks against the last deploy of a service as the cause of its trouble.
+pub(crate) fn doubt_about_deploy(world: &World, service: &Service) -> Option<String> {
+    let trouble = Trouble::of(world, service).filter(|trouble| trouble.health.state.is_trouble())?;
+    words::doubt(ranking::rank(&trouble).iter().find(|suspect| matches!(suspect.cause, Cause::Deploy(_)))?)
 }
 
 /// Diagnoses a node that failures have in common; `None` for any other.
@@ -75,7 +88,7 @@ pub fn diagnose_node(world: &World, facts: &Facts, node: &Node) -> Option<Diagno
     Some(Diagnosis {
         is_wrong: true,
         symptom,
-        next: Some(words::spare_node(node)),
+        next: Some(words::spare_node(node, true)),
         victims: names(world, victims),
         ..found
     })

@@ -1,166 +1,136 @@
-//! The suspects that a service's own spec and tasks show: its deploy, and what its tasks lack.
+//! The rules about a service's own spec and tasks: its deploy, its nodes, and what its tasks lack.
 
-use std::time::Duration;
-
-use super::suspect::{Cause, DeployRecord, Suspect, Weight};
-use super::trouble::{AT_ONCE, Trouble, VERY_RECENT};
+use super::suspect::{Cause, Link, Objection, Suspect};
+use super::trouble::{AT_ONCE, Trouble};
 use crate::swarm::postmortem::Topic;
 use crate::swarm::reason::{Reason, missing_bind_source, reports_full_disk, reports_out_of_memory};
-use crate::swarm::{HealthState, Task, TaskState};
+use crate::swarm::{HealthState, TaskState};
 use crate::time::Time;
-use crate::timeline::limits::{SETTLED, UNATTENDED};
+use crate::timeline::RunState;
+use crate::timeline::limits::{LONGEST_PULL, SETTLED, UNATTENDED};
 
 pub(super) fn find<'a>(trouble: &Trouble<'a>) -> Vec<Suspect<'a>> {
-    let Trouble { world, service, health, .. } = *trouble;
-    let mut found = Vec::new();
-    let mut add = |weight, cause| found.push(Suspect { weight, cause });
-    if matches!(health.state, HealthState::NodeDown | HealthState::Pending | HealthState::Paused)
-        || (health.state.is_trouble()
-            && world.tasks(&service.id).iter().any(|task| {
-                task.was_evicted() && trouble.failures.first().is_none_or(|failed| failed.since < task.since)
-            }))
-    {
-        let is_unplaced =
-            world.tasks(&service.id).iter().any(|task| task.is_unplaced() && task.desired <= TaskState::Complete);
-        if is_unplaced || health.state == HealthState::NodeDown {
-            for node in health.left.iter().filter_map(|id| world.nodes.get(id)) {
-                add(Weight::BehindTheProof, Cause::NodeAway(node));
-            }
-        }
-        if is_unplaced || (!world.nodes.is_empty() && !world.candidates(service).iter().any(|node| node.takes_tasks()))
-        {
-            add(Weight::Proven, Cause::Placement);
-        }
-    }
-    if let Some(attempts) = health.gave_up {
-        add(Weight::GaveUp, Cause::RestartsUsedUp(attempts));
-    }
-    let resource = trouble.failures.first().and_then(|task| resource(trouble, task));
-    let lacks_memory =
-        matches!(resource, Some(Suspect { cause: Cause::Memory { .. }, weight }) if weight > Weight::Faint);
-    found.extend(resource);
-    found.extend(deploy(trouble, lacks_memory));
+    let mut found = placement(trouble);
+    found.extend(
+        trouble.health.gave_up.map(|attempts| Suspect::new(Cause::RestartsUsedUp(attempts), Link::KeepsItDown)),
+    );
+    found.extend(resource(trouble));
+    let memory = found.iter().find(|suspect| matches!(suspect.cause, Cause::Memory)).and_then(|suspect| suspect.link);
+    found.extend(deploy(trouble, memory));
     found
 }
 
-fn resource<'a>(trouble: &Trouble<'a>, task: &'a Task) -> Option<Suspect<'a>> {
-    let (error, postmortem) = (task.error.as_str(), trouble.postmortem());
+fn placement<'a>(trouble: &Trouble<'a>) -> Vec<Suspect<'a>> {
+    let Trouble { world, service, health, .. } = *trouble;
+    let tasks = world.tasks(&service.id);
+    let last_failure = trouble.failures.first().and_then(|task| task.since);
+    let was_evicted =
+        health.state.is_trouble() && tasks.iter().any(|task| task.was_evicted() && last_failure < task.since);
+    let mut found = Vec::new();
+    if !was_evicted && !matches!(health.state, HealthState::NodeDown | HealthState::Pending | HealthState::Paused) {
+        return found;
+    }
+    let is_unplaced = tasks.iter().any(|task| task.is_unplaced() && task.desired <= TaskState::Complete);
+    if is_unplaced || health.state == HealthState::NodeDown {
+        let left = health.left.iter().filter_map(|id| world.nodes.get(id));
+        found.extend(left.map(|node| Suspect::new(Cause::NodeAway(node), Link::ExplainsEngineError)));
+    }
+    // The engine counts any end of a new task as a failure, also for a drain.
+    let message = service.update.as_ref().filter(|_| service.is_rollout_paused()).map_or("", |update| &update.message);
+    let left = trouble
+        .timeline
+        .runs
+        .iter()
+        .find(|run| message.contains(&run.task.id) && !run.has_failed() && run.state != RunState::Completed);
+    let node = left.and_then(|run| world.nodes.get(run.task.node.as_ref()?));
+    found.extend(node.map(|node| Suspect::new(Cause::PausedBy(node), Link::KeepsItDown)));
+    if is_unplaced || (!world.nodes.is_empty() && !world.candidates(service).iter().any(|node| node.takes_tasks())) {
+        found.push(Suspect::new(Cause::Placement, Link::Proven));
+    }
+    found
+}
+
+fn resource<'a>(trouble: &Trouble<'a>) -> Option<Suspect<'a>> {
+    let task = *trouble.failures.first()?;
+    let postmortem = trouble.postmortem();
     let was_out_of_memory = postmortem.and_then(|found| found.was_out_of_memory);
-    let (weight, cause) = if reports_full_disk(error) {
-        (Weight::Proven, Cause::Disk { is_certain: true })
-    } else if let Some(path) = missing_bind_source(error) {
-        (Weight::Proven, Cause::BindSource(path))
-    } else if let Some(volume) = postmortem.and_then(|found| found.stale_volume.as_ref()) {
-        (if task.exited_with_error() { Weight::Plausible } else { Weight::Proven }, Cause::Volume(volume))
-    } else if task.lacked_its_image() {
-        (Weight::Proven, Cause::Image)
-    } else if task.reason() == Reason::PortTaken {
-        (Weight::Proven, Cause::Port)
-    } else if was_out_of_memory == Some(true) {
-        (Weight::Proven, Cause::Memory { is_certain: true })
-    } else if trouble.topic() == Topic::Memory || reports_out_of_memory(error) {
-        (Weight::Named, Cause::Memory { is_certain: false })
-    } else if trouble.topic() == Topic::Disk {
-        (Weight::Named, Cause::Disk { is_certain: false })
-    } else if task.exit_code == Some(137) && !task.was_unhealthy() {
-        // The engine sometimes misses that the kernel killed a container which had only just started.
-        let weight = match (trouble.service.memory_limit, was_out_of_memory) {
-            (Some(_), Some(_)) if trouble.failures.len() == 1 => return None,
-            (Some(_), _) => Weight::Named,
-            (None, None) => Weight::Faint,
-            (None, Some(_)) => return None,
-        };
-        (weight, Cause::Memory { is_certain: false })
-    } else {
-        return None;
+    // The engine sometimes misses that the kernel killed a container which had only just started.
+    let hit_its_limit = task.exit_code == Some(137)
+        && !task.was_unhealthy()
+        && trouble.service.memory_limit.is_some()
+        && (was_out_of_memory.is_none() || trouble.run_of(task).is_some_and(|run| run.uptime.at_most < SETTLED));
+    let stale_volume = postmortem.and_then(|found| found.stale_volume.as_ref()).filter(|_| !task.exited_with_error());
+    let (cause, link) = match task.reason() {
+        _ if reports_full_disk(&task.error) => (Cause::Disk, Link::Proven),
+        _ if let Some(path) = missing_bind_source(&task.error) => (Cause::BindSource(path), Link::Proven),
+        _ if let Some(volume) = stale_volume => (Cause::Volume(volume), Link::Proven),
+        _ if task.lacked_its_image() => (Cause::Image, Link::Proven),
+        Reason::PortTaken => (Cause::Port, Link::Proven),
+        _ if was_out_of_memory == Some(true) => (Cause::Memory, Link::Proven),
+        _ if trouble.topic() == Topic::Disk => (Cause::Disk, Link::Named),
+        _ if trouble.topic() == Topic::Memory || reports_out_of_memory(&task.error) || hit_its_limit => {
+            (Cause::Memory, Link::Named)
+        }
+        _ => return None,
     };
-    Some(Suspect { weight, cause })
+    Some(Suspect::new(cause, link))
 }
 
-fn deploy<'a>(trouble: &Trouble<'a>, lacks_memory: bool) -> Option<Suspect<'a>> {
+/// `memory` is what links the failures to a lack of memory.
+fn deploy<'a>(trouble: &Trouble<'a>, memory: Option<Link>) -> Option<Suspect<'a>> {
+    let Some(write) = trouble.deploy.clone() else {
+        let is_linked = trouble.survivors().is_empty() && failed_from_first_task(trouble, trouble.service.created?);
+        let objection = names_outside_host(trouble).then_some(Objection::OtherHost);
+        return is_linked.then(|| Suspect { objection, ..Suspect::new(Cause::FirstDeploy, Link::FailedFromFirstTask) });
+    };
     if trouble.is_replaced && !trouble.is_taken_back {
-        return Some(Suspect { weight: Weight::LastDeploy, cause: Cause::EarlierRevision(trouble.deploy.clone()?) });
+        return Some(Suspect::new(Cause::EarlierRevision, Link::EndedWithIt));
     }
-    let Some(deploy) = trouble.deploy.clone().filter(|deploy| trouble.is_after(deploy.at)) else {
-        if !trouble.survivors().is_empty() {
-            return None;
-        }
-        let is_known =
-            failed_from_the_start(trouble) && record(trouble, trouble.service.created?) == DeployRecord::FailedAtOnce;
-        let weight = if is_known { Weight::LastDeploy } else { Weight::Remote };
-        let is_possible = is_known || (!trouble.failures.is_empty() && trouble.may_never_have_worked());
-        return is_possible.then_some(Suspect { weight, cause: Cause::FirstDeploy { is_known } });
-    };
-    let record = if trouble.failed_before_deploy() { DeployRecord::FailedBefore } else { record(trouble, deploy.at) };
-    let is_recent = trouble.began.since(deploy.at) <= UNATTENDED;
-    let mut edited = deploy.edits.iter().flat_map(|edit| &edit.names);
-    let is_named = trouble.last_words().is_some_and(|words| edited.any(|name| words.variables.contains(name)));
-    let leaks = lacks_memory && !deploy.edits.iter().any(|edit| edit.path.contains("/Resources"));
-    let weight = match record {
-        DeployRecord::RanWell(_) | DeployRecord::PassedMonitor | DeployRecord::Forgotten if !is_recent => {
-            Weight::Remote
-        }
-        DeployRecord::RanWell(_) if leaks && trouble.failures.len() == 1 => Weight::BehindTheProof,
-        DeployRecord::RanWell(_) => Weight::Faint,
-        DeployRecord::FailedBefore => Weight::LastDeploy,
-        _ if leaks => Weight::BehindTheProof,
-        DeployRecord::FailedAtOnce if is_named => Weight::NamedEdit,
-        DeployRecord::PassedMonitor | DeployRecord::Forgotten if is_named => Weight::BeganWithIt,
-        DeployRecord::PassedMonitor if trouble.began.since(deploy.at) <= VERY_RECENT => Weight::Faint,
-        DeployRecord::PassedMonitor => Weight::Remote,
-        DeployRecord::Forgotten => Weight::LastDeploy,
-        // So few tasks may have lived equally long by chance.
-        DeployRecord::Wears(_) if trouble.health.gave_up.is_some() => Weight::Plausible,
-        DeployRecord::FailedAtOnce | DeployRecord::Wears(_) => Weight::BeganWithIt,
-    };
-    Some(Suspect { weight, cause: Cause::Deploy(deploy, record) })
-}
-
-/// Returns whether the first task that failed did so at its start, or no later than its successors do.
-fn failed_from_the_start(trouble: &Trouble<'_>) -> bool {
-    let Some(first) = trouble.failures.last() else { return false };
-    if first.since > Some(trouble.began) {
-        // The engine has forgotten the first one, of which only the end was seen.
-        return trouble
-            .service
-            .created
-            .is_some_and(|created| trouble.began.since(created) < SETTLED.max(first.lifetime()));
-    }
-    let is_alike =
-        |next: &&Task| next.id != first.id && next.series() == first.series() && first.lifetime() <= next.lifetime();
-    trouble.run_of(first).is_some_and(|run| run.never_came_up)
-        || first.lifetime() < SETTLED
-        || trouble.failures.iter().any(is_alike)
-}
-
-fn record(trouble: &Trouble<'_>, deployed: Time) -> DeployRecord {
-    let (service, quiet) = (trouble.service, trouble.quiet_time(deployed));
-    let is_of_deploy = |task: &&Task| task.created.is_some_and(|created| created.since(deployed) < AT_ONCE);
-    if quiet < AT_ONCE
-        || trouble.is_taken_back
-        || trouble
-            .failures
-            .last()
-            .is_some_and(|first| trouble.run_of(first).is_some_and(|run| run.never_came_up) && is_of_deploy(first))
-    {
-        return DeployRecord::FailedAtOnce;
-    }
-    // A slow leak's earlier failures are older than the present trouble.
-    let slot = trouble.failures.first().map(|task| task.series());
-    let ended = trouble.world.tasks(&service.id).iter().filter(|task| Some(task.series()) == slot && task.failed());
-    let lives: Vec<Duration> = ended.filter(|task| service.is_revision_of(task)).map(Task::lifetime).collect();
-    if let (Some(shortest), Some(longest), [_, _, ..]) = (lives.iter().min(), lives.iter().max(), &lives[..])
-        && *longest < 2 * *shortest
-        && *shortest >= AT_ONCE
-        && quiet <= lives.iter().sum()
-    {
-        return DeployRecord::Wears(*shortest);
-    }
-    if !trouble.is_start_forgotten {
-        DeployRecord::RanWell(quiet)
-    } else if trouble.passed_monitor() {
-        DeployRecord::PassedMonitor
+    let mut edited = write.edits.iter().flat_map(|edit| &edit.names);
+    let names_edit = trouble.last_words().is_some_and(|words| edited.any(|name| words.variables.contains(name)));
+    let was_paused_by_failure = trouble.service.is_rollout_paused() && !trouble.failures.is_empty();
+    let is_from_start = trouble.is_taken_back || was_paused_by_failure || failed_from_first_task(trouble, write.at);
+    let is_recent = trouble.began.since(write.at) <= UNATTENDED;
+    // A leak takes its time in each task, while too much data ends them at once.
+    let leaks = memory.is_some() && write.images.is_some() && trouble.crash_times().any(|time| time >= AT_ONCE);
+    let is_told = memory == Some(Link::Proven) || trouble.topic() == Topic::Memory;
+    let link = if leaks && (is_from_start || (is_told && trouble.is_start_forgotten && is_recent)) {
+        Some(Link::ExplainsEngineError)
+    } else if names_edit && (is_from_start || is_recent) {
+        Some(Link::NamedEdit)
+    } else if is_from_start {
+        Some(Link::FailedFromFirstTask)
     } else {
-        DeployRecord::Forgotten
-    }
+        (trouble.topic() == Topic::Defect && is_recent).then_some(Link::Defect)
+    };
+    let objection = if !trouble.is_after(write.at) || trouble.failed_before_deploy() {
+        Some(Objection::TroubleIsOlder)
+    } else if !is_from_start && !trouble.is_start_forgotten {
+        Some(Objection::RanWell(trouble.quiet_time(write.at)))
+    } else if !is_from_start && trouble.passed_monitor() {
+        Some(Objection::PassedMonitor)
+    } else if names_edit {
+        None
+    } else if !trouble.survivors().is_empty() {
+        Some(Objection::WorksForOthers)
+    } else {
+        names_outside_host(trouble).then_some(Objection::OtherHost)
+    };
+    Some(Suspect { cause: Cause::Deploy(write), link, objection })
+}
+
+/// Returns whether the trouble began no later after a write than its tasks crash now. The first of them also pulled the image.
+fn failed_from_first_task(trouble: &Trouble<'_>, written: Time) -> bool {
+    let Some(first) = trouble.failures.last() else {
+        // A drain pauses a rollout too, and then all tasks run.
+        return trouble.health.running < trouble.health.desired && trouble.began.since(written) < AT_ONCE;
+    };
+    let is_first = first.created.is_some_and(|created| created.since(written) < AT_ONCE);
+    let later = trouble.crash_times().filter(|time| *time < LONGEST_PULL).max();
+    (is_first && trouble.run_of(first).is_some_and(|run| run.never_came_up))
+        || trouble.quiet_time(written) < later.map_or(AT_ONCE, |time| 2 * time + SETTLED)
+}
+
+fn names_outside_host(trouble: &Trouble<'_>) -> bool {
+    trouble.last_words().is_some_and(|words| matches!(&words.addresses[..], [(_, host)] if host.contains('.')))
 }

@@ -6,12 +6,15 @@ use std::time::Duration;
 use super::chain::Chain;
 use super::trouble::Trouble;
 use crate::image::registry::{FactQuery, Facts};
+use crate::reference::without_digest;
 use crate::swarm::Service;
 use crate::time::Time;
 use crate::world::World;
 
 /// The most services whose logs are read at a time.
-const BUDGET: usize = 12;
+pub(in crate::diagnosis) const BUDGET: usize = 12;
+/// The most running clients whose logs are read for one diagnosis.
+const BYSTANDERS: usize = 3;
 /// The age at which a console reads last words again, if another task has ended since.
 const RENEWED: Duration = Duration::from_secs(30);
 
@@ -58,6 +61,10 @@ fn open<'a>(
         if let Some(task) = trouble.failures.first().filter(|task| task.lacked_its_image()) {
             let (image, public) = (facts.image(&task.image), FactQuery::Public(task.image.to_string()));
             wants.extend((!image.answered()).then(|| FactQuery::Image(task.image.to_string())));
+            let tag = without_digest(&task.image);
+            wants.extend(
+                (facts.is_gone(&task.image) && !facts.image(tag).answered()).then(|| FactQuery::Image(tag.to_owned())),
+            );
             wants.extend((image.known().is_some() && !facts.exists(&public).answered()).then_some(public));
         }
         let Some(task) = trouble.witness() else { continue };
@@ -65,16 +72,32 @@ fn open<'a>(
             now.since(read) >= RENEWED && (found.task != task.id || !task.state.is_over() || found.last_words.is_err())
         });
         if is_old || trouble.postmortem().is_none() {
-            let after = world.postmortem(&service.id).map(|(_, read)| read);
+            let after = world.last_log_read(&service.id);
             wants.insert(FactQuery::Postmortem { service: service.id.clone(), task: task.id.clone(), after });
         }
         wants.extend((!world.knows_service_events()).then_some(FactQuery::EngineEvents));
         let mut chain = Chain::default();
         chain.suspects(&trouble);
+        wants.extend(chain.bystanders.iter().take(BYSTANDERS).filter_map(|client| running_log(world, client, now)));
         for other in chain.visited {
             wants.extend((!world.knows_history(&other.id)).then(|| FactQuery::Tasks(other.id.clone())));
             used.extend(world.state(&other.id).is_trouble().then_some(other));
         }
     }
     wants
+}
+
+/// Returns the query for the log of a running task, if none was read or a console's is old.
+pub(in crate::diagnosis) fn running_log(world: &World, service: &Service, now: Option<Time>) -> Option<FactQuery> {
+    let task = world.tasks(&service.id).iter().filter(|task| task.is_up()).max_by_key(|task| task.created)?;
+    let after = world.last_log_read(&service.id);
+    let is_due = match now {
+        Some(now) => after.is_none_or(|read| now.since(read) >= RENEWED),
+        None => {
+            after.is_none()
+                || (world.running_log(&service.id).is_none()
+                    && world.postmortem(&service.id).is_some_and(|(found, _)| found.task != task.id))
+        }
+    };
+    is_due.then(|| FactQuery::Postmortem { service: service.id.clone(), task: task.id.clone(), after })
 }

@@ -1,5 +1,6 @@
-//! What can be to blame, and how much speaks for it.
+//! What can be to blame, the signs for and against it, and the one table that decides.
 
+use std::cmp::Reverse;
 use std::time::Duration;
 
 use crate::history::Write;
@@ -8,57 +9,115 @@ use crate::swarm::{Node, Service};
 use crate::time::Time;
 use crate::world::RootRemedy;
 
-/// What speaks for a suspect, the least first. This order is the whole ranking.
+/// What ties a suspect to the failure, the weakest first. Time alone, a shared network or an exit code is no link.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Weight {
-    /// It is worth a mention, behind "not known".
-    Remote,
-    /// One sign points to it.
-    Faint,
-    /// A recent deploy of the service itself, of which nothing shows that the trouble began with it.
-    LastDeploy,
-    /// Several faint signs agree.
-    Plausible,
-    /// It keeps the service down, whatever made it fail.
-    GaveUp,
-    /// It happened shortly before the trouble, or the failures have it in common.
-    Coincides,
-    BeganWithIt,
+pub(super) enum Link {
+    /// The failures ended when its revision was replaced.
+    EndedWithIt,
+    /// The engine says that it keeps the service down, whatever made that fail.
+    KeepsItDown,
+    /// The error names a host that nothing has.
+    NoSuchName,
+    /// The error is one that every task of the revision runs into.
+    Defect,
+    /// The spec names it, and the error names no other host.
+    Used,
+    FailedFromFirstTask,
+    /// Unrelated services fail on it alone, in the same way.
+    OthersFailThere,
     WorksElsewhere,
-    /// The time fits, and the last words name it.
+    /// The error names it: a resource, or a service that is down or changed just before.
     Named,
-    /// The last words name what the deploy edited.
     NamedEdit,
-    /// The engine says so.
+    /// The engine or the registry says so.
     Proven,
     /// It explains what the engine says.
-    BehindTheProof,
+    ExplainsEngineError,
+}
+
+/// What speaks against a suspect.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Objection {
+    RanWell(Duration),
+    /// The engine saw a task live longer than any does now.
+    PassedMonitor,
+    /// Other tasks of the revision work, or other clients of the service.
+    WorksForOthers,
+    /// The error names another host.
+    OtherHost,
+    TroubleIsOlder,
+    /// Another suspect has a link too, and nothing tells them apart.
+    Rival,
 }
 
 pub(super) struct Suspect<'a> {
-    pub weight: Weight,
     pub cause: Cause<'a>,
+    /// The strongest sign for it.
+    pub link: Option<Link>,
+    pub objection: Option<Objection>,
+}
+
+impl<'a> Suspect<'a> {
+    pub(super) fn new(cause: Cause<'a>, link: Link) -> Self {
+        Self { cause, link: Some(link), objection: None }
+    }
+
+    /// Returns whether it may be named as a cause.
+    pub(super) fn holds(&self) -> bool {
+        self.link.is_some() && self.objection.is_none()
+    }
+
+    pub(super) fn is_deploy(&self) -> bool {
+        matches!(self.cause, Cause::Deploy(_) | Cause::FirstDeploy | Cause::EarlierRevision)
+    }
+}
+
+/// Lets the suspects speak against each other, and sorts them: those that hold first, by their links.
+pub(super) fn decide(suspects: &mut [Suspect<'_>]) {
+    let mut objections = Vec::new();
+    for (at, suspect) in suspects.iter().enumerate() {
+        let mut rivals = suspects.iter().filter(|rival| rival.holds());
+        objections.extend(rivals.find_map(|rival| objection_by(rival, suspect)).map(|objection| (at, objection)));
+    }
+    for (at, objection) in objections {
+        suspects[at].objection.get_or_insert(objection);
+    }
+    suspects.sort_by_key(|suspect| Reverse((suspect.holds(), suspect.link)));
+}
+
+fn objection_by(rival: &Suspect<'_>, suspect: &Suspect<'_>) -> Option<Objection> {
+    let has_named_edit = |one: &Suspect<'_>| one.link == Some(Link::NamedEdit);
+    match (&suspect.cause, &rival.cause) {
+        (_, Cause::Service(used)) if suspect.is_deploy() && !has_named_edit(suspect) => match used.event {
+            Event::Absent => None,
+            Event::Changed(_) | Event::Restarted if !used.fails_others => Some(Objection::Rival),
+            _ => Some(Objection::OtherHost),
+        },
+        (Cause::Service(used), Cause::Deploy(_))
+            if used.event.is_change() && (has_named_edit(rival) || !used.fails_others) =>
+        {
+            Some(Objection::Rival)
+        }
+        (Cause::Service(used), Cause::Node(_)) if used.event.is_change() => Some(Objection::WorksForOthers),
+        _ => None,
+    }
 }
 
 pub(super) enum Cause<'a> {
-    Deploy(Write<'a>, DeployRecord),
-    /// It is known to have failed since it was created, or may have.
-    FirstDeploy {
-        is_known: bool,
-    },
-    /// The revision that this deploy replaced.
-    EarlierRevision(Write<'a>),
+    Deploy(Write<'a>),
+    /// It has failed since it was created.
+    FirstDeploy,
+    /// A revision that it no longer has.
+    EarlierRevision,
     Service(UsedService<'a>),
     /// Failures have this node in common.
     Node(&'a Node),
     /// It lost tasks with a node that is down or drained.
     NodeAway(&'a Node),
-    Memory {
-        is_certain: bool,
-    },
-    Disk {
-        is_certain: bool,
-    },
+    /// A new task had to leave this node, for which the engine paused the rollout.
+    PausedBy(&'a Node),
+    Memory,
+    Disk,
     BindSource(&'a str),
     Volume(&'a StaleVolume),
     Port,
@@ -67,43 +126,27 @@ pub(super) enum Cause<'a> {
     RestartsUsedUp(u64),
 }
 
-/// How a service fared after its deploy.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum DeployRecord {
-    FailedAtOnce,
-    /// Each of its tasks ends after about this time.
-    Wears(Duration),
-    RanWell(Duration),
-    /// Its first failure is forgotten, but the engine saw a task live longer than any does now.
-    PassedMonitor,
-    FailedBefore,
-    Forgotten,
-}
-
 pub(super) struct UsedService<'a> {
     pub name: &'a str,
-    /// `None` if it no longer exists.
+    /// `None` if it does not exist.
     pub service: Option<&'a Service>,
     pub event: Event<'a>,
     pub at: Option<Time>,
     /// The services between the victim and it.
     pub through: Vec<&'a str>,
-    pub link: Link,
+    /// Set if another of its clients fails too.
+    pub fails_others: bool,
     pub remedy: Option<RootRemedy>,
 }
 
 impl<'a> UsedService<'a> {
-    pub fn new(name: &'a str, event: Event<'a>, link: Link) -> Self {
-        Self { name, service: None, event, at: None, through: Vec::new(), link, remedy: None }
+    pub(super) fn new(name: &'a str, event: Event<'a>, at: Option<Time>) -> Self {
+        Self { name, service: None, event, at, through: Vec::new(), fails_others: false, remedy: None }
     }
-}
 
-/// What shows that one service uses another, the weakest first.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Link {
-    Network,
-    Spec,
-    LastWords,
+    pub(super) fn of(service: &'a Service, event: Event<'a>, at: Option<Time>) -> Self {
+        Self { service: Some(service), ..Self::new(&service.name, event, at) }
+    }
 }
 
 pub(super) enum Event<'a> {
@@ -116,11 +159,46 @@ pub(super) enum Event<'a> {
     Removed,
     /// No service answers to the name.
     Absent,
-    Nothing,
 }
 
 impl Event<'_> {
-    pub(super) fn is_outage(&self) -> bool {
-        matches!(self, Self::Fails | Self::ScaledToZero | Self::Removed | Self::Absent)
+    pub(super) fn is_change(&self) -> bool {
+        matches!(self, Self::Changed(_) | Self::Restarted)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_table_names_a_cause_only_if_nothing_speaks_against_it() {
+        let write = || Write { at: Time(0), images: None, edits: Vec::new() };
+        let deploy = |link| Suspect::new(Cause::Deploy(write()), link);
+        let used = |event, fails_others, link| {
+            Suspect::new(Cause::Service(UsedService { fails_others, ..UsedService::new("db", event, None) }), link)
+        };
+        let changed = |fails_others| used(Event::Changed(write()), fails_others, Link::Named);
+        let node = crate::sample::node("a");
+        let from_start = || deploy(Link::FailedFromFirstTask);
+        for (mut suspects, expected) in [
+            (vec![from_start()], "deploy"),
+            (vec![Suspect { link: None, ..from_start() }], ""),
+            (vec![Suspect { objection: Some(Objection::TroubleIsOlder), ..from_start() }], ""),
+            (vec![from_start(), used(Event::Fails, false, Link::Used)], "service"),
+            (vec![from_start(), used(Event::Absent, false, Link::NoSuchName)], "deploy service"),
+            (vec![from_start(), changed(false)], ""),
+            (vec![from_start(), changed(true)], "service"),
+            (vec![deploy(Link::NamedEdit), changed(true)], "deploy"),
+            (vec![changed(true), Suspect::new(Cause::Node(&node), Link::OthersFailThere)], "other"),
+        ] {
+            decide(&mut suspects);
+            let kind = |suspect: &Suspect<'_>| match suspect.cause {
+                Cause::Deploy(_) => "deploy",
+                Cause::Service(_) => "service",
+                _ => "other",
+            };
+            assert_eq!(suspects.iter().filter(|one| one.holds()).map(kind).collect::<Vec<_>>().join(" "), expected);
+        }
     }
 }

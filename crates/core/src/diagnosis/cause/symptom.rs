@@ -156,7 +156,7 @@ pub fn short_error(text: &str, image: &str) -> String {
     let bare = image.split('@').next().unwrap_or(image);
     for name in [image, bare].into_iter().filter(|name| name.contains(['/', ':'])) {
         // It goes with the words that lead up to it.
-        for form in [format!(" \"{name}\""), format!(": {name}"), format!(" for {name}")] {
+        for form in [format!(" for \"{name}\""), format!(" \"{name}\""), format!(": {name}"), format!(" for {name}")] {
             text = text.replace(&form, "");
         }
     }
@@ -197,4 +197,20 @@ pub(super) fn of_trouble(trouble: &Trouble<'_>) -> String {
     };
     let when = if trouble.is_replaced { "with another revision" } else { "lately" };
     format!("{lead}{} failed {when}: {end}", counted(trouble.failures.len(), "task"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_error_stays_a_sentence_without_its_image() {
+        for (error, expected) in [
+            ("manifest for \"r/app:1\" not found", "manifest not found"),
+            ("manifest for r/app:1@sha256:ab not found: manifest unknown", "manifest not found: manifest unknown"),
+            ("failed to resolve reference \"r/app:1\": r/app:1: not found", "failed to resolve reference: not found"),
+        ] {
+            assert_eq!(short_error(error, "r/app:1@sha256:ab"), expected);
+        }
+    }
 }

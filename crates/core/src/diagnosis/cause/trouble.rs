@@ -1,22 +1,22 @@
 //! What has to be explained: the failures of one service, when they began, and the deploy before them.
 
 use std::cmp::Reverse;
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use crate::history::Write;
+use crate::swarm::host_names::HostName;
 use crate::swarm::postmortem::{LastWords, Postmortem, Topic};
-use crate::swarm::{FailureAction, HealthState, Service, Task, TaskState, UpdateState};
+use crate::swarm::{FailureAction, HealthState, NodeId, Service, Task, TaskState, UpdateState};
 use crate::time::Time;
-use crate::timeline::limits::{RECENT, SLACK, UNATTENDED};
+use crate::timeline::limits::{RECENT, SLACK};
 use crate::timeline::{Health, Run, Timeline};
 use crate::world::World;
 
-/// For how long an event stays a suspect if only the time speaks of it.
-pub(super) const VERY_RECENT: Duration = Duration::from_secs(900);
 /// The time after an event within which a failure came with it.
 pub(super) const AT_ONCE: Duration = Duration::from_secs(25);
 
-pub(super) struct Trouble<'a> {
+pub(in crate::diagnosis) struct Trouble<'a> {
     pub world: &'a World,
     pub service: &'a Service,
     pub health: &'a Health,
@@ -35,7 +35,7 @@ pub(super) struct Trouble<'a> {
 
 impl<'a> Trouble<'a> {
     /// `None` for a service that is well, and had no failure lately.
-    pub(super) fn of(world: &'a World, service: &'a Service) -> Option<Self> {
+    pub(crate) fn of(world: &'a World, service: &'a Service) -> Option<Self> {
         let health = world.health(&service.id)?;
         let (tasks, now) = (world.tasks(&service.id), world.heard?);
         let is_wrong = health.state.is_trouble();
@@ -88,22 +88,16 @@ impl<'a> Trouble<'a> {
     }
 
     /// Returns whether its cause is a thing of the past. That of an undone update would strike again.
-    pub(super) fn is_over(&self) -> bool {
+    pub(crate) fn is_over(&self) -> bool {
         self.health.state == HealthState::Ok && !self.is_taken_back
     }
 
-    /// Returns whether the service is new, and the engine has forgotten whether it ever worked.
-    pub(super) fn may_never_have_worked(&self) -> bool {
-        let is_new = self.service.created.is_some_and(|created| self.began.since(created) <= UNATTENDED);
-        is_new && self.is_start_forgotten && self.deploy.is_none()
-    }
-
-    pub(super) fn is_after(&self, event: Time) -> bool {
+    pub(crate) fn is_after(&self, event: Time) -> bool {
         event.since(self.began) <= SLACK
     }
 
     /// Returns the task whose log may say why: the one that ended last, else one that does not become healthy or stays down.
-    pub(super) fn witness(&self) -> Option<&'a Task> {
+    pub(crate) fn witness(&self) -> Option<&'a Task> {
         let newest = self.failures.first().copied();
         // Only the connected engine can say whether it killed a container for its memory.
         let is_near = |task: &&Task| task.exit_code == Some(137) && task.node.as_ref() == Some(&self.world.engine.node);
@@ -116,7 +110,7 @@ impl<'a> Trouble<'a> {
     }
 
     /// Returns the postmortem of a task of this trouble. That of an earlier trouble would mislead.
-    pub(super) fn postmortem(&self) -> Option<&'a Postmortem> {
+    pub(crate) fn postmortem(&self) -> Option<&'a Postmortem> {
         let ((found, read), witness) = (self.world.postmortem(&self.service.id)?, self.witness()?);
         let is_of_revision =
             self.deploy.as_ref().zip(found.created).is_none_or(|(deploy, created)| deploy.at.since(created) <= SLACK);
@@ -124,26 +118,53 @@ impl<'a> Trouble<'a> {
         (found.task == witness.id || is_of_series || (read >= self.began && is_of_revision)).then_some(found)
     }
 
-    pub(super) fn last_words(&self) -> Option<&'a LastWords> {
+    pub(crate) fn last_words(&self) -> Option<&'a LastWords> {
         self.postmortem()?.last_words.as_ref().ok()?.as_ref()
     }
 
-    pub(super) fn topic(&self) -> Topic {
+    pub(crate) fn topic(&self) -> Topic {
         self.last_words().map_or(Topic::NoError, |words| words.topic)
     }
 
+    pub(crate) fn named_services(&self) -> Vec<&'a Service> {
+        self.last_words().map(|words| self.world.named_in(self.service, words)).unwrap_or_default()
+    }
+
+    /// Returns whether its error names a host that nothing answers to: this name, with or without the prefix of a stack.
+    pub(crate) fn misses(&self, name: &str) -> bool {
+        let forms = [name, name.split_once('_').map_or(name, |(_, alias)| alias)].map(HostName::of);
+        let mut hosts = self.last_words().into_iter().flat_map(|words| &words.addresses);
+        hosts.any(|(host, _)| forms.contains(host) && self.world.answering(self.service, *host).next().is_none())
+    }
+
+    /// Iterates over the times after which its tasks crashed, but for the first: that may have run well before the trouble.
+    pub(crate) fn crash_times(&self) -> impl Iterator<Item = Duration> {
+        let slots = self.timeline.slots().map(|slot| {
+            slot.iter().filter(|run| run.is_current && run.has_failed()).rev().skip(1).filter(|run| !run.has_lasted)
+        });
+        slots.flatten().map(|run| run.uptime.at_most).collect::<Vec<_>>().into_iter()
+    }
+
     /// Returns the tasks with the failing revision that have clearly outlived the newest failure.
-    pub(super) fn survivors(&self) -> Vec<&'a Task> {
+    pub(crate) fn survivors(&self) -> Vec<&'a Task> {
         let is_failing = self.failures.first().is_some_and(|task| self.service.is_revision_of(task));
         self.timeline.survivors().filter(|_| is_failing).collect()
     }
 
-    pub(super) fn run_of(&self, task: &Task) -> Option<&Run<'a>> {
+    pub(crate) fn failing_nodes(&self) -> BTreeSet<&'a NodeId> {
+        self.failures.iter().filter_map(|task| task.node.as_ref()).collect()
+    }
+
+    pub(crate) fn working_nodes(&self) -> BTreeSet<&'a NodeId> {
+        self.survivors().iter().filter_map(|task| task.node.as_ref()).collect()
+    }
+
+    pub(crate) fn run_of(&self, task: &Task) -> Option<&Run<'a>> {
         self.timeline.runs.iter().find(|run| run.task.id == task.id)
     }
 
     /// Returns whether the engine completed the deploy, which it would not have if tasks had failed as soon as they do now.
-    pub(super) fn passed_monitor(&self) -> bool {
+    pub(crate) fn passed_monitor(&self) -> bool {
         let (service, policy) = (self.service, &self.service.policy);
         let is_completed = service.update.as_ref().is_some_and(|update| update.state == UpdateState::Completed);
         let is_watched = policy.on_failure != FailureAction::Continue && policy.max_failure_ratio == 0.0;
@@ -154,7 +175,7 @@ impl<'a> Trouble<'a> {
     }
 
     /// Returns whether the revision before its deploy was failing when that came.
-    pub(super) fn failed_before_deploy(&self) -> bool {
+    pub(crate) fn failed_before_deploy(&self) -> bool {
         let Some(deploy) = &self.deploy else { return false };
         let listed =
             self.timeline.runs.iter().filter(|run| run.has_crashed() && !run.has_lasted).map(|run| run.task.since);
@@ -165,7 +186,7 @@ impl<'a> Trouble<'a> {
     }
 
     /// Returns for how long the revision of a deploy can have run before the trouble. Its tasks may have waited for old ones to stop.
-    pub(super) fn quiet_time(&self, deployed: Time) -> Duration {
+    pub(crate) fn quiet_time(&self, deployed: Time) -> Duration {
         let own =
             self.timeline.runs.iter().filter(|run| run.is_current && run.task.created >= Some(deployed.before(SLACK)));
         let first =

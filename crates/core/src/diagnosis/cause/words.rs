@@ -1,21 +1,19 @@
 //! The words for a suspect, and the next step that follows from it.
 
-use std::collections::BTreeSet;
-
-use super::chain::scaled_neighbour;
-use super::suspect::{Cause, DeployRecord, Event, Link, UsedService};
-use super::trouble::Trouble;
+use super::suspect::{Cause, Event, Link, Objection, Suspect, UsedService};
+use super::trouble::{AT_ONCE, Trouble};
 use crate::diagnosis::cause::causes;
 use crate::diagnosis::{DiagnosisSuspect, NextStep, Remedy, SuspectKind};
-use crate::history::{Write, describe_edits, last_good, revisions};
+use crate::history::Write;
 use crate::image::registry::{Fact, FactQuery, Facts, LookupError};
-use crate::reference::{ImageRef, apart};
-use crate::swarm::{Availability, GroupKey, Node, NodeState, Task};
+use crate::reference::ImageRef;
+use crate::swarm::{Availability, Node, NodeState, ServiceMode};
+use crate::text::sentence::statement;
 use crate::text::size::memory;
 use crate::text::{clean, join_names, quoted};
 use crate::time::{Time, span};
-use crate::timeline::RunVerdict;
-use crate::world::{RootRemedy, World};
+use crate::world::RootRemedy;
+use crate::world::exposure::Exposure;
 
 pub(super) struct Worded {
     pub suspect: DiagnosisSuspect,
@@ -60,7 +58,6 @@ fn remedy(text: impl AsRef<str>, remedy: Remedy) -> NextStep {
         Remedy::ReadLog(name) => ("logs", name),
         Remedy::ChooseRevision(name) => ("history", name),
         Remedy::RaiseLimit(name) => ("set --limit-memory SIZE", name),
-        Remedy::SetVariable(name) => ("set --env-add NAME=VALUE", name),
         Remedy::SeePlacement(name) => ("why", name),
         Remedy::Redeploy(name) => ("redeploy", name),
         Remedy::Pause(name) => ("node pause", name),
@@ -68,12 +65,6 @@ fn remedy(text: impl AsRef<str>, remedy: Remedy) -> NextStep {
     };
     let next = step(text, &format!("pinnace {verb}"), argument);
     NextStep { remedy: Some(remedy), ..next }
-}
-
-pub(super) fn hosts(world: &World, tasks: &[&Task]) -> String {
-    let names: BTreeSet<&str> =
-        tasks.iter().filter_map(|task| Some(world.nodes.get(task.node.as_ref()?)?.hostname.as_str())).collect();
-    if names.is_empty() { "its node".to_owned() } else { join_names(&Vec::from_iter(names), 3) }
 }
 
 pub(super) fn mend_root(name: &str, way: Option<RootRemedy>) -> NextStep {
@@ -84,51 +75,61 @@ pub(super) fn mend_root(name: &str, way: Option<RootRemedy>) -> NextStep {
     }
 }
 
-pub(super) fn spare_node(node: &Node) -> NextStep {
-    if node.availability == Availability::Active {
-        remedy(
+pub(super) fn spare_node(node: &Node, can_move: bool) -> NextStep {
+    let look = format!("look at the disk, network and engine log of {}", node.hostname);
+    match node.availability {
+        Availability::Active if can_move => remedy(
             "keep new tasks off it, and look at its disk, network and engine log",
             Remedy::Pause(node.hostname.clone()),
-        )
-    } else {
-        advice(format!("look at the disk, network and engine log of {} before you activate it", node.hostname))
+        ),
+        Availability::Active => advice(look),
+        _ => advice(look + " before you activate it"),
     }
 }
 
-impl Write<'_> {
-    /// Returns the words after "changed" or "deploy"; `lead` stands before edits that came without another image.
-    fn describe(&self, lead: &str) -> String {
-        let edits = describe_edits(&self.edits);
-        match self.images.map(|(from, to)| apart(from, to)) {
-            Some((from, to)) if self.edits.is_empty() => format!(" from {from} to {to}"),
-            Some((from, to)) => format!(" from {from} to {to}, with {edits}"),
-            None if self.edits.is_empty() => String::new(),
-            None => format!("{lead} {edits}"),
-        }
-    }
+/// Says what speaks against a suspect that is a change.
+pub(super) fn doubt(suspect: &Suspect<'_>) -> Option<String> {
+    Some(match (&suspect.cause, suspect.objection?) {
+        (Cause::Service(used), Objection::WorksForOthers) => format!("{} changed, but works for others", used.name),
+        (Cause::Service(_), _) => return None,
+        (_, Objection::RanWell(time)) => format!("its last deploy ran for {} before the trouble began", span(time)),
+        (_, Objection::PassedMonitor) => "Docker completed its last deploy without a failure".to_owned(),
+        (_, Objection::WorksForOthers) => "other tasks of its revision work".to_owned(),
+        (_, Objection::OtherHost) => "its error is about another host".to_owned(),
+        (_, Objection::TroubleIsOlder) => "it was failing before its last deploy".to_owned(),
+        (_, Objection::Rival) => "it changed together with a service that it uses".to_owned(),
+    })
 }
 
 impl Trouble<'_> {
-    pub(super) fn word(&self, facts: &Facts, cause: &Cause<'_>) -> Worded {
+    pub(super) fn word(&self, facts: &Facts, suspect: &Suspect<'_>) -> Worded {
+        let is_certain = suspect.link == Some(Link::Proven);
         let name = self.service.name.as_str();
         let mut alike = self.failures.clone();
         alike.retain(|task| task.error == self.failures[0].error);
-        let on = hosts(self.world, &alike);
+        let on = self.world.host_names(&alike);
         let (is, does, has) = if self.is_over() { ("was", "did", "had") } else { ("is", "does", "has") };
-        match *cause {
-            Cause::Deploy(ref deploy, record) => self.own_deploy(deploy, record),
-            Cause::FirstDeploy { is_known } => {
-                let reason = match self.service.created {
-                    Some(created) if is_known => format!("It was created {}.", self.before_the_trouble(created)),
-                    _ => "It may never have worked.".to_owned(),
-                };
-                Worded::new(SuspectKind::Deploy, name, "its own spec or image", mend_root(name, None)).because(reason)
+        match suspect.cause {
+            Cause::Deploy(ref deploy) => self.own_deploy(deploy, suspect.link),
+            Cause::FirstDeploy => {
+                Worded::new(SuspectKind::Deploy, name, "its own spec or image", mend_root(name, None))
+                    .because("It has failed from its first task.")
             }
-            Cause::EarlierRevision(ref deploy) => {
+            Cause::EarlierRevision => {
                 Worded::new(SuspectKind::Deploy, name, "its earlier revision", mend_root(name, None))
-                    .because(format!("That was replaced by an update{}.", deploy.describe(" of its")))
+                    .because("That has since been replaced.")
             }
-            Cause::Service(ref used) => self.used_service(used),
+            Cause::PausedBy(node) => {
+                let text = format!("Docker paused the rollout when a new task had to leave {}", node.hostname);
+                Worded::new(
+                    SuspectKind::Node,
+                    &node.hostname,
+                    text,
+                    step("continue it", "docker service update --detach", name),
+                )
+                .certain(true)
+            }
+            Cause::Service(ref used) => self.used_service(used, suspect.link),
             Cause::Node(node) => self.shared_node(node),
             Cause::NodeAway(node) => {
                 let host = &node.hostname;
@@ -139,8 +140,8 @@ impl Trouble<'_> {
                 };
                 Worded::new(SuspectKind::Node, host, format!("{host} is {}", node.standing()), next).certain(true)
             }
-            Cause::Memory { is_certain } => self.lack_of_memory(is_certain, &on),
-            Cause::Disk { is_certain } => {
+            Cause::Memory => self.lack_of_memory(is_certain, &on),
+            Cause::Disk => {
                 let next = advice(format!("free space on {on}; `docker system df` there shows what takes it"));
                 Worded::new(SuspectKind::Disk, &on, format!("a disk of {on} {is} full"), next).certain(is_certain)
             }
@@ -191,16 +192,14 @@ impl Trouble<'_> {
         }
     }
 
-    pub(super) fn not_known(&self) -> Worded {
-        let reason = match scaled_neighbour(self) {
-            Some((other, edit, at)) => {
-                let edit = describe_edits(std::slice::from_ref(edit));
-                format!("{} was scaled ({edit}) {}.", other.name, self.before_the_trouble(at))
-            }
-            None if self.is_start_forgotten => "Docker no longer shows when the trouble began.".to_owned(),
-            None => String::new(),
-        };
-        Worded::new(SuspectKind::Unknown, "", "not known", mend_root(&self.service.name, None)).because(reason)
+    pub(super) fn not_known(&self, suspects: &[Suspect<'_>]) -> Worded {
+        let mut reasons: Vec<String> =
+            suspects.iter().filter_map(doubt).take(2).map(|doubt| statement(&doubt)).collect();
+        if reasons.is_empty() && self.is_start_forgotten {
+            reasons.push("Docker no longer shows when the trouble began.".to_owned());
+        }
+        Worded::new(SuspectKind::Unknown, "", "not known", mend_root(&self.service.name, None))
+            .because(reasons.join(" "))
     }
 
     fn before_the_trouble(&self, at: Time) -> String {
@@ -232,7 +231,7 @@ impl Trouble<'_> {
         })
     }
 
-    fn own_deploy(&self, deploy: &Write<'_>, record: DeployRecord) -> Worded {
+    fn own_deploy(&self, deploy: &Write<'_>, link: Option<Link>) -> Worded {
         let name = &self.service.name;
         let (what, next) = if self.is_taken_back {
             ("the undone update", mend_root(name, None))
@@ -242,38 +241,16 @@ impl Trouble<'_> {
             ("its own deploy", remedy("roll it back", Remedy::RollBack(name.clone())))
         };
         Worded::new(SuspectKind::Deploy, name, format!("{what}{}", deploy.describe(", which changed")), next).because(
-            match record {
-                DeployRecord::FailedAtOnce => "Tasks failed right after it.".to_owned(),
-                DeployRecord::Wears(life) => format!("Since then, tasks end after about {}.", span(life)),
-                DeployRecord::RanWell(time) => format!("But it ran for {} before the trouble began.", span(time)),
-                DeployRecord::PassedMonitor => "But Docker completed it without a failure.".to_owned(),
-                DeployRecord::FailedBefore => return self.earlier_fault(),
-                DeployRecord::Forgotten => format!("It came {}.", self.before_the_trouble(deploy.at)),
+            match link {
+                Some(Link::NamedEdit) => "The error points to what it changed.",
+                Some(Link::Defect) => "Every task of that revision runs into such an error.",
+                _ if self.crash_times().any(|time| time >= AT_ONCE) => "Since then, each task has ended after a while.",
+                _ => "Tasks failed right after it.",
             },
         )
     }
 
-    /// Words a trouble that the last deploy did not end.
-    fn earlier_fault(&self) -> Worded {
-        let Self { world, service, .. } = *self;
-        let name = &service.name;
-        let all = revisions(world, &GroupKey::of(service), service);
-        let variables = self.last_words().map(|words| &words.variables).filter(|names| !names.is_empty());
-        let next = match variables {
-            _ if last_good(&all).is_some_and(|good| good.verdict == RunVerdict::Ran) => {
-                remedy("roll it back", Remedy::RollBack(name.clone()))
-            }
-            Some(names) => remedy(
-                format!("check {}, to which the last words point", join_names(names, 3)),
-                Remedy::SetVariable(name.clone()),
-            ),
-            None => remedy("choose another revision", Remedy::ChooseRevision(name.clone())),
-        };
-        Worded::new(SuspectKind::Deploy, name, "something from before its last deploy", next)
-            .because("Tasks were failing when that came.")
-    }
-
-    fn used_service(&self, used: &UsedService<'_>) -> Worded {
+    fn used_service(&self, used: &UsedService<'_>, link: Option<Link>) -> Worded {
         let (name, own) = (used.name, &self.service.name);
         let text = match &used.event {
             Event::Changed(deploy) => format!("{name} changed{}", deploy.describe(" its")),
@@ -283,7 +260,6 @@ impl Trouble<'_> {
             Event::ScaledToZero => format!("{name} was scaled to 0"),
             Event::Removed => format!("{name} was removed"),
             Event::Absent => format!("no service answers to {name} in its networks"),
-            Event::Nothing => format!("{name}, although it looks healthy"),
         };
         let next = match (&used.event, used.remedy) {
             (Event::Returned, _) => advice("wait and see whether the new tasks last"),
@@ -297,11 +273,10 @@ impl Trouble<'_> {
             }
             (_, remedy) => mend_root(name, remedy),
         };
-        let link = match used.link {
-            Link::Network => "They share a network, and the last words are about a connection.".to_owned(),
+        let link = match link {
             _ if !used.through.is_empty() => format!("{own} uses it through {}.", used.through.join(" and ")),
-            Link::Spec => format!("The spec of {own} names it."),
-            Link::LastWords => "The last words point to it.".to_owned(),
+            Some(Link::Used) => format!("The spec of {own} names it."),
+            _ => "The error points to it.".to_owned(),
         };
         let at = used.at.filter(|_| !matches!(used.event, Event::Returned));
         let when = at.map(|at| format!("That was {}. ", self.before_the_trouble(at))).unwrap_or_default();
@@ -312,14 +287,21 @@ impl Trouble<'_> {
         let (world, survivors, host) = (self.world, self.survivors(), &node.hostname);
         let mut reasons = Vec::new();
         if !survivors.is_empty() {
-            reasons.push(format!("The same revision of {} works on {}.", self.service.name, hosts(world, &survivors)));
+            reasons.push(format!(
+                "The same revision of {} works on {}.",
+                self.service.name,
+                world.host_names(&survivors)
+            ));
         }
         let others = causes(world).nodes.get(&node.id).into_iter().flatten().filter(|id| **id != self.service.id);
         let others: Vec<&String> = others.filter_map(|id| Some(&world.services.get(id)?.name)).collect();
         if !others.is_empty() {
             reasons.push(format!("Tasks of {} failed there too.", join_names(&others, 3)));
         }
-        Worded::new(SuspectKind::Node, host, format!("the node {host}"), spare_node(node)).because(reasons.join(" "))
+        let exposure = Exposure::of(world, self.service);
+        let can_move = exposure.may_roam() && exposure.local_data().is_empty();
+        let next = spare_node(node, can_move || self.service.mode == ServiceMode::Global);
+        Worded::new(SuspectKind::Node, host, format!("the node {host}"), next).because(reasons.join(" "))
     }
 
     /// Most engines say `No such image`, whatever kept a node from pulling it.

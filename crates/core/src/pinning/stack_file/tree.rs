@@ -2,8 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use granit_parser::ScalarStyle;
-use granit_parser::{Event, Parser};
+use granit_parser::{Event, Parser, ScalarStyle};
 
 /// The most mappings that one mapping merges, which bounds the work for each service.
 const MERGES: usize = 256;

@@ -50,7 +50,9 @@ fn data_stays(service: &Service, exposure: Exposure<'_>, hosts: &BTreeSet<&str>,
         }
         _ => format!("it writes to {data}, which stays on {}; it may {verb} on {}", named(hosts), named(&others)),
     };
-    let finding = about(service, Severity::Warning, Code::DataStays, message);
+    let earlier =
+        exposure.move_from_data().map(|moved| format!("; it ran on {} before, which has the older data", moved.from));
+    let finding = about(service, Severity::Warning, Code::DataStays, message + &clean(&earlier.unwrap_or_default()));
     let shared = "or label shared storage `pinnace.data=shared`";
     Some(match (hosts.first(), &service.mode) {
         (Some(host), ServiceMode::Replicated(0 | 1)) if hosts.len() == 1 && exposure.choices().contains(host) => {

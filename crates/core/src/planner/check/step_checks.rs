@@ -7,12 +7,10 @@ use super::{
     versions,
 };
 use crate::finding::{Code, Finding, FindingWithoutSubject, Severity};
-use crate::history::last_deploy_of;
-use crate::history::redone;
+use crate::history::{last_deploy_of, redone};
 use crate::image::registry::{FactQuery, Facts};
 use crate::plan::{ImageStep, PaceMeans, PlanKind, Step, StepAction, has_start_first};
-use crate::planner::about;
-use crate::planner::{Draft, Inputs};
+use crate::planner::{Draft, Inputs, about};
 use crate::reference::{ImageRef, same};
 use crate::swarm::{GroupKind, HealthState, NodeLoads, STACK_IMAGE, Service};
 use crate::text::{Hint, quoted};

@@ -23,8 +23,7 @@ use crate::reference::{ImageRef, digest_of, short};
 use crate::swarm::{EditableFields, FailureAction, PORTS, Service, ServiceMode, Task, TaskState, member_of};
 use crate::text::size::size;
 use crate::time::{age, span};
-use crate::timeline::RunVerdict;
-use crate::timeline::Workload;
+use crate::timeline::{RunVerdict, Workload};
 use crate::world::World;
 
 /// The place of the note on a delay: the notes before it, on restarts and downtime, are shown as a paragraph of their own.

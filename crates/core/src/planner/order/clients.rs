@@ -6,13 +6,10 @@ use super::graph::{Edge, Graph};
 use super::precautions::{has_health_check, new_build};
 use super::uses::{Party, parties};
 use crate::image::registry::FactQuery;
-use crate::plan::Remark;
-use crate::plan::{NeededService, Stage, WatchReason};
+use crate::plan::{NeededService, Remark, Stage, WatchReason};
 use crate::planner::goal::deploy::watch_step;
 use crate::planner::{Draft, Inputs};
-use crate::swarm::RestartCondition;
-use crate::swarm::{HealthCheck, HealthState};
-use crate::timeline::Workload;
+use crate::swarm::{HealthCheck, RestartCondition};
 
 pub(super) fn watch_clients(input: &Inputs<'_>, draft: &mut Draft<'_>) {
     if !input.deploys_file() {
@@ -34,7 +31,7 @@ pub(super) fn watch_clients(input: &Inputs<'_>, draft: &mut Draft<'_>) {
     let mut needs = BTreeMap::new();
     for (at, party) in parties.iter().enumerate() {
         let is_client = may_break[at] && !party.is_disturbed() && !migrated.contains(&at);
-        if is_client && works(input, party) {
+        if is_client && input.world.is_serving(&party.service.id) {
             watches.push(watch_step(party.service, WatchReason::Client));
         }
         // A database often has a variable with the name of its application.
@@ -66,12 +63,6 @@ fn head_starts(input: &Inputs<'_>, parties: &[Party<'_>]) -> BTreeSet<String> {
     let used = jobs.flat_map(Party::used).map(|at| &parties[at]);
     let restarted = used.filter(|party| party.is_database() && party.step.is_some_and(|step| step.effect.restarts > 0));
     restarted.map(|party| needed(input, party)).filter(|need| !need.is_checked).map(|need| need.name).collect()
-}
-
-fn works(input: &Inputs<'_>, party: &Party<'_>) -> bool {
-    input.world.health(&party.service.id).is_some_and(|health| {
-        health.state == HealthState::Ok && health.workload == Workload::Server && !health.is_up_again()
-    })
 }
 
 fn needed(input: &Inputs<'_>, party: &Party<'_>) -> NeededService {

@@ -1,8 +1,7 @@
 //! Which steps pull first, have a canary and are probed.
 
 use crate::finding::{Code, Finding, Severity};
-use crate::plan::SpecImage;
-use crate::plan::{Canary, NoWayBack, PlannedGate, Pull, Replaced, Step, StepAction};
+use crate::plan::{Canary, NoWayBack, PlannedGate, Pull, Replaced, SpecImage, Step, StepAction};
 use crate::planner::{Draft, Inputs, about};
 use crate::reference::ImageRef;
 use crate::swarm::safety_labels::{self, PROBE_LABEL};

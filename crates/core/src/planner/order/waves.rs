@@ -2,8 +2,7 @@
 //!
 //! `depends_on` counts most, then that jobs come before the servers that exist, and last the names in variables.
 
-use std::collections::BTreeMap;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::graph::{Edge, Graph};
 use super::uses::{Party, parties};

@@ -3,6 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use crate::diagnosis::Diagnosis;
+use crate::diagnosis::circumstances::Circumstances;
 use crate::history::NodeCondition;
 use crate::report::node_report::NodeReport;
 use crate::time::Time;
@@ -35,6 +36,9 @@ pub struct PendingService {
     /// What is wrong with it and why; absent if there is nothing to say.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub diagnosis: Option<Diagnosis>,
+    /// What is known around it, whatever the cause is.
+    #[serde(default, skip_serializing_if = "Circumstances::is_empty")]
+    pub circumstances: Circumstances,
 }
 
 /// The reason of some pending tasks in [`PendingService`].

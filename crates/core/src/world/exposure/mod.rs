@@ -12,10 +12,18 @@ use crate::swarm::databases::control_plane::ManagedDatabase;
 use crate::swarm::members::cluster_members;
 use crate::swarm::safety_labels::{READY_LABEL, STEP_DOWN_LABEL};
 use crate::swarm::{Database, GroupKey, MemberRole, Node, Service, ServiceMode, admits, member_of, tasks_by_slot};
+use crate::timeline::limits::SETTLED;
+use crate::timeline::{Run, RunState};
 
 /// Variables of images that make a Redis a part of a cluster.
 const REPLICATION_VARIABLES: [&str; 4] =
     ["REDIS_REPLICATION_MODE", "REDIS_NODES", "VALKEY_REPLICATION_MODE", "VALKEY_NODES"];
+
+/// Between two nodes, by their host names.
+pub(crate) struct Move<'a> {
+    pub from: &'a str,
+    pub to: &'a str,
+}
 
 #[derive(Clone, Copy)]
 pub(crate) struct Exposure<'a> {
@@ -90,6 +98,21 @@ impl<'a> Exposure<'a> {
         let slots = tasks_by_slot(self.service, self.world.tasks(&self.service.id));
         let nodes = slots.into_iter().filter_map(|tasks| tasks.into_iter().find_map(|task| task.node.as_ref()));
         nodes.filter_map(|id| Some(self.world.nodes.get(id)?.hostname.as_str())).collect()
+    }
+
+    /// Returns the move of a task away from a node on which an earlier one wrote to its local data.
+    pub(crate) fn move_from_data(self) -> Option<Move<'a>> {
+        if self.local_data().is_empty() || !matches!(self.service.mode, ServiceMode::Replicated(_)) {
+            return None;
+        }
+        let host = |run: &Run<'_>| Some(self.world.nodes.get(run.task.node.as_ref()?)?.hostname.as_str());
+        let has_written = |run: &&Run<'_>| {
+            run.task.container.is_some() && (run.uptime.at_most >= SETTLED || run.state == RunState::Lost)
+        };
+        self.world.timeline(self.service).slots().find_map(|slot| {
+            let to = slot.iter().find_map(host)?;
+            slot.iter().filter(has_written).filter_map(host).find(|from| *from != to).map(|from| Move { from, to })
+        })
     }
 
     /// Returns the host names of the nodes that the scheduler may choose for a new task. A global task has no choice.

@@ -5,9 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use pinnace_core::history::field_word;
 use pinnace_core::plan::{PartChange, PartEdit};
 use pinnace_core::reference::{ImageRef, apart};
-use pinnace_core::swarm::FORCE;
 use pinnace_core::swarm::{
-    CPU_LIMIT, IMAGE, MEMORY_LIMIT, MODE, PLATFORMS, PORTS, PartKey, PublishedPort, REPLICAS, STACK_IMAGE_LABEL,
+    CPU_LIMIT, FORCE, IMAGE, MEMORY_LIMIT, MODE, PLATFORMS, PORTS, PartKey, PublishedPort, REPLICAS, STACK_IMAGE_LABEL,
 };
 use pinnace_core::text::sanitize::clean;
 use pinnace_core::text::size;

@@ -2,6 +2,8 @@
 
 use bytes::Bytes;
 use http::Method;
+use pinnace_core::plan::{ObjectStep, Resource};
+use pinnace_core::text::sanitize::clean;
 use serde_json::Value;
 
 use super::stack_client::MADE_UP;
@@ -9,8 +11,6 @@ use super::stored_form::{REFERENCES, objects};
 use crate::docker::DockerError;
 use crate::docker::client::{Docker, encoded};
 use crate::docker::service_update::{ServiceRevision, UpdateCredentials};
-use pinnace_core::plan::{ObjectStep, Resource};
-use pinnace_core::text::sanitize::clean;
 
 fn if_found<T>(read: Result<T, DockerError>) -> Result<Option<T>, DockerError> {
     match read {

@@ -3,9 +3,8 @@
 //! It writes the whole template, and of the rest only what differs. What another client edits there is kept.
 
 use pinnace_core::plan::{Direction, PartChange, Replaced, Rewrite, RewriteEnd, SpecEdit};
-use pinnace_core::swarm::FORCE;
 use pinnace_core::swarm::{
-    MODE, PLACEMENT, PORTS, PartsHash, ROLLBACK_POLICY, STACK_IMAGE_LABEL, SpecCopy, TEMPLATE, UPDATE_POLICY,
+    FORCE, MODE, PLACEMENT, PORTS, PartsHash, ROLLBACK_POLICY, STACK_IMAGE_LABEL, SpecCopy, TEMPLATE, UPDATE_POLICY,
 };
 use pinnace_core::text::hash::sorted_hash;
 use serde_json::{Value, json};

@@ -15,6 +15,10 @@ use http::{Method, Request, Response, StatusCode};
 use http_body_util::Full;
 use hyper::body::Incoming;
 use hyper_util::rt::TokioIo;
+use pinnace_core::plan::{FailedLookup, Resource};
+use pinnace_core::reference::ImageRef;
+use pinnace_core::swarm::id::ServiceId;
+use pinnace_core::text::sanitize::clean;
 use serde_json::{Value, json};
 use tokio::net::UnixListener;
 
@@ -23,11 +27,6 @@ use crate::docker::client::{Docker, LOOKUP, READ, build};
 use crate::docker::error::{DockerError, without_values};
 use crate::docker::http_client::read_body;
 use crate::lock;
-use pinnace_core::plan::FailedLookup;
-use pinnace_core::plan::Resource;
-use pinnace_core::reference::ImageRef;
-use pinnace_core::swarm::id::ServiceId;
-use pinnace_core::text::sanitize::clean;
 
 /// The largest write, in bytes; the swarm takes less.
 const LARGEST: usize = 4 << 20;

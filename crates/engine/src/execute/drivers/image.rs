@@ -10,8 +10,9 @@ use pinnace_core::image::registry::LookupError;
 use pinnace_core::plan::{CredentialOrigin, Direction, ImageStep, Pace, PaceChoice, PaceMeans, StepAction, StepState};
 use pinnace_core::planner::check::planned_update;
 use pinnace_core::reference::ImageRef;
-use pinnace_core::rollout::assess_recovery;
-use pinnace_core::rollout::{EditedFieldsState, OTHER_REVISION, assess_canary, assess_image, overtaken};
+use pinnace_core::rollout::{
+    EditedFieldsState, OTHER_REVISION, assess_canary, assess_image, assess_recovery, overtaken,
+};
 use pinnace_core::swarm::id::ServiceId;
 use pinnace_core::swarm::safety_labels::READY_LABEL;
 use pinnace_core::swarm::{PLACEMENT, Service, ServiceMode, SpecCopy, TaskState, candidates, nodes_by_id};

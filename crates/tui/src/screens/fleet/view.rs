@@ -40,6 +40,7 @@ pub fn view(frame: &mut Frame<'_>, model: &Model, fleet: &FleetState) {
     if is_on_left || fleet.pane == FocusedPane::Services {
         heading(frame, parts.heading, model, fleet);
         rows(frame, parts.list, model, fleet);
+        details::cause::view(frame, model, fleet);
         if parts.nodes.height > 0 {
             clusters_and_nodes_view::line(frame, parts.nodes, model, fleet);
         }

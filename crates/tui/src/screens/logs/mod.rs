@@ -92,6 +92,16 @@ impl TaskLabel {
     pub(crate) fn describe(&self) -> String {
         if self.has_ended { format!("{} ended", self.text) } else { self.text.clone() }
     }
+
+    /// Returns it for a screen of this width. On a narrow one, a slot says enough.
+    pub(crate) fn describe_in(&self, room: usize) -> String {
+        match self.text.split_once('@') {
+            Some((slot, _)) if room < 100 && slot.ends_with(|c: char| c.is_ascii_digit()) => {
+                Self { text: slot.to_owned(), ..self.clone() }.describe()
+            }
+            _ => self.describe(),
+        }
+    }
 }
 
 impl LogsState {
@@ -111,7 +121,7 @@ impl LogsState {
         if self.lines.task().is_some() {
             return 0;
         }
-        let widest = self.tasks.values().map(|label| width(&label.describe())).max().unwrap_or(0);
+        let widest = self.tasks.values().map(|label| width(&label.describe_in(room))).max().unwrap_or(0);
         widest.min(if room < 100 { 16 } else { 30 }) + 1
     }
 

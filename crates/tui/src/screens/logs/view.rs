@@ -2,7 +2,7 @@
 
 use std::ops::Range;
 
-use pinnace_core::diagnosis::last_words::is_error;
+use pinnace_core::diagnosis::last_words::{is_error, timestamp_length};
 use pinnace_core::swarm::logs::{LogOrigin, StyledText, TextStyle, Tint, find};
 use pinnace_core::text::name_list::plural;
 use pinnace_core::text::sanitize::clean;
@@ -18,7 +18,7 @@ use crate::layout;
 use crate::model::Model;
 use crate::screens::logs::buffer::BufferedLine;
 use crate::screens::logs::scroll::LogRow;
-use crate::screens::logs::{LogsState, TaskLabel, lives};
+use crate::screens::logs::{LogsState, lives};
 use crate::widgets::line_builder::{LineBuilder, draw, plain_line, select};
 use crate::wrap::{front, middle};
 
@@ -188,7 +188,7 @@ impl<'a> LogView<'a> {
                 let own = label.map_or(StyleRole::Dim, |label| TASKS[label.nth % TASKS.len()]);
                 let is_match = label.is_some_and(|label| find(&label.text, self.searched(), 0).is_some());
                 let role = if is_match { StyleRole::Match } else { own };
-                let name = label.map(TaskLabel::describe).unwrap_or_default();
+                let name = label.map(|label| label.describe_in(self.room)).unwrap_or_default();
                 pen.column(role, &middle(&name, cells - 1), cells);
             }
             let (role, mark) = match (line.is_late, line.entry.origin) {
@@ -201,7 +201,9 @@ impl<'a> LogView<'a> {
             pen.gap(self.time_cells + cells + 2);
         }
         let text = line.entry.text.as_str();
-        let start = if part.start == 0 { front(text, self.screen.column).len() } else { part.start };
+        // The row has its time already.
+        let time = if part.start == 0 && line.entry.at.is_some() { timestamp_length(text).min(part.end) } else { 0 };
+        let start = if part.start == 0 { time + front(&text[time..], self.screen.column).len() } else { part.start };
         // A line may have a megabyte, of which a row shows a few cells.
         let end = part.end.min(text.floor_char_boundary(start + (self.room + 1) * CELL_BYTES));
         self.text(&mut pen, &line.entry.text, start..end);

@@ -105,7 +105,7 @@ impl ServiceState {
     fn summary(&self, model: &Model, service: &Service) -> Vec<SummaryLine> {
         let cluster = &model.clusters[self.cluster];
         let mut lines = service_facts::beside_diagnosis(cluster, service, &self.group, model);
-        lines.splice(1..1, diagnosis::lines(cluster, service, |next| remedy::describe(model, self, next)));
+        lines.splice(1..1, diagnosis::lines(cluster, service, model.now, |next| remedy::describe(model, self, next)));
         lines
     }
 

@@ -62,10 +62,10 @@ fn another_tag_of_the_present_build_is_no_rollback_target() {
         let mut state = console(120, 40, seen(crate::fixture::bad_night(6), six_nodes(), Vec::new()));
         state.fleet.cursor = Some(FleetRowId::Service("queue-id".into()));
         scenario::send(&mut state, Msg::Tick);
-        assert!(footer(&state).starts_with("R roll back to 4.0-management? "), "{}", footer(&state));
+        assert!(footer(&state).starts_with("l logs  R roll back to 4.0-management? "), "{}", footer(&state));
         scenario::found(&mut state, "rabbitmq:4.1-management", '1');
         scenario::found(&mut state, "rabbitmq:4.0-management", digit);
-        assert!(footer(&state).starts_with(known), "{digit}: {}", footer(&state));
+        assert!(footer(&state).starts_with(&format!("l logs  {known}")), "{digit}: {}", footer(&state));
     }
 }
 

@@ -34,8 +34,7 @@ use crate::planner::{Draft, Inputs, about, check};
 use crate::reference::{ImageRef, is_named, same, short};
 use crate::swarm::{Database, STACK_IMAGE, Service, member_of};
 use crate::text::hint::{Control, Hint};
-use crate::timeline::RunVerdict;
-use crate::timeline::Workload;
+use crate::timeline::{RunVerdict, Workload};
 
 /// Services with what they go back to.
 type Targets = Vec<(Service, RollbackTarget)>;

@@ -1,6 +1,6 @@
 //! What the diagnosis means for a rollback: a stack's takes the root instead of its victims.
 
-use crate::diagnosis::cause::{self, blame, breaks_others, causes, diagnose, is_innocent};
+use crate::diagnosis::cause::{self, blame, breaks_others, causes, diagnose, doubt_about_deploy, is_innocent};
 use crate::finding::{Code, Finding, Severity};
 use crate::image::registry::FactQuery;
 use crate::plan::Scope;
@@ -14,6 +14,7 @@ pub(crate) fn want_causes(input: &Inputs<'_>, draft: &mut Draft<'_>, scope: &Sco
     let mut asked: Vec<&Service> = Vec::new();
     for service in input.members().filter(|service| scope.holds(service) && !service.names.networks.is_empty()) {
         asked.extend(world.state(&service.id).is_trouble().then_some(service));
+        asked.extend(world.clients_of(service).filter(|client| world.state(&client.id).is_trouble()));
         let victims = causes(world).roots.get(&service.id).into_iter().flat_map(|root| &root.victims);
         asked.extend(victims.filter_map(|id| world.services.get(id)));
     }
@@ -47,5 +48,12 @@ pub(crate) fn check_cause(input: &Inputs<'_>, draft: &mut Draft<'_>, scope: &Sco
         let victim = diagnosis.victims.first().unwrap_or(&service.name);
         let hint = format!("`pinnace why {}` has the reasons", quoted(victim));
         draft.findings.push(about(service, severity, Code::LikelyCause, message).hint(Hint::from(hint).in_console("")));
+    } else if let Some(doubt) = doubt_about_deploy(input.world, service) {
+        draft.findings.push(about(
+            service,
+            Severity::Info,
+            Code::MayNotHelp,
+            format!("the rollback may not help: {doubt}"),
+        ));
     }
 }

@@ -11,9 +11,6 @@ use super::{Aim, Reading, ServiceMemory};
 use crate::execute::drivers::spec_edit::watch::Watch;
 use crate::execute::run::ChangeRun;
 
-/// The number of lines in which the error of a task is looked for.
-const LINES: u32 = 100;
-
 #[derive(Default)]
 pub(crate) struct Excused {
     /// The newest crash that was excused.
@@ -50,7 +47,7 @@ impl ServiceMemory {
             let Some(task) = look.failure() else { break };
             let may_be_dependent =
                 !step.is_job() && record.plan.active().any(|(other, step)| other != at && !step.watches_client());
-            let output = if may_be_dependent { run.read_output(&task.id, LINES).await } else { None };
+            let output = if may_be_dependent { run.read_output(&task.id).await } else { None };
             let last_words = output.as_ref().and_then(|output| output.last_words.as_ref().ok()?.as_ref());
             let crash = Crash {
                 plan: &record.plan,

@@ -4,8 +4,9 @@
 use std::time::Duration;
 
 use async_trait::async_trait;
-use pinnace_core::change::next_for_new_services;
-use pinnace_core::change::{ChangeEventKind, OperatorCommand, Question, StepPhase, TaskLine, Wait};
+use pinnace_core::change::{
+    ChangeEventKind, OperatorCommand, Question, StepPhase, TaskLine, Wait, next_for_new_services,
+};
 use pinnace_core::plan::{Direction, StepState};
 use pinnace_core::rollout::{EditedFieldsState, Verdict};
 use pinnace_core::text::problem::Problem;

@@ -1,6 +1,6 @@
 //! The details of the selected row, in a pane beside the list: a service, a group, or a node.
 
-mod cause;
+pub(super) mod cause;
 pub(crate) mod recent;
 pub(crate) mod strip;
 
@@ -263,7 +263,7 @@ pub(crate) fn add_service(
     let Some(service) = model.world().services.get(id) else { return };
     let note = if service.name.starts_with(&group.name) { "" } else { &clean(&group.name) };
     page.title(&clean(&service.name), note);
-    cause::add(page, model, fleet, service);
+    cause::add(page, model, fleet, service, rows * 3 / 4);
     let facts = service_facts::beside_diagnosis(model.cluster(), service, group, model);
     let has = |label| facts.iter().any(|line| line.label == label);
     let is_plain_exit = model
@@ -292,7 +292,10 @@ pub(crate) fn add_service(
     if page.lines.len() <= rows {
         fitting = page.lines.len();
     }
-    add_spec(page, model, service);
+    // Beside a crash loop, the facts of its diagnosis take that room.
+    if !has("crashes") {
+        add_spec(page, model, service);
+    }
     if page.lines.len() > rows {
         page.lines.truncate(fitting);
     }

@@ -60,9 +60,6 @@ fn add_output(page: &mut DetailLines<'_>, model: &Model, found: &Postmortem, row
     {
         pen.separate().put(StyleRole::Dim, &ago_in_words(model, at));
     }
-    if found.output.iter().any(|line| line.text.contains('$')) {
-        pen.separate().put(StyleRole::Dim, "values of variables show as $NAME");
-    }
     page.push(pen);
     let mut last_time = String::new();
     for line in &found.output[found.output.len().saturating_sub(rows)..] {

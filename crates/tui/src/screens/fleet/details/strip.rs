@@ -85,13 +85,14 @@ fn of_service(row: &ServiceRow, model: &Model, fleet: &FleetState, room: usize, 
     let (waiting, others): (Vec<_>, Vec<_>) =
         all.into_iter().partition(|task| task.desired == TaskState::Running && task.state != TaskState::Running);
     let all = waiting.into_iter().chain(others);
-    let said = diagnosis::lines(model.cluster(), service, |next| remedy::describe(model, fleet, next));
-    for line in said.iter().filter(|line| line.label != "or") {
+    let said = diagnosis::brief(model.cluster(), service, |next| remedy::describe(model, fleet, next));
+    let is_said_above = super::cause::below_list(model, fleet).is_some();
+    for line in said.iter().filter(|line| !is_said_above && line.label != "or") {
         let mut pen = LineBuilder::new(model.theme(), room.saturating_sub(1));
         pen.gap(3).column(StyleRole::Dim, line.label, LABEL).put_all(&line.parts);
         lines.push(pen.line());
     }
-    if let Some(crashes) = world.health(id).and_then(|health| health.crashes.as_ref()) {
+    if let Some(crashes) = world.health(id).and_then(|health| health.crashes.as_ref()).filter(|_| !is_said_above) {
         let text = clean(&crashes.describe_all());
         lines.push(plain_line(model.theme(), room.saturating_sub(1), 3, StyleRole::Text, &text));
     }

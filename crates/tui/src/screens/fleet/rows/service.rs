@@ -83,12 +83,11 @@ fn add_diagnosis(view: &FleetRowsInput<'_>, service: &Service, row: &mut Service
             SuspectKind::Image | SuspectKind::Login => {
                 row.pull_cause = (*view.facts.image(service.image()) != Fact::Unknown).then(|| first.text.clone());
             }
-            // The row says that already.
-            SuspectKind::Placement => {}
+            // The row says that already; and without a cause, what changed says more.
+            SuspectKind::Placement | SuspectKind::Unknown => {}
             SuspectKind::Node if first.is_certain => {}
             SuspectKind::Deploy
                 if row.changed.is_some() && found.suspects.iter().all(|one| one.kind != SuspectKind::Memory) => {}
-            SuspectKind::Unknown if row.changed.is_none() => {}
             _ => {
                 let also =
                     found.suspects.iter().skip(1).find(|one| one.is_certain).map(|one| format!("; {}", one.text));

@@ -1,0 +1,357 @@
+//! The facts around a service, whatever its cause is: where it fails, what its error names, and what happened lately.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+
+use super::cause::{BUDGET, Trouble, running_log};
+use super::model::{DiagnosisSuspect, labelled};
+use crate::history::Write;
+use crate::image::registry::{FactQuery, Facts};
+use crate::reference::{ImageRef, apart, digest_of, image_at, without_digest};
+use crate::swarm::postmortem::{LastWords, RecurringError, Topic};
+use crate::swarm::{GroupKey, HealthCheck, HealthState, Node, Service, Task};
+use crate::text::{clean, join_names};
+use crate::time::{Time, age, span};
+use crate::timeline::limits::{PATIENCE, UNATTENDED};
+use crate::timeline::{RunState, Workload};
+use crate::world::exposure::{Exposure, Move};
+use crate::world::{ServiceEventKind, World};
+
+/// The most events that are shown.
+const EVENTS: usize = 6;
+/// The most other services that are looked at.
+const NEIGHBOURS: usize = 32;
+
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Circumstances {
+    /// The error that a running task keeps writing, with its rate.
+    pub recurring_error: Option<String>,
+    /// What the hosts in its error are.
+    pub hosts: Vec<String>,
+    /// Where it fails, and where it works.
+    pub places: Option<String>,
+    /// What else bears on it.
+    pub facts: Vec<String>,
+    /// The oldest first.
+    pub events: Vec<Happening>,
+    /// The time of the oldest event that the engine remembers. What is older is known only from specs and tasks.
+    pub known_since: Option<Time>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Happening {
+    pub at: Time,
+    pub text: String,
+}
+
+impl Happening {
+    fn new(at: Time, text: &str) -> Self {
+        Self { at, text: clean(text) }
+    }
+
+    /// Returns whether it is the change of an image that a suspect names.
+    pub fn is_told_by(&self, suspect: &DiagnosisSuspect) -> bool {
+        self.text
+            .strip_prefix(&format!("{} changed", suspect.subject))
+            .is_some_and(|change| !change.is_empty() && suspect.text.ends_with(change))
+    }
+
+    pub fn describe(&self, now: Time) -> String {
+        format!("{} ago: {}", age(now.since(self.at)), self.text)
+    }
+}
+
+impl Circumstances {
+    pub fn of(world: &World, facts: &Facts, service: &Service) -> Self {
+        let trouble = Trouble::of(world, service);
+        let recurring = world.recurring_error(&service.id);
+        let words = trouble.as_ref().and_then(Trouble::last_words).or(recurring.map(|error| &error.words));
+        let named = words.map(|words| world.named_in(service, words)).unwrap_or_default();
+        let mut own = Vec::new();
+        if let Some(trouble) = &trouble {
+            own.extend([constraints(trouble), health_check(trouble), moved_tag(facts, trouble)].into_iter().flatten());
+        }
+        let used: Vec<&Service> = named.iter().copied().chain(world.used_by(service)).take(NEIGHBOURS).collect();
+        for one in std::iter::once(service).chain(used.iter().copied()) {
+            own.extend(left_data(world, one).filter(|fact| !own.contains(fact)));
+        }
+        let began = trouble.as_ref().map(|trouble| trouble.began).or(recurring.map(|error| error.first));
+        Self {
+            recurring_error: recurring.map(describe_recurring),
+            hosts: words.map(|words| hosts(world, service, words, &named)).unwrap_or_default(),
+            places: trouble.as_ref().and_then(places).map(|places| clean(&places)),
+            facts: own.iter().map(|fact| clean(fact)).collect(),
+            events: events(world, service, &used, began),
+            known_since: world.oldest_event,
+        }
+    }
+
+    pub fn is_empty(&self) -> bool {
+        *self == Self::default()
+    }
+
+    /// Leaves out what comes from a log.
+    #[must_use]
+    pub(crate) fn without_log(self) -> Self {
+        Self { recurring_error: None, hosts: Vec::new(), ..self }
+    }
+
+    /// Returns it as labelled lines. One without a label continues the line before.
+    pub fn lines(&self, now: Time) -> Vec<(&'static str, String)> {
+        let mut events: Vec<String> = self.events.iter().map(|event| event.describe(now)).collect();
+        // How far back something is known matters only where something is to be explained.
+        let is_asked = self.recurring_error.is_some() || self.places.is_some();
+        events.extend(self.describe_reach(now).filter(|_| is_asked).map(|reach| format!("({reach})")));
+        let facts = [&self.hosts[..], self.places.as_slice(), &self.facts].concat();
+        labelled("logging", Vec::from_iter(self.recurring_error.clone()))
+            .chain(labelled("facts", facts))
+            .chain(labelled("lately", events))
+            .collect()
+    }
+
+    pub fn describe_reach(&self, now: Time) -> Option<String> {
+        Some(format!("Docker's events reach back {}", age(now.since(self.known_since?))))
+    }
+}
+
+/// Returns what has to be read for these services. `now` is given by a console, which keeps their logs fresh.
+pub fn queries<'a>(
+    world: &'a World,
+    facts: &Facts,
+    services: impl IntoIterator<Item = &'a Service>,
+    now: Option<Time>,
+) -> BTreeSet<FactQuery> {
+    let mut wants = BTreeSet::new();
+    for service in services.into_iter().take(BUDGET) {
+        let is_wrong = world.state(&service.id).is_trouble();
+        if !is_wrong && now.is_none_or(|now| facts.recent_postmortems(now) < BUDGET) {
+            wants.extend(running_log(world, service, now));
+        }
+        if is_wrong || now.is_none() || world.recurring_error(&service.id).is_some() {
+            wants.extend((!world.knows_service_events()).then_some(FactQuery::EngineEvents));
+            let words = Trouble::of(world, service).and_then(|trouble| trouble.last_words());
+            let words = words.or(world.recurring_error(&service.id).map(|error| &error.words));
+            let named = words.into_iter().flat_map(|words| world.named_in(service, words)).take(2);
+            wants.extend(
+                named
+                    .filter(|server| world.is_serving(&server.id))
+                    .filter_map(|server| running_log(world, server, now)),
+            );
+            let group = GroupKey::of(service);
+            let jobs = world
+                .members(&group)
+                .take(NEIGHBOURS)
+                .filter(|other| Workload::of_spec(other) != Some(Workload::Server));
+            let others = world.used_by(service).take(NEIGHBOURS).chain(jobs).chain([service]);
+            wants.extend(
+                others.filter(|other| !world.knows_history(&other.id)).map(|other| FactQuery::Tasks(other.id.clone())),
+            );
+        }
+    }
+    wants
+}
+
+/// Iterates over the times at which a node was down, as far as they are known.
+pub fn absences(world: &World, node: &Node) -> impl Iterator<Item = Happening> {
+    world.node_returns.iter().filter(|event| event.node == node.id).filter_map(|event| {
+        let left = event.left?;
+        Some(Happening::new(left, &format!("{} was down for {}", node.hostname, span(event.at.since(left)))))
+    })
+}
+
+fn describe_recurring(error: &RecurringError) -> String {
+    let rate = match error.interval() {
+        interval if interval < Duration::from_secs(1) => {
+            format!("{} times in {}", error.count, span(error.last.since(error.first)))
+        }
+        interval => format!("about every {}", span(interval)),
+    };
+    format!("{} ({rate})", error.words.text)
+}
+
+fn places(trouble: &Trouble<'_>) -> Option<String> {
+    let world = trouble.world;
+    let failing = trouble.failing_nodes();
+    let mut working = trouble.survivors();
+    working.retain(|task| task.node.as_ref().is_some_and(|node| !failing.contains(node)));
+    let fails = if trouble.is_over() { "failed" } else { "fails" };
+    let always = if failing.len() == 1 && trouble.failures.len() > 1 { " always" } else { "" };
+    let works =
+        if working.is_empty() { String::new() } else { format!(", and works on {}", world.host_names(&working)) };
+    (!failing.is_empty()).then(|| format!("it{always} {fails} on {}{works}", world.host_names(&trouble.failures)))
+}
+
+fn constraints(trouble: &Trouble<'_>) -> Option<String> {
+    let is_unplaced =
+        trouble.world.tasks(&trouble.service.id).iter().any(|task| task.is_unplaced() && !task.is_stopping());
+    let rules = &trouble.service.constraints;
+    (is_unplaced && !rules.is_empty()).then(|| format!("it needs a node with {}", rules.join(", ")))
+}
+
+fn health_check(trouble: &Trouble<'_>) -> Option<String> {
+    let newest = trouble.run_of(trouble.failures.first()?)?;
+    let has_passed = trouble.timeline.runs.iter().any(|run| run.is_current && (run.is_running() || run.has_lasted));
+    if !newest.task.was_unhealthy() || !newest.never_came_up || has_passed {
+        return None;
+    }
+    let allowed = match trouble.service.health_check {
+        HealthCheck::Defined { fails_after } => fails_after + trouble.service.health_start.unwrap_or_default(),
+        _ => newest.uptime.at_most,
+    };
+    Some(if trouble.is_start_forgotten {
+        format!("its health check does not pass in the {} that it allows", span(allowed))
+    } else {
+        format!(
+            "its health check never passed in the {} that it allows; a slow start needs a longer `start_period`",
+            span(allowed)
+        )
+    })
+}
+
+fn moved_tag(facts: &Facts, trouble: &Trouble<'_>) -> Option<String> {
+    let image = &trouble.failures.first()?.image;
+    digest_of(image).filter(|_| facts.is_gone(image))?;
+    let tag = without_digest(image);
+    let now = match facts.image(tag).known() {
+        Some(found) => format!("; its tag now names {}", image_at(&ImageRef::parse(tag).ok()?.pinned(&found.digest))),
+        None if facts.is_gone(tag) => ", nor its tag".to_owned(),
+        None => String::new(),
+    };
+    Some(format!("the registry no longer has {}{now}", image_at(image)))
+}
+
+fn left_data(world: &World, service: &Service) -> Option<String> {
+    let exposure = Exposure::of(world, service);
+    let Move { from, to } = exposure.move_from_data()?;
+    Some(format!(
+        "{} moved from {from} to {to}; its data in {} stayed on {from}",
+        service.name,
+        join_names(exposure.local_data(), 3)
+    ))
+}
+
+fn hosts(world: &World, client: &Service, words: &LastWords, named: &[&Service]) -> Vec<String> {
+    let mut facts = Vec::new();
+    for server in named {
+        facts.extend(describe_server(world, client, server));
+        let crashed =
+            Trouble::of(world, server).filter(|trouble| !trouble.is_over()).and_then(|trouble| trouble.last_words());
+        let error = crashed.or(world.recurring_error(&server.id).map(|error| &error.words));
+        facts.extend(
+            error
+                .filter(|words| words.topic != Topic::NoError)
+                .map(|words| format!("{} logs: {}", server.name, words.text)),
+        );
+    }
+    for (_, name) in words.addresses.iter().filter(|(host, _)| world.answering(client, *host).next().is_none()) {
+        facts.push(if name.contains('.') {
+            format!("{name} is outside the swarm")
+        } else {
+            format!("no service in its networks has the name {name}")
+        });
+    }
+    facts.iter().take(3).map(|fact| clean(fact)).collect()
+}
+
+fn describe_server(world: &World, client: &Service, server: &Service) -> Option<String> {
+    let up =
+        |service: &Service| -> Vec<&Task> { world.tasks(&service.id).iter().filter(|task| task.is_up()).collect() };
+    let health = world.health(&server.id)?;
+    let state = match health.state {
+        HealthState::Ok => format!("runs on {}", world.host_names(&up(server))),
+        _ => format!("is {}, with {}/{} tasks", health.label(), health.running, health.desired),
+    };
+    let runs = |other: &&Service| other.id != client.id && world.state(&other.id) == HealthState::Ok;
+    let other = world.clients_of(server).take(NEIGHBOURS).find(runs);
+    let other =
+        other.map(|other| format!("; {} uses it too, and runs on {}", other.name, world.host_names(&up(other))));
+    Some(format!("the error names {}, which {state}{}", server.name, other.unwrap_or_default()))
+}
+
+/// Chooses what happened in the hour before the trouble, and since. The nearer a service is, the likelier its events are kept.
+fn events(world: &World, service: &Service, used: &[&Service], began: Option<Time>) -> Vec<Happening> {
+    let since = began.or(world.heard).unwrap_or_default().before(UNATTENDED);
+    let group = GroupKey::of(service);
+    let neighbours: Vec<&Service> =
+        world.members(&group).take(NEIGHBOURS).filter(|other| other.id != service.id).collect();
+    let near = || std::iter::once(service).chain(used.iter().copied());
+    let nodes: BTreeSet<_> =
+        near().flat_map(|one| world.tasks(&one.id)).filter_map(|task| task.node.as_ref()).collect();
+
+    let mut all = changes(world, service);
+    // Its own last change is always of interest.
+    let kept = all.len().min(1);
+    all.extend(used.iter().flat_map(|other| changes(world, other).into_iter().chain(restart(world, other))));
+    all.extend(neighbours.iter().filter_map(|other| last_run(world, other)));
+    all.extend(nodes.into_iter().filter_map(|id| world.nodes.get(id)).flat_map(|node| absences(world, node)));
+    if began.is_some() {
+        let removals = world.service_events().iter().filter(|event| event.kind == ServiceEventKind::Removed);
+        let removals = removals.filter(|event| event.name.starts_with(&format!("{}_", group.name)));
+        all.extend(removals.map(|event| Happening::new(event.at, &format!("{} was removed", event.name))));
+        let servers = neighbours.iter().filter(|other| last_run(world, other).is_none());
+        all.extend(servers.flat_map(|other| changes(world, other)));
+    }
+    let mut chosen: Vec<Happening> = all.drain(..kept).collect();
+    for event in all.into_iter().filter(|event| event.at >= since) {
+        if chosen.len() < EVENTS && !chosen.contains(&event) {
+            chosen.push(event);
+        }
+    }
+    chosen.sort_by_key(|event| event.at);
+    chosen
+}
+
+/// Lists the last deploy of a service, and then its last other image and scaling among the engine's events.
+fn changes(world: &World, service: &Service) -> Vec<Happening> {
+    let name = &service.name;
+    let last = Write::last(world, service);
+    let verb = if service.rollback().is_some() { "was rolled back" } else { "changed" };
+    let mut all = Vec::from_iter(
+        last.as_ref().map(|write| Happening::new(write.at, &format!("{name} {verb}{}", write.describe(" its")))),
+    );
+    let own = world.service_events().iter().rev().filter(|event| event.service == service.id);
+    let others = own.filter_map(|event| match &event.kind {
+        ServiceEventKind::Scaled { from, to } => {
+            Some(Happening::new(event.at, &format!("{name} was scaled from {from} to {to}")))
+        }
+        ServiceEventKind::Image { from, to } if last.as_ref().is_none_or(|write| !event.is_near(write.at)) => {
+            let (from, to) = apart(from, to);
+            Some(Happening::new(event.at, &format!("{name} changed from {from} to {to}")))
+        }
+        _ => None,
+    });
+    all.extend(others.take(2));
+    // Its previous spec outlasts the events.
+    let scaled = service.previous_differs.iter().find_map(|edit| edit.before.zip(edit.after));
+    let is_told =
+        |at: &Time| world.service_events().iter().any(|event| event.service == service.id && event.is_near(*at));
+    let untold = scaled.zip(service.updated.filter(|at| !is_told(at)));
+    all.extend(untold.map(|((from, to), at)| Happening::new(at, &format!("{name} was scaled from {from} to {to}"))));
+    all
+}
+
+fn restart(world: &World, service: &Service) -> Option<Happening> {
+    let at = world.timeline(service).restart()?;
+    let is_by_write = service
+        .last_update()
+        .is_some_and(|written| written <= at && at.since(written) <= PATIENCE && service.has_new_revision());
+    (!is_by_write).then(|| Happening::new(at, &format!("{} restarted", service.name)))
+}
+
+fn last_run(world: &World, job: &Service) -> Option<Happening> {
+    world.health(&job.id).filter(|health| health.workload == Workload::Job)?;
+    let timeline = world.timeline(job);
+    let run = timeline.last_runs().max_by_key(|run| run.task.since)?;
+    let what = match run.state {
+        RunState::Completed => "completed",
+        RunState::Running => "began",
+        _ if run.has_failed() => "failed",
+        _ => return None,
+    };
+    let image =
+        ImageRef::parse(&run.task.image).map_or_else(|_| run.task.image.to_string(), |image| image.short(false));
+    Some(Happening::new(run.task.since?, &format!("the job {} {what} with {image}", job.name)))
+}

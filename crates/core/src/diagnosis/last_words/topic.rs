@@ -1,0 +1,122 @@
+//! What an error is about, and which hosts it names.
+
+use std::sync::LazyLock;
+
+use regex::{Regex, RegexSet};
+
+use crate::swarm::host_names::{host_words, variable_words};
+use crate::swarm::postmortem::Topic;
+
+/// The first that matches decides.
+const TOPICS: [(Topic, &str); 9] = [
+    (Topic::Memory, r"out of memory|outofmemory|memoryerror|cannot allocate memory|memory size of"),
+    (Topic::Disk, r"no space left on device|\benospc\b|out of disk space"),
+    (Topic::Machine, r"input/output error|\beio\b|too many open files in system"),
+    (
+        Topic::Defect,
+        concat!(
+            r"indentationerror|importerror|no module named|cannot find (?:module|package)|cannot load such file|classnotfound",
+            r"|noclassdeffound|undefined symbol|shared libraries|exec format|unknown (?:directive|flag|option|variable)",
+            r"|but not defined|unrecognized (?:option|argument|config)|invalid config|unbound variable",
+            r"|environment variable.{0,40}(?:not set|missing|required|must)|(?:missing|required).{0,20}environment variable",
+            r"|(?-i:KeyError: .[A-Z_]{4,}.$|[A-Z]_[A-Z_]+\b.{0,12}(?:not set|must be set|is required))"
+        ),
+    ),
+    (
+        Topic::Unresolved,
+        concat!(
+            r"no such host|bad address|\benotfound\b|\beai_again\b|name or service not known|name resolution|not resolve",
+            r"|unknown ?host|host not found|translate host name|getaddrinfo|server misbehaving"
+        ),
+    ),
+    (Topic::Timeout, r"timed? ?out|\betimedout\b|no route|unreachable|\be(?:host|net)unreach\b|deadline exceeded"),
+    (
+        Topic::Connection,
+        concat!(
+            r"connect(?:ing|ion|\b)|\beconn|refused|\breach\b|\bdial |broken pipe|reset by peer|upstream|unavailable|bad gateway",
+            r"|noauth|wrongpass|authenticat|unauthorized|access denied|handshake|read only replica|http ?error|returned error",
+            r"|responseerror|replyerror|gone away"
+        ),
+    ),
+    (
+        Topic::OwnError,
+        r"syntax|nameerror|referenceerror|keyerror|segmentation fault|not set|must be set|missing required|is required|permission denied",
+    ),
+    (Topic::OtherError, ""),
+];
+
+static PATTERNS: LazyLock<Option<RegexSet>> = LazyLock::new(|| {
+    RegexSet::new(TOPICS.map(|(_, pattern)| format!("(?i){pattern}").replace(r"\b", r"(?-u:\b)"))).ok()
+});
+/// A place in source code looks like a host with its port.
+static SOURCE_FILE: LazyLock<Option<Regex>> =
+    LazyLock::new(|| Regex::new(r"\.(?:go|py|[cm]?js|ts|rb|java|kt|php|rs|c|cc|cpp|cs|exs?)$").ok());
+
+pub(super) fn of(error: &str) -> Topic {
+    let first = PATTERNS.as_ref().and_then(|patterns| patterns.matches(error).into_iter().next());
+    first.map_or(Topic::OtherError, |at| TOPICS[at].0)
+}
+
+/// Returns the hosts that an error about a connection is about: those in it that it or the spec writes as an address.
+pub(super) fn addresses<'a>(
+    error: &'a str,
+    topic: Topic,
+    variables: &'a [String],
+    command: &'a [String],
+) -> Vec<&'a str> {
+    let of_spec = variables.iter().flat_map(|entry| variable_words(entry));
+    let of_spec = of_spec.chain(command.iter().flat_map(|word| host_words(word)));
+    let is_file = |host: &str| SOURCE_FILE.as_ref().is_some_and(|pattern| pattern.is_match(host));
+    let mut hosts: Vec<&str> = Vec::new();
+    for host in of_spec.chain(host_words(error)).filter(|word| word.is_address).map(|word| word.text) {
+        if host.starts_with(char::is_alphabetic) && host != "localhost" && !is_file(host) && !hosts.contains(&host) {
+            hosts.push(host);
+        }
+    }
+    let is_named = |host: &&str| host_words(error).any(|word| word.text == *host);
+    // Python does not say which name did not resolve.
+    if topic != Topic::Unresolved || hosts.iter().any(is_named) {
+        hosts.retain(|host| topic.is_about_peer() && is_named(host));
+    }
+    hosts
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn whole_words_give_the_topic() {
+        for (error, topic) in [
+            ("Error: getaddrinfo ENOTFOUND db", Topic::Unresolved),
+            ("ModuleNotFoundError: No module named 'yaml'", Topic::Defect),
+            ("FileNotFoundError: [Errno 2] No such file or directory: 'a'", Topic::OtherError),
+            ("JSONDecodeError: Expecting value: line 1 column 10 (char 9)", Topic::OtherError),
+            ("UndefinedColumn: column \"total\" does not exist", Topic::OtherError),
+            ("KeyError: 'STRIPE_KEY'", Topic::Defect),
+            ("KeyError: 'tax_rate'", Topic::OwnError),
+            ("connection to server at \"db\" failed: timeout expired", Topic::Timeout),
+            ("connect ECONNREFUSED 10.0.1.2:6379", Topic::Connection),
+            ("rate limit reached for 3 connected clients", Topic::OtherError),
+            ("Reached heap limit - JavaScript heap out of memory", Topic::Memory),
+        ] {
+            assert_eq!(of(error), topic, "{error}");
+        }
+    }
+
+    #[test]
+    fn the_hosts_of_an_error_are_addresses() {
+        let variables = ["A=http://cache:1".to_owned(), "B=https://pay.example".to_owned()];
+        for (error, expected) in [
+            ("socket.gaierror: Name or service not known", &["cache", "pay.example"][..]),
+            ("error: lookup pay.example: no such host", &["pay.example"]),
+            ("main.go:57: cannot connect to cache", &["cache"]),
+            ("connect to mail.example:25: Connection refused", &["mail.example"]),
+            ("ValueError: the cache is full", &[]),
+        ] {
+            assert_eq!(addresses(error, of(error), &variables, &[]), expected, "{error}");
+        }
+        let script = ["wget http://$ip:1/ http://${other}:2/".to_owned()];
+        assert!(addresses("wget: bad address '1:2:3'", Topic::Unresolved, &[], &script).is_empty());
+    }
+}

@@ -1,0 +1,142 @@
+//! Passwords in a line of a log. Unlike a command it is mostly prose, in which `key` or `token` announces nothing.
+
+use std::ops::Range;
+use std::sync::LazyLock;
+
+use regex::Regex;
+
+use super::{CLIENTS, LOGINS, NAME, replace_passwords};
+
+/// Names that errors also use as ordinary words.
+const NOUNS: [&str; 9] =
+    ["key", "token", "auth", "authorization", "bearer", "cookie", "pass", "credential", "credentials"];
+/// Values that only say whether there is one.
+const NO_VALUE: [&str; 14] = [
+    "true",
+    "false",
+    "yes",
+    "no",
+    "on",
+    "off",
+    "null",
+    "none",
+    "nil",
+    "undefined",
+    "required",
+    "missing",
+    "empty",
+    "unset",
+];
+/// The ends of the names of variables that only say something about a secret.
+const ABOUT_SECRET: &str =
+    "file|path|dir|url|uri|host|port|user|username|name|id|type|method|mode|ttl|length|header|prefix|enabled";
+
+struct Patterns {
+    /// A name, how it is joined to its value, and that value with or without quotes.
+    assignment: Regex,
+    option: Regex,
+    scheme: Regex,
+    logins: Vec<Regex>,
+    secret_name: Regex,
+    about_secret: Regex,
+    word: Regex,
+    /// The prefixes by which providers mark their keys.
+    marked_key: Regex,
+}
+
+static PATTERNS: LazyLock<Option<Patterns>> = LazyLock::new(|| {
+    let value = r#"\\?"([^"\\]*)|'([^']*)|((?:(?i-u:bearer|basic|token) +)?[^\s&;,"'\\)}]+)"#;
+    Some(Patterns {
+        assignment: Regex::new(&format!(r#"(?:^|[^[:word:]./@-])({NAME})(\\?["']?\s*(?:=>?|:)\s*)(?:{value})"#))
+            .ok()?,
+        option: Regex::new(&format!(r"(?:^|\s)--{NAME} +([^\s-]\S*)")).ok()?,
+        scheme: Regex::new(r"(?:Bearer|Basic|AUTH) +([[:word:]+/=.-]{6,})").ok()?,
+        logins: LOGINS.iter().map(|login| Regex::new(login).ok()).collect::<Option<_>>()?,
+        secret_name: Regex::new(&format!(
+            r"^{NAME}$|(?i-u:password|passwd|secret|token|private|credential|salt|api_?key)"
+        ))
+        .ok()?,
+        about_secret: Regex::new(&format!(r"(?i-u)[_.-](?:{ABOUT_SECRET})$")).ok()?,
+        word: Regex::new(r"[[:word:]+-]{20,}=*").ok()?,
+        marked_key: Regex::new(
+            r"^(?:[sr]k_(?:live|test)_|sk-|whsec_|gh[pousr]_|github_pat_|glpat-|xox[abprs]-|AKIA|AIza)",
+        )
+        .ok()?,
+    })
+});
+
+/// Returns whether a text reads as words, numbers and punctuation.
+pub(crate) fn is_plain(text: &str) -> bool {
+    text.split(|c: char| !c.is_alphanumeric()).all(|word| {
+        let rest = || word.chars().skip(1);
+        word.chars().all(char::is_numeric) && word.len() <= 5
+            || word.starts_with(char::is_alphabetic)
+                && (rest().all(char::is_lowercase) || word.chars().all(char::is_uppercase))
+    })
+}
+
+/// Returns whether a value only says where a secret is, or whether there is one.
+fn is_no_secret(value: &str) -> bool {
+    let is_path = value.starts_with('/') && !value.contains(['+', '=']) && !value.contains(char::is_uppercase);
+    let is_reference = value.strip_prefix('$').is_some_and(|name| name.starts_with(['{', '(']) || is_plain(name));
+    value.is_empty()
+        || is_path
+        || is_reference
+        || value.starts_with(['[', '{', '<']) && is_plain(value)
+        || NO_VALUE.contains(&&*value.to_lowercase())
+}
+
+/// Returns whether the name of a variable suggests that its value is a secret.
+pub(crate) fn is_secret_name(name: &str, value: &str) -> bool {
+    let Some(patterns) = PATTERNS.as_ref() else { return true };
+    let is_number = value.len() <= 5 && value.parse::<u32>().is_ok();
+    patterns.secret_name.is_match(name) && !patterns.about_secret.is_match(name) && !is_no_secret(value) && !is_number
+}
+
+/// Iterates over the words that look like keys: digits and both cases change as often as they do in random text.
+pub(crate) fn keys_in(text: &str) -> impl Iterator<Item = Range<usize>> {
+    let is_random = |word: &str| {
+        let classes: Vec<_> = word.chars().map(|c| (c.is_ascii_digit(), c.is_ascii_uppercase())).collect();
+        let changes = classes.windows(2).filter(|pair| pair[0] != pair[1]).count();
+        let has_all = [(true, false), (false, true)].iter().all(|class| classes.contains(class));
+        has_all && word.contains(char::is_lowercase) && 20 * changes >= 9 * word.len()
+    };
+    PATTERNS.iter().flat_map(move |patterns| {
+        let words = patterns.word.find_iter(text);
+        words
+            .filter(move |word| is_random(word.as_str()) || patterns.marked_key.is_match(word.as_str()))
+            .map(|word| word.range())
+    })
+}
+
+/// Finds the passwords, tokens and keys in a line.
+pub(crate) fn passwords_in_line(line: &str) -> Vec<Range<usize>> {
+    let Some(patterns) = PATTERNS.as_ref() else { return std::iter::once(0..line.len()).collect() };
+    let groups = |pattern: &'static Regex| pattern.captures_iter(line).filter_map(|found| found.get(1));
+    let mut places: Vec<Range<usize>> = keys_in(line).collect();
+    // In `http://host:8080/users/a@b`, it is a port and a path.
+    let is_port = |text: &str| text.split_once('/').is_some_and(|(port, _)| port.parse::<u16>().is_ok());
+    places.extend(patterns.logins.iter().flat_map(groups).filter(|it| !is_port(it.as_str())).map(|it| it.range()));
+    places.extend(groups(&patterns.option).filter(|it| !is_no_secret(it.as_str())).map(|it| it.range()));
+    places.extend(groups(&patterns.scheme).filter(|it| !is_plain(it.as_str())).map(|it| it.range()));
+    for found in patterns.assignment.captures_iter(line) {
+        let Some(value) = found.iter().skip(3).flatten().next().filter(|value| !is_no_secret(value.as_str())) else {
+            continue;
+        };
+        let (name, joint) = (found[1].to_lowercase(), &found[2]);
+        let is_field = joint.contains(['=', '"', '\'']);
+        let ends_there = !line[value.end()..].starts_with(' ');
+        let has_scheme = name.ends_with("authorization") && value.as_str().contains(' ');
+        if is_field || has_scheme || !is_plain(value.as_str()) || (ends_there && !NOUNS.contains(&&*name)) {
+            places.push(value.range());
+        }
+    }
+    // A shell's trace shows the commands of clients, with their short options.
+    if CLIENTS.iter().flat_map(|(names, _)| *names).any(|name| line.contains(name)) && line.contains(" -") {
+        replace_passwords(&line.split(' ').map(str::to_owned).collect::<Vec<_>>(), &mut |password| {
+            places.extend(line.find(password).filter(|_| !is_plain(password)).map(|at| at..at + password.len()));
+            String::new()
+        });
+    }
+    places
+}

@@ -1,0 +1,117 @@
+//! Wrong advice is worse than none. These worlds also have causes that no engine shows, innocent deploys seconds from the cause,
+//! a second incident, and a reader who is ten minutes late. `PINNACE_SEQUENCES=1000` plays more, `PINNACE_SEED=17` a single one.
+
+use swarm_sim::LogStyle;
+
+use super::injection::Cause;
+use super::*;
+use crate::scripts::random::number;
+use crate::scripts::random::sequence::Dice;
+
+const BAD_DATA: &str = "json.decoder.JSONDecodeError: Expecting value: line 1 column 10 (char 9)";
+const PROVIDER_DOWN: &str = "ERROR connect to payments.vendor.test:443: Connection refused";
+/// The causes that a change of a service or a node brings about, or that lie in one.
+const VISIBLE: [Cause; 10] = [
+    Cause::BadDeploy,
+    Cause::WrongAddress,
+    Cause::Leak,
+    Cause::RootImage,
+    Cause::RootVariable,
+    Cause::RootCrashes,
+    Cause::RootScaledToZero,
+    Cause::RootRemoved,
+    Cause::LowerLimit,
+    Cause::NodeCrashes,
+];
+
+#[derive(Clone, Copy, Debug)]
+enum Trouble {
+    Visible(Cause),
+    Logged(&'static str),
+    /// The overlay of the client's node is broken.
+    Overlay,
+}
+
+impl Trouble {
+    /// Returns the service or node that advice may touch.
+    fn culprit(self, client: &'static str) -> Option<&'static str> {
+        match self {
+            Self::Visible(cause) => cause.truth(client).subject.or(Some(client)),
+            Self::Logged(_) => None,
+            Self::Overlay => Some("node-3"),
+        }
+    }
+
+    async fn begin(self, incident: &mut Incident, client: &str) {
+        incident.note(&format!("the cause: {self:?}"));
+        match self {
+            Self::Visible(cause) => cause.inject(incident, client).await,
+            Self::Logged(words) => incident.swarm.sim.with(|world| world.spoil(client, words)).unwrap(),
+            Self::Overlay => incident.set_node_3("isolated"),
+        }
+    }
+}
+
+/// Plays a world; returns its story if advice touched something innocent.
+async fn play(seed: u64) -> Option<String> {
+    let mut dice = Dice(seed);
+    let mut incident = Incident::of(&format!("seed = {seed}\n{SHOP}"));
+    let style = dice.one(&[LogStyle::Plain, LogStyle::Node, LogStyle::Python, LogStyle::Json, LogStyle::Vague]);
+    let client = dice.one(&[API, WORKER]);
+    incident.swarm.sim.with(|world| world.dependencies.get_mut(client).unwrap().logs = style);
+    let hidden = dice.one(&[Trouble::Logged(BAD_DATA), Trouble::Logged(PROVIDER_DOWN), Trouble::Overlay]);
+    let trouble = if dice.below(3) == 0 { hidden } else { Trouble::Visible(dice.one(&VISIBLE)) };
+    if matches!(trouble, Trouble::Overlay) {
+        incident.edit_task(client, &json!({ "Placement": { "Constraints": ["node.hostname==node-3"] } }));
+    }
+    pass(7200).await;
+
+    let culprit = trouble.culprit(client);
+    let others: Vec<&str> =
+        [REDIS, API, WORKER, WEB, "shop_docs"].into_iter().filter(|name| Some(*name) != culprit).collect();
+    let (innocent, gap, is_before) = (dice.one(&others), dice.one(&[5, 20, 45, 120]), dice.below(2) == 0);
+    if is_before {
+        incident.deploy(innocent, GOOD);
+        pass(gap).await;
+    }
+    trouble.begin(&mut incident, client).await;
+    if !is_before {
+        pass(gap).await;
+        incident.deploy(innocent, GOOD);
+    }
+    if dice.below(3) == 0 {
+        incident.deploy("blog_site", CRASHING);
+    }
+
+    let mut is_wrong = false;
+    for seconds in [40, 600] {
+        pass(seconds).await;
+        let status = incident.swarm.at("node-1").run(&["status", "--json", "--read-only"]).await.json();
+        for service in status["services"].as_array().unwrap() {
+            let command = service["diagnosis"]["next"]["command"].as_str().unwrap_or_default();
+            let words: Vec<&str> = command.split([' ', '=']).collect();
+            let (["pinnace", "rollback" | "scale", touched, ..] | ["pinnace", "node", _, touched, ..]) = words[..]
+            else {
+                continue;
+            };
+            if Some(touched) != culprit && touched != "blog_site" {
+                is_wrong = true;
+                incident.note(&format!("WRONG for {}: {}", service["name"], service["diagnosis"]));
+            }
+        }
+    }
+    is_wrong.then_some(incident.story)
+}
+
+#[test]
+fn advice_touches_something_innocent_in_at_most_one_world_of_fifty() {
+    let seeds =
+        number("PINNACE_SEED").map_or(0..number("PINNACE_SEQUENCES").unwrap_or(50).max(50), |seed| seed..seed + 1);
+    let mut wrong = Vec::new();
+    for seed in seeds.clone() {
+        let runtime = tokio::runtime::Builder::new_current_thread().enable_all().start_paused(true).build().unwrap();
+        wrong.extend(runtime.block_on(play(seed)).map(|story| format!("seed {seed}:\n{story}")));
+    }
+    println!("{}\nwrong in {} of {} worlds", wrong.join("\n"), wrong.len(), seeds.clone().count());
+    assert!(wrong.len() <= seeds.count() / 50);
+}
