@@ -35,6 +35,8 @@ struct Row {
     outcome: Outcome,
     text: String,
     probed: Probed,
+    /// Set if its rollout stopped through no fault of its revision, which a rollback would mark as failed.
+    is_paused: bool,
 }
 
 #[derive(Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
@@ -91,6 +93,7 @@ pub async fn run(cli: &CliContext, args: &WaitArgs) -> Result<Exit, Failure> {
         let read = clock.now();
         for (id, row) in &mut rows {
             let standing = deploy.judge(&world, id, read);
+            row.is_paused = matches!(standing, Standing::Paused(_));
             let probe = world.services.get(id).and_then(Probe::of_label);
             let (outcome, text) = judge(&session, id, standing, probe.as_ref(), &mut row.probed).await;
             if !args.json && text != row.text && (outcome != row.outcome || row.text.is_empty() || session.is_verbose) {
@@ -135,16 +138,9 @@ pub async fn run(cli: &CliContext, args: &WaitArgs) -> Result<Exit, Failure> {
             .values()
             .map(|row| json!({ "service": row.name, "why": row.text, "diagnosis": diagnosis(row) }))
             .collect();
-        if args.rollback && outcome != Outcome::TooEarly {
-            report["rollback"] = Box::pin(roll_back(
-                cli,
-                &session,
-                group.clone(),
-                scope,
-                rows.values().map(|row| row.name.clone()).collect(),
-                args,
-            ))
-            .await?;
+        let failed: Vec<_> = rows.values().filter(|row| !row.is_paused).map(|row| row.name.clone()).collect();
+        if args.rollback && outcome != Outcome::TooEarly && !failed.is_empty() {
+            report["rollback"] = Box::pin(roll_back(cli, &session, group.clone(), scope, failed, args)).await?;
         }
         for row in rows.values().filter(|_| !args.json) {
             session.out.entry(2, &clean(&format!("{}: {}", row.name, row.text)));
@@ -224,6 +220,9 @@ async fn judge(
         Standing::Waits(wait) => (Outcome::Open, wait.standalone()),
         Standing::Settles(settle) => (Outcome::Open, format!("watching its tasks for {}", span(settle))),
         Standing::Failed(why) => (Outcome::Failed, why),
+        Standing::Paused(why) => {
+            (Outcome::Failed, format!("{why}; `docker service update --detach {id}` continues it"))
+        }
         Standing::TooEarly(why) => (Outcome::TooEarly, format!("{why}; a longer `--settle` keeps watching")),
         Standing::Completed => (Outcome::Done, "done: no run has failed".to_owned()),
         Standing::Works(settle) => {

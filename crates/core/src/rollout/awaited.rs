@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use super::{EditedFieldsState, ServiceObservation, Verdict};
 use crate::change::Wait;
-use crate::history::{DockerRollback, Together};
+use crate::history::{DockerRollback, Outages, Together};
 use crate::plan::Direction;
 use crate::rollout::{assess_image, assess_start};
 use crate::swarm::{GroupKey, HealthState, PORTS, RollbackOrigin, Service, ServiceId, UpdateState};
@@ -25,6 +25,8 @@ pub enum Standing {
     Completed,
     /// Its tasks have stayed up, but so did those that crashed.
     TooEarly(String),
+    /// The engine paused its rollout, through no fault of the revision.
+    Paused(String),
     Failed(String),
 }
 
@@ -61,7 +63,12 @@ impl AwaitedDeploy {
             let has_outlived = matches!(world.state(&service.id), HealthState::Ok | HealthState::Finished);
             // What is not run again stays as it ended.
             let counts_failures = !has_outlived && (is_meant || timeline.workload != Workload::Server);
+            // What failed for want of another service is tried again, and that try counts.
+            let outages = Outages::around(world, service);
+            let is_explained =
+                |run: &Run<'_>| timeline.is_retried(run.task) && run.task.since.is_some_and(|at| outages.explain(at));
             let is_earlier = |run: &&Run<'_>| match run.state {
+                RunState::Crashed if is_explained(run) => true,
                 RunState::Completed => run.task.created < deployed,
                 _ => run.task.state.is_over() && (!counts_failures || run.has_lasted || run.task.since < deployed),
             };
@@ -138,7 +145,7 @@ impl AwaitedDeploy {
             Verdict::Pending(wait) => Standing::Waits(wait),
             Verdict::Failed { cause, .. } | Verdict::RolledBackByEngine(cause) => Standing::Failed(cause.why),
             Verdict::PausedWithoutFault(cause) => {
-                Standing::Failed(format!("the engine paused the rollout: {}", cause.why))
+                Standing::Paused(format!("the engine paused the rollout: {}", cause.why))
             }
             Verdict::Superseded { what } => Standing::Failed(what),
         };

@@ -4,15 +4,15 @@
 //! scheduled, and reports nothing at all after an update that changes no task. It also counts tasks as
 //! running on nodes that do not respond.
 
-use crate::change::NextTask;
-use crate::change::Wait;
+use std::time::Duration;
+
+use crate::change::{NextTask, Wait};
 use crate::plan::Direction;
 use crate::rollout::{EditedFieldsState, OTHER_REVISION, ServiceObservation, Verdict, overtaken};
 use crate::swarm::rollout_end::{LATE, watch_time};
 use crate::swarm::{FailureAction, Task, TaskState, UpdateState};
 use crate::text::Problem;
 use crate::timeline::Workload;
-use std::time::Duration;
 
 const STILL_NEW: &str = "the engine ended its rollback, but the new image is still in the spec";
 
@@ -98,6 +98,7 @@ fn at_goal(look: &ServiceObservation<'_>, state: Option<&UpdateState>) -> Verdic
             match (look.interrupted().find(is_named), look.completed().find(is_named)) {
                 (Some(task), _) => paused_without_fault(look, look.describe(task)),
                 (None, Some(task)) => paused_by_its_end(look, task),
+                (None, None) if let Some(cause) = look.stop_behind_pause() => paused_without_fault(look, cause),
                 (None, None) => Verdict::failed(look.message()),
             }
         }

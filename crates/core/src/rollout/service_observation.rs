@@ -152,6 +152,13 @@ impl<'a> ServiceObservation<'a> {
         self.new_tasks(Run::is_displaced)
     }
 
+    /// Says why the engine paused the rollout, if that was for a new task which the swarm itself took off its node.
+    pub(crate) fn stop_behind_pause(&self) -> Option<Problem> {
+        let message = self.message();
+        let task = self.new_tasks(|run| run.state == RunState::Stopped).find(|task| message.why.contains(&task.id))?;
+        Some(Problem::new(format!("a new task had to leave {}", self.host(task)), message.hint))
+    }
+
     /// Describes a task's failure: state, node and error.
     pub fn describe(&self, task: &Task) -> Problem {
         if let Some(fault) = self.engine_fault(task) {

@@ -156,3 +156,75 @@ async fn the_console_calls_no_step_done_while_it_is_too_early() {
     let is_step = |line: &str| line.contains("?  1  api") && line.trim_end().ends_with("too early");
     desk.wait("the end of the watch", 150, |text| text.lines().any(is_step)).await;
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_drain_that_pauses_a_rollout_does_not_fail_its_release() {
+    for is_ours in [false, true] {
+        let swarm = swarm(&[("1", "run"), ("2", "run")], &[service("api", "1", "replicas = 3")]);
+        let operator = swarm.at("node-1");
+        let drain = async {
+            // The first new task runs, and the engine still watches it.
+            let node = loop {
+                tokio::time::sleep(Duration::from_millis(100)).await;
+                if let Some(node) = swarm.sim.with(|world| node_of_new_task(world)) {
+                    break node;
+                }
+            };
+            swarm.fault(Fault::Node { name: node, to: "drain".into() });
+        };
+        if is_ours {
+            let pin = format!("--pin=api={HUB}/app:2");
+            let args = ["apply", "s", &pin, "--ack"];
+            tokio::join!(operator.run(&args), drain).0.exit(0);
+        } else {
+            release(&swarm, "s_api", "2");
+            drain.await;
+            pass(30).await;
+            assert_eq!(state(&swarm, "s_api").await, "paused");
+            assert!(ask(&swarm, &["why", "s_api"]).await.has("docker service update --detach s_api"));
+            assert!(operator.run(&["wait", "s", "--rollback"]).await.exit(1).has("continues it"));
+        }
+        let verdict = if is_ours { "running" } else { "ran" };
+        assert_eq!([tag(&swarm, "s_api").await, result(&swarm, "s_api", "2").await], ["2", verdict]);
+    }
+}
+
+fn node_of_new_task(world: &swarm_sim::World) -> Option<String> {
+    let service = world.find_service("s_api").ok()?;
+    let task = world.tasks_of(&service.id).find(|task| task.spec.value.to_string().contains("app:2@"))?;
+    Some(task.node.as_ref()?.to_string())
+}
+
+#[tokio::test(start_paused = true)]
+async fn wait_keeps_a_release_whose_database_stops_right_after_it() {
+    let swarm = swarm(&[("1", "run"), ("2", "run")], &[service("redis", "1", ""), service("api", "1", USES_REDIS)]);
+    let operator = swarm.at("node-1");
+    release(&swarm, "s_api", "2");
+    operator.run(&["wait", "s"]).await.exit(0);
+    scale(&swarm, "s_redis", 0);
+    pass(3).await;
+    edit(&swarm, "s_api", &json!({ "TaskTemplate": { "ForceUpdate": 1 } }));
+    pass(40).await;
+    operator.run(&["wait", "s", "--rollback"]).await.exit(1);
+    assert_eq!(tag(&swarm, "s_api").await, "2");
+    scale(&swarm, "s_redis", 1);
+    pass(120).await;
+    assert!(!ask(&swarm, &["why", "s"]).await.has("pinnace rollback"));
+}
+
+#[tokio::test(start_paused = true)]
+async fn wait_watches_a_client_whose_database_is_back() {
+    for is_back in [true, false] {
+        let swarm = swarm(&[("1", "run"), ("2", "run")], &[service("redis", "1", ""), service("api", "1", USES_REDIS)]);
+        release(&swarm, "s_api", "2");
+        pass(30).await;
+        scale(&swarm, "s_redis", 0);
+        pass(35).await;
+        if is_back {
+            scale(&swarm, "s_redis", 1);
+            pass(12).await;
+        }
+        let said = swarm.at("node-1").run(&["wait", "s"]).await.exit(i32::from(!is_back));
+        assert!(said.took.as_secs() < 60, "{said:?}");
+    }
+}

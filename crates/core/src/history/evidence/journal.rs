@@ -6,12 +6,12 @@ use crate::finding::Code;
 use crate::history::revision::Revision;
 use crate::history::service_steps::{CandidateSource, unit_of};
 use crate::journal::ChangeEntry;
-use crate::plan::{ImageRecord, PlacedImageStep, Replaced, RewriteEnd, Step, StepState};
+use crate::plan::{ImageRecord, ObjectStep, PlacedImageStep, Replaced, RewriteEnd, Step, StepState};
 use crate::reference::same;
 use crate::swarm::reason::Fault;
 use crate::swarm::{GroupKey, Service, SpecCopy};
 use crate::time::Time;
-use crate::timeline::{Clue, Sign, Timeline};
+use crate::timeline::{Clue, Sign, Timeline, Workload};
 use crate::world::World;
 
 impl Clues<'_> {
@@ -22,6 +22,7 @@ impl Clues<'_> {
             self.found.push(Clue::seen(last.at));
         }
         self.found.extend(journal_says(world, group, timeline, image));
+        self.found.extend(created_with(world, group, service, image));
         // The engine forgets failed tasks, and the image that a rollback replaced needs no change of its own.
         for (fared, at) in replaced(world, group, service, image) {
             self.found.extend(fared.ran.then(|| Clue::seen(None)));
@@ -95,6 +96,21 @@ impl Clues<'_> {
 /// A step is also done if an operator ended its watch, and proves nothing then.
 fn was_watched(entry: &ChangeEntry) -> bool {
     entry.slot.labels.orders().iter().all(|one| one.order != OperatorCommand::EndWatch.label())
+}
+
+/// Returns the proof of a deploy that created the service with this image, and saw it work.
+fn created_with(world: &World, group: &GroupKey, service: &Service, text: &str) -> Option<Clue> {
+    let (entry, at, step) = world.history(group).newest_first().find_map(|entry| {
+        let mut steps = entry.record.as_ref()?.plan.active();
+        steps.find(|(_, step)| step.creates_service() && step.name == service.name).map(|(at, step)| (entry, at, step))
+    })?;
+    let has_image = matches!(step.object(), Some(ObjectStep::CreateService { image, .. }) if same(text, image));
+    let has_run = step.effect.starts > 0 && step.expects.workload != Workload::Periodic;
+    // Another client may have removed it, and made another of that name.
+    let is_same_service = service.created <= entry.slot.written;
+    let is_proof =
+        has_image && has_run && is_same_service && entry.step_state(at) == StepState::Done && was_watched(entry);
+    is_proof.then(|| Clue::seen(entry.slot.created))
 }
 
 /// Returns the steps of changes that replaced this image in a service, with the start of the change. They say how it ran then.

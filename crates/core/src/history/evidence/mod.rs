@@ -7,6 +7,7 @@ mod rolled_back;
 
 use std::collections::BTreeMap;
 
+pub(crate) use outages::Outages;
 pub(crate) use provenance::{claimed_by, is_known_beside_journal};
 pub use rolled_back::{Reversal, RolledBack};
 
@@ -31,7 +32,7 @@ impl Clues<'_> {
     /// Drops the failures of tasks that have another explanation.
     fn excuse(&mut self) {
         if self.found.iter().any(Clue::is_failure) {
-            let outages = outages::Outages::around(self.world, self.service);
+            let outages = Outages::around(self.world, self.service);
             let until = self.excused_until();
             self.found
                 .retain(|clue| !clue.is_failure() || clue.at.is_none_or(|at| Some(at) > until && !outages.explain(at)));

@@ -12,7 +12,7 @@ use crate::world::{ServiceEventKind, World};
 const EVER: Time = Time(i64::MAX);
 
 #[derive(Default)]
-pub(super) struct Outages<'a> {
+pub(crate) struct Outages<'a> {
     periods: Vec<RangeInclusive<Time>>,
     /// The used services that are up now. Their tasks show when they were not.
     recovered: Vec<Timeline<'a>>,
