@@ -23,9 +23,12 @@ pub fn assess_unchanged(look: &ServiceObservation<'_>, step: &Step, settle: Dura
     // A client that has just crashed will do so again soon, however long its last task had run.
     let needed = settle.max(crash.map_or(settle, |_| timeline.repair_watch().length(SETTLED)));
     let has_settled = timeline.runs.iter().filter(|run| run.is_running()).all(|run| run.uptime.at_least >= needed);
+    // Right after a write, the engine may not have begun its rollout.
+    let is_replacing = !step.watches_client() && timeline.runs.iter().any(|run| run.is_running() && !run.is_current);
     let is_down = health.running < health.desired || health.state == HealthState::Paused;
     match (health.state, crash) {
         (HealthState::Finished | HealthState::Stopped, _) => Verdict::Converged,
+        (HealthState::Ok, _) if is_replacing => Verdict::Pending(Wait::Health(HealthState::Updating)),
         (HealthState::Ok, _) if has_settled => Verdict::Converged,
         (HealthState::Ok, None) => Verdict::Pending(Wait::MonitorPeriod),
         (state, Some(crash)) if state.is_trouble() && is_down && look.waited >= grace => {

@@ -47,7 +47,11 @@ impl ChangeRun {
         let mut is_prepared = false;
         loop {
             self.take_orders();
-            match next(&self.record.plan, &self.progress, self.options.mode) {
+            let decision = next(&self.record.plan, &self.progress, self.options.mode);
+            if self.relies_on_servers(&decision) && self.reopen_relapses().await? {
+                continue;
+            }
+            match decision {
                 // The result of a POST in doubt decides the outcome.
                 Decision::End(_) | Decision::EndKeeping(_) if self.doubt.is_some() => drop(self.settle_doubt().await?),
                 Decision::End(_) | Decision::EndKeeping(_) if !self.policies.is_empty() => {

@@ -10,6 +10,7 @@ mod gates;
 mod jobs;
 mod lease;
 mod main_loop;
+mod relapse;
 mod resume;
 mod run;
 mod start;

@@ -50,8 +50,9 @@ async fn resume(swarm: &Swarm, choice: &str) -> Said {
 }
 
 async fn is_finished_by_the_command(swarm: &Swarm) {
-    deploy(&swarm.at("node-2"), &release("2"), &OPTIONS).await.exit(0);
-    says(&deploy(&swarm.at("node-3"), &release("2"), &OPTIONS).await.exit(0), &["nothing to do"]);
+    let first = deploy(&swarm.at("node-2"), &release("2"), &OPTIONS).await.exit(0);
+    let again = deploy(&swarm.at("node-3"), &release("2"), &OPTIONS).await.exit(0);
+    assert!(again.has("nothing to do"), "{}{}{}", first.err, first.out, again.out);
     assert_eq!(specs(swarm).await.into_keys().collect::<Vec<_>>(), ["shop_api", "shop_mailer", "shop_web"]);
 }
 

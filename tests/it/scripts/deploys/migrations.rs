@@ -222,7 +222,7 @@ async fn a_periodic_service_that_has_not_run_does_not_stop_a_revert() {
     };
     let tags = ["1.0.0", "1.1.0", "1.2.0", "1.3.0"];
     let images: Vec<String> = tags.iter().map(|tag| format!("[[image]]\nref = '{HUB}/tool:{tag}'\n")).collect();
-    let operator = swarm(&[], &images.concat()).at("node-1");
+    let operator = Swarm::of(&format!("network = ['net']\n{}{}", nodes_and_registry(3), images.concat())).at("node-1");
     for tag in &tags[1..] {
         deploy(&operator, &file(tag), &[]).await.exit(0);
     }

@@ -88,3 +88,45 @@ async fn a_task_that_could_not_join_its_network_gets_three_tries() {
         assert_eq!(runs(&swarm, "it").await.matches("rejected").count(), if is_repaired { 1 } else { 3 });
     }
 }
+
+#[tokio::test(start_paused = true)]
+#[ignore = "needs docker"]
+async fn the_image_of_a_first_deploy_is_known_to_have_worked() {
+    let swarm = swarm(&[], "");
+    let operator = swarm.at("node-1");
+    deploy(&operator, &json!({ "api": service("1") }), &[]).await.exit(0);
+    let image = json!({ "TaskTemplate": { "ContainerSpec": { "Image": swarm.image("app:2").1 } } });
+    swarm.sim.with(|world| swarm_sim::merge_spec(world, "shop_api", &image)).unwrap();
+    pass(30).await;
+    run(&operator, &["rollback", "shop"]).await.exit(0);
+    assert_eq!(tag(&swarm, "api").await, "1");
+}
+
+#[tokio::test(start_paused = true)]
+#[ignore = "needs docker"]
+async fn a_crash_after_its_own_step_still_fails_the_deploy() {
+    for (life, exit) in [(20, 1), (2000, 0)] {
+        let file = |tag: &str, life: u64| {
+            let mut edge = app(tag, &[], &json!({ "replicas": 3, "update_config": { "delay": "15s" } }));
+            edge["depends_on"] = json!(["api"]);
+            json!({ "api": server(tag, &[&format!("SIM_BEHAVIOUR=exit-after:{life}:1")]), "edge": edge })
+        };
+        let (swarm, operator) = deployed(&file("1", 100_000)).await;
+        let said = deploy(&operator, &file("2", life), &[]).await.exit(exit);
+        assert_eq!(said.has("watched again"), exit == 1, "{said:?}");
+        let expected = if exit == 0 { "2" } else { "1" };
+        assert_eq!([tag(&swarm, "api").await, tag(&swarm, "edge").await], [expected; 2]);
+    }
+}
+
+#[tokio::test(start_paused = true)]
+#[ignore = "needs docker"]
+async fn a_server_that_now_exits_with_0_has_not_become_a_job() {
+    let file = |tag: &str, behaviour: &str| {
+        let policy = json!({ "restart_policy": { "condition": "on-failure" } });
+        json!({ "consumer": app(tag, &[&format!("SIM_BEHAVIOUR={behaviour}")], &policy) })
+    };
+    let (swarm, operator) = deployed(&file("1", "run")).await;
+    deploy(&operator, &file("2", "exit:0"), &[]).await.exit(1);
+    assert_eq!(tag(&swarm, "consumer").await, "1");
+}

@@ -2,11 +2,13 @@
 
 use serde::{Deserialize, Serialize};
 
+use super::object::Stage;
 use super::{Step, is_default};
 use crate::timeline::Workload;
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
+#[expect(clippy::struct_excessive_bools, reason = "each is an independent field of the stored form")]
 pub struct Expectation {
     pub workload: Workload,
     /// What it uses of the services that the deploy starts or disturbs.
@@ -15,12 +17,22 @@ pub struct Expectation {
     /// Set for a server that failed before the deploy. If it still does, nothing is rolled back for that.
     #[serde(skip_serializing_if = "is_default")]
     pub was_failing: bool,
+    /// Set for a server that an earlier deploy saw stay up, and that still runs. If it exits with code 0 now, it is no job.
+    #[serde(skip_serializing_if = "is_default")]
+    pub has_served: bool,
     /// Set for a new server that has to work before a job starts.
     #[serde(skip_serializing_if = "is_default")]
     pub precedes_job: bool,
     /// Set for a database that is watched for the stuck time: nothing shows when it is ready, and a job behind it has one attempt.
     #[serde(skip_serializing_if = "is_default")]
     pub needs_head_start: bool,
+}
+
+impl Expectation {
+    /// `None` if it is only taken for a server, and its tasks may yet show otherwise.
+    pub fn known_workload(&self) -> Option<Workload> {
+        (self.workload != Workload::Server || self.has_served).then_some(self.workload)
+    }
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -39,6 +51,16 @@ impl Step {
     /// Returns whether its tasks have to stay up for the settle time.
     pub fn settles(&self) -> bool {
         self.expects.workload == Workload::Server && self.needs_settling() && !self.only_watches()
+    }
+
+    /// Returns whether a crash after its end still fails the deploy. The members of a database are judged by their gates.
+    pub fn may_relapse(&self) -> bool {
+        self.settles() && !self.is_member()
+    }
+
+    /// Returns whether it comes only once all servers work, because no failure of theirs would take it back.
+    pub fn follows_servers(&self) -> bool {
+        self.stage() >= Stage::Periodic
     }
 
     /// Returns whether the clients of its service may have to do without it for a while.

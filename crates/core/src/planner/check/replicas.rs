@@ -67,7 +67,7 @@ pub fn databases(service: &Service, to: u64) -> Option<FindingWithoutSubject> {
 
 /// Warns about new tasks that write to the same mounts as the present ones.
 fn shared_storage(service: &Service, from: u64, to: u64) -> Option<FindingWithoutSubject> {
-    if to <= from.max(1) || shared_database(service, TaskPair::Replicas).is_some() {
+    if to <= from.max(1) || service.has_shared_data() || shared_database(service, TaskPair::Replicas).is_some() {
         return None;
     }
     let shared = service.storage.iter().filter(|mount| mount.is_shared_by(TaskPair::Replicas));

@@ -22,7 +22,6 @@ use pinnace_core::swarm::{FailureAction, Node, Task, TaskState, TemplateParts, U
 use pinnace_core::text::problem::Problem;
 use pinnace_core::time::Time;
 use pinnace_core::timeline::Setting;
-use pinnace_core::timeline::Workload;
 use pinnace_core::timeline::limits::SLACK;
 
 use super::spec_edit::watch::{Watch, WatchEnd};
@@ -172,7 +171,7 @@ impl Reading {
         aim: Aim<'a>,
         known: &'a BTreeSet<String>,
     ) -> ServiceObservation<'a> {
-        let planned = Some(watch.turn.step.expects.workload).filter(|workload| *workload != Workload::Server);
+        let planned = watch.turn.step.expects.known_workload();
         let was_job = watch.turn.step.service().is_some_and(|step| step.fared.is_job);
         ServiceObservation {
             service: &self.revision.service,

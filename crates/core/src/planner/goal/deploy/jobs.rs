@@ -3,6 +3,7 @@
 use super::tasks::wanted_tasks;
 use super::watch_step;
 use crate::finding::{Code, Finding, Severity};
+use crate::history::last_deploy_of;
 use crate::plan::{
     CredentialOrigin, ProposedService, Remark, Step, StepAction, StepKind, StepState, TaskImpact, WatchReason,
 };
@@ -10,8 +11,7 @@ use crate::planner::goal::redeploy::with_restart;
 use crate::planner::goal::{image_step, service_step};
 use crate::planner::{Draft, Inputs, about};
 use crate::reference::same;
-use crate::swarm::PartsHash;
-use crate::swarm::{HealthCheck, RestartCondition, Service};
+use crate::swarm::{HealthCheck, PartsHash, RestartCondition, Service};
 use crate::timeline::limits::RECENT;
 use crate::timeline::{JobState, Run, RunState, Workload};
 
@@ -31,6 +31,14 @@ pub(super) fn workload(input: &Inputs<'_>, draft: &mut Draft<'_>, after: &Servic
         _ if timeline.runs.iter().any(|run| run.is_running() || run.has_lasted) => Workload::Server,
         _ => untried,
     })
+}
+
+/// Returns whether a service whose spec would fit a job too has shown that it is a server.
+pub(super) fn has_served(input: &Inputs<'_>, service: &Service, after: &Service) -> bool {
+    Workload::of_spec(after).is_none()
+        && after.restart == RestartCondition::OnFailure
+        && last_deploy_of(input.world, service) == Some(StepState::Done)
+        && input.world.timeline(service).survivors().next().is_some()
 }
 
 /// Warns of a new service that may be a job.
@@ -113,6 +121,9 @@ pub(super) fn remark(input: &Inputs<'_>, step: &Step) -> Option<Remark> {
     Some(match step.expects.workload {
         Workload::Job => match timeline?.job_state() {
             JobState::Running => Remark::fact("an earlier run has not ended, and the deploy waits for it"),
+            JobState::Retrying if is_running => {
+                Remark::risk("this stops Docker's retry of the run that failed, which is running")
+            }
             JobState::Retrying => Remark::fact("this replaces Docker's retries of the run that failed"),
             _ => return None,
         },

@@ -5,8 +5,7 @@ use super::object_step;
 use crate::finding::{Code, Severity};
 use crate::plan::{ObjectStep, ProposedService, TaskImpact};
 use crate::planner::{Draft, Inputs, about};
-use crate::swarm::TemplateParts;
-use crate::swarm::{Database, PLACEMENT, Service};
+use crate::swarm::{Database, PLACEMENT, Service, TemplateParts};
 use crate::timeline::Workload;
 
 pub(super) fn send(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service, proposed: &ProposedService) {

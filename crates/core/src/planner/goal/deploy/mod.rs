@@ -10,14 +10,13 @@ use std::collections::BTreeMap;
 
 use super::{image_step, service_step};
 use crate::finding::{Code, Finding, Severity};
-use crate::history::has_own_trouble;
-use crate::history::{is_failing, revisions, unread};
+use crate::history::{has_own_trouble, is_failing, revisions, unread};
 use crate::pins::{self, PinScope};
 use crate::plan::{
     CredentialOrigin, DeploySource, ImageStep, ObjectStep, PartChange, PartEdit, PlannedGate, Proposal,
-    ProposedService, ReplicaTarget, Replicas, Rewrite, ServiceFate, Step, StepAction, StepKind, TaskImpact,
+    ProposedService, Replaced, ReplicaTarget, Replicas, Rewrite, ServiceFate, Step, StepAction, StepKind, TaskImpact,
+    WatchReason,
 };
-use crate::plan::{Replaced, WatchReason};
 use crate::planner::check::{planned_update, replicas};
 use crate::planner::goal::deploy::tasks::{effect_of, wanted_tasks};
 use crate::planner::goal::image::credentials;
@@ -27,8 +26,7 @@ use crate::planner::order::precautions::probe;
 use crate::planner::{Draft, Inputs, about, ignored_labels};
 use crate::swarm::{Database, EditableFields, FailureAction, GroupKey, MOUNTS, Service, ServiceMode, member_of};
 use crate::text::{clean, join_names, quoted};
-use crate::timeline::RunVerdict;
-use crate::timeline::Workload;
+use crate::timeline::{RunVerdict, Workload};
 
 pub(crate) fn deploy(input: &Inputs<'_>, draft: &mut Draft<'_>, proposal: &Proposal) {
     resources(input, draft, proposal);
@@ -207,6 +205,7 @@ fn push_rewrite(
     draft.targets.insert(service.id.clone(), after.places.clone());
     let mut step = Step { effect, ..service_step(world, service, StepAction::Update, StepKind::Image(image)) };
     step.expects.was_failing = input.deploys_file() && workload == Workload::Server && has_own_trouble(world, service);
+    step.expects.has_served = workload == Workload::Server && jobs::has_served(input, service, after);
     draft.steps.push(step);
 }
 

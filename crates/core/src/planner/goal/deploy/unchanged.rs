@@ -2,8 +2,7 @@
 
 use super::watch_step;
 use crate::finding::{Code, Severity};
-use crate::history::last_deploy_of;
-use crate::history::{has_own_trouble, revisions};
+use crate::history::{has_own_trouble, last_deploy_of, revisions};
 use crate::plan::{PlannedGate, StepState, WatchReason};
 use crate::planner::order::precautions::probe;
 use crate::planner::{Draft, Inputs, about};

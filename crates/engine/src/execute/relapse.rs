@@ -1,0 +1,53 @@
+//! A server of a deploy may crash after its own step, while later ones are still watched. It is then watched again.
+
+use pinnace_core::change::{ChangeState, Decision};
+use pinnace_core::plan::StepState;
+use pinnace_core::swarm::nodes_by_id;
+use pinnace_core::timeline::limits::SLACK;
+use pinnace_core::timeline::{Setting, Timeline};
+
+use super::lease::LeaseLost;
+use super::run::ChangeRun;
+
+impl ChangeRun {
+    /// Returns whether a deploy is about to act on all of its servers working: it ends, or begins what is never rolled back.
+    pub(super) fn relies_on_servers(&self, decision: &Decision) -> bool {
+        let plan = &self.record.plan;
+        let is_beyond = |at: usize| plan.steps[at].follows_servers();
+        let has_gone_on = plan.active().any(|(at, _)| is_beyond(at) && self.state_of(at) != StepState::Untouched);
+        let is_due = match decision {
+            Decision::Forward(at) => is_beyond(*at),
+            Decision::End(state) => *state == ChangeState::Done,
+            _ => false,
+        };
+        plan.deploys_file() && is_due && !has_gone_on && self.doubt.is_none()
+    }
+
+    /// Opens the steps again whose tasks have failed since they were done; returns whether there were any.
+    pub(super) async fn reopen_relapses(&mut self) -> Result<bool, LeaseLost> {
+        let (docker, record) = (self.cluster.docker.clone(), self.record.clone());
+        let now = docker.clock().now();
+        let mut relapses = Vec::new();
+        for (at, step) in record.plan.active().filter(|(_, step)| step.may_relapse()) {
+            let ended = self.progress.steps[at].ended;
+            if self.state_of(at) != StepState::Done || ended.is_some_and(|ended| now.since(ended) < SLACK) {
+                continue;
+            }
+            let Some(found) = self.insist(|| docker.service_named(&step.name)).await? else { continue };
+            let tasks = self.insist(|| docker.tasks_of(&found.service.id)).await?;
+            if !tasks.iter().any(|task| task.state.is_over() && task.since > ended) {
+                continue;
+            }
+            let nodes = nodes_by_id(self.insist(|| docker.nodes()).await?);
+            let setting = Setting { planned: step.expects.known_workload(), ..Setting::at(now, &nodes) };
+            relapses.extend(Timeline::new(&found.service, &tasks, setting).has_failed_since(ended).then_some(at));
+        }
+        for at in &relapses {
+            self.note(*at, "a task has failed since it was done, so it is watched again");
+        }
+        if !relapses.is_empty() {
+            self.mark_all(&relapses, StepState::Updating).await?;
+        }
+        Ok(!relapses.is_empty())
+    }
+}
