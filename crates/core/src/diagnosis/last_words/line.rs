@@ -7,6 +7,10 @@ use serde_json::Value;
 
 /// The most bytes of a line that are looked at.
 const READ: usize = 4000;
+/// The most bytes of a field that is shown beside the message of a structured line.
+const FIELD: usize = 80;
+/// The fields that loggers add to every line.
+const OF_LOGGER: &str = "level lvl s @l time ts t @t timestamp @timestamp pid hostname v caller logger";
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Severity {
@@ -27,6 +31,8 @@ pub(super) enum Severity {
 pub(super) struct Line {
     /// Without its time, and without the wrapper of a structured log.
     pub text: String,
+    /// The other fields of a structured line, each after a blank. They are shown, and not interpreted.
+    pub fields: String,
     pub severity: Severity,
     /// Set if it has a time or a level, so that it does not continue the line before it.
     pub begins_record: bool,
@@ -114,8 +120,8 @@ static PATTERNS: LazyLock<Option<Patterns>> = LazyLock::new(|| {
 });
 
 impl Patterns {
-    /// Returns the level, the message and the error of a structured line.
-    fn unwrapped(&self, line: &str) -> Option<String> {
+    /// Returns the level, the message and the error of a structured line, and apart from them its other fields.
+    fn unwrapped(&self, line: &str) -> Option<(String, String)> {
         let fields: Value = if line.starts_with('{') {
             serde_json::from_str(line).ok()?
         } else if line.contains("level=") {
@@ -144,7 +150,15 @@ impl Patterns {
         };
         let mut parts: Vec<String> = message.into_iter().chain(error).filter_map(told).collect();
         parts.dedup();
-        (!parts.is_empty()).then(|| format!("{} {}", level.to_uppercase(), parts.join(": ")).trim().to_owned())
+        let others = fields.as_object()?.iter().filter_map(|(name, value)| {
+            let word = value.as_str().filter(|text| !text.contains(char::is_whitespace));
+            let shown = word.map_or_else(|| value.to_string(), str::to_owned);
+            let is_told = [Some(level), message, error].into_iter().flatten().any(|text| value == text)
+                || OF_LOGGER.split(' ').any(|known| known == name);
+            (!is_told && !value.is_object() && shown.len() <= FIELD).then(|| format!(" {name}={shown}"))
+        });
+        let text = format!("{} {}", level.to_uppercase(), parts.join(": "));
+        (!parts.is_empty()).then(|| (text.trim().to_owned(), others.collect()))
     }
 
     /// Returns the severity that the level of a line gives it.
@@ -157,7 +171,8 @@ impl Patterns {
     fn line(&self, raw: &str) -> Line {
         let unwrapped = self.unwrapped(raw);
         let time = timestamp_length(raw);
-        let text = unwrapped.unwrap_or_else(|| raw[time..raw.floor_char_boundary(READ)].to_owned());
+        let (text, fields) =
+            unwrapped.unwrap_or_else(|| (raw[time..raw.floor_char_boundary(READ)].to_owned(), String::new()));
         let is_exception = self.exception.is_match(&text);
         // Indented text quotes things, such as the fields of an error.
         let level = self.level(&text).filter(|_| !text.starts_with(' '));
@@ -173,23 +188,32 @@ impl Patterns {
             None if has_cause || self.complaint.is_match(&text) => Severity::Complaint,
             None => Severity::Plain,
         };
-        Line { begins_record: time > 0 || level.is_some() || is_exception, text, severity, has_cause }
+        Line { begins_record: time > 0 || level.is_some() || is_exception, text, fields, severity, has_cause }
     }
 }
 
-/// Reads lines. A frame, a usage text and a line without words give `None`.
+/// Reads lines. A frame, a usage text and a line without words give `None`, and so does a piece of a value that is printed over
+/// several lines: that joins the error which opened its bracket.
 pub(super) fn read(raw: &[&str]) -> Vec<Option<Line>> {
     let Some(patterns) = PATTERNS.as_ref() else { return vec![None; raw.len()] };
     // The log may have been cut within a trace.
     let mut is_in_trace = raw.len() > 1;
     let mut lines: Vec<Option<Line>> = Vec::with_capacity(raw.len());
+    let mut opener: Option<usize> = None;
     for raw in raw.iter().map(|raw| raw.trim_end()) {
+        let start = &raw[..raw.floor_char_boundary(READ)];
+        opener = opener.filter(|_| raw.starts_with([' ', '\t', ']', '}']) && !patterns.frame.is_match(start));
+        if let Some(line) = opener.and_then(|at| lines[at].as_mut()).filter(|line| line.text.len() < READ) {
+            line.text.extend([" ", start.trim_start()]);
+            opener = opener.filter(|_| !raw.starts_with([']', '}']));
+            lines.push(None);
+            continue;
+        }
         if !raw.contains(char::is_alphanumeric) {
             lines.push(None);
             continue;
         }
         // Source code and the fields of an error stand indented below a frame.
-        let start = &raw[..raw.floor_char_boundary(READ)];
         let is_frame = (is_in_trace && raw.starts_with([' ', '\t'])) || patterns.frame.is_match(start);
         is_in_trace = is_frame && !patterns.exception.is_match(start);
         let mut line = (!is_in_trace).then(|| patterns.line(raw));
@@ -200,6 +224,7 @@ pub(super) fn read(raw: &[&str]) -> Vec<Option<Line>> {
         {
             line.severity = line.severity.min(Severity::Harmless);
         }
+        opener = (line.as_ref().is_some_and(Line::is_error) && raw.ends_with(['[', '{'])).then_some(lines.len());
         lines.push(line);
     }
     lines

@@ -49,6 +49,10 @@ impl<'a> LogTail<'a> {
         without_middle(self.mask.apply(line), LENGTH)
     }
 
+    fn quoted(&self, line: &Line) -> String {
+        self.masked(&format!("{}{}", line.text, line.fields))
+    }
+
     /// Returns its last lines. `entries` are those that it was read from.
     pub fn output(&self, entries: &[&LogEntry]) -> Vec<OutputLine> {
         let last = entries[entries.len().saturating_sub(OUTPUT)..].iter().map(|entry| (entry.at, entry.text.as_str()));
@@ -74,6 +78,7 @@ impl<'a> LogTail<'a> {
             let written = self.raw.iter().filter(|line| !line.trim().is_empty());
             lines.extend(written.map(|line| Line {
                 text: (*line).to_owned(),
+                fields: String::new(),
                 severity: Severity::Plain,
                 begins_record: true,
                 has_cause: false,
@@ -82,7 +87,7 @@ impl<'a> LogTail<'a> {
         let excerpt = excerpt::choose(&lines)?;
         let mut words = self.words(&excerpt.lines, excerpt.main);
         if let Some(context) = excerpt.context {
-            words.excerpt.insert(0, self.masked(&context.text));
+            words.excerpt.insert(0, self.quoted(context));
             words.main += 1;
         }
         Some(words)
@@ -114,7 +119,7 @@ impl<'a> LogTail<'a> {
         let addresses = topic::addresses(error, topic, self.variables, self.command);
         LastWords {
             text: self.masked(&headline),
-            excerpt: lines.iter().map(|line| self.masked(&line.text)).collect(),
+            excerpt: lines.iter().map(|line| self.quoted(line)).collect(),
             main,
             topic,
             hosts: words.into_iter().collect(),
@@ -189,6 +194,12 @@ mod tests {
                 "FATAL no cache: EOF",
             ),
             ("ts=1 level=error msg=\"no cache\" err=EOF\nbye", "ERROR no cache: EOF"),
+            ("ts=1 level=info msg=read offset=88 token=hunter22\npanic: x", "INFO read offset=88 token=***|panic: x"),
+            (r#"{"level":50,"pid":1,"msg":"not set","name":"SMTP HOST"}"#, r#"ERROR not set name="SMTP HOST""#),
+            (
+                "SchemaError: [\n  {\n    \"path\": [\n      \"TILES\"\n    ]\n  }\n]\n    at f (a.js:1)",
+                "SchemaError: [ { \"path\": [ \"TILES\" ] } ]",
+            ),
             (
                 "2026-01-01 10:00:00.123 UTC FATAL: old files\nHINT: run pg_upgrade",
                 "FATAL: old files|HINT: run pg_upgrade",
