@@ -83,6 +83,7 @@ def plan_cost(socket: str, count: int) -> float:
 
 
 def plans() -> list[object]:
+    """The CPU time of the plan for a stack file with 50 and with 500 new services."""
     with simulated(world(10, more='[[registry]]\nname = "127.0.0.1:1"\n[[image]]\nref = "127.0.0.1:1/app:1"\n')) as (socket, _):
         few, many = zip(*((plan_cost(socket, 50), plan_cost(socket, 500)) for _ in range(OPTIONS.turns)), strict=True)
     small, large = statistics.median(few), statistics.median(many)
