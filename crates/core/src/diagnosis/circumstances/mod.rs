@@ -1,26 +1,25 @@
 //! The facts around a service, whatever its cause is: where it fails, what its error names, and what happened lately.
 
+mod events;
+
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+pub use events::{Happening, absences};
 use serde::{Deserialize, Serialize};
 
 use super::cause::{BUDGET, Trouble, running_log};
-use super::model::{DiagnosisSuspect, labelled};
-use crate::history::Write;
+use super::model::labelled;
 use crate::image::registry::{FactQuery, Facts};
-use crate::reference::{ImageRef, apart, digest_of, image_at, without_digest};
+use crate::reference::{ImageRef, digest_of, image_at, without_digest};
 use crate::swarm::postmortem::{LastWords, RecurringError, Topic};
-use crate::swarm::{GroupKey, HealthCheck, HealthState, Node, Service, Task};
+use crate::swarm::{GroupKey, HealthCheck, HealthState, Service, Task};
 use crate::text::{clean, join_names};
 use crate::time::{Time, age, span};
-use crate::timeline::limits::{PATIENCE, UNATTENDED};
-use crate::timeline::{RunState, Workload};
+use crate::timeline::Workload;
+use crate::world::World;
 use crate::world::exposure::{Exposure, Move};
-use crate::world::{ServiceEventKind, World};
 
-/// The most events that are shown.
-const EVENTS: usize = 6;
 /// The most other services that are looked at.
 const NEIGHBOURS: usize = 32;
 
@@ -39,29 +38,6 @@ pub struct Circumstances {
     pub events: Vec<Happening>,
     /// The time of the oldest event that the engine remembers. What is older is known only from specs and tasks.
     pub known_since: Option<Time>,
-}
-
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Happening {
-    pub at: Time,
-    pub text: String,
-}
-
-impl Happening {
-    fn new(at: Time, text: &str) -> Self {
-        Self { at, text: clean(text) }
-    }
-
-    /// Returns whether it is the change of an image that a suspect names.
-    pub fn is_told_by(&self, suspect: &DiagnosisSuspect) -> bool {
-        self.text
-            .strip_prefix(&format!("{} changed", suspect.subject))
-            .is_some_and(|change| !change.is_empty() && suspect.text.ends_with(change))
-    }
-
-    pub fn describe(&self, now: Time) -> String {
-        format!("{} ago: {}", age(now.since(self.at)), self.text)
-    }
 }
 
 impl Circumstances {
@@ -84,7 +60,7 @@ impl Circumstances {
             hosts: words.map(|words| hosts(world, service, words, &named)).unwrap_or_default(),
             places: trouble.as_ref().and_then(places).map(|places| clean(&places)),
             facts: own.iter().map(|fact| clean(fact)).collect(),
-            events: events(world, service, &used, began),
+            events: events::around(world, service, &used, began),
             known_since: world.oldest_event,
         }
     }
@@ -152,14 +128,6 @@ pub fn queries<'a>(
         }
     }
     wants
-}
-
-/// Iterates over the times at which a node was down, as far as they are known.
-pub fn absences(world: &World, node: &Node) -> impl Iterator<Item = Happening> {
-    world.node_returns.iter().filter(|event| event.node == node.id).filter_map(|event| {
-        let left = event.left?;
-        Some(Happening::new(left, &format!("{} was down for {}", node.hostname, span(event.at.since(left)))))
-    })
 }
 
 fn describe_recurring(error: &RecurringError) -> String {
@@ -269,89 +237,4 @@ fn describe_server(world: &World, client: &Service, server: &Service) -> Option<
     let other =
         other.map(|other| format!("; {} uses it too, and runs on {}", other.name, world.host_names(&up(other))));
     Some(format!("the error names {}, which {state}{}", server.name, other.unwrap_or_default()))
-}
-
-/// Chooses what happened in the hour before the trouble, and since. The nearer a service is, the likelier its events are kept.
-fn events(world: &World, service: &Service, used: &[&Service], began: Option<Time>) -> Vec<Happening> {
-    let since = began.or(world.heard).unwrap_or_default().before(UNATTENDED);
-    let group = GroupKey::of(service);
-    let neighbours: Vec<&Service> =
-        world.members(&group).take(NEIGHBOURS).filter(|other| other.id != service.id).collect();
-    let near = || std::iter::once(service).chain(used.iter().copied());
-    let nodes: BTreeSet<_> =
-        near().flat_map(|one| world.tasks(&one.id)).filter_map(|task| task.node.as_ref()).collect();
-
-    let mut all = changes(world, service);
-    // Its own last change is always of interest.
-    let kept = all.len().min(1);
-    all.extend(used.iter().flat_map(|other| changes(world, other).into_iter().chain(restart(world, other))));
-    all.extend(neighbours.iter().filter_map(|other| last_run(world, other)));
-    all.extend(nodes.into_iter().filter_map(|id| world.nodes.get(id)).flat_map(|node| absences(world, node)));
-    if began.is_some() {
-        let removals = world.service_events().iter().filter(|event| event.kind == ServiceEventKind::Removed);
-        let removals = removals.filter(|event| event.name.starts_with(&format!("{}_", group.name)));
-        all.extend(removals.map(|event| Happening::new(event.at, &format!("{} was removed", event.name))));
-        let servers = neighbours.iter().filter(|other| last_run(world, other).is_none());
-        all.extend(servers.flat_map(|other| changes(world, other)));
-    }
-    let mut chosen: Vec<Happening> = all.drain(..kept).collect();
-    for event in all.into_iter().filter(|event| event.at >= since) {
-        if chosen.len() < EVENTS && !chosen.contains(&event) {
-            chosen.push(event);
-        }
-    }
-    chosen.sort_by_key(|event| event.at);
-    chosen
-}
-
-/// Lists the last deploy of a service, and then its last other image and scaling among the engine's events.
-fn changes(world: &World, service: &Service) -> Vec<Happening> {
-    let name = &service.name;
-    let last = Write::last(world, service);
-    let verb = if service.rollback().is_some() { "was rolled back" } else { "changed" };
-    let mut all = Vec::from_iter(
-        last.as_ref().map(|write| Happening::new(write.at, &format!("{name} {verb}{}", write.describe(" its")))),
-    );
-    let own = world.service_events().iter().rev().filter(|event| event.service == service.id);
-    let others = own.filter_map(|event| match &event.kind {
-        ServiceEventKind::Scaled { from, to } => {
-            Some(Happening::new(event.at, &format!("{name} was scaled from {from} to {to}")))
-        }
-        ServiceEventKind::Image { from, to } if last.as_ref().is_none_or(|write| !event.is_near(write.at)) => {
-            let (from, to) = apart(from, to);
-            Some(Happening::new(event.at, &format!("{name} changed from {from} to {to}")))
-        }
-        _ => None,
-    });
-    all.extend(others.take(2));
-    // Its previous spec outlasts the events.
-    let scaled = service.previous_differs.iter().find_map(|edit| edit.before.zip(edit.after));
-    let is_told =
-        |at: &Time| world.service_events().iter().any(|event| event.service == service.id && event.is_near(*at));
-    let untold = scaled.zip(service.updated.filter(|at| !is_told(at)));
-    all.extend(untold.map(|((from, to), at)| Happening::new(at, &format!("{name} was scaled from {from} to {to}"))));
-    all
-}
-
-fn restart(world: &World, service: &Service) -> Option<Happening> {
-    let at = world.timeline(service).restart()?;
-    let is_by_write = service
-        .last_update()
-        .is_some_and(|written| written <= at && at.since(written) <= PATIENCE && service.has_new_revision());
-    (!is_by_write).then(|| Happening::new(at, &format!("{} restarted", service.name)))
-}
-
-fn last_run(world: &World, job: &Service) -> Option<Happening> {
-    world.health(&job.id).filter(|health| health.workload == Workload::Job)?;
-    let timeline = world.timeline(job);
-    let run = timeline.last_runs().max_by_key(|run| run.task.since)?;
-    let what = match run.state {
-        RunState::Completed => "completed",
-        RunState::Running => "began",
-        _ if run.has_failed() => "failed",
-        _ => return None,
-    };
-    let image =
-        ImageRef::parse(&run.task.image).map_or_else(|_| run.task.image.to_string(), |image| image.short(false));
-    Some(Happening::new(run.task.since?, &format!("the job {} {what} with {image}", job.name)))
 }
