@@ -171,7 +171,8 @@ fn traces(world: &World, group: &GroupKey, service: &Service, now: Time) -> Vec<
     // Each change started the run of one image and ended that of another.
     // The spec's images with their ends, then that which the next newer change replaced.
     let previous = service.previous.as_ref().map(|previous| (previous.image.as_str(), since));
-    let mut ends: Vec<(&str, Option<Time>)> = [(service.image(), Some(now))].into_iter().chain(previous).collect();
+    // Of the present image, the journal does not know when it stopped working.
+    let mut ends: Vec<(&str, Option<Time>)> = [(service.image(), None)].into_iter().chain(previous).collect();
     for step in &steps {
         let at = step.at();
         let source = || CandidateSource::Change(step.entry.slot.change.clone());
@@ -195,21 +196,14 @@ fn traces(world: &World, group: &GroupKey, service: &Service, now: Time) -> Vec<
         let trace = traces.note(previous, CandidateSource::EnginePrevious);
         trace.until = trace.until.max(since);
     }
-    let timeline = world.timeline(service);
-    for run @ Run { task, .. } in timeline.runs.iter().filter(|run| !run.task.image.is_empty()) {
+    // How long a task ran is for the timeline to say, through the evidence.
+    for task in world.tasks(&service.id).iter().filter(|task| !task.image.is_empty()) {
         let trace = traces.note(&task.places, CandidateSource::OldTask);
         let end = if task.state == TaskState::Running { Some(now) } else { task.since };
         // It may outlive its image in the spec, such as in a paused rollout or on a node that is down.
         let replaced = since.filter(|_| !same(&task.image, service.image()));
         let end = end.map(|end| replaced.map_or(end, |replaced| end.min(replaced)));
-        if timeline.credit(run).is_some_and(|clue| clue.is_proof()) {
-            trace.was(
-                if run.is_running() { task.since } else { task.since.map(|end| end.before(run.uptime.at_most)) },
-                end,
-            );
-        } else {
-            trace.until = trace.until.max(end);
-        }
+        trace.until = trace.until.max(end);
     }
     for event in world.events() {
         if let ExternalEventKind::Deployed { service_id, from, .. } = &event.what

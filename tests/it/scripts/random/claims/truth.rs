@@ -216,6 +216,8 @@ type Frame = BTreeMap<String, Standing>;
 #[derive(Default)]
 pub(super) struct Truth {
     lives: BTreeMap<String, Life>,
+    /// The images that the spec of each service had, in their order.
+    images: BTreeMap<String, Vec<String>>,
     /// The moments of the last seconds, while somebody looks.
     frames: VecDeque<(Nanos, Frame)>,
     pub(super) looked_at: bool,
@@ -247,6 +249,11 @@ impl Truth {
         let names: BTreeMap<_, _> =
             world.services().map(|service| (service.id.clone(), service.spec.name.clone())).collect();
         let since = std::mem::replace(&mut self.index, world.index());
+        for service in world.services().filter(|service| service.index > since) {
+            let images = self.images.entry(service.spec.name.clone()).or_default();
+            images.push(bare(&service.spec.image).to_owned());
+            images.dedup();
+        }
         for task in world.tasks().filter(|task| task.index > since) {
             let Some(service) = names.get(&task.service) else { continue };
             let runs = task.state.word() == "running";
@@ -331,6 +338,11 @@ impl Truth {
     /// Returns all tasks of a service that ever had an image.
     pub(super) fn lives<'a>(&'a self, service: &'a str, image: &'a str) -> impl Iterator<Item = &'a Life> {
         self.lives.values().filter(move |life| life.service == service && life.image == bare(image))
+    }
+
+    /// Returns whether the present image of a service replaced this one.
+    pub(super) fn was_replaced_last(&self, service: &str, image: &str) -> bool {
+        self.images[service].iter().nth_back(1).is_some_and(|before| before == bare(image))
     }
 
     /// Returns when a task of a service last came up; 0 if none did.
