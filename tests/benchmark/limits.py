@@ -1,11 +1,20 @@
 """Short parts that hold the console to its limits in large swarms."""
+import contextlib
 import functools
 import itertools
 import re
 import statistics
 
 from benchmark import figures
-from benchmark.figures import OPTIONS, count_of, duration, percentile, row, verdict
+from benchmark.figures import (
+    OPTIONS,
+    count_of,
+    duration,
+    percentile,
+    row,
+    verdict,
+    volume,
+)
 from benchmark.parts import KEYS, measure_start, median_and_p99
 from benchmark.programs import COMPLETE, SCREEN, Console, run
 from benchmark.swarms import Proxy, simulated, world
@@ -13,6 +22,7 @@ from benchmark.swarms import Proxy, simulated, world
 REFRESH = 1 / 60  # seconds between two pictures of a display
 NOISE = 1.1  # the ratio up to which two programs count as equally fast
 WATCHED = 15  # seconds
+IN_USE = 150  # seconds; enough to read 50,000 tasks at the pace of later polls
 
 
 def paint_header(header: list[str], frame: bytes) -> None:
@@ -94,6 +104,31 @@ def keys() -> list[list[str]]:
     for services, failing, kind in ((1000, 0, "healthy"), (5000, 3, "failing")):
         with simulated(world(services, failing)) as (path, _):
             rows.append(measure_keys(f"{services:,} {kind} services", path))
+    return rows
+
+
+def own_memory(console: Console) -> int:
+    with open(f"/proc/{console.pid}/status") as status:
+        return next(int(line.split()[1]) * 1024 for line in status if line.startswith("RssAnon:"))
+
+
+def memory() -> list[list[str]]:
+    """The memory of a console in use, without the mapped program, beside that of an older binary on the same swarm."""
+    rows = []
+    for services, failing, kind in ((1000, 0, "healthy"), (5000, 0, "healthy"), (5000, 3, "failing")):
+        with simulated(world(services, failing)) as (path, _), contextlib.ExitStack() as stack:
+            programs = filter(None, (OPTIONS.program, OPTIONS.baseline))
+            consoles = [stack.enter_context(Console(path, program=program)) for program in programs]
+            for console in itertools.islice(itertools.cycle(consoles), IN_USE):
+                console.press("j")
+                console.rest(1)
+            ours, *baseline = map(own_memory, consoles)
+        what = f"Memory after {IN_USE} s of use, {services:,} {kind} services"
+        if baseline:
+            ratio = ours / baseline[0]
+            rows.append(row(what, volume(ours), f"the baseline {volume(baseline[0])}", ratio, verdict(f"at most {NOISE} ×", ratio <= NOISE)))
+        else:
+            rows.append(row(what, volume(ours)))
     return rows
 
 
