@@ -1,6 +1,7 @@
 //! The command line, parsed by clap; the doc comments of arguments are their help texts.
 
 mod deploy;
+mod releases;
 
 use std::path::PathBuf;
 
@@ -11,6 +12,7 @@ use pinnace_core::plan::{CareOptions, PartChoice, RollbackOptions};
 use pinnace_core::planner::GUESSES;
 use pinnace_core::swarm::Probe;
 use pinnace_core::swarm::logs::parse_seconds;
+pub use releases::{ReleasesArgs, ReleasesVerb, RemovalArgs};
 
 use super::help;
 
@@ -454,11 +456,22 @@ pub enum Verb {
         /// Roll back to the state before this change, to this revision, or to this image alone: its text, tag or digest
         #[arg(long, value_name = "CHANGE|REVISION|IMAGE", value_parser = not_blank)]
         to: Option<String>,
+        /// Restore this release, with the services that were removed since; `pinnace releases` lists the numbers
+        #[arg(long, value_name = "N")]
+        #[arg(conflicts_with_all = ["to", "image_only", "with", "without", "all_at_once", "whole_deploy", "out"])]
+        #[arg(conflicts_with_all = ["start_first", "stop_first", "keep_credentials", "order", "via", "spec"])]
+        release: Option<u64>,
+        /// With `--release`, remove the services that it does not have, once the rest works
+        #[arg(long, requires = "release", conflicts_with_all = ["to", "image_only", "with", "without", "whole_deploy"])]
+        prune: bool,
         #[command(flatten)]
         choice: RollbackArgs,
         #[command(flatten)]
         args: PlanApplyArgs,
     },
+    /// List the releases that worked, or start keeping them
+    #[command(after_help = help::RELEASES)]
+    Releases(ReleasesArgs),
     /// Restart tasks
     #[command(after_help = help::REDEPLOY)]
     Redeploy {

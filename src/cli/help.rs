@@ -8,7 +8,7 @@ const PURPOSES: [(&str, &[&str]); 7] = [
     ("Find what is wrong", &["console", "status", "why", "logs"]),
     ("Mend it", &["rollback", "set", "scale", "redeploy", "node", "resume"]),
     ("Deploy and update", &["deploy", "wait", "check", "plan", "apply", "pins"]),
-    ("See what happened", &["history", "events", "report", "record", "replay"]),
+    ("See what happened", &["history", "releases", "events", "report", "record", "replay"]),
     ("Look after images", &["outdated", "where", "inspect", "keep"]),
     ("Set it up", &["config", "keys", "completions", "man", "journal"]),
     ("Try it without Docker", &["demo", "sim"]),
@@ -59,6 +59,11 @@ Examples:
   pinnace why shop_api          its last words, the suspects and the next step; exit code 1 if something is wrong
   pinnace why stack/shop        every service of the stack that is in trouble, the root first
   pinnace why worker-3          what fails on a node, and where its tasks went if it is drained or lost";
+pub(super) const RELEASES: &str = "\
+Examples:
+  pinnace releases enable             once for a swarm
+  pinnace releases shop               what changed in each release of a stack
+  pinnace rollback shop --release 3   go back to one of them";
 pub(super) const WHERE: &str = "\
 Examples:
   pinnace where ghcr.io/acme/api:1.7     in the clusters of the configuration and the present one

@@ -8,6 +8,7 @@ mod connect;
 mod images;
 mod live;
 mod past;
+mod releases;
 mod tools;
 
 mod args;
@@ -154,7 +155,11 @@ async fn verb(cli: &CliContext, verb: Verb) -> Result<Exit, Failure> {
         Verb::Apply { group, pin_args, plan: options, apply: how, dry_run, json } => {
             Box::pin(apply::apply(cli, &group, &pin_args, &options, &how, (dry_run, json))).await
         }
-        Verb::Rollback { target, to, choice, args } => {
+        Verb::Releases(args) => Box::pin(releases::run(cli, &args)).await,
+        Verb::Rollback { target, release: Some(number), prune, args, .. } => {
+            Box::pin(change::deploy::restore(cli, &target, number, prune, &args)).await
+        }
+        Verb::Rollback { target, to, choice, args, .. } => {
             let goal = |world: &World, group, scope| {
                 let to = to.map(|to| RollbackChoice::read(&to, world.history(&group)));
                 Goal::Back { group, scope, to }

@@ -4,20 +4,21 @@
 use std::sync::{Arc, Mutex, PoisonError};
 
 use futures_util::stream::{FuturesUnordered, StreamExt as _};
+use pinnace_core::text::sanitize::clean;
+use pinnace_core::wire::v1::{ClusterOutput, SeveralClustersOutput};
 use serde_json::Value;
 
 use super::args::{JournalVerb, Verb};
 use super::connect::clusters::{self, ClusterChoice};
 use super::connect::session::{CliContext, Session};
 use super::{Exit, Failure, Out, usage, verb};
-use pinnace_core::text::sanitize::clean;
-use pinnace_core::wire::v1::{ClusterOutput, SeveralClustersOutput};
 
 /// Returns whether a verb can answer for several clusters, one after another: it only reads, and ends.
 pub fn reads_each(verb: &Verb) -> bool {
     match verb {
         Verb::Pins { permanent, write, .. } => !permanent && write.is_none(),
         Verb::Check { explain, stack_file, .. } => explain.is_none() && stack_file.is_none(),
+        Verb::Releases(args) => args.verb.is_none(),
         Verb::Journal { verb } => matches!(verb, JournalVerb::Check { .. }),
         Verb::Status { .. }
         | Verb::Report(_)

@@ -155,6 +155,14 @@ impl EffectRunner {
                     inbox.send(Msg::HotfixProposed { service, result });
                 }));
             }
+            Effect::ProposeRelease { cluster, choice } => {
+                stop(&mut self.proposing);
+                let Some(remote) = self.clusters.get(&cluster).map(|task| task.watch.cluster.clone()) else { return };
+                self.proposing = Some(self.handle.spawn(async move {
+                    let result = remote.propose_release(&choice).await.map(Arc::new).map_err(|error| error.to_string());
+                    inbox.send(Msg::ReleaseProposed { cluster, group: choice.group, result });
+                }));
+            }
             Effect::StopLogs => stop(&mut self.logs),
             Effect::ReadFiles { cluster, image, abouts } => {
                 stop(&mut self.files);

@@ -8,14 +8,16 @@ use pinnace::console::screen_recording::ScreenRecording;
 use pinnace_core::change::ChangeRecord;
 use pinnace_core::finding::Code;
 use pinnace_core::image::registry::{Package, VersionManifest, VersionManifestOrigin};
-use pinnace_core::journal::StoredConfig;
 use pinnace_core::journal::local_log::{LocalEvent, fold};
+use pinnace_core::journal::{ReleaseFault, StoredConfig};
 use pinnace_core::pinning::stack_file::{DroppedParts, Variables, read_env_file, write};
 use pinnace_core::pins;
 use pinnace_core::plan::SavedPlan;
 use pinnace_core::reference::ImageRef;
+use pinnace_core::swarm::GroupKey;
 use pinnace_core::swarm::databases::control_plane::{Answers, DatabaseSpec, ManagedDatabase};
 use pinnace_core::swarm::databases::patroni;
+use pinnace_engine::docker::{ReleaseContent, ReleaseKey, ReleasePlace};
 use pinnace_tui::config::{ConfigWarning, Keymap, SourceText, Theme};
 use pinnace_tui::filter::FleetFilter;
 
@@ -43,10 +45,29 @@ pub const TARGETS: &[FuzzTarget] = &[
     ("packages", &[], packages),
     ("databases", &[], databases),
     ("recording", &[], recording),
+    ("release", &["tests/releases"], release),
 ];
 
 fn text(data: &[u8]) -> Cow<'_, str> {
     String::from_utf8_lossy(data)
+}
+
+/// Opens a release with the key and in the place of the samples in `tests/releases`; with `is_plain`, it seals the data first.
+pub fn open_release(data: &[u8], is_plain: bool) -> Result<ReleaseContent, ReleaseFault> {
+    let key = ReleaseKey::parse("AAECAwQFBgcICQoLDA0ODxAREhMUFRYXGBkaGxwdHh8=").unwrap();
+    let place = ReleasePlace { swarm: "sample", group: &GroupKey::parse("stack/shop").unwrap(), number: 3 };
+    let sealed = if is_plain { key.seal(place, data)? } else { data.to_vec() };
+    ReleaseContent::open(&key, place, &sealed)
+}
+
+fn release(data: &[u8]) {
+    let genuine = include_bytes!("../releases/v1.sealed");
+    assert_eq!(open_release(data, false).is_ok(), data == genuine);
+    // Whoever has the key can seal anything.
+    if let Ok(content) = open_release(data, true) {
+        let services = content.outline(open_release(genuine, false).ok().as_ref());
+        assert!(services.iter().all(|service| !service.spec.name.contains(char::is_control)));
+    }
 }
 
 fn reference(data: &[u8]) {

@@ -11,6 +11,7 @@ use pinnace_core::image::registry::{
     Fact, FactQuery, FactSource, FactUpdate, Facts, ImageFilesState, ImageInfo, LayerReadProgress, LookupError,
     PackageList, ResolvedImage, Tags, VersionManifest,
 };
+use pinnace_core::journal::GroupReleases;
 use pinnace_core::pins::PinDoc;
 use pinnace_core::plan::{Goal, PlanOptions};
 use pinnace_core::planner::{PlanDraft, check, plan};
@@ -29,7 +30,7 @@ use crate::registry::{LayerLimits, RegistryClient};
 /// The number of queries that run at the same time.
 const AT_ONCE: usize = 8;
 /// The longest wait for the engine's answer about an image, so that a plan is not held up by it.
-const PATIENCE: Duration = Duration::from_secs(5);
+pub(crate) const PATIENCE: Duration = Duration::from_secs(5);
 /// The longest wait for an image that is named by its digest. It was resolved before, so the answer changes no plan: a
 /// rollback to it is possible without its registry.
 const PATIENCE_WITH_DIGEST: Duration = Duration::from_secs(5);
@@ -215,6 +216,13 @@ impl Cluster {
             FactQuery::Network(id) => seen(self.docker.observe_network(id).await?),
             FactQuery::EngineEvents => Answer::Observed(Box::pin(self.docker.remembered_events()).await),
             FactQuery::ExternalDeploys(group) => seen(self.sightings(group, swarm).await?),
+            FactQuery::Releases { group, epoch } => {
+                // No change waits for releases that cannot be read.
+                let unread =
+                    |fault: DockerError| GroupReleases { failure: Some(fault.why()), ..GroupReleases::default() };
+                let releases = Arc::new(Box::pin(self.docker.releases(group)).await.unwrap_or_else(unread));
+                seen(Observation::Releases { group: group.clone(), epoch: *epoch, releases })
+            }
             FactQuery::Journal => seen(Observation::Slots(self.journal.slots().await?)),
             FactQuery::Image(text) => learned(FactUpdate::Image(text.clone(), self.image(text).await)),
             FactQuery::ImageInfo(text) => learned(FactUpdate::ImageInfo(text.clone(), self.image_info(text).await)),

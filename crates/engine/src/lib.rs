@@ -18,6 +18,7 @@ pub mod pin_drafts;
 pub mod private_files;
 pub mod process;
 pub mod registry;
+mod release_logins;
 pub mod shared_files;
 pub mod signatures;
 mod task_checks;
@@ -25,9 +26,9 @@ pub mod text_files;
 pub mod version_manifest;
 pub mod watch;
 
-pub use http::install_crypto;
-
 use std::sync::{Mutex, MutexGuard, PoisonError};
+
+pub use http::install_crypto;
 
 /// Locks a mutex, also after a thread panicked with it.
 fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {

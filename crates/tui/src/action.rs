@@ -26,7 +26,7 @@ macro_rules! actions {
 actions! {
     // Actions for an engineer on call.
     Rollback, "rollback", "roll back", "Opens the plan that rolls back to what ran before; while a change runs, rolls it back at once.";
-    Candidates, "candidates", "earlier images", "Lists what this service can be rolled back to: its revisions, the images it ran, and tags of its repository.";
+    Candidates, "candidates", "earlier images", "Lists what this service can be rolled back to: its revisions, the images it ran, and tags of its repository. On a stack, lists its releases.";
     Why, "why", "why pending", "Shows why a task of this service is pending, node by node, and what would help.";
     Pins, "pins", "pins", "Opens the pins of this group, with the cursor on this service.";
     PickImage, "pick-image", "change image", "Lists the tags to change the image of this service to, the newest like it first; the picked one opens the plan that pins it.";
@@ -176,7 +176,7 @@ named! {
         Plan, "plan", "A plan.";
         Change, "change", "A change: running, unfinished or ended.";
         History, "history", "The history of changes.";
-        Candidates, "candidates", "The rollback candidates of a service.";
+        Candidates, "candidates", "The rollback candidates of a service, and the releases of a stack.";
         Outdated, "outdated", "The services that have a newer build or version.";
         Logs, "logs", "The logs of a task, a service or a group.";
         Image, "image", "The details of an image.";

@@ -7,7 +7,7 @@ use pinnace_core::admission::Admitted;
 use pinnace_core::change::{ChangeEvent, ExecutionPolicy, OperatorCommand};
 use pinnace_core::history::recording::Recording;
 use pinnace_core::image::registry::{FactQuery, FactUpdate, ImageFilesState, ImageInfo};
-use pinnace_core::plan::{Hotfix, HotfixTargets, ImageStep, Proposal};
+use pinnace_core::plan::{Hotfix, HotfixTargets, ImageStep, Proposal, ReleaseChoice};
 use pinnace_core::reference::Digest;
 use pinnace_core::swarm::GroupKey;
 use pinnace_core::swarm::id::{ChangeId, NodeId, ServiceId};
@@ -103,6 +103,8 @@ pub enum Msg {
     VariablesRead { service: ServiceId, result: Result<HotfixTargets, String> },
     /// What a hotfix makes of a service, or why that is not known.
     HotfixProposed { service: ServiceId, result: Result<Arc<Proposal>, String> },
+    /// What a release would make of its group.
+    ReleaseProposed { cluster: ClusterId, group: GroupKey, result: Result<Arc<Proposal>, String> },
     /// Files of an image, complete or after some more of its layers.
     Files {
         cluster: ClusterId,
@@ -218,6 +220,8 @@ pub enum Effect {
     ReadVariables { cluster: ClusterId, service: ServiceId, with_values: bool },
     /// Hands a hotfix to the engine's client, which writes nothing yet; answered by [`Msg::HotfixProposed`].
     ProposeHotfix { cluster: ClusterId, service: ServiceId, hotfix: Hotfix },
+    /// Compares a release with the swarm; answered by [`Msg::ReleaseProposed`].
+    ProposeRelease { cluster: ClusterId, choice: ReleaseChoice },
     /// Saves lines of a log to a file; answered by a notice.
     SaveLog {
         /// The name of the file, without its extension.

@@ -7,7 +7,7 @@ use pinnace_core::finding::Code;
 use pinnace_core::plan::Hotfix;
 use pinnace_core::planner::GUESSES;
 
-use super::{AckArgs, CareArgs, SharedApplyArgs, not_blank, parse_seconds};
+use super::{AckArgs, CareArgs, PlanArgs, SharedApplyArgs, not_blank, parse_seconds};
 
 #[derive(Clone, Debug, clap::Args)]
 pub struct DeployArgs {
@@ -28,6 +28,9 @@ pub struct DeployArgs {
     /// Remove the services that the file does not have, once the rest works
     #[arg(long)]
     pub prune: bool,
+    /// Deploy an edited config or secret under a new name; its path in the container stays
+    #[arg(long)]
+    pub rotate: bool,
     /// Give the services your login for their registry
     #[arg(long)]
     pub with_registry_auth: bool,
@@ -82,6 +85,12 @@ pub struct ProposalArgs {
     /// Print JSON
     #[arg(long, help_heading = "Output")]
     pub json: bool,
+}
+
+impl ProposalArgs {
+    pub fn plan(&self) -> PlanArgs {
+        PlanArgs { allow: self.allow.clone(), care: self.care.clone(), ..PlanArgs::default() }
+    }
 }
 
 #[derive(Clone, Debug, clap::Args)]

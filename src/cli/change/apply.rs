@@ -14,6 +14,7 @@ use pinnace_core::text::problem::Problem;
 use pinnace_core::text::sanitize::quoted;
 use pinnace_core::timeline::limits::RECENT;
 use pinnace_core::world::{World, selector};
+use pinnace_engine::docker::Rotate;
 use pinnace_engine::execute::{
     ChangeChannels, ExecuteOptions, ExecutionStart, RunOutcome, TakeoverRefusal, change_id, execute,
 };
@@ -130,13 +131,10 @@ pub async fn show_or_apply(
 /// Refuses a deploy whose secrets have other content than those of the same names in the swarm.
 pub(super) async fn compare_secrets(session: &Session, names: &[String]) -> Result<(), Failure> {
     for name in names {
-        match session.cluster.docker.compare_secret(name).await {
-            Err(fault) if fault.status() == Some(400) => {
-                let message =
-                    format!("not started: the secret {name} has other content in the swarm, which never changes one");
-                return Err(trouble(message, "give the new content a new `name` in the file"));
-            }
-            compared => compared?,
+        if !session.cluster.docker.is_same_secret(name).await? {
+            let message =
+                format!("not started: the secret {name} has other content in the swarm, which never changes one");
+            return Err(trouble(message, Rotate::HINT));
         }
     }
     Ok(())
@@ -402,7 +400,7 @@ fn choices(session: &Session, change: &str, plan: &Plan, outcome: &RunOutcome, p
                 "what next: `pinnace resume {change}{cluster} --continue` releases the rest; with `--roll-back` {back}"
             ));
         }
-        RunOutcome::Detached if plan.deploys_file() => {
+        RunOutcome::Detached if plan.deploys_file() && plan.restored_release().is_none() => {
             out.note(&format!("what next: the same `pinnace deploy` finishes it; `pinnace resume {change}{cluster}` lists the other choices"));
         }
         RunOutcome::Detached | RunOutcome::Lost(_) | RunOutcome::Unfinished(_) => {

@@ -19,11 +19,11 @@ use serde_json::json;
 use super::apply;
 use super::planning::{self, PlanWithInput};
 use crate::cli::args::{SharedApplyArgs, WaitArgs};
-use crate::cli::connect::cluster_guard::admit_journal_write;
+use crate::cli::connect::cluster_guard::{admit_journal_write, stores_releases};
 use crate::cli::connect::session::{CliContext, Session};
 use crate::cli::live::diagnoses;
 use crate::cli::past::record;
-use crate::cli::{Exit, Failure, usage};
+use crate::cli::{Exit, Failure, releases, usage};
 use crate::out::Out;
 
 const LOOK: Duration = Duration::from_secs(1);
@@ -125,6 +125,15 @@ pub async fn run(cli: &CliContext, args: &WaitArgs) -> Result<Exit, Failure> {
     let mut report =
         json!({ "group": group, "outcome": outcome.label(), "failures": [], "recorded": [], "rollback": null });
     if outcome == Outcome::Done {
+        let watched = rows.values().map(|row| row.name.clone()).collect();
+        if stores_releases(&session).await
+            && let Some(kept) = releases::keep(&session, &world, &group, &watched).await
+        {
+            report["release"] = json!(kept.number);
+            if kept.is_new && !args.json {
+                session.out.line(&format!("kept as release {}", kept.number));
+            }
+        }
         match record_what_worked(&session, &mut world, &group, &ids, args).await {
             Ok(names) => report["recorded"] = json!(names),
             Err(failure) => {

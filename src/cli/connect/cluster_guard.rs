@@ -56,6 +56,12 @@ pub async fn admit_journal_write(session: &Session, named: Option<&str>) -> Resu
     guard.journal_need(named).and_then(|need| guard_refusal(&need, cluster)).map_or(Ok(()), Err)
 }
 
+/// Returns whether a verb stores releases. To enable them was the consent for a protected cluster too.
+pub async fn stores_releases(session: &Session) -> bool {
+    session.cluster.docker.keeps_releases()
+        && ask_guarded_clusters(session).await.is_ok_and(|(guard, _)| guard != WriteProtection::ReadOnly)
+}
+
 /// Gives a session the protection that its swarm has under any address, for a watch that goes on while the swarm does not answer.
 pub async fn guarded(session: Session) -> Session {
     let guard = ask_guarded_clusters(&session).await.map_or(session.guard, |(guard, _)| guard);

@@ -4,9 +4,12 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use pinnace_core::history::{NeededImage, needed_image_queries, needed_images};
 use pinnace_core::image::registry::{FactQuery, Facts, LookupError};
+use pinnace_core::journal::SpecOutline;
+use pinnace_core::plan::Scope;
 use pinnace_core::reference::ImageRef;
+use pinnace_core::swarm::GroupKey;
 use pinnace_core::text::sanitize::clean;
-use pinnace_core::world::selector;
+use pinnace_core::world::{World, selector};
 use serde_json::json;
 
 use super::outdated::services;
@@ -22,7 +25,8 @@ pub async fn run(cli: &CliContext, asked: &SurveyArgs) -> Result<Exit, Failure> 
     let only = asked.group.as_deref().map(|name| selector::target(&world, name)).transpose()?;
     let (only, mut facts) = (only.as_ref().map(|(group, scope)| (group, scope)), Facts::default());
     session.cluster.learn(&needed_image_queries(&world, &services(&world, only)), &mut world, &mut facts).await?;
-    let mut all = needed_images(&world, &services(&world, only));
+    let released = Box::pin(released(&session, &world, only)).await?;
+    let mut all = needed_images(&world, &services(&world, only), &released);
     let gaps = add_parts(&session, &mut all, asked.details).await;
     if asked.json {
         let image = |(image, one): (&String, &NeededImage)| json!({ "image": image, "runs": one.runs, "services": one.services, "tags": one.tags });
@@ -41,6 +45,27 @@ pub async fn run(cli: &CliContext, asked: &SurveyArgs) -> Result<Exit, Failure> 
         session.out.note("the list has no signatures: spare those of these images too, or they count as not signed");
     }
     Ok(if gaps.is_empty() { Exit::Done } else { Exit::Trouble })
+}
+
+/// Reads the specs in the kept releases, also of services that were removed since.
+async fn released(
+    session: &Session,
+    world: &World,
+    only: Option<(&GroupKey, &Scope)>,
+) -> Result<Vec<SpecOutline>, Failure> {
+    let docker = &session.cluster.docker;
+    let groups = match only {
+        _ if !world.keeps_releases() => Vec::new(),
+        Some((group, _)) => vec![docker.releases(group).await?],
+        None => docker.all_releases().await?.into_values().collect(),
+    };
+    let services = groups.into_iter().flat_map(|releases| releases.kept).flat_map(|release| release.services);
+    let is_meant = |spec: &SpecOutline| {
+        let Some((_, scope)) = only else { return true };
+        scope.names(&spec.short_name, &spec.name)
+            || world.service_named(&spec.name).is_some_and(|service| scope.holds(service))
+    };
+    Ok(services.map(|service| service.spec).filter(is_meant).collect())
 }
 
 /// Adds what each index lists, since it is of no use without that; returns why some are not known.

@@ -72,6 +72,10 @@ pub async fn run(cli: &CliContext, group: Option<&str>, asks: bool, json: bool) 
         services: services.into_iter().map(|(_, row)| row).collect(),
         unreadable: world.unreadable().collect(),
         databases: databases::managed(&world),
+        // With the key, this would read every release.
+        release_key_lost: !world.keeps_releases()
+            && world.knows_journal()
+            && session.cluster.docker.release_configs().await.is_ok_and(|found| !found.is_empty()),
         degraded: world.degradation().map(|limit| StatusDegradation {
             state: limit.label().to_owned(),
             text: limit.describe(offset()),
@@ -113,6 +117,9 @@ pub async fn run(cli: &CliContext, group: Option<&str>, asks: bool, json: bool) 
 /// Prints what can be done about each service that has again what was rolled back, and about unfinished changes.
 fn hints(session: &Session, status: &StatusOutput, world: &World, only: Option<&GroupKey>) {
     let cluster = session.option();
+    if status.release_key_lost {
+        session.out.note(&crate::cli::releases::lost_key_warning(session));
+    }
     for service in status.services.iter().filter(|service| service.returned.is_some()) {
         let (name, group) = (quoted(&service.name), quoted(&service.group));
         // Of a service that is well, a rollback restores only the image.

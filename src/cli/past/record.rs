@@ -11,10 +11,11 @@ use pinnace_core::text::sanitize::clean;
 use pinnace_core::wire::v1::{ExternalDeployEntry, ExternalDeployReport};
 use pinnace_core::world::{World, selector};
 use pinnace_engine::execute::StartRefusal;
+use serde_json::json;
 
-use crate::cli::connect::cluster_guard::admit_journal_write;
+use crate::cli::connect::cluster_guard::{admit_journal_write, stores_releases};
 use crate::cli::connect::session::{CliContext, Session};
-use crate::cli::{Exit, Failure};
+use crate::cli::{Exit, Failure, releases};
 use crate::out;
 
 /// The maximum number of query rounds per group; images not found until then count as unrecorded.
@@ -33,7 +34,15 @@ pub async fn run(cli: &CliContext, group: Option<&str>, named: Option<&str>, jso
 
     let mut report = ExternalDeployReport { recorded: Vec::new(), unstable: Vec::new() };
     let mut unprobed = Vec::new();
+    let stores_releases = stores_releases(&session).await;
+    let mut released = Vec::new();
     for (group, scope) in groups {
+        if stores_releases
+            && let Some(kept) = Box::pin(releases::probe_and_keep(&session, &world, &group)).await
+            && kept.is_new
+        {
+            released.push((group.clone(), kept.number));
+        }
         let (mut found, mut unstable) = unrecorded(&session, &mut world, &group, settled).await?;
         found.retain(|seen| scope.names(&seen.member, &seen.service));
         unstable.retain(|name| world.members(&group).any(|service| service.name == *name && scope.holds(service)));
@@ -70,14 +79,22 @@ pub async fn run(cli: &CliContext, group: Option<&str>, named: Option<&str>, jso
     }
     if json {
         report.unstable.append(&mut unprobed);
-        session.out.json(&report);
+        let mut output = json!(report);
+        if stores_releases {
+            output["releases"] =
+                released.iter().map(|(group, number)| json!({ "group": group, "number": number })).collect();
+        }
+        session.out.json(&output);
         return Ok(Exit::Done);
     }
     let rows = report.recorded.iter().map(|one| {
         vec!["recorded".to_owned(), one.group.clone(), one.service.clone(), out::short(&one.image), one.node.clone()]
     });
     session.out.table(&rows.collect::<Vec<_>>());
-    if report.recorded.is_empty() && unprobed.is_empty() {
+    for (group, number) in &released {
+        session.out.line(&clean(&format!("{group}: kept as release {number}")));
+    }
+    if report.recorded.is_empty() && unprobed.is_empty() && released.is_empty() {
         session.out.line("nothing to record: the history already has every stable image");
     }
     if !report.unstable.is_empty() {

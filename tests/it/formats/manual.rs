@@ -49,7 +49,7 @@ fn code() -> Vec<(String, String)> {
 #[test]
 fn the_reference_has_the_usage_of_each_command() {
     let mut text = "| command | what |\n|---|---|\n".to_owned();
-    for help in commands("").values().filter(|help| listed_verbs(help).is_empty()) {
+    for help in commands("").values().skip(1).filter(|help| !help.contains("<COMMAND>")) {
         let usage = help.lines().find_map(|line| line.strip_prefix("Usage: ")).unwrap().replace(" [OPTIONS]", "");
         let what = help.split("\n\n").next().unwrap().replace('\n', " ");
         let _ = writeln!(text, "| `{}` | {what} |", usage.replace('|', "\\|"));

@@ -12,7 +12,7 @@ pub fn listed_verbs(help: &str) -> Vec<&str> {
     let lists = help
         .lines()
         .skip_while(|line| !line.contains("COMMAND"))
-        .take_while(|line| !line.trim_start().starts_with('-'));
+        .take_while(|line| !line.trim_start().starts_with('-') && *line != "Arguments:");
     lists
         .filter_map(|line| line.strip_prefix("  ")?.split(' ').next())
         .filter(|verb| !["", "help"].contains(verb))

@@ -340,7 +340,7 @@ codes! {
         "environment (DB_URL) changed, and no task is known to have run well since; this plan does not undo that, and may cost the only running task";
         "Roll back the whole revision first (`pinnace rollback`), as long as the engine has a copy of it.";
         "observed on Docker Engine 28.5.2: each update overwrites the previous spec";
-    PartMissing = "part-missing", "warning; error if nothing is left to restore, or if you name a part that does not differ":
+    PartMissing = "part-missing", "warning; error if nothing is left to restore, if a release lacks it, or if you name a part that does not differ":
         "A part of the earlier revision names a secret, a config or a network that was removed. The plan restores the rest.";
         "secret.db_pw cannot be restored: the secret db_pw_v2 was removed";
         "Create it again and deploy it: a new one with the same name does not take its place by itself.";
@@ -583,8 +583,23 @@ codes! {
     SecretUnread = "secret-unread", "info":
         "A secret of the stack file exists, and only the engine can tell whether its content is the same.";
         "a secret cannot be read, so the engine compares shop_db_pw first";
-        "If the content is new, give the secret a new name.";
+        "If the content is new, deploy with `--rotate`.";
         "observed with `docker stack deploy` 28";
+    Rotation = "rotation", "info":
+        "How a deploy tells whether a secret needs a new version, and which old configs it may remove.";
+        "a secret cannot be read, so its content is sent to shop_db_pw, and gets a new version if the engine refuses it";
+        "Nothing to do.";
+        "the engine never changes the content of a secret or a config";
+    MigratedSince = "migrated-since", "info":
+        "Jobs have run since the release that is restored. A rollback does not undo them.";
+        "jobs have run since this release, and are not undone: shop_migrate 2.9.0";
+        "Make sure that the release works with the present schema.";
+        "an old migration fails on a newer schema";
+    ReleaseSkipped = "release-skipped", "info":
+        "A release is damaged, forged, too large or without its key. The plan does without it.";
+        "release 4 is skipped: it is damaged or forged";
+        "Remove it with `pinnace releases drop`.";
+        "whoever may write configs can replace a release";
     LoginSent = "login-sent", "warning if the service is in trouble or a database may restart, else info":
         "`--with-registry-auth` also writes unchanged services, if you have a login for their registry. That overwrites their previous spec, and continues a paused rollout. A job gets it only when it runs anyway.";
         "its rollout is paused, and the login would continue it";

@@ -105,6 +105,7 @@ pub fn queries(world: &World, group: &GroupKey, service: &Service, facts: &Facts
     if !world.knows_history(&service.id) {
         wants.insert(FactQuery::Tasks(service.id.clone()));
     }
+    wants.extend(world.release_query(group));
     wants.extend(needs_events(world, service).then_some(FactQuery::EngineEvents));
     if let Ok(image) = ImageRef::parse(service.image())
         && !facts.tags(image.repository()).answered()
@@ -204,6 +205,10 @@ fn traces(world: &World, group: &GroupKey, service: &Service, now: Time) -> Vec<
         let replaced = since.filter(|_| !same(&task.image, service.image()));
         let end = end.map(|end| replaced.map_or(end, |replaced| end.min(replaced)));
         trace.until = trace.until.max(end);
+    }
+    for (release, spec) in world.releases(group).worked(&service.name) {
+        let trace = traces.note(&spec.places, CandidateSource::Release(release.number));
+        trace.until = trace.until.max(release.reached);
     }
     for event in world.events() {
         if let ExternalEventKind::Deployed { service_id, from, .. } = &event.what

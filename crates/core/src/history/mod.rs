@@ -17,6 +17,7 @@ mod needed_images;
 mod node_condition;
 mod pins_in_force;
 pub mod recording;
+pub mod releases;
 mod remembered_events;
 pub mod returned;
 mod revision;

@@ -4,11 +4,11 @@
 use std::sync::Arc;
 
 use crate::history::{CandidateSource, part_words};
-use crate::journal::ExternalDeploy;
+use crate::journal::{ExternalDeploy, SpecOutline};
 use crate::reference::{apart, same};
 use crate::swarm::{
-    EditableFields, OuterParts, PORTS, PartDifference, PartsHash, SpecCopy, Task, TemplateParts, UntouchedHash,
-    part_differences,
+    EditableFields, OuterParts, PORTS, PartDifference, PartsHash, SpecCopy, SpecPart, Task, TemplateParts,
+    UntouchedHash, part_differences,
 };
 use crate::text::hash::sorted_hash;
 use crate::text::name_list::join_parts;
@@ -75,8 +75,9 @@ impl Revision {
     /// Returns the id by which an operator names it: a hash of its whole template.
     pub fn id(&self) -> String {
         let ports = self.outer.iter().flat_map(|outer| &outer.parts).filter(|part| part.key.path == PORTS);
-        // Only the previous spec can have other ports with the same template.
-        let ports = ports.filter(|_| self.source == CandidateSource::EnginePrevious);
+        // Only a whole earlier spec can have other ports with the same template.
+        let ports =
+            ports.filter(|_| matches!(self.source, CandidateSource::EnginePrevious | CandidateSource::Release(_)));
         let hash = PartsHash::of(self.template.parts.iter().chain(ports));
         format!("{ID_PREFIX}{}", &sorted_hash(&serde_json::json!([hash.as_str(), self.places.image]))[..ID_DIGITS])
     }
@@ -135,6 +136,16 @@ impl Revision {
     /// Returns whether a console or `pinnace record` observed this revision.
     pub(super) fn is_seen_in(&self, seen: &ExternalDeploy) -> bool {
         seen.template.as_ref() == Some(&self.text) && same(&seen.places.image, &self.places.image)
+    }
+
+    /// Returns whether a spec has this revision, as far as its ports are known.
+    pub(super) fn is_in(&self, spec: &SpecOutline) -> bool {
+        fn ports(outer: &OuterParts) -> Option<&SpecPart> {
+            outer.parts.iter().find(|part| part.key.path == PORTS)
+        }
+        same(&spec.places.image, &self.places.image)
+            && spec.content.template.parts == self.template.parts
+            && self.outer.as_ref().is_none_or(|outer| ports(outer) == ports(&spec.content.outer))
     }
 
     pub(super) fn is_of(&self, task: &Task) -> bool {

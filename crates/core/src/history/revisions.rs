@@ -1,5 +1,5 @@
-//! The revisions of a service of which the engine has a copy: the spec, the previous spec, and the specs of the tasks. It keeps five
-//! tasks for each slot, so a crash loop leaves only the first two, and the one that this process has rescued.
+//! The revisions of a service of which there is a copy: the spec, the previous spec, the specs of the tasks, and releases. The engine
+//! keeps five tasks for each slot, so a crash loop leaves of those only the one that this process has rescued.
 
 use std::cmp::Reverse;
 use std::collections::HashMap;
@@ -54,9 +54,7 @@ pub fn revisions(world: &World, group: &GroupKey, service: &Service) -> Vec<Revi
     for (at, (revision, tasks)) in all.iter_mut().enumerate() {
         choose_copy(revision, tasks);
         let listed = tasks.iter().filter_map(|task| clues.get(&*task.id)).copied().collect();
-        let past = of_revision(world, group, service, revision, listed);
-        revision.is_proven = past.verdict == RunVerdict::Ran;
-        revision.verdict = if past.likely_ran { RunVerdict::Ran } else { past.verdict };
+        judge(world, group, service, revision, listed);
         revision.is_rolled_back = at > 0 && rollback.as_ref().is_some_and(|rollback| rollback.took_out(revision));
         if at >= in_specs {
             let is_in_use = |task: &&Task| newest.iter().any(|other| share_slot(service, task, other));
@@ -67,7 +65,42 @@ pub fn revisions(world: &World, group: &GroupKey, service: &Service) -> Vec<Revi
         let first = tasks.last().and_then(|task| task.created).into_iter().chain(revision.last);
         replaced = first.chain(service.last_update()).min();
     }
-    all.into_iter().map(|(revision, _)| revision).collect()
+    let mut all = all.into_iter().map(|(revision, _)| revision).collect();
+    add_released(world, group, service, &mut all);
+    all
+}
+
+fn judge(world: &World, group: &GroupKey, service: &Service, revision: &mut Revision, listed: Vec<Clue>) {
+    let past = of_revision(world, group, service, revision, listed);
+    revision.is_proven = past.verdict == RunVerdict::Ran;
+    revision.verdict = if past.likely_ran { RunVerdict::Ran } else { past.verdict };
+}
+
+/// Adds the revisions that only releases have, and gives those of tasks the ports and labels that they had.
+fn add_released(world: &World, group: &GroupKey, service: &Service, all: &mut Vec<Revision>) {
+    let releases = world.releases(group);
+    let Some(present) = releases.present(&service.name) else { return };
+    let rollback = DockerRollback::of(world, group, service);
+    for revision in all.iter_mut().filter(|revision| revision.source != CandidateSource::OldTask) {
+        revision.outer.get_or_insert_with(|| present.content.outer.clone());
+    }
+    for (release, spec) in releases.worked(&service.name) {
+        let source = CandidateSource::Release(release.number);
+        let outer = Some(spec.content.outer.clone());
+        all.retain(|revision| revision.is_recent || !revision.is_in(spec));
+        if let Some(known) = all.iter_mut().find(|revision| revision.is_in(spec)) {
+            if known.outer.is_none() {
+                known.source = source;
+                known.outer = outer;
+            }
+            continue;
+        }
+        let copy = Revision::new(&spec.places, source, &spec.content.template, &spec.content.text);
+        let mut revision = Revision { outer, last: release.reached, ..copy };
+        judge(world, group, service, &mut revision, Vec::new());
+        revision.is_rolled_back = rollback.as_ref().is_some_and(|rollback| rollback.took_out(&revision));
+        all.push(revision);
+    }
 }
 
 /// Returns the revision of the spec, and that of the previous spec if it is another one.
@@ -150,6 +183,7 @@ pub fn changed_since_good(world: &World, group: &GroupKey, service: &Service) ->
     Some(RevisionChange {
         words: good.describe_change(present),
         has_parts: good.has_other_parts(present),
-        at: good.last,
+        // A release knows when it worked, and not when it was replaced.
+        at: good.last.filter(|_| !matches!(good.source, CandidateSource::Release(_))),
     })
 }

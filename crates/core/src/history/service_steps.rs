@@ -23,6 +23,8 @@ pub enum CandidateSource {
     OldTask,
     /// An observation of the running image; holds the operator who recorded it.
     Seen(String),
+    /// The release with this number.
+    Release(u64),
     /// The pin in force that covers the service.
     Pin(PinScope),
     /// The service's current spec.
@@ -39,6 +41,7 @@ impl CandidateSource {
             Self::EnginePrevious => "previous-spec",
             Self::OldTask => "task",
             Self::Seen(_) => "external",
+            Self::Release(_) => "release",
             Self::Pin(_) => "pin",
             Self::Now => "spec",
             Self::Registry => "registry",
@@ -56,6 +59,7 @@ impl CandidateSource {
             Self::EnginePrevious => "known from the engine's previous spec".to_owned(),
             Self::OldTask => "known from the service's task history".to_owned(),
             Self::Seen(by) => format!("recorded by {by}"),
+            Self::Release(number) => format!("kept in release {number}"),
             Self::Pin(key) => format!("known from {key}"),
             Self::Now => "known from the service's spec".to_owned(),
             Self::Registry => "known from the registry's tags".to_owned(),

@@ -131,6 +131,9 @@ pub(crate) fn whole_way_back(
     if !world.knows_history(&service.id) {
         return TargetSearch::Needs(BTreeSet::from([FactQuery::Tasks(service.id.clone())]));
     }
+    if let Some(query) = world.release_query(group) {
+        return TargetSearch::Needs([query].into());
+    }
     let all = revisions(world, group, service);
     let present = all.first().filter(|present| breaks_others || is_failing(world, service, present));
     let Some((present, good)) = present.zip(last_good(&all)) else { return by_image };
@@ -233,6 +236,9 @@ pub(crate) fn image_way_back(world: &World, facts: &Facts, group: &GroupKey, ser
     // What a console saw running may prove what the tasks do not.
     if !world.history(group).knows_sightings() {
         return want(FactQuery::ExternalDeploys(group.clone()));
+    }
+    if let Some(query) = world.release_query(group) {
+        return want(query);
     }
     if needs_events(world, service) {
         return want(FactQuery::EngineEvents);

@@ -12,6 +12,7 @@ mod hold;
 pub mod local_log;
 mod prune;
 mod question;
+mod release;
 mod sentences;
 mod slot;
 mod temporary_policy;
@@ -26,6 +27,7 @@ pub(crate) use external_event::{EventAspect, EventTime, KnownEvents, add_events,
 pub use external_event::{EventService, ExternalEvent, ExternalEventKind, ServiceAction, unknown_events};
 pub use group_history::{AmbiguousId, ChangeEntry, GroupHistory, OwnerState, UnreadableRecord, find_change};
 pub use prune::{JournalEntryContent, StoredConfig, doomed};
+pub use release::{GroupReleases, Release, ReleaseFault, ReleasedService, SkippedRelease, SpecOutline, SpecStanding};
 pub use slot::{
     ChangeSlot, OperatorCommandEntry, STILL, SlotContent, SlotIdleTimer, TAKEOVER, operator_name, slot_name,
 };

@@ -8,6 +8,11 @@ impl Plan {
         self.deploy.as_ref().is_some_and(|source| source.files.is_empty())
     }
 
+    pub fn restored_release(&self) -> Option<u64> {
+        self.deploy.as_ref()?.release
+    }
+
+    /// A release counts as a file.
     pub fn deploys_file(&self) -> bool {
         self.deploy.is_some() && !self.is_hotfix()
     }
@@ -27,6 +32,7 @@ impl Plan {
         let names = join_names(&steps.iter().map(|step| &step.member).collect::<Vec<_>>(), 4);
         Some(clean(&match steps.first()?.rewrite() {
             Some(rewrite) if self.is_hotfix() => format!("set {} of {names}", PartChange::join(&rewrite.changes)),
+            _ if self.restored_release().is_some() => format!("restore {files}: {names}"),
             _ => format!("deploy {files}: {names}"),
         }))
     }
@@ -47,7 +53,10 @@ impl Plan {
         ];
         let counts: Vec<String> =
             counts.iter().filter(|(count, _)| *count > 0).map(|(count, word)| format!("{count} {word}")).collect();
-        let title = format!("Deploy {} to {}: {}", join_names(&source.files, 2), self.group.name, counts.join(", "));
+        let title = match source.release {
+            Some(number) => format!("Roll back {} to release {number}: {}", self.group.name, counts.join(", ")),
+            None => format!("Deploy {} to {}: {}", join_names(&source.files, 2), self.group.name, counts.join(", ")),
+        };
         Some(clean(title.trim_end_matches([':', ' '])))
     }
 }

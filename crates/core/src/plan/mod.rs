@@ -12,6 +12,7 @@ mod options;
 mod proposal;
 mod saved;
 mod schedule;
+mod scope;
 mod steps;
 mod stored;
 mod summary;
@@ -20,7 +21,7 @@ pub use edits::{SpecEdit, edits};
 pub use ended_hold::EndedHold;
 pub use format::VERSION;
 pub(crate) use format::{DEPLOY_VERSION, FIRST_VERSION, GATED_VERSION, JOBS_VERSION, TAGGED_VERSION};
-pub use goal::{DriftResolution, Goal, RedeployImage, ReplicaTarget, RollbackChoice, Scope};
+pub use goal::{DriftResolution, Goal, RedeployImage, ReplicaTarget, RollbackChoice};
 pub use hotfix::{Hotfix, HotfixTargets};
 pub use model::{Acceptance, PlacedImageStep, Plan, PlanKind, identity};
 pub use options::{
@@ -28,8 +29,12 @@ pub use options::{
     forbids_start_first, needs_stop_first,
 };
 pub(crate) use options::{default_policy, has_start_first, with_order};
-pub use proposal::{DeploySource, EmptiedValue, FailedLookup, Proposal, ProposedService, ServiceFate, VariableGap};
+pub use proposal::{
+    DeploySource, EmptiedValue, FailedLookup, LostResource, Proposal, ProposedRelease, ProposedService, ReleaseChoice,
+    Rotation, ServiceFate, VariableGap,
+};
 pub use saved::{SavedPlan, SavedPlanError};
+pub use scope::Scope;
 pub use steps::expectation::{Expectation, NeededService};
 pub use steps::gate::{Canary, GateWait, PlannedGate, Pull};
 pub use steps::image::pace::{Pace, PaceChoice, PaceMeans};

@@ -1,15 +1,17 @@
-//! What a stack file or a hotfix would make of a group, without the values. Those stay in the engine's client that proposed it.
+//! What a stack file, a release or a hotfix would make of a group, without the values. Those stay in the engine's client that proposed it.
 
 use serde::{Deserialize, Serialize};
 
-use crate::plan::{ObjectStep, Rewrite, Step};
-use crate::swarm::{Service, ServiceId, ServiceMode, SpecContent};
+use crate::plan::{ObjectStep, Resource, Rewrite, Scope, Step};
+use crate::swarm::{GroupKey, Service, ServiceId, ServiceMode, SpecContent};
 use crate::text::problem::Problem;
 
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Proposal {
-    /// The names of the stack files; empty for a hotfix.
+    /// The names of the stack files, or that of the release; empty for a hotfix.
     pub files: Vec<String>,
+    pub release: Option<ProposedRelease>,
+    pub rotation: Rotation,
     /// What is done with networks, secrets and configs, by their names.
     pub resources: Vec<(String, ObjectStep)>,
     /// The secrets that exist already. Their content cannot be read.
@@ -20,6 +22,49 @@ pub struct Proposal {
     pub removed: Vec<ServiceId>,
     /// Set by `--with-registry-auth`.
     pub sends_logins: bool,
+}
+
+/// What of a release an operator wants back.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ReleaseChoice {
+    pub group: GroupKey,
+    pub scope: Scope,
+    pub number: u64,
+    /// Set to remove the services that the release does not have.
+    pub prune: bool,
+}
+
+impl ReleaseChoice {
+    pub fn whole(group: GroupKey, number: u64) -> Self {
+        Self { group, scope: Scope::Group, number, prune: false }
+    }
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ProposedRelease {
+    pub choice: ReleaseChoice,
+    pub lost: Vec<LostResource>,
+    /// The services that need a login for their image, which the operator does not have.
+    pub without_login: Vec<String>,
+}
+
+/// Something that a spec of a release names, and that was removed since.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct LostResource {
+    pub service: String,
+    pub resource: Resource,
+    pub name: String,
+    /// Set if another one has its name now.
+    pub is_replaced: bool,
+}
+
+/// What a deploy does about the versions of its configs and secrets.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Rotation {
+    /// The secrets that get a new version if the engine refuses the file's content for the current one.
+    pub compared: Vec<String>,
+    /// The versions that the file does not use, by name.
+    pub superseded: Vec<(Resource, String)>,
 }
 
 /// Its only fraction, a policy's ratio of failures, comes from JSON and is never NaN.
@@ -82,8 +127,11 @@ pub enum ServiceFate {
 /// What a plan keeps of its proposal.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct DeploySource {
-    /// Empty for a hotfix.
+    /// Empty for a hotfix. A restore has `release 3` here, so that programs without releases take it for a deploy.
     pub files: Vec<String>,
+    /// The number of the release that is restored.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub release: Option<u64>,
     /// The services of the files that keep their specs.
     pub unchanged: Vec<String>,
     /// Those of them whose spec never worked, if the deploy changes nothing. To repeat a failed deploy is no success.

@@ -100,6 +100,16 @@ impl<'a> Inputs<'a> {
         ImageCheckInput { group: self.group, services: vec![service], world: self.world, facts: self.facts, image, by }
     }
 
+    pub(super) fn restores_release(&self) -> bool {
+        self.proposal.is_some_and(|proposal| proposal.release.is_some())
+    }
+
+    /// Names where the proposed specs come from.
+    pub(super) fn source(&self) -> &'static str {
+        if self.restores_release() { "the release" } else { "the file" }
+    }
+
+    /// A release counts as a file.
     pub(super) fn deploys_file(&self) -> bool {
         self.proposal.is_some_and(|proposal| !proposal.files.is_empty())
     }

@@ -78,7 +78,7 @@ pub fn offer(order: OperatorCommand, offered: CommandContext<'_>) -> String {
     let CommandContext { plan, progress, edited, contradicted, past, .. } = offered;
     match order {
         OperatorCommand::KeepAsIs if progress.held().is_some() && edited.is_empty() => "leave it held".to_owned(),
-        OperatorCommand::Continue if plan.deploys_file() => {
+        OperatorCommand::Continue if plan.deploys_file() && plan.restored_release().is_none() => {
             let first = if progress.held().is_some() { "release the canary" } else { "watch what was posted" };
             format!("{first}; to post the rest, run the same `pinnace deploy` again")
         }

@@ -10,7 +10,7 @@ pub fn join_names<S: AsRef<str>>(names: &[S], most: usize) -> String {
 }
 
 /// Returns a count with its noun: `1 layer`, `3 layers`.
-pub(crate) fn counted(count: usize, noun: &str) -> String {
+pub fn counted(count: usize, noun: &str) -> String {
     format!("{count} {}", plural(count, noun))
 }
 

@@ -4,6 +4,7 @@ mod image_search;
 mod inspect;
 mod inspection;
 mod pending;
+mod releases;
 
 pub use image_search::{FoundImage, SearchedCluster, UndecidedServiceImage, WhereOutput};
 pub use inspect::{ImageInspectOutput, InspectBase, InspectContractResult, InspectPlatformImage, InspectSignature};
@@ -11,6 +12,7 @@ pub use pending::{
     PendingCondition, PendingNode, PendingRemedy, PendingSentence, PendingService, StatusCondition, WhyMissingTasks,
     WhyMovedTask, WhyNode, WhyOutput,
 };
+pub use releases::{ReleaseEntry, ReleaseEntryService, ReleasesOutput, SkippedEntry};
 use serde::{Deserialize, Serialize};
 
 pub use crate::change::ChangeRecord;
@@ -43,6 +45,9 @@ pub struct StatusOutput {
     /// The databases about which a control plane answered; absent if there are none.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub databases: Vec<StatusDatabase>,
+    /// Set if the swarm has releases, and not their key; absent otherwise.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub release_key_lost: bool,
 }
 
 /// A limit of a cluster that answers, in [`StatusOutput`].

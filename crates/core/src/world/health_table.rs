@@ -108,11 +108,15 @@ impl World {
     }
 
     /// Returns whether the present revision of a service has completed, or has served without trouble since then.
-    pub(crate) fn works_since(&self, service: &Service, since: Time) -> bool {
+    pub fn works_since(&self, service: &Service, since: Time) -> bool {
         self.health(&service.id).filter(|_| !self.is_checking).is_some_and(|health| match health.state {
             HealthState::Finished => self.timeline(service).good_tasks().any(|task| service.is_revision_of(task)),
             HealthState::Ok if health.workload == Workload::Server => {
-                health.fresh > 0 && !health.is_up_again() && health.since.or(service.updated) <= Some(since)
+                // For a moment after an update, the engine reports no rollout, and the old tasks still run.
+                let written = service.last_update().filter(|_| service.has_new_revision());
+                health.fresh > 0
+                    && !health.is_up_again()
+                    && health.since.or(service.updated).max(written) <= Some(since)
             }
             _ => false,
         })

@@ -12,6 +12,7 @@ mod histories;
 mod node_uses;
 mod observation;
 mod other_edits;
+mod releases;
 pub mod selector;
 mod service_events;
 mod services;
@@ -77,6 +78,7 @@ pub struct World {
     databases: databases::Databases,
     groups: BTreeMap<GroupKey, Vec<ServiceId>>,
     histories: Histories,
+    releases: releases::ReleaseTable,
     /// What happened without pinnace, the oldest first; `None` until this machine's log was read.
     events: Option<Vec<ExternalEvent>>,
     /// The times of which events may be missing, the oldest first.
@@ -120,7 +122,20 @@ impl World {
             Observation::Calls(health) => self.calls = health,
             Observation::Engine(engine) => self.engine = engine,
             Observation::RefusedSwarm(id) => drop(self.refused_swarms.insert(id)),
-            Observation::Refreshed => self.histories.edit_each(|_| true, GroupHistory::forget_missing),
+            Observation::Refreshed => {
+                self.histories.edit_each(|_| true, GroupHistory::forget_missing);
+                self.releases.outdate_all();
+            }
+            Observation::KeepsReleases(is_enabled) => self.releases.switch(is_enabled),
+            Observation::ReleasesChanged(hash) => {
+                if let Some((group, _)) = self.hashes.iter().find(|(_, own)| **own == hash) {
+                    self.releases.outdate(group.clone());
+                }
+            }
+            Observation::Releases { group, epoch, releases } => {
+                groups.insert(group.clone());
+                self.releases.learn(group, epoch, releases);
+            }
             Observation::Events(fresh) => add_events(self.events.get_or_insert_default(), fresh),
             Observation::Unwatched(times) => self.unwatched = times,
             Observation::Network { id, name } => drop(self.networks.insert(id, name)),

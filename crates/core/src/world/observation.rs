@@ -75,6 +75,16 @@ pub enum Observation {
     Events(Vec<ExternalEvent>),
     /// All times at which nobody watched the cluster from this machine, the oldest first.
     Unwatched(Vec<UnwatchedTime>),
+    /// Whether the swarm has the key of its releases.
+    KeepsReleases(bool),
+    /// The releases of the group with this hash may have changed.
+    ReleasesChanged(String),
+    /// The answer to the query with this epoch.
+    Releases {
+        group: GroupKey,
+        epoch: u64,
+        releases: std::sync::Arc<crate::journal::GroupReleases>,
+    },
     /// The complete list of the journal's slots.
     Slots(Vec<ChangeSlot>),
     /// A failed attempt to list the journal's slots.
@@ -142,6 +152,7 @@ impl World {
             Observation::Unreadable(list, count) => self.unreadable.get(list).is_some_and(|known| known == count),
             Observation::Calls(health) => self.calls == *health,
             Observation::Link(link) => self.link == *link,
+            Observation::KeepsReleases(is_enabled) => self.keeps_releases() == *is_enabled,
             Observation::Engine(engine) => self.engine == *engine,
             _ => false,
         }

@@ -46,6 +46,7 @@ impl World {
         let id = service.id.clone();
         let Some(old) = self.services.get_mut(&id) else {
             self.groups_are_old = true;
+            self.releases.outdate(GroupKey::of(&service));
             self.services.insert(id.clone(), service);
             return Some(id);
         };
@@ -68,6 +69,7 @@ impl World {
         }
         let (former, next) = (std::mem::replace(old, service), &*old);
         if next.is_edited_since(&former) {
+            self.releases.outdate(after.0);
             self.service_events.note_edit(&former, next, now);
             self.former.note_edit(former, next, now);
         }
@@ -88,6 +90,7 @@ impl World {
     fn drop_service(&mut self, id: &ServiceId, removal: Option<Removal>, now: Time) {
         self.groups_are_old = true;
         if let Some(former) = self.services.remove(id) {
+            self.releases.outdate(GroupKey::of(&former));
             if removal.is_some() {
                 self.service_events.note(&former, ServiceEventKind::Removed, now);
             }

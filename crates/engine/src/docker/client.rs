@@ -1,6 +1,7 @@
 //! The engine client: the engine's own API version in every path, a limit on every call, and no writes in read-only
 //! mode.
 
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
@@ -59,6 +60,7 @@ struct DockerInner {
     calls: CallMonitor,
     api: Mutex<Option<String>>,
     held: Mutex<HeldSpecs>,
+    keeps_releases: AtomicBool,
 }
 
 impl std::fmt::Debug for Docker {
@@ -90,7 +92,16 @@ impl Docker {
         let addresses: Vec<&EngineAddress> = std::iter::once(&endpoint.host).chain(others).collect();
         let managers = Managers::new(&addresses, headers)?;
         let (offset, calls, api) = (LeaderClock::default(), CallMonitor::default(), Mutex::new(None));
-        let inner = Arc::new(DockerInner { endpoint, managers, read_only, offset, calls, api, held: Mutex::default() });
+        let inner = Arc::new(DockerInner {
+            endpoint,
+            managers,
+            read_only,
+            offset,
+            calls,
+            api,
+            held: Mutex::default(),
+            keeps_releases: AtomicBool::default(),
+        });
         Ok(Self { inner, process: Arc::new(Process::real(Clock::Machine)) })
     }
 
@@ -138,6 +149,15 @@ impl Docker {
     /// Forgets a write that failed: an event or a new leader proves that writes work, or the operator wants to try again.
     pub(crate) fn forget_failed_write(&self) {
         self.inner.calls.accepted();
+    }
+
+    /// Returns whether the last list of services had the key of the releases. A swarm without it is asked nothing about them.
+    pub fn keeps_releases(&self) -> bool {
+        self.inner.keeps_releases.load(Ordering::Relaxed)
+    }
+
+    pub(super) fn note_release_key(&self, is_listed: bool) {
+        self.inner.keeps_releases.store(is_listed, Ordering::Relaxed);
     }
 
     pub(super) fn held(&self) -> MutexGuard<'_, HeldSpecs> {

@@ -1,6 +1,6 @@
 //! The spec that a step about an image leads to, with the parts of an earlier revision if it restores any.
 //!
-//! The values of those parts are read from the engine's copy, and stay in this module.
+//! The values of those parts are read from the engine's copy or a release, and stay in this module.
 
 use std::collections::BTreeSet;
 use std::fmt;
@@ -148,7 +148,7 @@ impl Docker {
         Ok(listed.chain(self.held().rescued(service)).map(spec_fields::with_template).collect())
     }
 
-    /// Finds the copy of a revision in a service's specs or among its tasks; `None` if it is gone. The same text comes first,
+    /// Finds the copy of a revision in a service's specs, its tasks or a release; `None` if it is gone. The same text comes first,
     /// and of those, one with this image.
     pub(crate) async fn find_copy(
         &self,
@@ -158,12 +158,17 @@ impl Docker {
     ) -> Result<Option<SourceSpec>, DockerError> {
         // Tasks have no ports or labels of the service.
         let of_tasks = if copy.outer.is_none() { self.task_specs(&now.service.id).await? } else { Vec::new() };
-        let ranked = of_tasks.into_iter().chain([now.spec.clone()]).chain(now.previous_spec()).filter_map(|spec| {
+        let rank = |spec: Value| {
             let content = content(&spec);
             let rank = (copy.text.as_ref() == Some(&content.text), spec.pointer(IMAGE).is_some_and(|own| own == image));
             has_parts(&content, copy).then_some((rank, spec))
-        });
-        Ok(ranked.max_by_key(|(rank, _)| *rank).map(|(_, spec)| SourceSpec(spec)))
+        };
+        let mut ranked: Vec<_> =
+            of_tasks.into_iter().chain([now.spec.clone()]).chain(now.previous_spec()).filter_map(rank).collect();
+        if ranked.is_empty() {
+            ranked.extend(Box::pin(self.released_specs(&now.service)).await?.into_iter().filter_map(rank));
+        }
+        Ok(ranked.into_iter().max_by_key(|(rank, _)| *rank).map(|(_, spec)| SourceSpec(spec)))
     }
 
     /// Reads the values of the parts that a step restores or offers, as the engine has them now; `None` if the copy of the earlier

@@ -52,7 +52,7 @@ impl Docker {
 }
 
 fn kinds(event: &Event) -> Vec<ServiceEventKind> {
-    if event.kind != "service" || event.name.is_empty() || is_own_job(&event.name) {
+    if event.kind != "service" || event.name.is_empty() || is_own_job(&event.name) || event.name == super::KEY_SERVICE {
         return Vec::new();
     }
     if event.action == "remove" {

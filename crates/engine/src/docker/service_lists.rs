@@ -4,13 +4,15 @@ use std::collections::{BTreeSet, HashMap};
 use std::sync::{Arc, Mutex};
 
 use bytes::Bytes;
+use pinnace_core::swarm::id::ServiceId;
+use pinnace_core::swarm::{DATABASE, GroupKey, GroupKind, STACK, Service};
 
 use super::client::{filters, strs};
 use super::read::{entries, listing, readable};
+use super::releases::{holds_key, is_key_service};
+use super::service_update::ServiceRevision;
 use super::{ApiListing, Docker, DockerError, hash_of, json_decoder};
 use crate::lock;
-use pinnace_core::swarm::Service;
-use pinnace_core::swarm::id::ServiceId;
 
 /// What is read here, for the messages of errors.
 const SERVICES: &str = "reading the services";
@@ -56,8 +58,36 @@ impl Docker {
     pub(crate) async fn list_services(&self, ids: Option<&[ServiceId]>) -> Result<ApiListing<Service>, DockerError> {
         let (body, offset) = (self.get_services(ids).await?, self.clock_offset());
         let mut list = listing(SERVICES, &body, |raw| json_decoder::service(raw, offset))?;
-        list.items.retain(|service| !is_job(service));
+        self.hide_own(&mut list.items, ids.is_none());
         Ok(list)
+    }
+
+    fn hide_own(&self, services: &mut Vec<Service>, is_whole: bool) {
+        let has_key = services.iter().any(holds_key);
+        if has_key || is_whole {
+            self.note_release_key(has_key);
+        }
+        services.retain(|service| !is_own(service));
+    }
+
+    /// Reads the services that pass some filters, with their specs.
+    pub(super) async fn specs(&self, wanted: &[(&str, &[&str])]) -> Result<Vec<ServiceRevision>, DockerError> {
+        let (body, api) = self.get_with_api(SERVICES, &format!("/services?{}", filters(wanted))).await?;
+        let read = listing(SERVICES, &body, |raw| {
+            ServiceRevision::read(raw.get().as_bytes(), api.clone(), self.clock_offset())
+        })?;
+        Ok(read.items.into_iter().filter(|now| !is_own(&now.service)).collect())
+    }
+
+    pub(super) async fn specs_of(&self, group: &GroupKey) -> Result<Vec<ServiceRevision>, DockerError> {
+        let (filter, value) = match group.kind {
+            GroupKind::Stack => ("label", format!("{STACK}={}", group.name)),
+            GroupKind::Database => ("label", format!("{DATABASE}={}", group.name)),
+            GroupKind::Service | GroupKind::Nodes => ("name", group.name.clone()),
+        };
+        let mut found = self.specs(&[(filter, &[&value])]).await?;
+        found.retain(|now| GroupKey::of(&now.service) == *group);
+        Ok(found)
     }
 
     /// Reads the text of such a list.
@@ -76,6 +106,7 @@ impl Docker {
         known: &KnownServices,
     ) -> Result<ServiceList, DockerError> {
         let body = self.get_services(ids).await?;
+        let is_whole = ids.is_none();
         // The times of a service are on this machine's clock.
         let offset = self.clock_offset();
         let mut known = lock(&known.0);
@@ -86,10 +117,10 @@ impl Docker {
         let read = in_halves(&entries, |(_, raw)| json_decoder::service(raw, offset));
         for ((hash, _), service) in entries.iter().zip(&read) {
             fresh
-                .extend(service.as_ref().filter(|service| !is_job(service)).map(|service| (*hash, service.id.clone())));
+                .extend(service.as_ref().filter(|service| !is_own(service)).map(|service| (*hash, service.id.clone())));
         }
         let mut changed = readable(SERVICES, read, |service| service);
-        changed.items.retain(|service| !is_job(service));
+        self.hide_own(&mut changed.items, is_whole);
         ids.extend(changed.items.iter().map(|service| service.id.clone()));
         if !fresh.is_empty() {
             let changed: BTreeSet<&ServiceId> = fresh.values().collect();
@@ -100,9 +131,9 @@ impl Docker {
     }
 }
 
-/// Returns whether a service is a job of pinnace, which no list shows.
-fn is_job(service: &Service) -> bool {
-    service.mode.is_job() && service.label(super::containers::JOB).is_some()
+/// Returns whether a service is a job of pinnace or holds the key of the releases. No list shows those.
+fn is_own(service: &Service) -> bool {
+    (service.mode.is_job() && service.label(super::containers::JOB).is_some()) || is_key_service(service)
 }
 
 /// Converts entries in their order; a long list on two threads, because the first screen waits for it.

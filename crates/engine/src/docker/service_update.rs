@@ -74,7 +74,7 @@ impl fmt::Debug for ServiceRevision {
 }
 
 impl ServiceRevision {
-    fn read(body: &[u8], api: String, offset: ClockOffset) -> Option<Self> {
+    pub(super) fn read(body: &[u8], api: String, offset: ClockOffset) -> Option<Self> {
         let body: ServiceJson<'_> = serde_json::from_slice(body).ok()?;
         let raw = body.spec.get().to_owned();
         let previous = body.previous.map(|previous| previous.get().to_owned());

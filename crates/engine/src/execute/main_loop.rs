@@ -124,7 +124,7 @@ impl ChangeRun {
             self.note(at, note);
         }
         let summary = parts.join("; ");
-        let ended = ChangeEventKind::Ended { state, text: summary.clone() };
+
         let mut steps = self.record.plan.steps.iter().zip(&self.progress.steps);
         let cause =
             steps.find_map(|(step, progress)| Some(format!("{}: {}", step.name, progress.failure.as_ref()?.why)));
@@ -139,7 +139,8 @@ impl ChangeRun {
             labels.set_execution(None);
         })
         .await?;
-        self.emit(ended);
+        parts.extend(Box::pin(self.keep_release()).await.map(|number| format!("kept as release {number}")));
+        self.emit(ChangeEventKind::Ended { state, text: parts.join("; ") });
         self.log_locally(LoggedEventKind::End { state }).await;
         let _ = self.cluster.journal.put_log(&self.record.change, &self.keeper.stored().owner, &self.log).await;
         let _ = tokio::time::timeout(PRUNING, self.cluster.journal.prune()).await;

@@ -11,6 +11,7 @@ mod jobs;
 mod lease;
 mod main_loop;
 mod relapse;
+mod releases;
 mod resume;
 mod run;
 mod start;
@@ -189,13 +190,18 @@ pub async fn execute(
     let ExecutionStart { admitted, change, unfinished } = start;
     let (mut run, begun) = if let Some(unfinished) = unfinished {
         let order = unfinished.order;
+        Box::pin(releases::recall_values(&cluster, admitted.plan())).await;
         let mut run = resume::begin(cluster, *unfinished, admitted.reason(), options, control).await?;
         run.is_acknowledged = admitted.takeover().is_some_and(|takeover| takeover.is_acknowledged);
         let begun = run.resume_with(order).await;
         (run, begun)
     } else {
         resume::make_way(&cluster, admitted.plan(), &options, &control).await?;
+        let not_kept = Box::pin(releases::keep_before(&cluster, admitted.plan(), options.settle)).await;
         let mut run = start::begin(cluster, &admitted, change, options, control).await?;
+        if let Some(why) = not_kept {
+            run.note_not_kept(why);
+        }
         let begun = run.record_is_there().await;
         (run, begun)
     };

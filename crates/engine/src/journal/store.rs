@@ -255,7 +255,7 @@ impl Journal {
     pub async fn prune(&self) -> Result<(), DockerError> {
         let read =
             |one: ConfigObject| StoredConfig::read(&one.id, one.index, one.created, &one.name, &one.labels, &one.data);
-        for chain in doomed(&self.store.named(&[PREFIX], read).await?) {
+        for chain in doomed(&self.store.named(&[RECORD, SLOT, LOG], read).await?) {
             for id in chain {
                 if let Err(fault) = self.store.remove(&id).await {
                     tracing::info!(%fault, "left for the next time");

@@ -15,6 +15,8 @@ const CONFIRM: Duration = Duration::from_secs(2);
 
 /// The contact of the connected manager with the others, and of pinnace with it.
 pub(super) struct ManagerContact {
+    /// What was last reported of the key of the releases.
+    pub(super) keeps_releases: bool,
     pub(super) health: watch::Receiver<CallHealth>,
     /// The state of the leader in the newest list of nodes.
     pub(super) cut_off: Option<CutOff>,
@@ -26,7 +28,13 @@ pub(super) struct ManagerContact {
 
 impl ManagerContact {
     pub(super) fn new(docker: &Docker) -> Self {
-        Self { health: docker.call_health(), cut_off: None, engine: NodeId::default(), leader: None }
+        Self {
+            health: docker.call_health(),
+            cut_off: None,
+            engine: NodeId::default(),
+            leader: None,
+            keeps_releases: false,
+        }
     }
 
     pub(super) fn learn(&mut self, nodes: &[Node]) {

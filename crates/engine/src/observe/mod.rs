@@ -147,6 +147,7 @@ pub async fn snapshot(
     seen.extend(info.ok().map(|info| Observation::Engine(info.engine)));
     seen.push(Observation::Nodes(nodes));
     seen.push(Observation::Services(services));
+    seen.extend(docker.keeps_releases().then_some(Observation::KeepsReleases(true)));
     seen.push(Observation::Unreadable(ApiList::Nodes, odd_nodes));
     seen.push(Observation::Unreadable(ApiList::Services, odd_services));
     match slots {

@@ -20,7 +20,7 @@ use super::{
     unreadable,
 };
 use crate::cluster::Cluster;
-use crate::docker::{ApiListing, Docker, DockerError, Event, EventStream, ServiceList, TaskFilter};
+use crate::docker::{ApiListing, Docker, DockerError, Event, EventStream, ServiceList, TaskFilter, released_group};
 use crate::journal::Journal;
 
 /// The time for which events are gathered before one call reads all their objects.
@@ -285,6 +285,9 @@ impl<'a, F: Fn(Observation)> Session<'a, F> {
                     self.due.whole.insert(CallKind::Slots);
                 }
                 ("config", _) if event.name.starts_with(SLOT) => drop(self.due.slot.insert(event.id)),
+                ("config", _) if let Some(hash) = released_group(&event.name) => {
+                    (self.out)(Observation::ReleasesChanged(hash.to_owned()));
+                }
                 _ => {}
             }
         }
@@ -393,6 +396,13 @@ impl<'a, F: Fn(Observation)> Session<'a, F> {
         Ok(())
     }
 
+    fn tell_of_releases(&mut self) {
+        let is_enabled = self.docker.keeps_releases();
+        if std::mem::replace(&mut self.contact.keeps_releases, is_enabled) != is_enabled {
+            (self.out)(Observation::KeepsReleases(is_enabled));
+        }
+    }
+
     /// Passes the objects that a call read on as observations, and notes what to read next.
     fn pass_on(&mut self, news: CallResult) {
         let out = self.out;
@@ -415,6 +425,7 @@ impl<'a, F: Fn(Observation)> Session<'a, F> {
                 let is_later = std::mem::replace(&mut self.painted.1, true);
                 // First, as a service that cannot be understood any more is not removed.
                 out(Observation::Unreadable(ApiList::Services, changed.unreadable));
+                self.tell_of_releases();
                 listed(ids, changed.items, is_later).into_iter().for_each(out);
                 if std::mem::take(&mut self.is_answering) {
                     // Whoever asked may have been stopped for hours, and not know whether the connection still stands.
@@ -425,6 +436,7 @@ impl<'a, F: Fn(Observation)> Session<'a, F> {
                 self.due.histories.extend(self.notes.services(&changed.items));
                 let gone: Vec<_> = asked.into_iter().filter(|id| !ids.contains(id)).collect();
                 self.notes.gone(&gone);
+                self.tell_of_releases();
                 out(Observation::SomeServices(changed.items));
                 if !gone.is_empty() {
                     out(Observation::GoneServices(gone));

@@ -21,7 +21,7 @@ use tokio::sync::watch;
 use tokio::task::JoinHandle;
 
 use crate::cluster::Cluster;
-use crate::docker::DockerError;
+use crate::docker::{DockerError, NotKept};
 use crate::fact_lookup::Answer;
 use crate::journal::LocalLogError;
 use crate::lock;
@@ -145,7 +145,7 @@ impl ClusterWatch {
         }
     }
 
-    /// Writes a recording to this machine's files, unless another process did.
+    /// Writes a recording, unless another process did.
     pub fn record(&self, recording: Recording) {
         let (cluster, tell, swarm) = (self.cluster.clone(), Arc::clone(&self.tell), self.swarm());
         self.handle.spawn(async move {
@@ -159,6 +159,16 @@ impl ClusterWatch {
                     Ok(times) => tell(News::Observed(vec![Observation::Unwatched(times)])),
                     Err(error) => tracing::warn!(%error, "cannot record that the swarm is watched"),
                 },
+                Recording::Releases(captures) => {
+                    for capture in captures {
+                        let Err(error) = Box::pin(cluster.docker.keep_release(&capture)).await else { continue };
+                        tracing::warn!(%error, group = %capture.group);
+                        // This makes the next look try again.
+                        if matches!(&error, NotKept::Fault(fault) if !fault.is_final()) {
+                            tell(News::Observed(vec![Observation::ReleasesChanged(capture.group.hash())]));
+                        }
+                    }
+                }
                 Recording::Deploys(records) => {
                     if let Err(error) = log_deploys(&cluster, records).await {
                         tracing::warn!(%error, "cannot record external deploys");

@@ -58,7 +58,13 @@ pub(super) fn watch(state: &mut State, effects: &mut Vec<Effect>) {
         } else if is_shown && state.fleet.row().is_some_and(FleetRow::is_trouble) {
             // The first key is often the rollback, so the footer names its target as far as the swarm alone knows it.
             let of_swarm = |want: &FactQuery| {
-                matches!(want, FactQuery::Tasks(_) | FactQuery::Record(_) | FactQuery::ExternalDeploys(_))
+                matches!(
+                    want,
+                    FactQuery::Tasks(_)
+                        | FactQuery::Record(_)
+                        | FactQuery::ExternalDeploys(_)
+                        | FactQuery::Releases { .. }
+                )
             };
             wants.extend(rollback::target_queries(&state.model).into_iter().filter(of_swarm));
         }

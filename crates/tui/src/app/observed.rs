@@ -69,6 +69,8 @@ fn is_about_services(seen: &Observation) -> bool {
             | Observation::Running { .. }
             | Observation::Tasks { .. }
             | Observation::Database(..)
+            | Observation::Releases { .. }
+            | Observation::ReleasesChanged(_)
     )
 }
 

@@ -1,7 +1,9 @@
 //! The stack of screens: which there are, and how they are opened and closed.
 
+use std::sync::Arc;
+
 use pinnace_core::finding::Severity;
-use pinnace_core::plan::Goal;
+use pinnace_core::plan::{Goal, Proposal};
 use pinnace_core::swarm::GroupKey;
 
 use crate::action::{Action, KeyContext, is_motion, is_typing};
@@ -22,6 +24,7 @@ use crate::screens::node::{self, NodeScreenState};
 use crate::screens::outdated::{self, OutdatedState};
 use crate::screens::pins::{self, PinsState};
 use crate::screens::plan::{self, PlanState};
+use crate::screens::releases::ReleasesState;
 use crate::screens::service::{self, ServiceState};
 use crate::screens::{Closed, Destination, EVERYWHERE, Screen};
 
@@ -36,6 +39,7 @@ pub enum OpenScreen {
     Plan(Box<PlanState>),
     Change(ChangeScreenState),
     Candidates(Box<CandidatesState>),
+    Releases(ReleasesState),
     Image(Box<ImageState>),
     Outdated(Box<OutdatedState>),
 }
@@ -50,6 +54,7 @@ impl OpenScreen {
             Self::Pins(screen) => &**screen,
             Self::Plan(screen) => &**screen,
             Self::Change(screen) => screen,
+            Self::Releases(screen) => screen,
             Self::Candidates(screen) => &**screen,
             Self::Image(screen) => &**screen,
             Self::Outdated(screen) => &**screen,
@@ -65,6 +70,7 @@ impl OpenScreen {
             Self::Pins(screen) => &mut **screen,
             Self::Plan(screen) => &mut **screen,
             Self::Change(screen) => screen,
+            Self::Releases(screen) => screen,
             Self::Candidates(screen) => &mut **screen,
             Self::Image(screen) => &mut **screen,
             Self::Outdated(screen) => &mut **screen,
@@ -135,6 +141,7 @@ pub(super) fn open(state: &mut State, destination: Destination, effects: &mut Ve
             let Some(service) = one.world.services.get(&service) else { return };
             OpenScreen::Candidates(Box::new(CandidatesState::new(cluster, one, GroupKey::of(service), service)))
         }
+        Destination::Releases { cluster, group } => OpenScreen::Releases(ReleasesState::new(cluster, group)),
         Destination::Outdated(cluster) => OpenScreen::Outdated(Box::new(OutdatedState::new(model, cluster))),
         Destination::Image(image) => {
             let selection = state.selection();
@@ -157,6 +164,23 @@ pub(super) fn open_plans(state: &mut State, mut goals: Vec<(ClusterId, Goal)>) {
     }
     if let Some(plan) = PlanState::open(&mut state.model, goals) {
         state.push(OpenScreen::Plan(Box::new(plan)));
+    }
+}
+
+/// Opens the plan that restores a release, unless the operator no longer waits for it.
+pub(super) fn plan_release(
+    state: &mut State,
+    cluster: ClusterId,
+    group: GroupKey,
+    result: Result<Arc<Proposal>, String>,
+) {
+    let Some(OpenScreen::Releases(screen)) = state.screens.last() else { return };
+    if screen.cluster != cluster || screen.group != group || state.modal.is_some() {
+        return;
+    }
+    match result {
+        Ok(proposal) => open_plans(state, vec![(cluster, Goal::Deploy { group, proposal })]),
+        Err(why) => state.model.say(Severity::Error, format!("cannot restore the release: {why}"), ""),
     }
 }
 

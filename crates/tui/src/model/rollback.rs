@@ -112,6 +112,7 @@ fn summary(now: Time, one: &ClusterState, service: &Service, way: &RollbackTarge
     };
     let past = evidence(world, group, service, &way.places.image);
     let ago = match way.at {
+        _ if let CandidateSource::Release(number) = way.source => format!("from release {number}"),
         _ if past.in_sibling => "runs in another db node".to_owned(),
         // The task itself tells when it ended; a change only tells when its image replaced this one.
         Some(at) if way.source == CandidateSource::OldTask => format!("ran until {} ago", age(now.since(at))),
@@ -135,7 +136,11 @@ fn undone_parts(now: Time, one: &ClusterState, service: &Service, way: &Rollback
     (!names.is_empty()).then(|| UndoneParts {
         names: names.iter().map(|name| clean(name)).collect(),
         with_image: !same(&way.places.image, service.image()),
-        age: target.last.or(way.at).map(|at| age(now.since(at))),
+        age: target
+            .last
+            .or(way.at)
+            .filter(|_| !matches!(way.source, CandidateSource::Release(_)))
+            .map(|at| age(now.since(at))),
     })
 }
 

@@ -116,7 +116,16 @@ pub(crate) fn open_service(selection: &Selection<'_>) -> Resolution {
     Ok(Intent::Open(Destination::Service { cluster: selection.cluster, id, name, group: selection.group()?.clone() }))
 }
 
+/// Returns the group, if all of it is selected and no service.
+fn whole_group<'a>(selection: &'a Selection<'_>) -> Option<&'a GroupKey> {
+    let is_whole = selection.service.is_none() && selection.scope == Some(Scope::Group);
+    selection.group.as_ref().filter(|group| is_whole && **group != GroupKey::nodes())
+}
+
 pub(crate) fn open_candidates(selection: &Selection<'_>) -> Resolution {
+    if let Some(group) = whole_group(selection) {
+        return Ok(Intent::Open(Destination::Releases { cluster: selection.cluster, group: group.clone() }));
+    }
     Ok(Intent::Open(Destination::Candidates {
         cluster: selection.cluster,
         service: selection.service_id()?.to_owned(),
@@ -340,6 +349,7 @@ pub(crate) fn service_label(model: &Model, selection: &Selection<'_>, action: Ac
         Action::Rollback if selected_rollback(model, selection)?.has_other_edit => {
             Some("see what can go back".to_owned())
         }
+        Action::Candidates if whole_group(selection).is_some() => Some("releases".to_owned()),
         // It stands behind the key that rolls back to its target, and reads on from there.
         Action::Candidates => target_summary(model, selection)
             .map(|target| if target.parts.is_some() { "revisions" } else { "to another" }.to_owned()),

@@ -14,6 +14,7 @@ pub(crate) mod node;
 pub(crate) mod outdated;
 pub mod pins;
 pub mod plan;
+pub(crate) mod releases;
 pub(crate) mod remedy;
 pub mod service;
 
@@ -232,6 +233,10 @@ pub enum Destination {
     Candidates {
         cluster: ClusterId,
         service: ServiceId,
+    },
+    Releases {
+        cluster: ClusterId,
+        group: GroupKey,
     },
     /// What is outdated in a cluster.
     Outdated(ClusterId),

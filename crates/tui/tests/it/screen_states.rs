@@ -277,6 +277,7 @@ fn query_answer(condition: Condition, cluster: ClusterId, want: FactQuery) -> Op
         | FactQuery::ExternalDeploys(_)
         | FactQuery::Database(_)
         | FactQuery::Network(_)
+        | FactQuery::Releases { .. }
         | FactQuery::EngineEvents => return None,
     };
     Some(Msg::QueryAnswered { cluster, learned })

@@ -1,6 +1,7 @@
-//! `pinnace deploy` and `pinnace set`: propose new specs, then plan and apply them like any other change.
+//! `pinnace deploy`, `set` and `rollback --release`: propose new specs, then plan and apply them like any other change.
 
 mod docker_errors;
+mod old_versions;
 mod unfinished;
 
 use std::collections::BTreeSet;
@@ -10,21 +11,21 @@ use std::time::Duration;
 use pinnace_core::admission::{Need, plan_needs};
 use pinnace_core::finding::{Code, Severity};
 use pinnace_core::journal::ChangeSlot;
-use pinnace_core::plan::{Goal, Hotfix, PlanOptions, Proposal, ServiceFate};
+use pinnace_core::plan::{Goal, Hotfix, PlanOptions, Proposal, ReleaseChoice, ServiceFate};
 use pinnace_core::swarm::{GroupKey, member_of};
 use pinnace_core::text::fuzzy::nearest;
 use pinnace_core::text::sanitize::{clean, quoted};
 use pinnace_core::world::World;
-use pinnace_engine::docker::{StackCommand, StackInput};
+use pinnace_engine::docker::{NotRestorable, Rotate, StackCommand, StackInput};
 
 use self::unfinished::{Earlier, Successor};
-use crate::cli::args::{DeployArgs, PlanArgs, ProposalArgs, SetArgs};
+use crate::cli::args::{DeployArgs, PlanApplyArgs, PlanArgs, ProposalArgs, SetArgs};
 use crate::cli::change::planning::PlanWithInput;
 use crate::cli::change::progress_text::awaiting;
 use crate::cli::change::{apply, planning, scale, stack_file};
-use crate::cli::connect::cluster_guard::consent;
+use crate::cli::connect::cluster_guard::{admit_journal_write, consent};
 use crate::cli::connect::session::{CliContext, Session};
-use crate::cli::{Exit, Failure, trouble, usage};
+use crate::cli::{Exit, Failure, releases, trouble, usage};
 
 pub async fn deploy(cli: &CliContext, args: &DeployArgs) -> Result<Exit, Failure> {
     let group = stack_file::named_stack(&args.stack)?;
@@ -41,7 +42,16 @@ pub async fn deploy(cli: &CliContext, args: &DeployArgs) -> Result<Exit, Failure
         prune: args.prune,
         with_registry_auth: args.with_registry_auth,
         resolve_image: args.resolve_image.clone(),
+        rotate: match (args.rotate, args.how.dry_run) {
+            (false, _) => Rotate::No,
+            (true, true) => Rotate::DryRun,
+            (true, false) => Rotate::Yes,
+        },
     };
+    if command.rotate == Rotate::Yes {
+        // Secrets are compared by a write, and the plan depends on the result.
+        admit_journal_write(&session, args.how.apply.ack.cluster.as_deref()).await?;
+    }
     let rested = if args.how.dry_run { None } else { unfinished::wait_for_turn(&session, &world, &group).await? };
     let propose = || async {
         let writes =
@@ -51,9 +61,39 @@ pub async fn deploy(cli: &CliContext, args: &DeployArgs) -> Result<Exit, Failure
         if args.how.dry_run || session.is_verbose || world.members(&group).next().is_none() {
             writes.warnings.iter().for_each(|warning| session.out.note(&format!("docker: {warning}")));
         }
-        Ok(docker.propose_stack(&command, &writes).await?)
+        Ok(docker.propose_stack(&command, writes).await?)
     };
-    Box::pin(carry_out(&session, group.clone(), &args.how, &args.skip, rested, propose)).await
+    Box::pin(carry_out(&session, group.clone(), &args.how, &args.how.plan(), &args.skip, rested, propose)).await
+}
+
+pub async fn restore(
+    cli: &CliContext,
+    target: &str,
+    number: u64,
+    prune: bool,
+    args: &PlanApplyArgs,
+) -> Result<Exit, Failure> {
+    let session = Session::open(cli)?;
+    let world = session.world().await?;
+    let (group, scope) = releases::target(&session, &world, target).await?;
+    let choice = ReleaseChoice { group: group.clone(), scope, number, prune };
+    let propose = || async {
+        session.cluster.propose_release(&choice).await.map_err(|error| {
+            let message = format!("cannot restore release {number} of {group}: {error}");
+            match error {
+                NotRestorable::Fault(fault) => fault.into(),
+                NotRestorable::Unknown if !world.keeps_releases() => {
+                    usage("this swarm keeps no releases", releases::enable_hint(&session))
+                }
+                NotRestorable::Unknown => usage(message, releases::list_hint(&session, &group)),
+                NotRestorable::Unreadable(_) => trouble(message, releases::list_hint(&session, &group)),
+            }
+        })
+    };
+    let PlanApplyArgs { dry_run, plan, apply, json, .. } = args.clone();
+    let how = ProposalArgs { dry_run, exit_code: false, allow: plan.allow, care: plan.care, apply, json };
+    let rested = if dry_run { None } else { unfinished::wait_for_turn(&session, &world, &group).await? };
+    Box::pin(carry_out(&session, group.clone(), &how, &args.plan, &[], rested, propose)).await
 }
 
 pub async fn set(cli: &CliContext, args: &SetArgs) -> Result<Exit, Failure> {
@@ -82,7 +122,7 @@ pub async fn set(cli: &CliContext, args: &SetArgs) -> Result<Exit, Failure> {
         session.out.note(&clean(&format!("{} has no variable {name}{}", service.name, meant.unwrap_or_default())));
     }
     let propose = || async { Ok(session.cluster.docker.propose_hotfix(&service.id, &edits).await?) };
-    Box::pin(carry_out(&session, group, &args.how, &[], None, propose)).await
+    Box::pin(carry_out(&session, group, &args.how, &args.how.plan(), &[], None, propose)).await
 }
 
 /// `rested` is the change that was waited for, as it was last read.
@@ -90,6 +130,7 @@ async fn carry_out<F>(
     session: &Session,
     group: GroupKey,
     how: &ProposalArgs,
+    ways: &PlanArgs,
     skip: &[String],
     rested: Option<ChangeSlot>,
     propose: impl Fn() -> F,
@@ -116,11 +157,11 @@ where
     if is_rest {
         proposal.services.iter_mut().for_each(|service| service.has_login &= service.fate != ServiceFate::Unchanged);
     }
-    let ways = PlanArgs { allow: how.allow.clone(), care: how.care.clone(), ..PlanArgs::default() };
     let follows_unfinished =
         how.dry_run && !proposal.files.is_empty() && unfinished::would_give_way(session, &mut world, &group).await?;
-    let options = PlanOptions { left_out, follows_unfinished, ..planning::options(&world, &group, &ways)? };
+    let options = PlanOptions { left_out, follows_unfinished, ..planning::options(&world, &group, ways)? };
     let is_busy = world.history(&group).unfinished().is_some();
+    let rotation = proposal.rotation.clone();
     let goal = Goal::Deploy { group, proposal: Arc::new(proposal) };
     let drawn =
         awaiting(session, "the checks of the plan", PlanWithInput::with_options(session, &mut world, goal, options))
@@ -142,6 +183,10 @@ where
     Ok(match apply::show_or_apply(session, drawn, &how.apply, how.dry_run, None, how.json).await? {
         Exit::Done if how.exit_code && needs_decision => Exit::Choice,
         Exit::Done if how.exit_code && has_difference => Exit::Differs,
+        Exit::Done if has_difference && !how.dry_run => {
+            old_versions::clean_up(session, &rotation).await;
+            Exit::Done
+        }
         Exit::Trouble if how.exit_code && is_only_busy => Exit::Choice,
         Exit::Trouble if !failing.is_empty() => {
             return Err(trouble(format!("still failing since an earlier deploy: {failing}"), why));

@@ -5,6 +5,8 @@ mod hotfixes;
 mod kills;
 mod migrations;
 mod pace;
+mod releases;
+mod rotation;
 mod traps;
 mod twin;
 mod unattended;
@@ -12,8 +14,10 @@ mod waits;
 mod whole_stack;
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use serde_json::{Value, json};
+use swarm_sim::{ServerKind, listen_unix};
 
 use super::databases::{nodes_and_registry, pass};
 use super::revisions::{MARKER, assert_no_marker, newest_change};
@@ -135,6 +139,19 @@ async fn deploy(operator: &Operator, services: &Value, options: &[&str]) -> Said
     let folder = tempfile::tempdir().unwrap();
     let path = stack_file(folder.path(), services);
     run(operator, &[&["deploy", "shop", "--stack-file", path.to_str().unwrap()], options].concat()).await
+}
+
+async fn docker_deploy(swarm: &Swarm, services: &Value) {
+    let folder = tempfile::tempdir().unwrap();
+    let socket = folder.path().join("s");
+    let server = listen_unix(Arc::clone(&swarm.sim), ServerKind::Engine(None), &socket).unwrap();
+    let mut docker = std::process::Command::new("docker");
+    docker
+        .args(["-H", &format!("unix://{}", socket.display()), "stack", "deploy", "shop", "-c"])
+        .arg(stack_file(folder.path(), services));
+    let output = tokio::task::spawn_blocking(move || docker.output()).await.unwrap().unwrap();
+    assert!(output.status.success(), "{output:?}");
+    server.abort();
 }
 
 async fn deployed(services: &Value) -> (Swarm, Operator) {

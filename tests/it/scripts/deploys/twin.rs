@@ -1,9 +1,5 @@
 //! Random stacks, deployed by pinnace and on a twin by plain Docker. `PINNACE_SEQUENCES=300` plays more, `PINNACE_SEED=17` a single one.
 
-use std::sync::Arc;
-
-use swarm_sim::{ServerKind, listen_unix};
-
 use super::*;
 use crate::scripts::random::number;
 use crate::scripts::random::sequence::Dice;
@@ -129,19 +125,6 @@ fn deploy_section(kind: Kind, variant: usize, is_database: bool) -> Value {
         (Kind::Periodic, 0) => json!({ "replicas": 0, "restart_policy": restart }),
         (Kind::Periodic, _) => json!({ "restart_policy": { "delay": "1h" } }),
     }
-}
-
-async fn docker_deploy(swarm: &Swarm, services: &Value) {
-    let folder = tempfile::tempdir().unwrap();
-    let socket = folder.path().join("s");
-    let server = listen_unix(Arc::clone(&swarm.sim), ServerKind::Engine(None), &socket).unwrap();
-    let mut docker = std::process::Command::new("docker");
-    docker
-        .args(["-H", &format!("unix://{}", socket.display()), "stack", "deploy", "shop", "-c"])
-        .arg(stack_file(folder.path(), services));
-    let output = tokio::task::spawn_blocking(move || docker.output()).await.unwrap().unwrap();
-    assert!(output.status.success(), "{output:?}");
-    server.abort();
 }
 
 /// Returns whether Docker's stack came up, and what pinnace did wrong.

@@ -107,7 +107,7 @@ async fn flaws_of_the_pins_in_force_block_no_edit() {
     ] {
         let swarm = Swarm::start();
         let operator = swarm.at("node-1");
-        put_in_force(&operator, "stack/shop", &both).await;
+        Box::pin(put_in_force(&operator, "stack/shop", &both)).await;
         assert!(run(&operator, "check shop").await.exit(0).out.contains("warning pin-shadowed"));
         let said = run(&operator, &format!("apply shop {edit} --ack")).await.exit(0);
         assert!(!said.out.contains("pins-cleared"), "{said:?}");

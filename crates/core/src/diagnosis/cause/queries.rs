@@ -7,7 +7,7 @@ use super::chain::Chain;
 use super::trouble::Trouble;
 use crate::image::registry::{FactQuery, Facts};
 use crate::reference::without_digest;
-use crate::swarm::Service;
+use crate::swarm::{GroupKey, Service};
 use crate::time::Time;
 use crate::world::World;
 
@@ -58,6 +58,8 @@ fn open<'a>(
         }
         let Some(trouble) = Trouble::of(world, service) else { continue };
         left -= 1;
+        // They may have the only revision to go back to.
+        wants.extend(world.release_query(&GroupKey::of(service)));
         if let Some(task) = trouble.failures.first().filter(|task| task.lacked_its_image()) {
             let (image, public) = (facts.image(&task.image), FactQuery::Public(task.image.to_string()));
             wants.extend((!image.answered()).then(|| FactQuery::Image(task.image.to_string())));

@@ -56,6 +56,8 @@ pub fn evidence(world: &World, group: &GroupKey, service: &Service, image: &str)
         clues.found.push(Clue::seen(world.heard));
     }
     clues.add_journal_of_image(&timeline);
+    let released = world.releases(group).worked(&service.name).find(|(_, spec)| same(image, &spec.places.image));
+    clues.found.extend(released.map(|(release, _)| Clue::seen(release.reached)));
     let in_sibling = clues.found.is_empty() && runs_in_sibling(world, group, service, image);
     clues.found.extend(in_sibling.then_some(Clue::seen(None)));
     Evidence { in_sibling, ..Evidence::weigh(&clues.found) }
@@ -81,6 +83,10 @@ pub(super) fn of_revision(
         if clues.found.is_empty() && !same(image, service.image()) && failed_here(world, group, service, image) {
             clues.found.push(Clue::failed_change(None));
         }
+    }
+    let released = world.releases(group).worked(&service.name).find(|(_, spec)| revision.is_in(spec));
+    if let Some((release, _)) = released.filter(|_| revision.source != CandidateSource::Now) {
+        clues.found.push(Clue::seen(release.reached));
     }
     Evidence::weigh(&clues.found)
 }

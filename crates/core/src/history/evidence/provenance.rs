@@ -11,7 +11,7 @@ use crate::text::clean;
 use crate::world::World;
 
 /// Returns whether anything else than the journal knows that a service had an image: its spec, its previous spec, a task,
-/// another instance of the same database, this console, or the local log of this machine.
+/// another instance of the same database, a release, this console, or the local log of this machine.
 ///
 /// # Errors
 /// The queries that must be answered first.
@@ -31,11 +31,12 @@ pub(crate) fn is_known_beside_journal(
         || world.tasks(&service.id).iter().any(|task| is(&task.image))
         || world.task_log(&service.id).remembered.iter().any(|known| is(&known.image))
         || world.replaced_images(&service.id).any(|(image, _)| is(image))
+        || world.releases(group).worked(&service.name).any(|(_, spec)| is(&spec.places.image))
         || history.known_here().any(|(id, image)| *id == service.id && is(image))
     {
         return Ok(true);
     }
-    let mut wants = BTreeSet::new();
+    let mut wants = BTreeSet::from_iter(world.release_query(group));
     if !world.knows_history(&service.id) {
         wants.insert(FactQuery::Tasks(service.id.clone()));
     }

@@ -10,11 +10,12 @@ pub use registries::{RegistryOutage, RegistryWatch};
 
 use crate::change::ChangeRecord;
 use crate::history::external_deploy_detection::{fresh, record};
+use crate::history::releases::Capture;
 use crate::history::{EventSearch, HealthWatch, search_events};
 use crate::image::registry::{Fact, FactQuery, Facts};
 use crate::journal::{ExternalEvent, unknown_events};
 use crate::settings::WriteProtection;
-use crate::swarm::{ChangeId, HealthState, Probe, ServiceId};
+use crate::swarm::{ChangeId, GroupKey, HealthState, Probe, ServiceId};
 use crate::time::Time;
 use crate::world::{ConnectionState, Observation, World};
 
@@ -40,7 +41,7 @@ pub const IN_USE: Duration = Duration::from_secs(15 * 60);
 /// The time after the last key during which a cluster is read every few seconds although nothing happens in it.
 const READ_CLOSELY: Duration = Duration::from_secs(2 * 60);
 
-/// Something to write on this machine.
+/// Something to write: releases in the swarm, and the rest on this machine.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Recording {
     /// Events of the cluster that no change explains.
@@ -49,6 +50,8 @@ pub enum Recording {
     Watched(String),
     /// External deploys: a record for each group, still without an id and an operator.
     Deploys(Vec<ChangeRecord>),
+    /// Groups that may have come to a new release.
+    Releases(Vec<Capture>),
 }
 
 /// How far the recording of one cluster has got.
@@ -68,6 +71,8 @@ pub struct Recorder {
     images: BTreeMap<ServiceId, String>,
     /// The services that were in trouble at the last check.
     health: HealthWatch,
+    /// What was last passed on of each group, with its epoch.
+    captures: BTreeMap<GroupKey, (u64, Capture)>,
 }
 
 impl Recorder {
@@ -105,8 +110,23 @@ impl Recorder {
                 }
             }
             due.extend((!records.is_empty()).then_some(Recording::Deploys(records)));
+            due.extend(self.releases(world, now));
         }
         due
+    }
+
+    fn releases(&mut self, world: &World, now: Time) -> Option<Recording> {
+        let before = std::mem::take(&mut self.captures);
+        let mut due = Vec::new();
+        for (group, _) in world.groups().filter(|_| world.keeps_releases()) {
+            let Some(capture) = Capture::of(world, group, now.before(MINUTE), &BTreeSet::new()) else { continue };
+            let seen = (world.release_epoch(group), capture);
+            if before.get(group) != Some(&seen) {
+                due.push(seen.1.clone());
+            }
+            self.captures.insert(group.clone(), seen);
+        }
+        (!due.is_empty()).then_some(Recording::Releases(due))
     }
 
     /// Returns whether news waits for the next check for events.

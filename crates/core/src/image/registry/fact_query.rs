@@ -30,6 +30,11 @@ pub enum FactQuery {
     Journal,
     /// The external deploys that were recorded for a group.
     ExternalDeploys(GroupKey),
+    /// The releases of a group. Another epoch makes a renewal another query.
+    Releases {
+        group: GroupKey,
+        epoch: u64,
+    },
     /// The name of a network, by its id.
     Network(String),
     /// The recent events of services that the engine remembers.
@@ -76,6 +81,7 @@ impl FactQuery {
                 | Self::Record(_)
                 | Self::Journal
                 | Self::ExternalDeploys(_)
+                | Self::Releases { .. }
                 | Self::Network(_)
                 | Self::EngineEvents
                 | Self::Database(_)

@@ -371,6 +371,7 @@ impl Facts {
                 | FactQuery::Record(_)
                 | FactQuery::Journal
                 | FactQuery::ExternalDeploys(_)
+                | FactQuery::Releases { .. }
                 | FactQuery::Network(_)
                 | FactQuery::EngineEvents) => {
                     self.swarm.insert(want, Fact::Pending);
@@ -420,6 +421,7 @@ impl Facts {
             | FactQuery::Record(_)
             | FactQuery::Journal
             | FactQuery::ExternalDeploys(_)
+            | FactQuery::Releases { .. }
             | FactQuery::Network(_)
             | FactQuery::EngineEvents => match self.swarm.get(want) {
                 Some(Fact::Failed { at, .. }) => now.since(*at) >= PAUSE,
@@ -552,6 +554,7 @@ pub(crate) fn is_answered(want: &FactQuery, facts: &Facts) -> bool {
         | FactQuery::Record(_)
         | FactQuery::Journal
         | FactQuery::ExternalDeploys(_)
+        | FactQuery::Releases { .. }
         | FactQuery::Network(_)
         | FactQuery::EngineEvents => false,
     }

@@ -136,7 +136,7 @@ impl Describe for ObjectStep {
             Self::Login { .. } => format!("docker service update --with-registry-auth {}", quoted(&step.name)),
             Self::RemoveService { .. } => format!("docker service rm {}", quoted(&step.name)),
             Self::Watch { .. } => format!("docker service ps {}", quoted(&step.name)),
-            _ => format!("# {} comes from the stack file", clean(&step.name)),
+            _ => format!("# {} comes from the stack file or release", clean(&step.name)),
         }
     }
 

@@ -76,7 +76,7 @@ pub struct ChangeRow {
 }
 
 impl PartChange {
-    fn detail(&self) -> String {
+    pub(crate) fn detail(&self) -> String {
         let what = match (&self.values, self.how) {
             (Some([from, to]), _) => &format!("{from} → {to}"),
             (None, PartEdit::Added) => "added",

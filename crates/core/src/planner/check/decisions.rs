@@ -35,6 +35,13 @@ fn undone(input: &Inputs<'_>, service: &Service, proposed: &ProposedService, rew
             GroupKind::Service | GroupKind::Nodes => Vec::new(),
         };
     }
+    if input.restores_release() {
+        // To undo hotfixes is what it is for.
+        let parts = returned::brought_back(world, group, service, proposed.after.image(), &proposed.content);
+        let message =
+            parts.map(|parts| format!("the release brings back the change of {parts}, which was rolled back"));
+        return Vec::from_iter(message.map(|message| about(service, Severity::Warning, Code::BringsBack, message)));
+    }
     let mut found = Vec::new();
     let mut warn = |code, message, hint| found.push(about(service, Severity::Warning, code, message).hint(hint));
     if let Some(Replicas { from, .. }) = rewrite.replicas().filter(|_| !proposed.names_replicas) {

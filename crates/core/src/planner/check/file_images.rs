@@ -31,7 +31,11 @@ pub(super) fn check(input: &Inputs<'_>, draft: &Draft<'_>) -> Checked {
             as_pins.push((input.own_key(in_force, before), Some(after.image())));
         }
         let image = ImageRef::parse(after.image());
-        images.extend(image.map(|image| FileImage { service: after.name.clone(), image, line: None }));
+        images.extend(image.map(|image| FileImage {
+            service: after.name.clone(),
+            image,
+            place: input.source().to_owned(),
+        }));
     }
     // The gate also holds an image that already runs against the rules of trust and its contract.
     let mut kept = Vec::new();
@@ -60,14 +64,17 @@ pub(super) fn check(input: &Inputs<'_>, draft: &Draft<'_>) -> Checked {
         }
     }
     checked.wants.extend(stack_file::queries(&images, facts));
-    checked.findings.extend(similar_stack(group, &images, world));
+    if !input.restores_release() {
+        checked.findings.extend(similar_stack(group, &images, world));
+    }
     for file in &images {
         let service = world.service_named(&file.service);
         // A pin that the last file named too is no decision against the file.
         let is_from_file = |service: &Service| {
             last_step_on(world.history(group), service).is_some_and(|(plan, _)| plan.deploys_file())
         };
-        let pins = if service.is_some_and(is_from_file) { &PinDoc::default() } else { in_force };
+        let pins =
+            if input.restores_release() || service.is_some_and(is_from_file) { &PinDoc::default() } else { in_force };
         for mut finding in stack_file::check(group, std::slice::from_ref(file), pins, world, facts) {
             // The gate can only refuse. Here somebody reads the plan, and may acknowledge it.
             let mut is_certain = finding.is(Code::NotSigned);

@@ -11,9 +11,15 @@ use crate::timeline::RunVerdict;
 use crate::world::{OtherEdit, World};
 
 /// Says that only the operator can undo an edit.
-pub(crate) fn copy_is_gone() -> Hint {
+pub(crate) fn copy_is_gone(world: &World) -> Hint {
     "the engine's copy of the revision that worked is gone: deploy the earlier stack file, or correct a variable with "
         + Hint::set_variable()
+        + keep_copies(world)
+}
+
+/// Ends the hint of a rollback that lacks a copy.
+pub(crate) fn keep_copies(world: &World) -> &'static str {
+    if world.keeps_releases() { "" } else { "; `pinnace releases enable` keeps such copies from now on" }
 }
 
 /// Returns the hint for a rollout that an edit of more than the image has paused: only a rollback of that edit ends it.
@@ -130,10 +136,11 @@ fn way_out(world: &World, service: &Service, is_posted: bool) -> Hint {
     } else {
         Hint::rollback(&format!("{} --with all", quoted(&service.name))) + " can undo that edit"
     };
-    match (can_undo(world, service), is_posted) {
+    let is_released = world.releases(&GroupKey::of(service)).worked(&service.name).next().is_some();
+    match (can_undo(world, service), is_posted && !is_released) {
         (true, true) => rollback + "; after this plan, the engine may have no copy left of what worked",
         (true, false) => rollback,
-        (false, _) => copy_is_gone(),
+        (false, _) => copy_is_gone(world),
     }
 }
 

@@ -24,8 +24,8 @@ pub struct FileImage {
     /// The service's whole name.
     pub service: String,
     pub image: ImageRef,
-    /// `None` if Docker read the file.
-    pub(crate) line: Option<usize>,
+    /// Where it is named, for messages: `line 4`, `the file`.
+    pub(crate) place: String,
 }
 
 /// Reads the images of a stack's file.
@@ -49,7 +49,7 @@ pub fn images(stack: &str, text: &str, variables: &Variables) -> Result<Vec<File
         all.extend(services.iter().map(|name| FileImage {
             service: format!("{stack}_{name}"),
             image: image.clone(),
-            line: Some(line),
+            place: format!("line {line}"),
         }));
     }
     all.sort_by(|a, b| a.service.cmp(&b.service));
@@ -69,7 +69,7 @@ pub fn check(group: &GroupKey, images: &[FileImage], in_force: &PinDoc, world: &
     let lasting = export::lasting_images((group, &Scope::Group), in_force, world, facts);
     let lasting: BTreeMap<_, _> = lasting.iter().map(|(service, image)| (&service.id, image)).collect();
     let (mut found, stack) = (Vec::new(), quoted(&group.name));
-    for FileImage { service: name, image, line } in images {
+    for FileImage { service: name, image, place } in images {
         let about =
             |severity, code, message: String| Finding::new(severity, code, name.clone(), message).on([name.clone()]);
         let Some(service) = world.members_named(group, name).find(|service| service.name == *name) else {
@@ -85,7 +85,6 @@ pub fn check(group: &GroupKey, images: &[FileImage], in_force: &PinDoc, world: &
             None => is_equivalent(image.without_digest(), without_digest(other)),
         };
         let write = format!("`pinnace pins {stack} --write FILE` writes");
-        let place = line.map_or_else(|| "the file".to_owned(), |line| format!("line {line}"));
         let resolved = digest.as_ref().map(|digest| format!("{}@{}", image.without_digest(), digest.short()));
         let has = format!("{place} has {}", resolved.as_ref().unwrap_or(&image.text));
         let pinned = in_force.effective(group, service).and(lasting.get(&service.id));

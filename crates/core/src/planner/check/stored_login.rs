@@ -59,7 +59,8 @@ fn refused_login(input: &Inputs<'_>, service: &Service, host: &str, wants: &mut 
     );
     let severity = if input.is_rollback() { Severity::Info } else { Severity::Warning };
     let finding = about(service, severity, Code::StoredLogin, message);
-    let flag = if input.deploys_file() { "--with-registry-auth" } else { "--send-credentials" };
+    let flag =
+        if input.deploys_file() && !input.restores_release() { "--with-registry-auth" } else { "--send-credentials" };
     Some(finding.hint(Control::Credentials.press_or_add(flag) + ", so that yours replace them"))
 }
 

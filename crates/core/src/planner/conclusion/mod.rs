@@ -74,6 +74,7 @@ fn say_if_idle(input: &Inputs<'_>, draft: &mut Draft<'_>) {
                 "nothing to do, as far as the swarm can be read"
             }
             _ if !input.options.left_out.is_empty() => "nothing to do: every step is left out",
+            _ if input.restores_release() => "nothing to do: the swarm has what this release would restore",
             _ if input.deploys_file() => "nothing to do: the swarm has what the file says",
             _ if input.proposal.is_some() => "nothing to do: the service has that already",
             PlanKind::Redeploy => "no task to restart: every service of the plan is stopped",

@@ -1,9 +1,11 @@
 //! The edits of findings, made once after all checks: the errors that the operator allowed, and the remedies for a stack file.
 
 use crate::finding::{Code, Finding, Guess, Severity};
+use crate::plan::{ProposedService, ServiceFate};
 use crate::planner::Inputs;
-use crate::swarm::Database;
+use crate::swarm::{Database, GroupKind};
 use crate::text::hint::Control;
+use crate::text::{Hint, quoted};
 
 /// The errors that rest on a guess from names, or on a risk that only the operator can weigh. They may be allowed, on the
 /// record.
@@ -18,7 +20,9 @@ pub const GUESSES: [Code; 7] = [
 ];
 
 pub(super) fn apply(input: &Inputs<'_>, findings: &mut Vec<Finding>) {
-    if input.deploys_file() {
+    if input.restores_release() {
+        fit_to_release(input, findings);
+    } else if input.deploys_file() {
         fit_to_file(findings);
     }
     for error in findings.iter_mut().filter(|finding| finding.severity == Severity::Error) {
@@ -37,6 +41,28 @@ pub(super) fn apply(input: &Inputs<'_>, findings: &mut Vec<Finding>) {
             None => continue,
         };
         (error.severity, error.guess, error.hint) = (Severity::Warning, Some(Guess::Allowed), hint.into());
+    }
+}
+
+/// Fits them to a release, whose policies would overwrite a remedy by hand, and cannot be edited.
+fn fit_to_release(input: &Inputs<'_>, findings: &mut Vec<Finding>) {
+    const OF_POLICIES: [Code; 3] = [Code::DatabaseStartFirst, Code::DangerousPolicy, Code::OneWayUpdate];
+    for finding in findings.iter_mut().filter(|finding| OF_POLICIES.iter().any(|code| finding.is(*code))) {
+        let name = finding.services.first().map(|name| quoted(name)).unwrap_or_default();
+        finding.hint =
+            "the release has this policy; " + Hint::revisions(&name) + " lists revisions to restore without it";
+        finding.shared_hint = None;
+    }
+    let has_difference = |proposed: &ProposedService| proposed.fate != ServiceFate::Unchanged;
+    if input.group.kind == GroupKind::Stack
+        && input.proposal.is_some_and(|proposal| proposal.services.iter().any(has_difference))
+    {
+        findings.retain(|finding| !finding.is(Code::WillBeOverwritten));
+        findings.push(input.finding(
+            Severity::Info,
+            Code::WillBeOverwritten,
+            "the next deploy of the stack file undoes this",
+        ));
     }
 }
 

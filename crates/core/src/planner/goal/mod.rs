@@ -9,6 +9,7 @@ mod left_out;
 pub(crate) mod node;
 mod pins;
 mod redeploy;
+mod releases;
 mod rollback;
 pub(crate) mod scale;
 
@@ -26,6 +27,7 @@ use crate::world::World;
 pub(super) fn draft_steps<'a>(input: &Inputs<'a>) -> Draft<'a> {
     let mut draft = Draft { pins_after: input.pins_before.clone(), ..Draft::default() };
     journal::require_journal(input, &mut draft);
+    releases::require_releases(input, &mut draft);
     add_steps(input, &mut draft);
     if let Err(problem) = control_plane::ask_control_plane(input, &mut draft) {
         draft.findings.push(input.finding(Severity::Error, Code::ControlPlaneRefuses, problem.why).hint(problem.hint));

@@ -19,7 +19,7 @@ use crate::docker::spec_parts::{CONTAINER_LABELS, LABELS, named_entries};
 const OPENED: [&str; 3] =
     ["/TaskTemplate/Resources", "/TaskTemplate/Resources/Limits", "/TaskTemplate/Resources/Reservations"];
 
-pub(super) fn changes(from: &Value, to: &Value) -> Vec<PartChange> {
+pub(in crate::docker) fn changes(from: &Value, to: &Value) -> Vec<PartChange> {
     let mut found = Vec::new();
     compare(from, to, "", &mut found);
     if found.iter().any(|change| change.key.path == IMAGE) {

@@ -1,11 +1,13 @@
-//! Specs that a stack file or a hotfix proposes. The planner gets a [`Proposal`] without values; the values stay in this client's
+//! Specs that a stack file, a release or a hotfix proposes. The planner gets a [`Proposal`] without values; the values stay in this client's
 //! memory, where the steps find them by their hashes.
 
 mod corrections;
 mod difference;
 mod objects;
 mod refusals;
+mod release;
 mod rewrite;
+mod rotation;
 mod stack_client;
 mod stack_input;
 mod stored_form;
@@ -13,15 +15,18 @@ mod stored_form;
 use std::collections::BTreeMap;
 
 use base64::Engine as _;
+pub(super) use difference::changes;
 use pinnace_core::plan::{Hotfix, ObjectStep, Proposal, ProposedService, Resource, ServiceFate, Step};
 use pinnace_core::reference::digest_of;
 use pinnace_core::swarm::id::ServiceId;
 use pinnace_core::swarm::{CPU_LIMIT, IMAGE, MEMORY_LIMIT, REPLICAS, STACK, Service};
 use pinnace_core::text::hash::sorted_hash;
 use pinnace_core::text::problem::Problem;
+pub use release::NotRestorable;
 use serde_json::{Value, json};
-pub use stack_client::{StackCommand, StackError, StackWrites};
+pub use stack_client::{Rotate, StackCommand, StackError, StackWrites};
 pub use stack_input::StackInput;
+pub(super) use stored_form::canonical;
 use stored_form::{as_stored, without_new_ids};
 
 use super::client::Docker;
@@ -34,8 +39,13 @@ use crate::credentials::Redacted;
 
 impl Docker {
     /// Compares the writes of a deploy with the swarm as it is now.
-    pub async fn propose_stack(&self, command: &StackCommand, writes: &StackWrites) -> Result<Proposal, DockerError> {
+    pub async fn propose_stack(
+        &self,
+        command: &StackCommand,
+        mut writes: StackWrites,
+    ) -> Result<Proposal, DockerError> {
         let mut proposal = Proposal {
+            rotation: Box::pin(self.choose_versions(command, &mut writes)).await?,
             files: command.input.names(),
             removed: writes.removed.clone(),
             sends_logins: command.with_registry_auth,
@@ -52,14 +62,12 @@ impl Docker {
             };
             match resource {
                 Resource::Network => continue,
-                Resource::Secret => proposal.kept_secrets.push(name.clone()),
+                Resource::Secret if command.rotate != Rotate::Yes => proposal.kept_secrets.push(name.clone()),
                 Resource::Config if found["Spec"]["Data"] != spec["Data"] => {
                     let why = format!("the config {name} has other content in the swarm, which never changes one");
-                    proposal
-                        .refusals
-                        .push((name.clone(), Problem::new(why, "give the new content a new `name` in the file")));
+                    proposal.refusals.push((name.clone(), Problem::new(why, Rotate::HINT)));
                 }
-                Resource::Config => {}
+                Resource::Config | Resource::Secret => {}
             }
             if found["Spec"]["Labels"] != spec["Labels"] {
                 proposal.resources.push((name.clone(), ObjectStep::Relabel { resource }));

@@ -12,7 +12,7 @@ use crate::docker::DockerError;
 use crate::docker::client::{Docker, encoded};
 use crate::docker::service_update::{ServiceRevision, UpdateCredentials};
 
-fn if_found<T>(read: Result<T, DockerError>) -> Result<Option<T>, DockerError> {
+pub(super) fn if_found<T>(read: Result<T, DockerError>) -> Result<Option<T>, DockerError> {
     match read {
         Err(fault) if fault.is_not_found() => Ok(None),
         read => read.map(Some),
@@ -64,12 +64,13 @@ impl Docker {
         Ok(())
     }
 
-    /// Has the engine compare a proposed secret with the one that it has. That is a write which changes nothing.
-    ///
-    /// # Errors
-    /// A final fault if the content differs.
-    pub async fn compare_secret(&self, name: &str) -> Result<(), DockerError> {
-        self.update_resource(Resource::Secret, name, false).await
+    /// Returns whether a proposed secret has the content of the one with its name. The engine tells only by refusing a write of
+    /// other content, and the same content changes nothing.
+    pub async fn is_same_secret(&self, name: &str) -> Result<bool, DockerError> {
+        match self.update_resource(Resource::Secret, name, false).await {
+            Err(fault) if fault.status() == Some(400) => Ok(false),
+            written => written.map(|()| true),
+        }
     }
 
     async fn update_resource(&self, kind: Resource, name: &str, sets_labels: bool) -> Result<(), DockerError> {

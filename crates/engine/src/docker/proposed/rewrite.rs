@@ -129,7 +129,7 @@ impl ServiceRevision {
 }
 
 impl Docker {
-    /// Finds the values that a step needs: in this process, or for the way back also among the engine's copies.
+    /// Finds the values that a step needs: in this process, or for the way back also among the engine's copies and the releases.
     pub(crate) async fn rewrite_source(
         &self,
         now: &ServiceRevision,
@@ -148,12 +148,22 @@ impl Docker {
         }
         copies.extend(self.held().specs(&now.service.name));
         let wanted = rewrite.toward(direction);
-        let ranked = copies.into_iter().filter_map(|copy| {
+        let rank = |copy: Value| {
             let own = end_of(&now.rewritten(rewrite, direction, &copy), rewrite);
             let rank = (own.labelled == wanted.labelled, own.revision.text == wanted.revision.text);
             is_at(&own, rewrite, direction).then_some((rank, copy))
-        });
-        let Some((_, mut spec)) = ranked.max_by_key(|(rank, _)| *rank) else { return Ok(None) };
+        };
+        let mut ranked: Vec<_> = copies.into_iter().filter_map(rank).collect();
+        if direction == Direction::Back && ranked.iter().all(|((has_labels, _), _)| !has_labels) {
+            let released = Box::pin(self.released_specs(&now.service)).await.unwrap_or_default();
+            // A release stays the same through a forced restart.
+            let forced = released.iter().cloned().map(|mut spec| {
+                set(&mut spec, FORCE, now.spec.pointer(FORCE).cloned());
+                spec
+            });
+            ranked.extend(forced.chain(released.iter().cloned()).filter_map(rank));
+        }
+        let Some((_, mut spec)) = ranked.into_iter().max_by_key(|(rank, _)| *rank) else { return Ok(None) };
         self.resolve_ids(&mut spec).await?;
         Ok(Some(SourceSpec(spec)))
     }

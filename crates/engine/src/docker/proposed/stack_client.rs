@@ -51,6 +51,19 @@ pub struct StackCommand {
     pub prune: bool,
     pub with_registry_auth: bool,
     pub resolve_image: String,
+    pub rotate: Rotate,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Rotate {
+    No,
+    /// Secrets keep their versions, because to compare one is a write.
+    DryRun,
+    Yes,
+}
+
+impl Rotate {
+    pub const HINT: &str = "add `--rotate` to deploy it under a new name";
 }
 
 /// What `docker stack deploy` would have written, by name.

@@ -1,10 +1,10 @@
 //! What the engine makes of a posted spec, and the form in which two specs are equal if they mean the same.
 
+use pinnace_core::swarm::PLATFORMS;
 use serde_json::{Value, json};
 
 use crate::docker::client::is_older;
 use crate::docker::spec_parts::{CONFIGS, ENVIRONMENT, NETWORKS, SECRETS};
-use pinnace_core::swarm::PLATFORMS;
 
 /// What the engine fills in: in which objects, which member, and its value. It writes these words in lower case.
 const DEFAULTS: [(&str, &str, &str); 11] = [
@@ -98,7 +98,7 @@ fn fill(spec: &mut Value, path: &str, member: &str, default: &Value) {
 }
 
 /// Returns a spec without what clients write differently: empty values, and the order of what has none.
-pub(super) fn canonical(spec: &Value) -> Value {
+pub(in crate::docker) fn canonical(spec: &Value) -> Value {
     let mut spec = spec.clone();
     fill_in(&mut spec);
     if let Some(Value::Array(platforms)) = spec.pointer_mut(PLATFORMS) {

@@ -116,10 +116,13 @@ impl ChangeRun {
         let lacks_them = !self.cluster.docker.has_values(turn.step);
         if lacks_them {
             let verb = if self.record.plan.is_hotfix() { "set" } else { "deploy" };
-            let text = format!(
-                "the journal has no values for {}: run the same `pinnace {verb}` again to go on",
-                turn.step.name
-            );
+            let name = &turn.step.name;
+            let text = match self.record.plan.restored_release() {
+                Some(number) => format!(
+                    "release {number} no longer gives the planned spec of {name}: end this change, and plan again"
+                ),
+                None => format!("the journal has no values for {name}: run the same `pinnace {verb}` again to go on"),
+            };
             self.halt(OpenQuestion::new(Question::Stopped, None, &text), OperatorCommand::Stop);
         }
         lacks_them

@@ -1,7 +1,9 @@
-//! The planning of a proposal: the steps that a stack file or a hotfix needs.
+//! The planning of a proposal: the steps that a stack file, a release or a hotfix needs.
 
 mod jobs;
 mod logins;
+mod release;
+mod resources;
 mod tasks;
 mod unchanged;
 pub(super) mod undo;
@@ -25,16 +27,20 @@ use crate::planner::goal::scale::scale;
 use crate::planner::order::precautions::probe;
 use crate::planner::{Draft, Inputs, about, ignored_labels};
 use crate::swarm::{Database, EditableFields, FailureAction, GroupKey, MOUNTS, Service, ServiceMode, member_of};
-use crate::text::{clean, join_names, quoted};
+use crate::text::{clean, quoted};
 use crate::timeline::{RunVerdict, Workload};
 
 pub(crate) fn deploy(input: &Inputs<'_>, draft: &mut Draft<'_>, proposal: &Proposal) {
-    resources(input, draft, proposal);
+    resources::add(input, draft, proposal);
     let mut source = DeploySource { files: proposal.files.clone(), ..DeploySource::default() };
     let mut numbers = BTreeMap::new();
     let mut workloads = BTreeMap::new();
     if input.deploys_file() {
         draft.wants.extend(unread(input.history, input.history.newest_first()));
+    }
+    if let Some(restored) = &proposal.release {
+        source.release = Some(restored.choice.number);
+        source.skipped = release::explain(input, draft, proposal, restored);
     }
     for proposed in &proposal.services {
         let name = &proposed.after.name;
@@ -43,6 +49,11 @@ pub(crate) fn deploy(input: &Inputs<'_>, draft: &mut Draft<'_>, proposal: &Propo
         }
         let workload = jobs::workload(input, draft, &proposed.after);
         workloads.insert(name, workload);
+        // It may have looked like a server when the release was stored.
+        if workload == Workload::Job && input.restores_release() {
+            source.skipped.push(name.clone());
+            continue;
+        }
         if let ServiceFate::Created(spec) = &proposed.fate {
             create(input, draft, &proposed.after, spec, workload);
             continue;
@@ -81,8 +92,10 @@ pub(crate) fn deploy(input: &Inputs<'_>, draft: &mut Draft<'_>, proposal: &Propo
         source.skipped.push(name.clone());
     }
     for service in removed(input, proposal) {
-        let message = "the file does not have it, so it is removed with its logs; no rollback brings it back";
-        let hint = "deploy without `--prune` to keep it";
+        let way_back = if input.world.keeps_releases() { "only a release" } else { "no rollback" };
+        let message =
+            format!("{} does not have it, so it is removed with its logs; {way_back} brings it back", input.source());
+        let hint = "leave out `--prune` to keep it";
         draft.findings.push(about(service, Severity::Warning, Code::ServiceRemoval, message).hint(hint));
         let ends = input.world.health(&service.id).map_or(0, |health| health.running);
         let removal = ObjectStep::RemoveService { service: service.id.clone() };
@@ -110,34 +123,18 @@ fn removed<'a>(input: &Inputs<'a>, proposal: &Proposal) -> impl Iterator<Item = 
     services.filter(|service| !input.options.left_out.contains(&service.name))
 }
 
-fn resources(input: &Inputs<'_>, draft: &mut Draft<'_>, proposal: &Proposal) {
-    for (name, object) in &proposal.resources {
-        draft.steps.push(Step::new(name, StepAction::Update, StepKind::Object(object.clone())));
-    }
-    for (name, refusal) in proposal.refusals.iter().filter(|(name, _)| !input.options.left_out.contains(name)) {
-        let finding = Finding::new(Severity::Error, Code::EngineRefuses, clean(name), clean(&refusal.why));
-        draft.findings.push(finding.hint(refusal.hint.clone()));
-    }
-    if !proposal.kept_secrets.is_empty() {
-        let names = clean(&join_names(&proposal.kept_secrets, 4));
-        let message =
-            format!("a secret cannot be read, so the engine compares {names} first; other content ends the deploy");
-        draft.findings.push(input.finding(Severity::Info, Code::SecretUnread, message));
-    }
-}
-
 /// Returns the service that a proposal is for, unless it cannot be made to that service.
 fn proposed_for<'a>(input: &Inputs<'a>, draft: &mut Draft<'_>, proposed: &ProposedService) -> Option<&'a Service> {
     let after = &proposed.after;
     let before = if let ServiceFate::Changed { before, .. } = &proposed.fate { before } else { after };
+    let rename = if input.restores_release() { "" } else { "rename it in the file, or " };
     let (why, hint) = match input.world.services.get(&after.id) {
-        _ if GroupKey::of(before) != *input.group => (
-            "a service of this name exists outside the stack",
-            "rename it in the file, or remove that service".to_owned(),
-        ),
+        _ if GroupKey::of(before) != *input.group => {
+            ("a service of this name exists outside the stack", format!("{rename}remove that service"))
+        }
         _ if std::mem::discriminant(&before.mode) != std::mem::discriminant(&after.mode) => (
             "the engine does not change the mode of a service",
-            format!("rename it in the file, or remove it first: `docker service rm {}`", quoted(&after.name)),
+            format!("{rename}remove it first: `docker service rm {}`", quoted(&after.name)),
         ),
         Some(service) if after.is_held() && input.world.has_leftover_hold(service) => (
             "it still has the hold of a canary, so only its first tasks would change",
@@ -178,8 +175,8 @@ fn push_rewrite(
         engine_rolls_back: after.policy.on_failure == FailureAction::Rollback,
         credentials: match (input.deploys_file(), has_login) {
             (true, true) => CredentialOrigin::Operator,
-            (true, false) => CredentialOrigin::Stored,
-            (false, _) => credentials(input, draft, service, after.image()),
+            (true, false) if !input.restores_release() => CredentialOrigin::Stored,
+            _ => credentials(input, draft, service, after.image()),
         },
         rewrite: Some(Box::new(Rewrite { origin_worked, ..rewrite.clone() })),
         ..image_step(input, service, &EditableFields { update: None, ..after.places.clone() })
@@ -196,8 +193,11 @@ fn push_rewrite(
     if Database::of(service).is_some()
         && let Some(mount) = mounts().filter(is_other).find(has_data)
     {
-        let message =
-            format!("it is a database, and the file replaces its mount {}: it may start on other data", mount.key.name);
+        let message = format!(
+            "it is a database, and {} replaces its mount {}: it may start on other data",
+            input.source(),
+            mount.key.name
+        );
         let hint = "make sure where the newest data is";
         draft.findings.push(about(service, Severity::Warning, Code::DatabaseMounts, message).hint(hint));
     }

@@ -9,6 +9,7 @@ use crate::plan::{
     ObjectStep, PartChange, Replaced, Replicas, Scope, SpecEdit, Step, StepAction, StepState, TaskImpact,
     forbids_start_first, has_start_first,
 };
+use crate::planner::check::other_causes::keep_copies;
 use crate::planner::goal::scale::unscale;
 use crate::planner::{Draft, Inputs, about};
 use crate::swarm::{
@@ -33,7 +34,20 @@ pub(crate) fn undo_beside_specs(input: &Inputs<'_>, draft: &mut Draft<'_>, scope
                 format!("`docker service rm {}` removes it", quoted(&step.name)),
             ),
             (Some(ObjectStep::RemoveService { .. }), None) => {
-                ("that deploy removed it, and it cannot come back", "deploy the earlier file".to_owned())
+                match input.world.releases(input.group).worked(&step.name).next() {
+                    Some((release, _)) => (
+                        "that deploy removed it, and this plan does not bring it back",
+                        format!(
+                            "`pinnace rollback {} --release {}` does",
+                            quoted(&input.group.to_string()),
+                            release.number
+                        ),
+                    ),
+                    None => (
+                        "that deploy removed it, and it cannot come back",
+                        format!("deploy the earlier file{}", keep_copies(input.world)),
+                    ),
+                }
             }
             (_, Some(service)) => {
                 let stands = step.replicas().is_some_and(|count| service.mode == ServiceMode::Replicated(count.to));
@@ -98,9 +112,25 @@ pub(crate) fn restore_settings(input: &Inputs<'_>, draft: &mut Draft<'_>, servic
         let severity =
             if lost.iter().any(|change| change.key.is_in_template()) { Severity::Warning } else { Severity::Info };
         let message = format!("this cannot come back, and stays as it is: {}", PartChange::join(lost));
-        draft
-            .findings
-            .push(about(service, severity, Code::PartMissing, message).hint("deploy the earlier file to restore it"));
+        draft.findings.push(
+            about(service, severity, Code::PartMissing, message)
+                .hint(format!("deploy the earlier file to restore it{}", keep_copies(input.world))),
+        );
+    }
+}
+
+/// Lets the last step restore the label in which a stack names the image, if it goes back to a release.
+pub(crate) fn restore_stack_image(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service, way: &RollbackTarget) {
+    let mut released = input.world.releases(input.group).worked(&service.name);
+    let Some((_, spec)) = released.find(|(_, spec)| spec.places.image == way.places.image) else { return };
+    let Some((earlier, present)) = spec.stack_image.as_deref().zip(service.label(STACK_IMAGE)) else { return };
+    if earlier != present
+        && !input.options.rollback.image_only
+        && let Some(image) = draft.steps.last_mut().and_then(Step::image_mut)
+        && !image.keeps_image()
+        && image.edits.iter().all(|edit| edit.path != STACK_IMAGE_LABEL)
+    {
+        image.edits.push(SpecEdit::new(STACK_IMAGE_LABEL, Some(present.into()), Some(earlier.into())));
     }
 }
 

@@ -4,7 +4,7 @@ use crate::finding::{Code, Finding, Severity};
 use crate::history::{DockerRollback, is_mended_by_docker, revisions};
 use crate::plan::Scope;
 use crate::planner::Inputs;
-use crate::planner::check::other_causes::copy_is_gone;
+use crate::planner::check::other_causes::{copy_is_gone, keep_copies};
 use crate::planner::goal::rollback::root_causes::other_cause;
 use crate::swarm::{ChangeId, HealthState, Service};
 use crate::text::{Hint, quoted};
@@ -110,8 +110,10 @@ pub(crate) fn dead_end_findings(
         let hint = match (offer, parts_are_lost) {
             (Some(offer), _) => offer.clone(),
             // Images are in the journal, and other parts are not.
-            (None, Some(true)) => copy_is_gone(),
-            (None, Some(false)) => choose + "; if more than the image changed, the copy of what worked is gone",
+            (None, Some(true)) => copy_is_gone(world),
+            (None, Some(false)) => {
+                choose + "; if more than the image changed, the copy of what worked is gone" + keep_copies(world)
+            }
             (None, None) => choose,
         };
         if is_choice && world.service_named(&subject).is_some() {

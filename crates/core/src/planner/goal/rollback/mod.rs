@@ -13,13 +13,13 @@ use crate::diagnosis::cause::is_innocent;
 use crate::finding::{Code, Finding, Severity};
 use crate::history::{
     CandidateSource, DockerRollback, RollbackTarget, claimed_by, describe_edits, evidence, is_known_beside_journal,
-    queries, undoes_rollback,
+    queries, revisions, undoes_rollback,
 };
 use crate::image::registry::FactQuery;
 use crate::plan::{RollbackChoice, Scope, Step, StepAction, StepParts};
 use crate::planner::check::image_check_input::ImageCheckReason;
 use crate::planner::check::other_causes::other_edit;
-use crate::planner::goal::deploy::undo::restore_settings;
+use crate::planner::goal::deploy::undo::{restore_settings, restore_stack_image};
 use crate::planner::goal::image::leftover_hold::end_leftover_holds;
 use crate::planner::goal::image::{keep, push_step};
 use crate::planner::goal::left_out::leave_out;
@@ -98,6 +98,7 @@ pub(crate) fn back(input: &Inputs<'_>, draft: &mut Draft<'_>, scope: &Scope, to:
             draft.findings.extend(skipped_image(input, service, way));
         }
         if to.is_none() {
+            draft.findings.extend(skipped_revision(input, service, way));
             check_cause(input, draft, scope, service);
         }
         roll_back(input, draft, service, way);
@@ -143,6 +144,21 @@ fn skipped_image(input: &Inputs<'_>, service: &Service, way: &RollbackTarget) ->
         let message = format!("this goes back past {}, which is not known to have run", short(image));
         about(service, Severity::Info, Code::NotKnownToRun, message)
             .hint("if that one worked, choose it with " + Control::Candidates.or("--to"))
+    })
+}
+
+/// Names the previous spec if a release is preferred to it for want of proof, and its image does not tell it apart.
+fn skipped_revision(input: &Inputs<'_>, service: &Service, way: &RollbackTarget) -> Option<Finding> {
+    let target = way.revision.as_ref().filter(|target| matches!(target.source, CandidateSource::Release(_)))?;
+    let all = revisions(input.world, input.group, service);
+    let previous = all.iter().find(|revision| revision.source == CandidateSource::EnginePrevious)?;
+    (previous.verdict == RunVerdict::NotKnown && skipped_image(input, service, way).is_none()).then(|| {
+        let message = format!(
+            "this goes back past the previous spec, which is not known to have run: {}",
+            target.describe_change(previous)
+        );
+        about(service, Severity::Info, Code::NotKnownToRun, message)
+            .hint("if that one worked, choose it with " + Control::Candidates.or(format!("--to {}", previous.id())))
     })
 }
 
@@ -263,6 +279,7 @@ pub(crate) fn roll_back(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Ser
     let action = if is_update { StepAction::Update } else { StepAction::Rollback };
     push_step(input, draft, service, &places, action, reasons, chosen);
     restore_settings(input, draft, service, way);
+    restore_stack_image(input, draft, service, way);
     if let Some(step) = draft.steps.last_mut().filter(|step| step.action != StepAction::None).and_then(Step::image_mut)
     {
         let undoes_image = !keeps_image && undoes_rollback(input.world, input.group, service, &places.image);
@@ -337,7 +354,9 @@ fn has_nothing_to_lose(input: &Inputs<'_>, service: &Service, way: &RollbackTarg
 fn check_revision(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service, way: &RollbackTarget, is_unsaid: bool) {
     if has_nothing_to_lose(input, service, way) {
         let message = "it is not known whether this revision worked";
-        return draft.findings.push(about(service, Severity::Info, Code::NotKnownToRun, message));
+        let hint =
+            if input.world.keeps_releases() { "" } else { "`pinnace releases enable` keeps what worked from now on" };
+        return draft.findings.push(about(service, Severity::Info, Code::NotKnownToRun, message).hint(hint));
     }
     let (code, message) = match way.revision.as_ref().map(|revision| revision.verdict) {
         Some(RunVerdict::NotKnown) if is_unsaid => (Code::NotKnownToRun, "this revision is not known to have run"),

@@ -9,6 +9,7 @@ use crate::history::{
 };
 use crate::image::registry::FactQuery;
 use crate::plan::{ImageStep, Restore, Scope, StepState};
+use crate::planner::check::other_causes::keep_copies;
 use crate::planner::goal::deploy::undo::undo_beside_specs;
 use crate::planner::{Draft, Inputs, about};
 use crate::reference::Digest;
@@ -35,9 +36,10 @@ pub(crate) fn named_revision(input: &Inputs<'_>, draft: &mut Draft<'_>, scope: &
     } else if ways.is_empty() && draft.wants.is_empty() {
         let finding =
             Finding::new(Severity::Error, Code::NoWayBack, clean(id), "the engine has no copy of this revision");
-        draft
-            .findings
-            .push(finding.hint("`pinnace history SERVICE` lists what is left; `--to IMAGE` restores an image alone"));
+        draft.findings.push(finding.hint(
+            "`pinnace history SERVICE` lists what is left; `--to IMAGE` restores an image alone".to_owned()
+                + keep_copies(input.world),
+        ));
     }
     ways
 }
@@ -56,7 +58,10 @@ fn replaced_revision(
     if at.is_none() && draft.wants.is_empty() {
         let message = "the engine's copy of the revision before that change is gone";
         let finding = about(service, Severity::Error, Code::NoWayBack, message);
-        draft.findings.push(finding.hint("deploy it again; `--to IMAGE` restores its image alone"));
+        draft.findings.push(
+            finding
+                .hint("deploy it again; `--to IMAGE` restores its image alone".to_owned() + keep_copies(input.world)),
+        );
     }
     at.filter(|at| *at > 0).map(|at| RollbackTarget::from(&all[at]))
 }

@@ -104,7 +104,7 @@ fn try_previous_spec(
         && service.previous_template.is_some();
     let hint = |name: &str| {
         if has_lost_parts {
-            copy_is_gone()
+            copy_is_gone(input.world)
         } else {
             "find the cause first: "
                 + Hint::logs(name)

@@ -1,0 +1,144 @@
+//! Whether a capture is a new release, and which releases may go.
+
+use std::collections::BTreeSet;
+
+use super::Capture;
+use crate::journal::{GroupReleases, Release, ReleaseFault, SpecStanding};
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Keeping {
+    /// Nothing is known to work yet.
+    Nothing,
+    /// This release is the last one, and has all that works.
+    Unchanged(u64),
+    /// The group is back at this earlier release.
+    Returned(u64),
+    /// A new release, with the standing of each present spec.
+    New(Vec<SpecStanding>),
+}
+
+impl Keeping {
+    pub fn decide(capture: &Capture, releases: &GroupReleases) -> Self {
+        let mut standings = Vec::new();
+        for spec in &releases.present {
+            // An outage does not undo that a spec has worked.
+            let has_worked = releases.proves(&spec.name);
+            let now = capture.services.get(&spec.name).and_then(|service| service.standing);
+            let Some(standing) = has_worked.then_some(SpecStanding::Worked).or(now) else { return Self::Nothing };
+            standings.push(standing);
+        }
+        if !standings.contains(&SpecStanding::Worked) {
+            return Self::Nothing;
+        }
+        let covers = |release: &Release| {
+            let mut present = releases.present.iter().zip(&standings);
+            release.services.iter().all(|service| capture.services.contains_key(&service.spec.name))
+                && present.all(|(spec, now)| release.standing_of(spec).unwrap_or(SpecStanding::Unproven) >= *now)
+        };
+        if let Some(last) = releases.kept.first().filter(|last| covers(last)) {
+            return Self::Unchanged(last.number);
+        }
+        // Where a service fails, an earlier release with another spec of it must not become its last good one.
+        let earlier = releases.kept.iter().find(|release| releases.is_present(release) && covers(release));
+        earlier.map_or(Self::New(standings), |release| Self::Returned(release.number))
+    }
+}
+
+/// Returns the first free number above those of the readable releases, so that a forged one cannot use the numbers up.
+pub fn next_number(releases: &GroupReleases) -> u64 {
+    let highest = releases.kept.iter().map(|release| release.number).max().unwrap_or(0);
+    let taken: BTreeSet<u64> = releases.skipped.iter().map(|skipped| skipped.number).collect();
+    (highest.saturating_add(1)..u64::MAX).find(|number| !taken.contains(number)).unwrap_or(u64::MAX)
+}
+
+/// Returns the numbers of the releases beyond the last `count` states, except those with the last good spec of a present service.
+pub fn surplus(releases: &GroupReleases, count: usize) -> Vec<u64> {
+    let mut states: Vec<&Release> = Vec::new();
+    for release in &releases.kept {
+        let repeats_it = |later: &&Release| {
+            later.services.len() == release.services.len()
+                && release.services.iter().all(|service| later.standing_of(&service.spec) >= Some(service.standing))
+        };
+        if states.len() < count && !states.iter().any(repeats_it) {
+            states.push(release);
+        }
+    }
+    let last_good = releases.present.iter().filter_map(|spec| releases.worked(&spec.name).next());
+    let needed: BTreeSet<u64> =
+        last_good.map(|(release, _)| release).chain(states.iter().copied()).map(|release| release.number).collect();
+    // One that cannot be read goes when it would have gone anyway.
+    let oldest = needed.first().filter(|_| states.len() == count);
+    let skipped = releases
+        .skipped
+        .iter()
+        .filter(|skipped| skipped.fault != ReleaseFault::Newer && Some(&skipped.number) < oldest);
+    let kept = releases.kept.iter().map(|release| release.number).filter(|number| !needed.contains(number));
+    kept.chain(skipped.map(|skipped| skipped.number)).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::CapturedService;
+    use super::super::sample::{releases, service};
+    use super::*;
+    use crate::journal::SkippedRelease;
+    use crate::journal::SpecStanding::{Idle, Unproven, Worked};
+    use crate::swarm::GroupKey;
+
+    #[test]
+    fn only_something_new_that_works_makes_a_release() {
+        // `?` is too young to tell.
+        for (kept, present, expected) in [
+            ("", "a1 b1", Keeping::New(vec![Worked, Worked])),
+            ("", "a1 b1!", Keeping::New(vec![Worked, Unproven])),
+            ("", "a1! b1-", Keeping::Nothing),
+            ("a1 b1", "a1 b1", Keeping::Unchanged(1)),
+            ("a1 b1", "a1 b1-", Keeping::Unchanged(1)),
+            ("a1 b1", "a1 b2!", Keeping::Unchanged(1)),
+            ("a1 b1", "a1 b1 c1!", Keeping::Unchanged(1)),
+            ("a1 b1", "a2 b2?", Keeping::Nothing),
+            ("a1 b1", "a2 b1?", Keeping::New(vec![Worked, Worked])),
+            ("a1 b1", "a2 b1!", Keeping::New(vec![Worked, Worked])),
+            ("a1 b1", "a1 b2-", Keeping::New(vec![Worked, Idle])),
+            ("a1 b1", "a1", Keeping::New(vec![Worked])),
+            ("a1 b1!", "a1 b1", Keeping::New(vec![Worked, Worked])),
+            ("a1 b1, a2 b2", "a1 b1", Keeping::Returned(1)),
+            ("a1 b1, a2 b2", "a1 b3!", Keeping::New(vec![Worked, Unproven])),
+        ] {
+            let captured = |word: &str| {
+                let service = service(word);
+                let standing = (!word.ends_with('?')).then_some(service.standing);
+                (service.spec.name, CapturedService { revision: 0, workload: service.workload, standing })
+            };
+            let capture = Capture { group: GroupKey::nodes(), services: present.split(' ').map(captured).collect() };
+            assert_eq!(Keeping::decide(&capture, &releases(kept, present)), expected, "{kept} | {present}");
+        }
+    }
+
+    #[test]
+    fn the_last_states_and_each_last_good_spec_stay() {
+        for (kept, present, expected) in [
+            ("a1, a2", "a2", &[][..]),
+            ("a1, a2, a3, a4", "a4", &[2, 1]),
+            ("a1 b1, a2 b2!, a3 b2!, a4 b2!", "a4 b2", &[2]),
+            ("a1 b1, a2, a3", "a3", &[1]),
+            ("a1 b1, a2 b2!, a2 b2", "a2 b2", &[2]),
+        ] {
+            assert_eq!(surplus(&releases(kept, present), 2), expected, "{kept}");
+        }
+    }
+
+    #[test]
+    fn unreadable_releases_take_no_place_and_no_numbers_away() {
+        let mut all = releases("a1, a2, a3, a4", "a4");
+        all.kept.truncate(2);
+        let skipped = [
+            (1, ReleaseFault::Newer),
+            (2, ReleaseFault::KeyLost),
+            (5, ReleaseFault::Damaged),
+            (u64::MAX, ReleaseFault::Damaged),
+        ];
+        all.skipped = skipped.map(|(number, fault)| SkippedRelease { number, fault }).into();
+        assert_eq!((next_number(&all), surplus(&all, 2), surplus(&all, 3)), (6, vec![2], vec![]));
+    }
+}

@@ -1,0 +1,50 @@
+//! When a group is stored as a release, which releases are kept, and how they are listed.
+
+mod capture;
+mod keeping;
+mod list;
+
+pub use capture::{Capture, CapturedService};
+pub use keeping::{Keeping, next_number, surplus};
+pub use list::ReleaseRow;
+
+#[cfg(test)]
+mod sample {
+    use crate::journal::{GroupReleases, Release, ReleasedService, SpecOutline, SpecStanding};
+    use crate::swarm::{Fingerprint, OuterParts, SpecContent, UntouchedHash};
+    use crate::timeline::Workload;
+
+    /// `a1` is the first spec of service `a`, which worked; `a1!` is unproven, and `a1-` idle.
+    pub fn service(word: &str) -> ReleasedService {
+        let spec = SpecOutline {
+            name: word[..1].to_owned(),
+            short_name: word[..1].to_owned(),
+            state: Fingerprint::of(&word[..2]),
+            places: crate::sample::places(&format!("r.io/app:{}", &word[1..2])),
+            stack_image: None,
+            content: SpecContent {
+                template: std::sync::Arc::default(),
+                text: UntouchedHash::default(),
+                outer: OuterParts::default(),
+            },
+        };
+        let standing = match &word[2..] {
+            "!" => SpecStanding::Unproven,
+            "-" => SpecStanding::Idle,
+            _ => SpecStanding::Worked,
+        };
+        ReleasedService { spec, workload: Workload::Server, standing, changes: Vec::new() }
+    }
+
+    /// Numbers the releases from 1, in the order of the text.
+    pub fn releases(kept: &str, present: &str) -> GroupReleases {
+        let release = |(text, number): (&str, u64)| {
+            let services = text.split_whitespace().map(service).collect();
+            Release { number, stored: None, reached: None, by: String::new(), services }
+        };
+        let mut kept: Vec<_> = kept.split_terminator(',').zip(1..).map(release).collect();
+        kept.reverse();
+        let present = present.split_whitespace().map(|word| service(word).spec).collect();
+        GroupReleases { kept, present, ..GroupReleases::default() }
+    }
+}

@@ -1,0 +1,132 @@
+//! A release: the specs of a group at a moment when it worked. Core knows it without its values, which stay in the engine's client.
+
+use serde::{Deserialize, Serialize};
+
+use crate::plan::PartChange;
+use crate::swarm::{EditableFields, Fingerprint, SpecContent};
+use crate::time::Time;
+use crate::timeline::Workload;
+
+/// What was known of a service's spec when it was stored. A later variant says more in its favour.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum SpecStanding {
+    /// It was in trouble, or nobody had asked its probe.
+    Unproven,
+    /// It was scaled to 0, or no run had ended.
+    Idle,
+    Worked,
+}
+
+/// The spec of a service, in a release or in the swarm.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct SpecOutline {
+    /// A release knows a service by its name, because one that is created again has another id.
+    pub name: String,
+    /// The name without that of its stack.
+    pub short_name: String,
+    /// Equal for specs that differ at most in their replicas and forced restarts.
+    pub state: Fingerprint,
+    pub places: EditableFields,
+    /// The image as its stack file names it.
+    pub stack_image: Option<String>,
+    pub content: SpecContent,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ReleasedService {
+    pub spec: SpecOutline,
+    pub workload: Workload,
+    pub standing: SpecStanding,
+    /// Its difference from the kept release with the next lower number.
+    pub changes: Vec<PartChange>,
+}
+
+impl ReleasedService {
+    /// Returns whether a restore of its release gives it this spec again.
+    pub fn is_restored(&self) -> bool {
+        self.workload != Workload::Job && self.standing != SpecStanding::Unproven
+    }
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Release {
+    pub number: u64,
+    pub stored: Option<Time>,
+    /// When the group last came to this state.
+    pub reached: Option<Time>,
+    pub by: String,
+    /// Sorted by name.
+    pub services: Vec<ReleasedService>,
+}
+
+impl Release {
+    pub fn service(&self, name: &str) -> Option<&ReleasedService> {
+        self.services.binary_search_by_key(&name, |service| &service.spec.name).ok().map(|at| &self.services[at])
+    }
+
+    /// Returns the standing of a spec, if the release has it.
+    pub(crate) fn standing_of(&self, spec: &SpecOutline) -> Option<SpecStanding> {
+        self.service(&spec.name).filter(|own| own.spec.state == spec.state).map(|own| own.standing)
+    }
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, derive_more::Display, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum ReleaseFault {
+    #[display("it is damaged or forged")]
+    Damaged,
+    #[display("it is too large")]
+    TooLarge,
+    #[display("its key is lost")]
+    KeyLost,
+    #[display("a newer pinnace stored it")]
+    Newer,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, derive_more::Display, Serialize, Deserialize)]
+#[display("release {number} is skipped: {fault}")]
+pub struct SkippedRelease {
+    pub number: u64,
+    pub fault: ReleaseFault,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct GroupReleases {
+    /// The one that was reached last comes first. After a rollback, that is not the highest number.
+    pub kept: Vec<Release>,
+    pub skipped: Vec<SkippedRelease>,
+    /// The group's specs when the releases were read.
+    pub present: Vec<SpecOutline>,
+    /// Why none could be read.
+    pub failure: Option<String>,
+}
+
+impl GroupReleases {
+    pub fn find(&self, number: u64) -> Option<&Release> {
+        self.kept.iter().find(|release| release.number == number)
+    }
+
+    /// Iterates over the specs of a service that worked, the last one first.
+    pub(crate) fn worked(&self, name: &str) -> impl Iterator<Item = (&Release, &SpecOutline)> {
+        self.kept.iter().filter_map(move |release| {
+            let service = release.service(name).filter(|service| service.standing == SpecStanding::Worked)?;
+            Some((release, &service.spec))
+        })
+    }
+
+    pub(crate) fn present(&self, name: &str) -> Option<&SpecOutline> {
+        self.present.iter().find(|spec| spec.name == name)
+    }
+
+    /// Returns whether the present spec of a service worked in some release.
+    pub fn proves(&self, name: &str) -> bool {
+        self.present(name).is_some_and(|present| self.worked(name).any(|(_, kept)| kept.state == present.state))
+    }
+
+    /// Returns whether the group has exactly the specs of a release.
+    pub fn is_present(&self, release: &Release) -> bool {
+        release.services.len() == self.present.len()
+            && self.present.iter().all(|spec| release.standing_of(spec).is_some())
+    }
+}

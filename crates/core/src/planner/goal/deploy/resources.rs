@@ -1,0 +1,47 @@
+//! The networks, secrets and configs of a deploy, and the rules for what cannot be read beforehand.
+
+use crate::finding::{Code, Finding, Severity};
+use crate::plan::{Proposal, Resource, ServiceFate, Step, StepAction, StepKind};
+use crate::planner::{Draft, Inputs};
+use crate::text::{clean, join_names};
+
+/// The most that a finding names.
+const NAMED: usize = 4;
+
+pub(super) fn add(input: &Inputs<'_>, draft: &mut Draft<'_>, proposal: &Proposal) {
+    for (name, object) in &proposal.resources {
+        draft.steps.push(Step::new(name, StepAction::Update, StepKind::Object(object.clone())));
+    }
+    for (name, refusal) in proposal.refusals.iter().filter(|(name, _)| !input.options.left_out.contains(name)) {
+        let finding = Finding::new(Severity::Error, Code::EngineRefuses, clean(name), clean(&refusal.why));
+        draft.findings.push(finding.hint(refusal.hint.clone()));
+    }
+
+    let mut inform = |code, message: String| draft.findings.push(input.finding(Severity::Info, code, clean(&message)));
+    if !proposal.rotation.compared.is_empty() {
+        let names = join_names(&proposal.rotation.compared, NAMED);
+        let result = if proposal.kept_secrets.is_empty() { "" } else { "; a dry run cannot know the result" };
+        let rule = "and gets a new version if the engine refuses it";
+        inform(Code::Rotation, format!("a secret cannot be read, so its content is sent to {names}, {rule}{result}"));
+    } else if !proposal.kept_secrets.is_empty() {
+        let names = join_names(&proposal.kept_secrets, NAMED);
+        inform(
+            Code::SecretUnread,
+            format!("a secret cannot be read, so the engine compares {names} first; other content ends the deploy"),
+        );
+    }
+    let old = proposal.rotation.superseded.iter().filter(|(resource, _)| *resource == Resource::Config);
+    let old: Vec<&String> = old.map(|(_, name)| name).collect();
+    let is_idle = proposal.resources.is_empty()
+        && proposal.removed.is_empty()
+        && proposal.services.iter().all(|service| service.fate == ServiceFate::Unchanged);
+    if !old.is_empty() && !is_idle {
+        let names = join_names(&old, NAMED);
+        inform(
+            Code::Rotation,
+            format!(
+                "old configs are removed afterwards, unless a spec, a previous spec or a release uses them: {names}"
+            ),
+        );
+    }
+}

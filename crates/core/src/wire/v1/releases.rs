@@ -1,0 +1,67 @@
+//! The output of `pinnace releases --json`.
+
+use serde::{Deserialize, Serialize};
+
+use crate::history::releases::ReleaseRow;
+use crate::journal::{GroupReleases, ReleasedService, SkippedRelease, SpecStanding};
+use crate::swarm::GroupKey;
+use crate::time::Time;
+use crate::timeline::Workload;
+
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ReleasesOutput {
+    pub enabled: bool,
+    /// By group, and then the highest number first.
+    pub releases: Vec<ReleaseEntry>,
+    pub skipped: Vec<SkippedEntry>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ReleaseEntry {
+    pub group: GroupKey,
+    pub number: u64,
+    pub at: Option<Time>,
+    pub by: String,
+    pub runs_now: bool,
+    /// The difference from the release before, in words.
+    pub changes: Vec<String>,
+    pub services: Vec<ReleaseEntryService>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ReleaseEntryService {
+    pub name: String,
+    pub image: String,
+    pub workload: Workload,
+    pub standing: SpecStanding,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct SkippedEntry {
+    pub group: GroupKey,
+    #[serde(flatten)]
+    pub release: SkippedRelease,
+}
+
+impl ReleasesOutput {
+    pub fn add(&mut self, group: &GroupKey, releases: &GroupReleases) {
+        let service = |service: &ReleasedService| ReleaseEntryService {
+            name: service.spec.name.clone(),
+            image: service.spec.places.image.clone(),
+            workload: service.workload,
+            standing: service.standing,
+        };
+        self.releases.extend(ReleaseRow::list(releases).iter().map(|row| ReleaseEntry {
+            group: group.clone(),
+            number: row.release.number,
+            at: row.release.stored,
+            by: row.release.by.clone(),
+            runs_now: row.runs_now,
+            changes: row.changes(),
+            services: row.release.services.iter().map(service).collect(),
+        }));
+        self.skipped.extend(
+            releases.skipped.iter().map(|release| SkippedEntry { group: group.clone(), release: release.clone() }),
+        );
+    }
+}

@@ -1,0 +1,71 @@
+//! The releases of the groups that needed them. They are read together with the group's specs, and again once those change.
+
+use std::collections::BTreeMap;
+use std::sync::{Arc, LazyLock};
+
+use super::World;
+use crate::image::registry::FactQuery;
+use crate::journal::GroupReleases;
+use crate::swarm::GroupKey;
+
+#[derive(Clone, Debug, Default)]
+pub(super) struct ReleaseTable {
+    pub is_enabled: bool,
+    /// How often all groups were outdated, and each one by itself. The sum is a group's epoch.
+    outdated: u64,
+    groups: BTreeMap<GroupKey, u64>,
+    read: BTreeMap<GroupKey, (u64, Arc<GroupReleases>)>,
+}
+
+impl ReleaseTable {
+    pub fn switch(&mut self, is_enabled: bool) {
+        if std::mem::replace(&mut self.is_enabled, is_enabled) != is_enabled {
+            self.outdate_all();
+            self.read.clear();
+        }
+    }
+
+    pub fn outdate_all(&mut self) {
+        self.outdated += 1;
+    }
+
+    pub fn outdate(&mut self, group: GroupKey) {
+        if self.is_enabled {
+            *self.groups.entry(group).or_default() += 1;
+        }
+    }
+
+    pub fn learn(&mut self, group: GroupKey, epoch: u64, releases: Arc<GroupReleases>) {
+        if epoch == self.epoch(&group) {
+            self.read.insert(group, (epoch, releases));
+        }
+    }
+
+    fn epoch(&self, group: &GroupKey) -> u64 {
+        self.outdated + self.groups.get(group).unwrap_or(&0)
+    }
+}
+
+impl World {
+    pub fn keeps_releases(&self) -> bool {
+        self.releases.is_enabled
+    }
+
+    /// Returns the releases of a group as they were last read; none until then.
+    pub fn releases(&self, group: &GroupKey) -> &GroupReleases {
+        static NONE: LazyLock<GroupReleases> = LazyLock::new(GroupReleases::default);
+        self.releases.read.get(group).map_or(&NONE, |(_, releases)| releases)
+    }
+
+    /// Returns a number that grows whenever the specs or the releases of a group may have changed.
+    pub(crate) fn release_epoch(&self, group: &GroupKey) -> u64 {
+        self.releases.epoch(group)
+    }
+
+    /// Returns the query for the releases of a group, unless they are known or the swarm keeps none.
+    pub fn release_query(&self, group: &GroupKey) -> Option<FactQuery> {
+        let epoch = self.releases.epoch(group);
+        let is_known = self.releases.read.get(group).is_some_and(|(read, _)| *read == epoch);
+        (self.releases.is_enabled && !is_known).then(|| FactQuery::Releases { group: group.clone(), epoch })
+    }
+}

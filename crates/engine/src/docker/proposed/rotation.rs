@@ -1,0 +1,221 @@
+//! The versions of a stack's configs and secrets. The engine never changes their content, so other content gets another name, and
+//! Docker's writes are turned to that name before they are compared with the swarm.
+
+use std::cmp::Reverse;
+use std::collections::BTreeSet;
+
+use pinnace_core::journal::ReleaseFault;
+use pinnace_core::plan::{Resource, Rotation};
+use pinnace_core::swarm::STACK;
+use serde_json::Value;
+
+use super::stack_client::MADE_UP;
+use super::stored_form::{CREDENTIALS, ids, objects};
+use super::{Rotate, StackCommand, StackWrites};
+use crate::docker::client::filters;
+use crate::docker::spec_parts::{CONFIGS, SECRETS, set};
+use crate::docker::{Docker, DockerError};
+
+/// The label in which a later version has the name from the stack file.
+const VERSION_OF: &str = "pinnace.version-of";
+const LONGEST_NAME: usize = 64;
+
+/// A config or a secret, as the engine has it.
+struct Version {
+    /// 1 for the one with the name from the stack file.
+    number: u64,
+    name: String,
+    is_used: bool,
+    data: Value,
+}
+
+/// A counter tells nothing about the content. A hash would let anybody test a guess of a secret.
+fn version_name(base: &str, number: u64) -> String {
+    let suffix = format!(".v{number}");
+    base.chars().take(LONGEST_NAME - suffix.len()).chain(suffix.chars()).collect()
+}
+
+fn renamed(spec: &Value, base: &str, name: &str) -> Value {
+    let mut spec = spec.clone();
+    if name != base {
+        set(&mut spec, "/Name", Some(name.into()));
+        set(&mut spec, &format!("/Labels/{VERSION_OF}"), Some(base.into()));
+    }
+    spec
+}
+
+/// Lets a service use another version at the same path.
+fn redirect(spec: &mut Value, kind: Resource, base: &str, name: &str) {
+    let (path, id_member, name_member) = if kind == Resource::Config {
+        (CONFIGS, "ConfigID", "ConfigName")
+    } else {
+        (SECRETS, "SecretID", "SecretName")
+    };
+    let id = Value::from(format!("{MADE_UP}{name}"));
+    let mut replaced = Vec::new();
+    for entry in objects(spec, path).into_iter().filter(|entry| entry[name_member] == base) {
+        entry[name_member] = name.into();
+        replaced.push(std::mem::replace(&mut entry[id_member], id.clone()));
+    }
+    for credentials in objects(spec, CREDENTIALS).into_iter().filter(|entry| replaced.contains(&entry["Config"])) {
+        credentials["Config"] = id.clone();
+    }
+}
+
+impl Docker {
+    /// Gives each config and secret of a file the name of its version.
+    pub(super) async fn choose_versions(
+        &self,
+        command: &StackCommand,
+        writes: &mut StackWrites,
+    ) -> Result<Rotation, DockerError> {
+        let mut rotation = Rotation::default();
+        let stack = format!("{STACK}={}", command.stack);
+        let services = self.specs(&[("label", &[&stack])]).await?;
+        let used: BTreeSet<String> = services.iter().flat_map(|now| ids(&now.spec)).collect();
+        for kind in [Resource::Secret, Resource::Config] {
+            let declared: Vec<_> = writes.resources.clone().into_iter().filter(|((own, _), _)| *own == kind).collect();
+            let path = format!("/{}s?{}", kind.word(), filters(&[("label", &[VERSION_OF])]));
+            let later: Vec<Value> =
+                match self.get::<Option<_>>("reading the versions of configs and secrets", &path).await {
+                    // A proxy may forbid what the file does not use.
+                    Err(_) if declared.is_empty() => continue,
+                    listed => listed?.unwrap_or_default(),
+                };
+            let own = later.iter().filter(|found| found["Spec"]["Labels"][STACK] == *command.stack);
+            let mut old: BTreeSet<String> =
+                own.filter_map(|found| found["Spec"]["Name"].as_str().map(str::to_owned)).collect();
+            for ((_, base), spec) in declared {
+                let versions = self.versions(kind, &base, &later, &used).await?;
+                let Some(current) = versions.first() else { continue };
+                if kind == Resource::Secret && command.rotate != Rotate::No {
+                    rotation.compared.push(current.name.clone());
+                }
+                let name = match self.fitting(kind, &base, &spec, &versions, command.rotate).await? {
+                    Some(name) => name,
+                    None => self.free_name(kind, &base, &versions, writes).await?,
+                };
+                if name != base {
+                    // The first config is not of pinnace's making, so it is never removed.
+                    old.extend((kind == Resource::Secret).then(|| base.clone()));
+                    writes.services.values_mut().for_each(|(service, _)| redirect(service, kind, &base, &name));
+                    writes.resources.insert((kind, name.clone()), renamed(&spec, &base, &name));
+                    writes.resources.remove(&(kind, base));
+                }
+                old.remove(&name);
+            }
+            rotation.superseded.extend(old.into_iter().map(|name| (kind, name)));
+        }
+        Ok(rotation)
+    }
+
+    /// Lists the versions of a name. The current one is first: the newest that the stack uses, else the newest.
+    async fn versions(
+        &self,
+        kind: Resource,
+        base: &str,
+        later: &[Value],
+        used: &BTreeSet<String>,
+    ) -> Result<Vec<Version>, DockerError> {
+        let first = self.resource(kind, base).await?;
+        let read = |found: &Value| {
+            let name = found["Spec"]["Name"].as_str()?;
+            let number = if name == base { 1 } else { name.rsplit_once(".v")?.1.parse::<u32>().ok()?.into() };
+            Some(Version {
+                number,
+                name: name.to_owned(),
+                is_used: used.contains(found["ID"].as_str()?),
+                data: found["Spec"]["Data"].clone(),
+            })
+        };
+        let later = later.iter().filter(|found| found["Spec"]["Labels"][VERSION_OF] == base);
+        let mut versions: Vec<Version> = later.chain(&first).filter_map(read).collect();
+        versions.sort_by_key(|version| Reverse((version.is_used, version.number)));
+        Ok(versions)
+    }
+
+    /// Returns the version to deploy; `None` if it takes a new one.
+    async fn fitting(
+        &self,
+        kind: Resource,
+        base: &str,
+        spec: &Value,
+        versions: &[Version],
+        rotate: Rotate,
+    ) -> Result<Option<String>, DockerError> {
+        let found = match (kind, rotate) {
+            (_, Rotate::No) | (Resource::Secret, Rotate::DryRun) => versions.first(),
+            (Resource::Secret, Rotate::Yes) => {
+                // A deploy that failed or was killed may have left one that is newer than the current one.
+                let newest = versions.iter().max_by_key(|version| version.number);
+                let mut asked: Vec<&Version> = versions.first().into_iter().chain(newest).collect();
+                asked.dedup_by_key(|version| version.number);
+                for Version { name, .. } in asked {
+                    self.held().resources.insert((kind, name.clone()), renamed(spec, base, name));
+                    if self.is_same_secret(name).await? {
+                        return Ok(Some(name.clone()));
+                    }
+                }
+                None
+            }
+            _ => versions.iter().find(|version| version.data == spec["Data"]),
+        };
+        Ok(found.map(|version| version.name.clone()))
+    }
+
+    async fn free_name(
+        &self,
+        kind: Resource,
+        base: &str,
+        versions: &[Version],
+        writes: &StackWrites,
+    ) -> Result<String, DockerError> {
+        let mut number = versions.iter().map(|version| version.number).max().unwrap_or(1);
+        loop {
+            number += 1;
+            let name = version_name(base, number);
+            if !writes.resources.contains_key(&(kind, name.clone())) && self.resource(kind, &name).await?.is_none() {
+                return Ok(name);
+            }
+        }
+    }
+
+    /// Returns those of the superseded versions that no spec, previous spec or release uses, and removes the configs among them.
+    pub async fn clean_up_versions(&self, rotation: &Rotation) -> Result<Vec<(Resource, String)>, DockerError> {
+        let mut unused = Vec::new();
+        if rotation.superseded.is_empty() {
+            return Ok(unused);
+        }
+        let mut used = BTreeSet::new();
+        for now in self.specs(&[]).await? {
+            used.extend(now.previous_spec().iter().chain([&now.spec]).flat_map(ids));
+        }
+        for release in self.all_stored_releases().await?.values().flat_map(|releases| releases.0.values()) {
+            match &release.content {
+                Ok(content) => used.extend(content.services.iter().flat_map(|service| ids(&service.spec))),
+                Err(ReleaseFault::Newer) => return Ok(unused),
+                Err(_) => {}
+            }
+        }
+        for (kind, name) in &rotation.superseded {
+            let Some(found) = self.resource(*kind, name).await? else { continue };
+            let Some(id) = found["ID"].as_str().filter(|id| !used.contains(*id)) else { continue };
+            if *kind == Resource::Config {
+                self.remove_config(id).await?;
+            }
+            unused.push((*kind, name.clone()));
+        }
+        Ok(unused)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_name_of_a_version_fits_the_engines_limit() {
+        assert_eq!(version_name("shop_nginx", 2), "shop_nginx.v2");
+        assert_eq!(version_name(&"a".repeat(64), 10), "a".repeat(60) + ".v10");
+    }
+}

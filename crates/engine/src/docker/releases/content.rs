@@ -1,0 +1,92 @@
+//! What a release holds, and its outline without values.
+
+use std::collections::BTreeMap;
+
+use pinnace_core::journal::{ReleaseFault, ReleasedService, SpecOutline, SpecStanding};
+use pinnace_core::swarm::{FORCE, Fingerprint, IMAGE, PLATFORMS, REPLICAS, STACK, STACK_IMAGE_LABEL};
+use pinnace_core::text::sanitize::clean;
+use pinnace_core::timeline::Workload;
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+
+use super::{ReleaseKey, ReleasePlace};
+use crate::docker::proposed::{canonical, changes};
+use crate::docker::restore::content;
+use crate::docker::spec_fields::places_of;
+use crate::docker::spec_parts::set;
+
+#[derive(Serialize, Deserialize)]
+pub struct ReleaseContent {
+    pub(super) by: String,
+    pub(in crate::docker) services: Vec<StoredService>,
+    /// The names of the networks by their ids, which are all that a spec has.
+    pub(in crate::docker) networks: BTreeMap<String, String>,
+}
+
+#[derive(Serialize, Deserialize)]
+pub(in crate::docker) struct StoredService {
+    pub spec: Value,
+    pub workload: Workload,
+    pub standing: SpecStanding,
+}
+
+impl StoredService {
+    pub fn name(&self) -> &str {
+        self.spec["Name"].as_str().unwrap_or_default()
+    }
+}
+
+impl ReleaseContent {
+    pub fn open(key: &ReleaseKey, place: ReleasePlace<'_>, sealed: &[u8]) -> Result<Self, ReleaseFault> {
+        // The error of a parser may quote a value.
+        let mut content: Self = serde_json::from_slice(&key.open(place, sealed)?).map_err(|_| ReleaseFault::Damaged)?;
+        let is_spec = |service: &StoredService| !service.name().is_empty() && service.spec["TaskTemplate"].is_object();
+        if !content.services.iter().all(is_spec) {
+            return Err(ReleaseFault::Damaged);
+        }
+        content.services.sort_by(|service, other| service.name().cmp(other.name()));
+        Ok(content)
+    }
+
+    pub(super) fn spec(&self, name: &str) -> Option<&Value> {
+        self.services.binary_search_by_key(&name, StoredService::name).ok().map(|at| &self.services[at].spec)
+    }
+
+    /// Lists its services, each with its difference from another release.
+    pub fn outline(&self, before: Option<&Self>) -> Vec<ReleasedService> {
+        let service = |stored: &StoredService| {
+            let earlier = before.and_then(|before| before.spec(stored.name())).filter(|spec| **spec != stored.spec);
+            ReleasedService {
+                spec: outline(&stored.spec),
+                workload: stored.workload,
+                standing: stored.standing,
+                changes: earlier.map(|earlier| changes(&state(earlier), &state(&stored.spec))).unwrap_or_default(),
+            }
+        };
+        self.services.iter().map(service).collect()
+    }
+}
+
+/// Returns a spec without what makes no other release. The platforms and the stack's label follow from the image.
+fn state(spec: &Value) -> Value {
+    let mut state = spec.clone();
+    for path in [FORCE, REPLICAS, PLATFORMS, STACK_IMAGE_LABEL] {
+        set(&mut state, path, None);
+    }
+    canonical(&state)
+}
+
+pub(super) fn outline(spec: &Value) -> SpecOutline {
+    let text = |path: &str| spec.pointer(path).and_then(Value::as_str);
+    let name = text("/Name").unwrap_or_default();
+    let short_name = spec["Labels"][STACK].as_str().and_then(|stack| name.strip_prefix(stack)?.strip_prefix('_'));
+    let image = text(IMAGE).unwrap_or_default().to_owned();
+    SpecOutline {
+        name: clean(name),
+        short_name: clean(short_name.unwrap_or(name)),
+        state: Fingerprint::of(&state(spec).to_string()),
+        places: places_of(image, spec["TaskTemplate"].get("Placement").cloned(), spec.pointer(FORCE).cloned()),
+        stack_image: text(STACK_IMAGE_LABEL).map(str::to_owned),
+        content: content(spec),
+    }
+}

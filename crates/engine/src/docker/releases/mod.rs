@@ -1,0 +1,159 @@
+//! Reads releases, each of which is an encrypted config. The engine lists configs with their content, so only those of the group in
+//! question are asked for.
+
+mod content;
+mod seal;
+mod store;
+mod switch;
+
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+
+pub use content::ReleaseContent;
+use pinnace_core::journal::{GroupReleases, Release, ReleaseFault, SkippedRelease};
+use pinnace_core::swarm::{GroupKey, Service};
+use pinnace_core::text::sanitize::clean;
+pub use seal::{ReleaseKey, ReleasePlace};
+use serde_json::Value;
+pub use store::{KeptRelease, NotKept};
+pub use switch::KEY_SERVICE;
+use switch::Switch;
+pub(super) use switch::{holds_key, is_key_service};
+
+use super::{ConfigObject, Docker, DockerError, ServiceRevision};
+
+const PREFIX: &str = "pinnace.release.";
+/// The label that names the group, of which a config's name has only the hash.
+const GROUP: &str = "pinnace.release.group";
+
+fn prefix_of(group: &GroupKey) -> String {
+    format!("{PREFIX}{}.", group.hash())
+}
+
+/// Returns the hash of the group, if a config has the name of a release.
+pub(crate) fn released_group(config: &str) -> Option<&str> {
+    Some(config.strip_prefix(PREFIX)?.split_once('.')?.0)
+}
+
+fn number_of(config: &str) -> Option<u64> {
+    let (_, digits) = config.strip_prefix(PREFIX)?.split_once('.')?;
+    digits.parse().ok().filter(|number: &u64| number.to_string() == digits)
+}
+
+pub(super) struct StoredRelease {
+    /// Without its data.
+    config: ConfigObject,
+    pub content: Result<ReleaseContent, ReleaseFault>,
+}
+
+/// The releases of a group by their numbers, with their values.
+#[derive(Default)]
+pub(super) struct StoredReleases(pub BTreeMap<u64, StoredRelease>);
+
+impl StoredReleases {
+    fn outline(&self, present: &[ServiceRevision]) -> GroupReleases {
+        let mut releases = GroupReleases::default();
+        releases.present.extend(present.iter().map(|now| content::outline(&now.spec)));
+        let mut before = None;
+        for (&number, StoredRelease { config, content }) in &self.0 {
+            match content {
+                Err(fault) => releases.skipped.push(SkippedRelease { number, fault: *fault }),
+                Ok(content) => releases.kept.push(Release {
+                    number,
+                    stored: config.created,
+                    reached: config.updated,
+                    by: clean(&content.by),
+                    services: content.outline(before.replace(content)),
+                }),
+            }
+        }
+        // A return to a release writes its config again, and version indexes are those of one log.
+        releases.kept.sort_by_key(|release| Reverse(self.0[&release.number].config.index));
+        releases
+    }
+}
+
+/// What opens the releases of a swarm.
+struct Access {
+    swarm: String,
+    switch: Option<Switch>,
+}
+
+impl Access {
+    fn open(&self, group: &GroupKey, mut config: ConfigObject) -> Option<(u64, StoredRelease)> {
+        let number = number_of(&config.name)?;
+        let sealed = std::mem::take(&mut config.data);
+        let place = ReleasePlace { swarm: &self.swarm, group, number };
+        let switch = self.switch.as_ref().ok_or(ReleaseFault::KeyLost);
+        let content = switch.and_then(|switch| ReleaseContent::open(&switch.key, place, &sealed));
+        Some((number, StoredRelease { config, content }))
+    }
+}
+
+impl Docker {
+    async fn release_access(&self) -> Result<Access, DockerError> {
+        let swarm = self.info().await?.engine.swarm;
+        if swarm.is_empty() {
+            return Err(DockerError::bad("reading the releases", "the engine does not name its swarm"));
+        }
+        Ok(Access { swarm, switch: self.release_switch().await? })
+    }
+
+    async fn read_releases(&self, access: &Access, group: &GroupKey) -> Result<StoredReleases, DockerError> {
+        let found = self.configs_named(&[&prefix_of(group)], |config| access.open(group, config)).await?;
+        Ok(StoredReleases(found.into_iter().collect()))
+    }
+
+    pub(super) async fn stored_releases(&self, group: &GroupKey) -> Result<StoredReleases, DockerError> {
+        self.read_releases(&self.release_access().await?, group).await
+    }
+
+    /// Reads the releases of every group, also of those that have no service left.
+    pub(super) async fn all_stored_releases(&self) -> Result<BTreeMap<GroupKey, StoredReleases>, DockerError> {
+        let access = self.release_access().await?;
+        let open = |config: ConfigObject| {
+            let group = GroupKey::parse(config.labels.get(GROUP)?)
+                .filter(|group| config.name.starts_with(&prefix_of(group)))?;
+            access.open(&group, config).map(|release| (group, release))
+        };
+        let mut all: BTreeMap<GroupKey, StoredReleases> = BTreeMap::new();
+        for (group, (number, release)) in self.configs_named(&[PREFIX], open).await? {
+            all.entry(group).or_default().0.insert(number, release);
+        }
+        Ok(all)
+    }
+
+    pub async fn releases(&self, group: &GroupKey) -> Result<GroupReleases, DockerError> {
+        Ok(self.stored_releases(group).await?.outline(&self.specs_of(group).await?))
+    }
+
+    pub async fn all_releases(&self) -> Result<BTreeMap<GroupKey, GroupReleases>, DockerError> {
+        let mut present: BTreeMap<GroupKey, Vec<ServiceRevision>> = BTreeMap::new();
+        for now in self.specs(&[]).await? {
+            present.entry(GroupKey::of(&now.service)).or_default().push(now);
+        }
+        let mut all = BTreeMap::new();
+        for (group, stored) in self.all_stored_releases().await? {
+            let releases = stored.outline(&present.remove(&group).unwrap_or_default());
+            all.insert(group, releases);
+        }
+        Ok(all)
+    }
+
+    /// Reads the copies that releases have of a service's spec.
+    pub(super) async fn released_specs(&self, service: &Service) -> Result<Vec<Value>, DockerError> {
+        if !self.keeps_releases() {
+            return Ok(Vec::new());
+        }
+        let stored = self.stored_releases(&GroupKey::of(service)).await?;
+        Ok(stored
+            .0
+            .values()
+            .filter_map(|release| release.content.as_ref().ok()?.spec(&service.name).cloned())
+            .collect())
+    }
+
+    pub async fn drop_release(&self, group: &GroupKey, number: u64) -> Result<(), DockerError> {
+        self.remove_config(&format!("{}{number}", prefix_of(group))).await
+    }
+}

@@ -1,0 +1,128 @@
+//! Stores a release with one write, and only then removes others. So a kill loses none, and needs no repair.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use pinnace_core::history::releases::{Capture, Keeping, next_number, surplus};
+use pinnace_core::journal::{ReleaseFault, SpecStanding};
+use pinnace_core::swarm::GroupKey;
+use pinnace_core::world::Observation;
+use serde_json::json;
+
+use super::content::StoredService;
+use super::{GROUP, ReleaseContent, ReleasePlace, prefix_of};
+use crate::docker::spec_parts::NETWORKS;
+use crate::docker::{Docker, DockerError, ServiceRevision};
+
+/// How often another operator may get in first.
+const ATTEMPTS: usize = 3;
+
+/// The release that has what works in a group.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct KeptRelease {
+    pub number: u64,
+    pub is_new: bool,
+}
+
+#[derive(Debug, thiserror::Error)]
+pub enum NotKept {
+    #[error("no release is stored: {0}")]
+    Unfit(ReleaseFault),
+    #[error("no release is stored: {}", .0.why())]
+    Fault(#[from] DockerError),
+}
+
+impl Docker {
+    /// Stores what works in a group, and removes the releases that this makes surplus. `None` if nothing is known to work, or
+    /// the group has changed since it was judged.
+    pub async fn keep_release(&self, capture: &Capture) -> Result<Option<KeptRelease>, NotKept> {
+        let kept = self.store_release(capture).await?;
+        if kept.is_some()
+            && let Err(fault) = self.prune_releases(&capture.group).await
+        {
+            tracing::warn!(%fault, "old releases stay until the next one");
+        }
+        Ok(kept)
+    }
+
+    /// Like [`Self::keep_release`], but removes none.
+    pub(crate) async fn store_release(&self, capture: &Capture) -> Result<Option<KeptRelease>, NotKept> {
+        for _ in 1..ATTEMPTS {
+            match self.try_to_store(capture).await {
+                Err(NotKept::Fault(fault)) if fault.is_name_conflict() || fault.is_out_of_sequence() => {}
+                result => return result,
+            }
+        }
+        self.try_to_store(capture).await
+    }
+
+    async fn try_to_store(&self, capture: &Capture) -> Result<Option<KeptRelease>, NotKept> {
+        let group = &capture.group;
+        let access = self.release_access().await?;
+        let Some(switch) = &access.switch else { return Ok(None) };
+        // In this order: a release of later specs has then taken the number.
+        let stored = self.read_releases(&access, group).await?;
+        let present = self.specs_of(group).await?;
+        if !capture.is_about(present.iter().map(|now| &now.service)) {
+            return Ok(None);
+        }
+        let releases = stored.outline(&present);
+        Ok(match Keeping::decide(capture, &releases) {
+            Keeping::Nothing => None,
+            Keeping::Unchanged(number) => Some(KeptRelease { number, is_new: false }),
+            Keeping::Returned(number) => {
+                let config = &stored.0[&number].config;
+                self.update_config_labels(&config.id, config.index, &config.name, &config.labels).await?;
+                Some(KeptRelease { number, is_new: false })
+            }
+            Keeping::New(standings) => {
+                let number = next_number(&releases);
+                let content = json!(self.release_content(capture, present, standings).await?).to_string();
+                let place = ReleasePlace { swarm: &access.swarm, group, number };
+                let sealed = switch.key.seal(place, content.as_bytes()).map_err(NotKept::Unfit)?;
+                let labels = [(GROUP.to_owned(), group.to_string())].into();
+                self.create_config(&format!("{}{number}", prefix_of(group)), &labels, &sealed).await?;
+                Some(KeptRelease { number, is_new: true })
+            }
+        })
+    }
+
+    async fn release_content(
+        &self,
+        capture: &Capture,
+        present: Vec<ServiceRevision>,
+        standings: Vec<SpecStanding>,
+    ) -> Result<ReleaseContent, DockerError> {
+        let mut ids = BTreeSet::new();
+        let mut services = Vec::new();
+        for (now, standing) in present.into_iter().zip(standings) {
+            let attachments = now.spec.pointer(NETWORKS).and_then(serde_json::Value::as_array).into_iter().flatten();
+            ids.extend(attachments.filter_map(|attachment| attachment["Target"].as_str().map(str::to_owned)));
+            services.push(StoredService {
+                workload: capture.services[&now.service.name].workload,
+                spec: now.spec,
+                standing,
+            });
+        }
+        let mut networks = BTreeMap::new();
+        for id in ids {
+            // The name only helps once the network is removed, and is no reason to go without a release.
+            match self.observe_network(&id).await {
+                Ok(Observation::Network { name: Some(name), .. }) => drop(networks.insert(id, name)),
+                Err(fault) if !fault.is_final() => return Err(fault),
+                _ => {}
+            }
+        }
+        Ok(ReleaseContent { by: self.process().operator(), services, networks })
+    }
+
+    async fn prune_releases(&self, group: &GroupKey) -> Result<(), DockerError> {
+        let access = self.release_access().await?;
+        let Some(switch) = &access.switch else { return Ok(()) };
+        let stored = self.read_releases(&access, group).await?;
+        let mut result = Ok(());
+        for number in surplus(&stored.outline(&self.specs_of(group).await?), switch.keep) {
+            result = result.and(self.remove_config(&stored.0[&number].config.id).await);
+        }
+        result
+    }
+}

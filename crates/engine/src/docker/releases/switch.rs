@@ -1,0 +1,99 @@
+//! The service whose label is the key of all releases. That it exists is what enables them, for every manager and pipeline.
+
+use bytes::Bytes;
+use http::Method;
+use pinnace_core::plan::ObjectStep;
+use pinnace_core::swarm::Service;
+use serde_json::json;
+
+use super::{PREFIX, ReleaseKey};
+use crate::docker::{Docker, DockerError, ServiceRevision, UpdateCredentials};
+
+pub const KEY_SERVICE: &str = "pinnace-releases";
+const KEY: &str = "pinnace.releases.key";
+const KEEP: &str = "pinnace.releases.keep";
+const KEPT_BY_DEFAULT: usize = 10;
+
+pub(super) struct Switch {
+    pub key: ReleaseKey,
+    /// The number of releases for each group.
+    pub keep: usize,
+}
+
+impl Switch {
+    fn of(service: &Service) -> Option<Self> {
+        let key = ReleaseKey::parse(service.label(KEY)?)?;
+        let keep = service.label(KEEP).and_then(|text| text.parse().ok()).filter(|keep| *keep > 0);
+        Some(Self { key, keep: keep.unwrap_or(KEPT_BY_DEFAULT) })
+    }
+}
+
+/// Returns whether a service is the one for the key, even if that is damaged.
+pub(in crate::docker) fn is_key_service(service: &Service) -> bool {
+    service.name == KEY_SERVICE && (service.label(KEY).is_some() || service.label(KEEP).is_some())
+}
+
+pub(in crate::docker) fn holds_key(service: &Service) -> bool {
+    is_key_service(service) && Switch::of(service).is_some()
+}
+
+impl Docker {
+    async fn key_service(&self) -> Result<Option<ServiceRevision>, DockerError> {
+        Ok(self.service_named(KEY_SERVICE).await?.filter(|found| is_key_service(&found.service)))
+    }
+
+    pub(super) async fn release_switch(&self) -> Result<Option<Switch>, DockerError> {
+        Ok(self.key_service().await?.and_then(|found| Switch::of(&found.service)))
+    }
+
+    /// Creates the key unless there is one, and returns how many releases a group keeps; `None` if a service without a key has the
+    /// name. Names are unique, so of two operators one creates the key and both use it.
+    pub async fn enable_releases(&self, keep: Option<usize>) -> Result<Option<usize>, DockerError> {
+        let what = "enabling releases";
+        if self.key_service().await?.is_none() {
+            let key =
+                ReleaseKey::generate().ok_or_else(|| DockerError::bad(what, "this machine gives no random numbers"))?;
+            let spec = json!({
+                "Name": KEY_SERVICE,
+                "Labels": { KEY: key.label(), KEEP: keep.unwrap_or(KEPT_BY_DEFAULT).to_string() },
+                "Mode": { "Replicated": { "Replicas": 0 } },
+                "TaskTemplate": {
+                    // No tool asks a registry about an image's id.
+                    "ContainerSpec": { "Image": format!("sha256:{:064}", 0) },
+                    "Placement": { "Constraints": ["node.role==manager", "node.role!=manager"] },
+                },
+            });
+            match self.write(what, Method::POST, "/services/create", Bytes::from(spec.to_string()), &[]).await {
+                Err(fault) if !fault.is_name_conflict() => return Err(fault),
+                _ => {}
+            }
+        }
+        let Some(found) = self.key_service().await? else { return Ok(None) };
+        let Some(switch) = Switch::of(&found.service) else { return Ok(None) };
+        if let Some(keep) = keep.filter(|keep| *keep != switch.keep) {
+            let mut spec = found.spec.clone();
+            spec["Labels"][KEEP] = keep.to_string().into();
+            self.post_body(what, &found, spec.to_string(), &UpdateCredentials::Stored, "").await?;
+        }
+        Ok(Some(keep.unwrap_or(switch.keep)))
+    }
+
+    /// Removes all releases, and returns their number. The key goes first, so that nobody stores another one meanwhile.
+    pub async fn disable_releases(&self) -> Result<usize, DockerError> {
+        if let Some(found) = self.key_service().await? {
+            self.write_object(KEY_SERVICE, &ObjectStep::RemoveService { service: found.service.id }).await?;
+        }
+        let mut refusal = None;
+        let configs = self.release_configs().await?;
+        // The engine keeps one that a service mounts.
+        for id in &configs {
+            refusal = refusal.or(self.remove_config(id).await.err());
+        }
+        refusal.map_or(Ok(configs.len()), Err)
+    }
+
+    /// Returns the ids of the configs of all releases. The engine sends their content too.
+    pub async fn release_configs(&self) -> Result<Vec<String>, DockerError> {
+        self.configs_named(&[PREFIX], |config| super::number_of(&config.name).map(|_| config.id)).await
+    }
+}

@@ -1,0 +1,99 @@
+//! The releases before and after a change. Whatever goes wrong with them, the change goes on.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use pinnace_core::change::OperatorCommand;
+use pinnace_core::history::releases::Capture;
+use pinnace_core::plan::{Plan, PlanKind, ReleaseChoice, StepState};
+use pinnace_core::timeline::limits::SETTLED;
+
+use super::run::ChangeRun;
+use crate::cluster::Cluster;
+use crate::docker::{DockerError, KeptRelease, NotKept};
+
+/// The longest that a change waits for a release to be stored.
+const PATIENCE: Duration = Duration::from_secs(10);
+
+async fn capture(
+    cluster: &Cluster,
+    plan: &Plan,
+    settle: Duration,
+    watched: &BTreeSet<String>,
+) -> Result<Option<Capture>, DockerError> {
+    if !cluster.docker.keeps_releases() || plan.kind == PlanKind::Nodes {
+        return Ok(None);
+    }
+    let world = cluster.world().await?;
+    // A long watch of this change's own steps says nothing against what was there before.
+    Ok(Capture::of(&world, &plan.group, cluster.docker.clock().now().before(settle.min(SETTLED)), watched))
+}
+
+/// Stores what a change is about to replace, and returns why it could not. It removes no release: the change may restore the oldest.
+pub(super) async fn keep_before(cluster: &Cluster, plan: &Plan, settle: Duration) -> Option<String> {
+    let keep = async {
+        let Some(capture) = capture(cluster, plan, settle, &BTreeSet::new()).await? else { return Ok(None) };
+        cluster.docker.store_release(&capture).await
+    };
+    in_time(keep).await.err()
+}
+
+async fn in_time(
+    keep: impl Future<Output = Result<Option<KeptRelease>, NotKept>>,
+) -> Result<Option<KeptRelease>, String> {
+    match tokio::time::timeout(PATIENCE, Box::pin(keep)).await {
+        Ok(kept) => kept.map_err(|error| error.to_string()),
+        Err(_) => Err("the swarm took too long to store a release".to_owned()),
+    }
+}
+
+/// Reads the values of a restore that is taken over. Without them, it stops before its next write.
+pub(super) async fn recall_values(cluster: &Cluster, plan: &Plan) {
+    if let Some(number) = plan.restored_release()
+        && let Err(error) = cluster.propose_release(&ReleaseChoice::whole(plan.group.clone(), number)).await
+    {
+        tracing::warn!(%error, "cannot read release {number}");
+    }
+}
+
+impl ChangeRun {
+    /// Stores what a change that has ended leaves, and returns the number of the release if that is a new one.
+    pub(super) async fn keep_release(&mut self) -> Option<u64> {
+        let was_cut_short =
+            self.keeper.stored().orders().iter().any(|entry| entry.order == OperatorCommand::EndWatch.label());
+        if was_cut_short
+            || self.progress.is_too_early()
+            || self.progress.steps.iter().any(|step| step.state == StepState::Updating)
+        {
+            return None;
+        }
+        let plan = &self.record.plan;
+        let mut watched = BTreeSet::new();
+        for (at, step) in plan.active() {
+            let gives_spec = step.image().is_some() || step.creates_service() || step.only_watches();
+            if gives_spec && self.state_of(at) == StepState::Done {
+                watched.insert(step.name.clone());
+            }
+        }
+        let cluster = &self.cluster;
+        let settle = self.options.settle;
+        let keep = async {
+            let Some(capture) = capture(cluster, plan, settle, &watched).await? else { return Ok(None) };
+            cluster.docker.keep_release(&capture).await
+        };
+        match in_time(keep).await {
+            Ok(kept) => kept.filter(|kept| kept.is_new).map(|kept| kept.number),
+            Err(why) => {
+                self.note_not_kept(why);
+                None
+            }
+        }
+    }
+
+    pub(super) fn note_not_kept(&mut self, why: String) {
+        tracing::warn!(why);
+        if let Some(first) = self.record.plan.steps.iter().position(|step| step.action.is_active()) {
+            self.note(first, why);
+        }
+    }
+}

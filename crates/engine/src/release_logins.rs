@@ -1,0 +1,45 @@
+//! Completes the proposal of a release with logins, of which the engine gives nobody a copy.
+
+use pinnace_core::plan::{Proposal, ReleaseChoice, ServiceFate};
+use pinnace_core::reference::ImageRef;
+
+use crate::cluster::Cluster;
+use crate::docker::NotRestorable;
+
+impl Cluster {
+    /// Proposes the specs of a release. A service that comes back, or returns to another registry, gets the operator's login unless
+    /// its image is known to be public.
+    pub async fn propose_release(&self, choice: &ReleaseChoice) -> Result<Proposal, NotRestorable> {
+        let mut proposal = Box::pin(self.docker.propose_release(choice)).await?;
+        for proposed in &mut proposal.services {
+            let Ok(image) = ImageRef::parse(proposed.after.image()) else { continue };
+            let keeps_login = match &proposed.fate {
+                ServiceFate::Created(_) => false,
+                ServiceFate::Unchanged => true,
+                ServiceFate::Changed { before, .. } => {
+                    ImageRef::parse(before.image()).is_ok_and(|now| now.host == image.host)
+                }
+            };
+            if keeps_login {
+                continue;
+            }
+            let answer =
+                tokio::time::timeout(crate::fact_lookup::PATIENCE, self.without_credentials(&image)).await.ok();
+            if answer.as_ref().is_some_and(|answer| answer.known().is_some()) {
+                continue;
+            }
+            if let Ok(Some(login)) = self.credentials().header(&image).await {
+                self.docker.propose_login(&proposed.after.name, login);
+                proposed.has_login = true;
+            } else if let Some(why) = answer.as_ref().and_then(|answer| answer.failed())
+                && why.concerns_login()
+                // Without a digest it may have been built on the nodes, and Docker Hub denies what it does not have.
+                && image.digest.is_some()
+                && let Some(release) = &mut proposal.release
+            {
+                release.without_login.push(proposed.after.name.clone());
+            }
+        }
+        Ok(proposal)
+    }
+}

@@ -1,0 +1,158 @@
+//! The releases of a group, as a screen. It has the keys of a service's rollback candidates.
+
+mod view;
+
+use std::collections::BTreeSet;
+
+use pinnace_core::history::releases::ReleaseRow;
+use pinnace_core::image::registry::FactQuery;
+use pinnace_core::plan::{ReleaseChoice, Scope};
+use pinnace_core::swarm::GroupKey;
+use pinnace_core::text::sanitize::{clean, quoted};
+use ratatui::Frame;
+use ratatui::layout::Rect;
+
+use crate::action::{Action, KeyContext};
+use crate::clipboard::copy;
+use crate::layout::Area as _;
+use crate::model::Model;
+use crate::model::clusters::ClusterId;
+use crate::model::selection::Selection;
+use crate::model::unavailable::Unavailable;
+use crate::motion::ListState;
+use crate::msg::{Effect, Msg};
+use crate::prompts::TextDialog;
+use crate::screens::{
+    ActionOutcome, Click, Closed, FooterPlace, Resolution, Screen, commands, local_if, resolve_common,
+};
+use crate::{layout, motion};
+
+#[derive(Clone, Debug)]
+pub struct ReleasesState {
+    pub cluster: ClusterId,
+    pub group: GroupKey,
+    /// The number of the release under the cursor, once that was moved.
+    chosen: Option<u64>,
+    top: usize,
+    /// Set from the choice of a release until it has been compared with the swarm.
+    is_proposing: bool,
+}
+
+impl ReleasesState {
+    pub fn new(cluster: ClusterId, group: GroupKey) -> Self {
+        Self { cluster, group, chosen: None, top: 0, is_proposing: false }
+    }
+
+    fn rows<'a>(&self, model: &'a Model) -> Vec<ReleaseRow<'a>> {
+        ReleaseRow::list(model.clusters[self.cluster].world.releases(&self.group))
+    }
+
+    /// The cursor starts on the release below the one that runs, or else on the last one that worked.
+    fn scroll(&self, model: &Model, rows: &[ReleaseRow<'_>]) -> ListState {
+        let find = |number: u64| rows.iter().position(|row| row.release.number == number);
+        let last = model.clusters[self.cluster].world.releases(&self.group).kept.first();
+        let start = match rows.iter().position(|row| row.runs_now) {
+            Some(present) => Some((present + 1).min(rows.len() - 1)),
+            None => last.and_then(|release| find(release.number)),
+        };
+        let at = self.chosen.and_then(find).or(start).unwrap_or(0);
+        ListState { at, top: layout::scrolled(self.top, (at, 1), page(model), rows.len()) }
+    }
+}
+
+fn page(model: &Model) -> usize {
+    usize::from(layout::earlier(model.body()).list.height)
+}
+
+impl Screen for ReleasesState {
+    fn context(&self) -> KeyContext {
+        KeyContext::Candidates
+    }
+
+    fn title(&self) -> String {
+        format!("{} › releases", clean(&self.group.name))
+    }
+
+    fn selection<'a>(&'a self, _: &'a Model) -> Selection<'a> {
+        Selection::new(self.cluster, Unavailable::NotHere).with_group(&self.group).with_scope(Scope::Group)
+    }
+
+    fn resolve(&self, model: &Model, selection: &Selection<'_>, action: Action) -> Resolution {
+        match action {
+            Action::Open | Action::Rollback | Action::Copy | Action::Details => {
+                let releases = model.clusters[self.cluster].world.releases(&self.group);
+                local_if(!releases.kept.is_empty(), action, Unavailable::NoRow)
+            }
+            Action::Candidates => Err(Unavailable::NotHere),
+            Action::History => Ok(commands::open_history(model, selection)),
+            _ => resolve_common(model, selection, action),
+        }
+    }
+
+    fn run(&mut self, model: &mut Model, action: Action, effects: &mut Vec<Effect>) -> ActionOutcome {
+        let rows = self.rows(model);
+        let at = self.scroll(model, &rows).at;
+        let Some(row) = rows.get(at) else { return ActionOutcome::NotMine };
+        let number = row.release.number;
+        match action {
+            Action::Open | Action::Rollback => {
+                self.is_proposing = true;
+                effects.push(Effect::ProposeRelease {
+                    cluster: self.cluster,
+                    choice: ReleaseChoice::whole(self.group.clone(), number),
+                });
+            }
+            Action::Copy => {
+                let command = format!("pinnace rollback {} --release {number}", quoted(&self.group.to_string()));
+                copy(model, &clean(&command), effects);
+            }
+            Action::Details => {
+                let mut lines = row.changes();
+                lines.push(String::new());
+                let specs = row.release.services.iter().map(|service| &service.spec);
+                lines.extend(specs.map(|spec| clean(&format!("{}  {}", spec.short_name, spec.places.image))));
+                return ActionOutcome::show(Some(TextDialog::new(format!("release {number}"), lines)));
+            }
+            _ => {
+                let Some(at) = motion::moved(action, at, rows.len(), page(model)) else {
+                    return ActionOutcome::NotMine;
+                };
+                self.chosen = rows.get(at).map(|row| row.release.number);
+                self.top = self.scroll(model, &rows).top;
+            }
+        }
+        ActionOutcome::Handled
+    }
+
+    fn draw(&self, frame: &mut Frame<'_>, area: Rect, model: &Model) {
+        view::view(frame, area, model, self);
+    }
+
+    fn label(&self, _: &Model, _: &Selection<'_>, action: Action) -> Option<String> {
+        matches!(action, Action::Open | Action::Rollback).then(|| "plan the rollback".to_owned())
+    }
+
+    fn footer_place(&self, _: &Model, action: Action, is_possible: bool) -> FooterPlace {
+        if action == Action::Rollback || !is_possible { FooterPlace::Hidden } else { FooterPlace::Usual }
+    }
+
+    fn receive(&mut self, _: &mut Model, msg: &mut Msg) {
+        self.is_proposing &= !matches!(msg, Msg::ReleaseProposed { .. });
+    }
+
+    fn close(&mut self, _: &mut Model, _: &mut Vec<Effect>) -> Closed {
+        self.is_proposing = false;
+        Closed::ForNow
+    }
+
+    fn wanted_facts(&self, model: &Model, _: ClusterId) -> BTreeSet<FactQuery> {
+        model.clusters[self.cluster].world.release_query(&self.group).into_iter().collect()
+    }
+
+    fn click(&mut self, model: &mut Model, column: u16, row: u16) -> Option<Click> {
+        let rows = self.rows(model);
+        let scroll = self.scroll(model, &rows);
+        let clicked = scroll.top + layout::earlier(model.body()).list.line_at(column, row)?;
+        (clicked < rows.len()).then_some(Click::Item { selected: scroll.at, clicked })
+    }
+}

@@ -1,0 +1,48 @@
+//! Stores what a verb has seen work. A release that cannot be stored is a warning, and no failure of that verb.
+
+use std::collections::BTreeSet;
+
+use pinnace_core::history::releases::Capture;
+use pinnace_core::swarm::{GroupKey, HealthState, Probe};
+use pinnace_core::text::sanitize::clean;
+use pinnace_core::world::World;
+use pinnace_engine::docker::KeptRelease;
+
+use crate::cli::connect::session::Session;
+
+/// `watched` names the services that the verb has seen work, and pass their probes.
+pub async fn keep(
+    session: &Session,
+    world: &World,
+    group: &GroupKey,
+    watched: &BTreeSet<String>,
+) -> Option<KeptRelease> {
+    let docker = &session.cluster.docker;
+    let capture = Capture::of(world, group, world.heard?.before(session.config.settings.settle()), watched)?;
+    Box::pin(docker.keep_release(&capture)).await.unwrap_or_else(|error| {
+        session.out.note(&clean(&format!("warning: {group}: {error}")));
+        None
+    })
+}
+
+/// Asks the probes of the services that have settled with a spec that no release proves, and keeps the group.
+pub async fn probe_and_keep(session: &Session, world: &World, group: &GroupKey) -> Option<KeptRelease> {
+    let settings = &session.config.settings;
+    let since = world.heard?.before(settings.settle());
+    let settled = world
+        .members(group)
+        .filter(|service| world.state(&service.id) == HealthState::Ok && world.works_since(service, since));
+    let mut probes: Vec<_> = settled.filter_map(|service| Some((service, Probe::of_label(service)?))).collect();
+    if !probes.is_empty()
+        && let Ok(releases) = session.cluster.docker.releases(group).await
+    {
+        probes.retain(|(service, _)| !releases.proves(&service.name));
+    }
+    let mut passed = BTreeSet::new();
+    for (service, probe) in probes {
+        if matches!(session.cluster.probe_service(&probe, &service.id, &settings.probe_image).await, Ok(None)) {
+            passed.insert(service.name.clone());
+        }
+    }
+    keep(session, world, group, &passed).await
+}

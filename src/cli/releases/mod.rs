@@ -1,0 +1,68 @@
+//! `pinnace releases`, and what other verbs have to do with releases.
+
+mod keeping;
+mod list;
+mod switch;
+
+pub use keeping::{keep, probe_and_keep};
+use pinnace_core::plan::Scope;
+use pinnace_core::swarm::GroupKey;
+use pinnace_core::world::World;
+use pinnace_core::world::selector::{self, NameMatchError};
+pub use switch::{enable_hint, lost_key_warning};
+
+use super::args::{ReleasesArgs, ReleasesVerb};
+use super::connect::session::{CliContext, Session};
+use super::failure::{Exit, Failure, usage};
+
+pub async fn run(cli: &CliContext, args: &ReleasesArgs) -> Result<Exit, Failure> {
+    if args.group.is_some() && args.verb.is_some() {
+        return Err(usage(
+            "a group cannot come before that command",
+            "`enable` and `disable` are for the whole swarm; the other is `drop GROUP N`",
+        ));
+    }
+    let session = Session::open(cli)?;
+    let world = session.world().await?;
+    match &args.verb {
+        None => list::run(&session, &world, args.group.as_deref(), args.json).await,
+        Some(ReleasesVerb::Enable { keep, ack_cluster }) => {
+            Box::pin(switch::enable(&session, keep.map(usize::from), ack_cluster.as_deref(), args.json)).await
+        }
+        Some(ReleasesVerb::Disable(removal)) => switch::disable(&session, &world, removal, args.json).await,
+        Some(ReleasesVerb::Drop { group, numbers, removal }) => {
+            let (group, _) = target(&session, &world, group).await?;
+            switch::remove(&session, &group, numbers, removal, args.json).await
+        }
+    }
+}
+
+/// Resolves the name of a group or a service, also of one that only releases still have.
+pub async fn target(session: &Session, world: &World, name: &str) -> Result<(GroupKey, Scope), Failure> {
+    let unknown = match selector::target(world, name) {
+        Err(unknown @ NameMatchError::Unknown { .. }) => unknown,
+        found => return Ok(found?),
+    };
+    let mut found = Vec::new();
+    for (group, releases) in session.cluster.docker.all_releases().await? {
+        let names = [group.name.clone(), group.to_string()];
+        let mut specs = releases.kept.iter().flat_map(|release| &release.services).map(|service| &service.spec);
+        if names.iter().any(|own| own == name) {
+            found.push((group, Scope::Group));
+        } else if let Some(spec) =
+            specs.find(|spec| spec.name == name || names.iter().any(|own| format!("{own}/{}", spec.short_name) == name))
+        {
+            found.push((group, Scope::Service(spec.name.clone())));
+        }
+    }
+    if found.len() > 1 {
+        let found = found.iter().map(|(group, _)| group.to_string()).collect();
+        return Err(NameMatchError::Ambiguous { name: name.to_owned(), found }.into());
+    }
+    Ok(found.pop().ok_or(unknown)?)
+}
+
+pub fn list_hint(session: &Session, group: &GroupKey) -> String {
+    let group = pinnace_core::text::sanitize::quoted(&group.to_string());
+    format!("`pinnace releases {group}{}` lists them", session.option())
+}

@@ -1,0 +1,125 @@
+//! `releases enable`, `disable` and `drop`.
+
+use pinnace_core::swarm::GroupKey;
+use pinnace_core::text::name_list::{counted, join_names};
+use pinnace_core::text::sanitize::clean;
+use pinnace_core::world::World;
+use pinnace_engine::docker::KEY_SERVICE;
+use serde_json::json;
+
+use crate::cli::args::RemovalArgs;
+use crate::cli::connect::cluster_guard::admit_journal_write;
+use crate::cli::connect::session::Session;
+use crate::cli::failure::{Exit, Failure, trouble, usage};
+
+pub fn enable_hint(session: &Session) -> String {
+    format!("`pinnace releases enable{}` starts keeping them", session.option())
+}
+
+pub fn lost_key_warning(session: &Session) -> String {
+    let cluster = session.option();
+    format!(
+        "warning: the key of the releases is lost, so none can be read or stored; it was in the service {KEY_SERVICE}; \
+         hint: `pinnace releases disable --ack{cluster}` removes them, and `pinnace releases enable{cluster}` starts again"
+    )
+}
+
+pub(super) async fn enable(
+    session: &Session,
+    keep: Option<usize>,
+    cluster: Option<&str>,
+    json: bool,
+) -> Result<Exit, Failure> {
+    admit_journal_write(session, cluster).await?;
+    let Some(keep) = session.cluster.docker.enable_releases(keep).await? else {
+        let hint = format!("if nothing needs it, remove it: `docker service rm {KEY_SERVICE}`");
+        return Err(trouble(format!("a service {KEY_SERVICE} exists, and has no key"), hint));
+    };
+    let terms = [
+        "Releases are enabled for every manager and pipeline of this swarm.".to_owned(),
+        format!("What is stored: the full specs that worked, with the values of their variables, as encrypted configs; {keep} for each group."),
+        "Who can read them: anyone who can inspect services and read configs. That includes passwords that you replace later.".to_owned(),
+        format!("The key is a label of the service {KEY_SERVICE}, which runs no task. If you remove that service, all releases are lost."),
+    ];
+    for line in &terms {
+        if json { session.out.note(line) } else { session.out.entry(2, line) }
+    }
+    let world = session.world().await?;
+    let mut kept = Vec::new();
+    let mut waiting = Vec::new();
+    for (group, _) in world.groups() {
+        match super::probe_and_keep(session, &world, group).await {
+            Some(release) if json => kept.push(json!({ "group": group, "number": release.number })),
+            Some(release) => session.out.line(&clean(&format!("{group}: kept as release {}", release.number))),
+            None => waiting.push(group.to_string()),
+        }
+    }
+    if json {
+        session.out.json(&json!({ "enabled": true, "keep": keep, "releases": kept, "not_stored": waiting }));
+    } else if !waiting.is_empty() {
+        let names = clean(&join_names(&waiting, 10));
+        session.out.note(&format!(
+            "not stored yet: {names}; run `pinnace record{}` once they work and have settled",
+            session.option()
+        ));
+    }
+    Ok(Exit::Done)
+}
+
+pub(super) async fn disable(
+    session: &Session,
+    world: &World,
+    removal: &RemovalArgs,
+    json: bool,
+) -> Result<Exit, Failure> {
+    let docker = &session.cluster.docker;
+    admit_journal_write(session, removal.ack_cluster.as_deref()).await?;
+    let count = docker.release_configs().await?.len();
+    if count > 0 || world.keeps_releases() {
+        acknowledge(removal, &format!("the key and {}", counted(count, "release")))?;
+    }
+    let removed = docker.disable_releases().await?;
+    if json {
+        session.out.json(&json!({ "enabled": false, "removed": removed }));
+    } else {
+        session.out.line(&format!("releases are disabled; {} removed", counted(removed, "release")));
+    }
+    Ok(Exit::Done)
+}
+
+pub(super) async fn remove(
+    session: &Session,
+    group: &GroupKey,
+    numbers: &[u64],
+    removal: &RemovalArgs,
+    json: bool,
+) -> Result<Exit, Failure> {
+    let docker = &session.cluster.docker;
+    let releases = docker.releases(group).await?;
+    let numbers: std::collections::BTreeSet<u64> = numbers.iter().copied().collect();
+    for &number in &numbers {
+        if releases.find(number).is_none() && releases.skipped.iter().all(|skipped| skipped.number != number) {
+            return Err(usage(format!("{group} has no release {number}"), super::list_hint(session, group)));
+        }
+    }
+    admit_journal_write(session, removal.ack_cluster.as_deref()).await?;
+    let what = clean(&format!("{} of {group}", counted(numbers.len(), "release")));
+    acknowledge(removal, &what)?;
+    for &number in &numbers {
+        docker.drop_release(group, number).await?;
+    }
+    if json {
+        session.out.json(&json!({ "removed": numbers.len() }));
+    } else {
+        session.out.line(&format!("{what} removed"));
+    }
+    Ok(Exit::Done)
+}
+
+fn acknowledge(removal: &RemovalArgs, what: &str) -> Result<(), Failure> {
+    if removal.ack {
+        return Ok(());
+    }
+    let message = format!("not started: this removes {what}, and cannot be undone");
+    Err(Failure { message, hint: "add `--ack` if you mean it".to_owned(), exit: Exit::Choice })
+}
