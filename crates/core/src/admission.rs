@@ -254,7 +254,7 @@ pub fn plan_needs(draft: &PlanDraft, consent: &Consent) -> Vec<Need> {
     let needs = [
         (blocked > 0 && active > 0 && !consent.partial).then_some(Need::Partial { blocked, all: blocked + active }),
         (!draft.wants.is_empty()).then_some(Need::Lookups(draft.wants.len())),
-        plan.has_nothing_to_do().then_some(Need::NothingToDo),
+        (plan.has_nothing_to_do() && !(is_blocked && plan.deploy.is_some())).then_some(Need::NothingToDo),
         (blocked > 0 && active == 0).then_some(Need::AllBlocked),
         is_blocked.then_some(Need::PlanBlocked),
         (unverified > 0 && !consent.unverified).then_some(Need::Unverified(unverified)),

@@ -43,6 +43,11 @@ pub(super) async fn run(session: &Session, world: &World, name: Option<&str>, js
     for skipped in &output.skipped {
         session.out.note(&clean(&format!("warning: {}: {}", skipped.group, skipped.release)));
     }
+    if output.enabled && !output.skipped.is_empty() {
+        session
+            .out
+            .note(&format!("hint: `pinnace releases drop GROUP NUMBER… --ack{}` removes releases", session.option()));
+    }
     match (output.enabled, output.skipped.is_empty()) {
         (false, true) => session.out.line(&format!("this swarm keeps no releases; {}", enable_hint(session))),
         (false, false) => session.out.note(&lost_key_warning(session)),

@@ -105,6 +105,10 @@ pub(super) async fn remove(
     admit_journal_write(session, removal.ack_cluster.as_deref()).await?;
     let what = clean(&format!("{} of {group}", counted(numbers.len(), "release")));
     acknowledge(removal, &what)?;
+    let highest = releases.kept.iter().map(|release| release.number).max();
+    if let Some(number) = highest.filter(|number| numbers.contains(number)) {
+        docker.retire_release_number(group, number).await?;
+    }
     for &number in &numbers {
         docker.drop_release(group, number).await?;
     }

@@ -157,3 +157,7 @@ impl Proposal {
         }
     }
 }
+impl Rotation {
+    /// The label in which a later version has the name from the stack file.
+    pub const VERSION_OF: &str = "pinnace.version-of";
+}

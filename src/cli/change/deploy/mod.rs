@@ -182,7 +182,8 @@ where
     let failing = plan.deploy.as_ref().map(|source| source.failing.join(", ")).unwrap_or_default();
     Ok(match apply::show_or_apply(session, drawn, &how.apply, how.dry_run, None, how.json).await? {
         Exit::Done if how.exit_code && needs_decision => Exit::Choice,
-        Exit::Done if how.exit_code && has_difference => Exit::Differs,
+        // A pipeline that deploys only on a difference must not skip an edited secret.
+        Exit::Done if how.exit_code && (has_difference || !rotation.compared.is_empty()) => Exit::Differs,
         Exit::Done if has_difference && !how.dry_run => {
             old_versions::clean_up(session, &rotation).await;
             Exit::Done

@@ -126,7 +126,8 @@ fn stack_file(folder: &std::path::Path, services: &Value) -> std::path::PathBuf 
     for kind in ["secrets", "configs"] {
         let contents = file["services"].as_object_mut().unwrap().remove(kind).unwrap_or_default();
         for (name, content) in contents.as_object().into_iter().flatten() {
-            std::fs::write(folder.join(name), content.to_string()).unwrap();
+            std::fs::write(folder.join(name), if content.is_null() { String::new() } else { content.to_string() })
+                .unwrap();
             file[kind][name] = json!({ "file": name });
         }
     }

@@ -92,3 +92,15 @@ async fn only_configs_that_nothing_can_go_back_to_are_removed() {
         assert_eq!(versions(&swarm, kind).await, left);
     }
 }
+#[tokio::test(start_paused = true)]
+#[ignore = "needs docker"]
+async fn a_pipeline_is_not_told_that_an_edited_or_emptied_file_is_deployed() {
+    for kind in KINDS {
+        let (_, operator) = deployed(&file(kind, 1, "1")).await;
+        let mut edited = file(kind, 2, "1");
+        deploy(&operator, &edited, &["--rotate", "--dry-run", "--exit-code"]).await.exit(7);
+        assert!(!deploy(&operator, &edited, &[]).await.exit(1).err.contains("nothing to do"));
+        edited[kind]["conf"] = Value::Null;
+        says(&deploy(&operator, &edited, &["--rotate"]).await.exit(1), &["this one has 0"]);
+    }
+}

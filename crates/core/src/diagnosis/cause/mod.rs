@@ -73,10 +73,13 @@ pub fn diagnose(world: &World, facts: &Facts, service: &Service) -> Option<Diagn
     Some(diagnosis)
 }
 
-/// Says what speaks against the last deploy of a service as the cause of its trouble.
-pub(crate) fn doubt_about_deploy(world: &World, service: &Service) -> Option<String> {
+/// Says what speaks against the last deploy of a service as the cause of its trouble. That the trouble is older says nothing
+/// against a rollback that `goes_further` back.
+pub(crate) fn doubt_about_deploy(world: &World, service: &Service, goes_further: bool) -> Option<String> {
     let trouble = Trouble::of(world, service).filter(|trouble| trouble.health.state.is_trouble())?;
-    words::doubt(ranking::rank(&trouble).iter().find(|suspect| matches!(suspect.cause, Cause::Deploy(_)))?)
+    let deploy = ranking::rank(&trouble).into_iter().find(|suspect| matches!(suspect.cause, Cause::Deploy(_)))?;
+    words::doubt(&deploy)
+        .filter(|_| !(goes_further && matches!(deploy.objection, Some(suspect::Objection::TroubleIsOlder))))
 }
 
 /// Diagnoses a node that failures have in common; `None` for any other.

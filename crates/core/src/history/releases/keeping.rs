@@ -44,9 +44,9 @@ impl Keeping {
     }
 }
 
-/// Returns the first free number above those of the readable releases, so that a forged one cannot use the numbers up.
-pub fn next_number(releases: &GroupReleases) -> u64 {
-    let highest = releases.kept.iter().map(|release| release.number).max().unwrap_or(0);
+/// Returns the first free number above those of the readable releases and the highest `dropped` one, so that a forged one cannot use the numbers up.
+pub fn next_number(releases: &GroupReleases, dropped: u64) -> u64 {
+    let highest = releases.kept.iter().map(|release| release.number).fold(dropped, u64::max);
     let taken: BTreeSet<u64> = releases.skipped.iter().map(|skipped| skipped.number).collect();
     (highest.saturating_add(1)..u64::MAX).find(|number| !taken.contains(number)).unwrap_or(u64::MAX)
 }
@@ -64,8 +64,14 @@ pub fn surplus(releases: &GroupReleases, count: usize) -> Vec<u64> {
         }
     }
     let last_good = releases.present.iter().filter_map(|spec| releases.worked(&spec.name).next());
-    let needed: BTreeSet<u64> =
-        last_good.map(|(release, _)| release).chain(states.iter().copied()).map(|release| release.number).collect();
+    // The next number follows from it.
+    let highest = releases.kept.iter().max_by_key(|release| release.number);
+    let needed: BTreeSet<u64> = last_good
+        .map(|(release, _)| release)
+        .chain(highest)
+        .chain(states.iter().copied())
+        .map(|release| release.number)
+        .collect();
     // One that cannot be read goes when it would have gone anyway.
     let oldest = needed.first().filter(|_| states.len() == count);
     let skipped = releases
@@ -139,6 +145,7 @@ mod tests {
             (u64::MAX, ReleaseFault::Damaged),
         ];
         all.skipped = skipped.map(|(number, fault)| SkippedRelease { number, fault }).into();
-        assert_eq!((next_number(&all), surplus(&all, 2), surplus(&all, 3)), (6, vec![2], vec![]));
+        assert_eq!(next_number(&all, 8), 9);
+        assert_eq!((next_number(&all, 0), surplus(&all, 2), surplus(&all, 3)), (6, vec![2], vec![]));
     }
 }

@@ -16,8 +16,7 @@ use crate::docker::client::filters;
 use crate::docker::spec_parts::{CONFIGS, SECRETS, set};
 use crate::docker::{Docker, DockerError};
 
-/// The label in which a later version has the name from the stack file.
-const VERSION_OF: &str = "pinnace.version-of";
+const VERSION_OF: &str = Rotation::VERSION_OF;
 const LONGEST_NAME: usize = 64;
 
 /// A config or a secret, as the engine has it.
@@ -144,7 +143,10 @@ impl Docker {
         rotate: Rotate,
     ) -> Result<Option<String>, DockerError> {
         let found = match (kind, rotate) {
-            (_, Rotate::No) | (Resource::Secret, Rotate::DryRun) => versions.first(),
+            (_, Rotate::No) => versions.first(),
+            // No version has such content, though the engine would take an empty secret for an unchanged one.
+            _ if super::refusals::of_resource(kind, spec).is_some() => None,
+            (Resource::Secret, Rotate::DryRun) => versions.first(),
             (Resource::Secret, Rotate::Yes) => {
                 // A deploy that failed or was killed may have left one that is newer than the current one.
                 let newest = versions.iter().max_by_key(|version| version.number);

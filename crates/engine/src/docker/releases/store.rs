@@ -75,7 +75,7 @@ impl Docker {
                 Some(KeptRelease { number, is_new: false })
             }
             Keeping::New(standings) => {
-                let number = next_number(&releases);
+                let number = next_number(&releases, switch.dropped(group));
                 let content = json!(self.release_content(capture, present, standings).await?).to_string();
                 let place = ReleasePlace { swarm: &access.swarm, group, number };
                 let sealed = switch.key.seal(place, content.as_bytes()).map_err(NotKept::Unfit)?;

@@ -3,7 +3,7 @@
 use bytes::Bytes;
 use http::Method;
 use pinnace_core::plan::ObjectStep;
-use pinnace_core::swarm::Service;
+use pinnace_core::swarm::{GroupKey, Service};
 use serde_json::json;
 
 use super::{PREFIX, ReleaseKey};
@@ -12,19 +12,27 @@ use crate::docker::{Docker, DockerError, ServiceRevision, UpdateCredentials};
 pub const KEY_SERVICE: &str = "pinnace-releases";
 const KEY: &str = "pinnace.releases.key";
 const KEEP: &str = "pinnace.releases.keep";
+/// Followed by the hash of a group.
+const DROPPED: &str = "pinnace.releases.dropped.";
 const KEPT_BY_DEFAULT: usize = 10;
 
 pub(super) struct Switch {
     pub key: ReleaseKey,
     /// The number of releases for each group.
     pub keep: usize,
+    service: Service,
 }
 
 impl Switch {
     fn of(service: &Service) -> Option<Self> {
         let key = ReleaseKey::parse(service.label(KEY)?)?;
         let keep = service.label(KEEP).and_then(|text| text.parse().ok()).filter(|keep| *keep > 0);
-        Some(Self { key, keep: keep.unwrap_or(KEPT_BY_DEFAULT) })
+        Some(Self { key, keep: keep.unwrap_or(KEPT_BY_DEFAULT), service: service.clone() })
+    }
+
+    /// Returns the highest number of a release that an operator dropped.
+    pub fn dropped(&self, group: &GroupKey) -> u64 {
+        self.service.label(&format!("{DROPPED}{}", group.hash())).and_then(|text| text.parse().ok()).unwrap_or(0)
     }
 }
 
@@ -76,6 +84,18 @@ impl Docker {
             self.post_body(what, &found, spec.to_string(), &UpdateCredentials::Stored, "").await?;
         }
         Ok(Some(keep.unwrap_or(switch.keep)))
+    }
+
+    /// Keeps later releases from taking a number again, which somebody may have noted.
+    pub async fn retire_release_number(&self, group: &GroupKey, number: u64) -> Result<(), DockerError> {
+        let is_lower =
+            |found: &ServiceRevision| Switch::of(&found.service).is_some_and(|switch| switch.dropped(group) < number);
+        if let Some(found) = self.key_service().await?.filter(is_lower) {
+            let mut spec = found.spec.clone();
+            spec["Labels"][format!("{DROPPED}{}", group.hash())] = number.to_string().into();
+            self.post_body("dropping a release", &found, spec.to_string(), &UpdateCredentials::Stored, "").await?;
+        }
+        Ok(())
     }
 
     /// Removes all releases, and returns their number. The key goes first, so that nobody stores another one meanwhile.

@@ -115,6 +115,9 @@ pub(super) fn check(model: &Model, screen: &PlanState, action: Action) -> Result
         (Action::AllAtOnce, _) if !options.all_at_once && !screen.each().any(|one| one.can_hurry(model)) => {
             "it is only for a rollback, and never for a database".to_owned()
         }
+        (Action::Values, _) if screen.shown.plan.deploy.is_some() => {
+            "this plan shows variables by name only".to_owned()
+        }
         (Action::Values, _) if screen.step_with_values().is_none() => {
             "this plan restores nothing but images".to_owned()
         }

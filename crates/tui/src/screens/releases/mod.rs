@@ -47,14 +47,12 @@ impl ReleasesState {
         ReleaseRow::list(model.clusters[self.cluster].world.releases(&self.group))
     }
 
-    /// The cursor starts on the release below the one that runs, or else on the last one that worked.
+    /// The cursor starts on the release that ran before the present specs.
     fn scroll(&self, model: &Model, rows: &[ReleaseRow<'_>]) -> ListState {
         let find = |number: u64| rows.iter().position(|row| row.release.number == number);
-        let last = model.clusters[self.cluster].world.releases(&self.group).kept.first();
-        let start = match rows.iter().position(|row| row.runs_now) {
-            Some(present) => Some((present + 1).min(rows.len() - 1)),
-            None => last.and_then(|release| find(release.number)),
-        };
+        let releases = model.clusters[self.cluster].world.releases(&self.group);
+        let start =
+            releases.kept.iter().find(|release| !releases.is_present(release)).and_then(|last| find(last.number));
         let at = self.chosen.and_then(find).or(start).unwrap_or(0);
         ListState { at, top: layout::scrolled(self.top, (at, 1), page(model), rows.len()) }
     }

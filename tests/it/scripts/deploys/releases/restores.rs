@@ -149,3 +149,15 @@ async fn an_older_major_version_of_a_database_stops_a_restore() {
     says(&run(&operator, &["rollback", "shop", "--release=1"]).await.exit(3), &["major-jump"]);
     run(&operator, &["rollback", "shop", "--release=2"]).await.exit(0);
 }
+#[tokio::test(start_paused = true)]
+async fn a_rollback_past_several_bad_deploys_is_not_doubted() {
+    let (swarm, _) = enabled().await;
+    for attempt in ["TRY=1", "TRY=2", "TRY=3"] {
+        set_variables(&swarm, "shop_api", &["SIM_BEHAVIOUR=exit:1", attempt]);
+        pass(12).await;
+    }
+    let operator = swarm.at("node-2");
+    says(&run(&operator, &["why", "shop_api"]).await, &["failing before its last deploy"]);
+    let said = run(&operator, &["rollback", "shop"]).await.exit(0);
+    assert!(!said.has("may not help"), "{said:?}");
+}

@@ -95,6 +95,14 @@ async fn the_last_good_spec_of_a_broken_service_outlasts_the_limit() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn the_number_of_a_dropped_release_is_not_given_again() {
+    let (swarm, operator) = enabled().await;
+    run(&operator, &["releases", "drop", "shop", "1", "--ack"]).await.exit(0);
+    hotfix(&swarm.at("node-2"), 1).await.exit(0);
+    assert_eq!(numbers(&swarm).await, [3, 2]);
+}
+
+#[tokio::test(start_paused = true)]
 async fn the_first_list_and_status_read_no_release() {
     let (swarm, _) = enabled().await;
     let operator = swarm.at("node-2");

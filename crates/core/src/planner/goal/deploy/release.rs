@@ -2,7 +2,7 @@
 
 use crate::finding::{Code, Finding, Severity};
 use crate::journal::{Release, SpecOutline};
-use crate::plan::{LostResource, Proposal, ProposedRelease, Resource};
+use crate::plan::{LostResource, Proposal, ProposedRelease, Resource, Rotation};
 use crate::planner::check::data_step;
 use crate::planner::check::image_check_input::ImageCheckReason;
 use crate::planner::{Draft, Inputs, about};
@@ -105,12 +105,16 @@ fn lost_resource(input: &Inputs<'_>, lost: &LostResource) -> Option<Finding> {
     let word = lost.resource.word();
     let name = quoted(&lost.name);
     // Without it, the next deploy of the stack would not take a network for its own.
-    let label = match input.group.kind {
+    let mut label = match input.group.kind {
         GroupKind::Stack if lost.name.starts_with(&format!("{}_", input.group.name)) => {
             format!(" --label {}", quoted(&format!("{STACK}={}", input.group.name)))
         }
         _ => String::new(),
     };
+    let version = lost.name.rsplit_once(".v").filter(|(_, number)| number.parse::<u32>().is_ok());
+    if let Some((base, _)) = version.filter(|_| lost.resource != Resource::Network) {
+        label = format!("{label} --label {}", quoted(&format!("{}={base}", Rotation::VERSION_OF)));
+    }
     let (severity, what, hint) = match (lost.resource, lost.is_replaced) {
         (Resource::Network, true) => return None,
         (_, true) => {

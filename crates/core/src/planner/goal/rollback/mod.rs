@@ -12,8 +12,8 @@ use std::collections::BTreeSet;
 use crate::diagnosis::cause::is_innocent;
 use crate::finding::{Code, Finding, Severity};
 use crate::history::{
-    CandidateSource, DockerRollback, RollbackTarget, claimed_by, describe_edits, evidence, is_known_beside_journal,
-    queries, revisions, undoes_rollback,
+    CandidateSource, DockerRollback, Revision, RollbackTarget, claimed_by, describe_edits, evidence,
+    is_known_beside_journal, queries, revisions, undoes_rollback,
 };
 use crate::image::registry::FactQuery;
 use crate::plan::{RollbackChoice, Scope, Step, StepAction, StepParts};
@@ -99,7 +99,7 @@ pub(crate) fn back(input: &Inputs<'_>, draft: &mut Draft<'_>, scope: &Scope, to:
         }
         if to.is_none() {
             draft.findings.extend(skipped_revision(input, service, way));
-            check_cause(input, draft, scope, service);
+            check_cause(input, draft, scope, service, passed_previous(input, service, way).is_some());
         }
         roll_back(input, draft, service, way);
     }
@@ -150,8 +150,7 @@ fn skipped_image(input: &Inputs<'_>, service: &Service, way: &RollbackTarget) ->
 /// Names the previous spec if a release is preferred to it for want of proof, and its image does not tell it apart.
 fn skipped_revision(input: &Inputs<'_>, service: &Service, way: &RollbackTarget) -> Option<Finding> {
     let target = way.revision.as_ref().filter(|target| matches!(target.source, CandidateSource::Release(_)))?;
-    let all = revisions(input.world, input.group, service);
-    let previous = all.iter().find(|revision| revision.source == CandidateSource::EnginePrevious)?;
+    let previous = &passed_previous(input, service, way)?;
     (previous.verdict == RunVerdict::NotKnown && skipped_image(input, service, way).is_none()).then(|| {
         let message = format!(
             "this goes back past the previous spec, which is not known to have run: {}",
@@ -160,6 +159,15 @@ fn skipped_revision(input: &Inputs<'_>, service: &Service, way: &RollbackTarget)
         about(service, Severity::Info, Code::NotKnownToRun, message)
             .hint("if that one worked, choose it with " + Control::Candidates.or(format!("--to {}", previous.id())))
     })
+}
+
+/// Returns the previous spec, if a rollback goes to another revision.
+fn passed_previous(input: &Inputs<'_>, service: &Service, way: &RollbackTarget) -> Option<Revision> {
+    let target = way.revision.as_ref()?;
+    let all = revisions(input.world, input.group, service);
+    all.iter()
+        .find(|revision| revision.source == CandidateSource::EnginePrevious && revision.id() != target.id())
+        .cloned()
 }
 
 /// Says why services stay as they are. An edit of something else than the image may be what the operator wants undone, so

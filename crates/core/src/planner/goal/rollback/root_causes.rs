@@ -32,7 +32,13 @@ pub(crate) fn other_cause(input: &Inputs<'_>, service: &Service, severity: Sever
 }
 
 /// Says that a service which goes back is likely not to blame, or why it goes back although it looks healthy.
-pub(crate) fn check_cause(input: &Inputs<'_>, draft: &mut Draft<'_>, scope: &Scope, service: &Service) {
+pub(crate) fn check_cause(
+    input: &Inputs<'_>,
+    draft: &mut Draft<'_>,
+    scope: &Scope,
+    service: &Service,
+    goes_further: bool,
+) {
     if let Some(finding) = other_cause(input, service, Severity::Warning) {
         draft.findings.push(finding);
     } else if breaks_others(input.world, service)
@@ -48,7 +54,7 @@ pub(crate) fn check_cause(input: &Inputs<'_>, draft: &mut Draft<'_>, scope: &Sco
         let victim = diagnosis.victims.first().unwrap_or(&service.name);
         let hint = format!("`pinnace why {}` has the reasons", quoted(victim));
         draft.findings.push(about(service, severity, Code::LikelyCause, message).hint(Hint::from(hint).in_console("")));
-    } else if let Some(doubt) = doubt_about_deploy(input.world, service) {
+    } else if let Some(doubt) = doubt_about_deploy(input.world, service, goes_further) {
         draft.findings.push(about(
             service,
             Severity::Info,
