@@ -14,7 +14,7 @@ use pinnace_core::swarm::Probe;
 use pinnace_core::swarm::logs::parse_seconds;
 pub use releases::{ReleasesArgs, ReleasesVerb, RemovalArgs};
 
-use super::help;
+use super::{docker_spellings, help};
 
 /// Terminal console for Docker Swarm: see what is wrong and why, roll back, and deploy with a preview
 #[derive(Debug, Parser)]
@@ -61,6 +61,8 @@ impl Args {
     /// If the command line is invalid, or asks for help or the version.
     pub fn read(args: impl IntoIterator<Item = std::ffi::OsString>) -> Result<Self, clap::Error> {
         let mut command = Self::command_line();
+        let args = docker_spellings::translate(&command, args.into_iter().collect())
+            .map_err(|advice| clap::Error::raw(clap::error::ErrorKind::InvalidSubcommand, advice))?;
         let matches = command.try_get_matches_from_mut(args)?;
         Self::from_arg_matches(&matches).map_err(|error| error.format(&mut command))
     }
@@ -162,7 +164,7 @@ pub struct PlanArgs {
     /// Stop old tasks before new ones start, in start-first services with a writable mount or a host port; this changes their update policy permanently
     #[arg(long, conflicts_with = "start_first")]
     pub stop_first: bool,
-    /// Override an error that rests on a guess from names, or accept the risk to a database; the reason of the change records it
+    /// Override an error that pinnace guessed from a name, or accept a risk to a database; the history records it
     #[arg(long, value_name = "CODE", value_delimiter = ',', value_parser = GUESSES.map(Code::name))]
     pub allow: Vec<String>,
     /// Update the services in this order; the others follow
@@ -296,7 +298,7 @@ pub struct SharedApplyArgs {
     /// Stop after one service and leave the rest to `resume`
     #[arg(long)]
     pub step: bool,
-    /// Reaction to a failed service; a rollback always continues with its other services
+    /// What to do if a service fails; a rollback always continues with its other services
     #[arg(long, value_enum, value_name = "WHAT")]
     pub on_failure: Option<OnFailureArg>,
     /// Time (`30`, `30s`, `2m`) that tasks have to stay up before a service is done; default: `settle_seconds` of the configuration, or 10
@@ -363,7 +365,7 @@ pub enum Verb {
     /// Show which services have a newer build or version
     #[command(after_help = help::OUTDATED)]
     Outdated(SurveyArgs),
-    /// Print every image that runs or that a rollback may need, for clean-ups to spare
+    /// Print every image that runs or that a rollback may need, so that a clean-up can skip it
     #[command(after_help = help::KEEP)]
     Keep(SurveyArgs),
     /// Show the logs of a service or a group, merged in time
@@ -393,9 +395,10 @@ pub enum Verb {
         #[arg(long, value_name = "CODE|all", conflicts_with_all = ["group", "pin", "unpin", "pins"])]
         explain: Option<String>,
         /// Check the images of this stack file instead: exit code 1 if its deploy would undo a pin or a rollback, or fail a check
-        #[arg(long, value_name = "FILE", conflicts_with_all = ["explain", "pin", "unpin", "pins"], help_heading = "Pins")]
+        #[arg(long, short = 'f', alias = "compose-file", value_name = "FILE", help_heading = "Pins")]
+        #[arg(conflicts_with_all = ["explain", "pin", "unpin", "pins"])]
         stack_file: Option<PathBuf>,
-        /// Let the check pass in spite of this finding, unless it is a missing signature; can be repeated
+        /// Let the check pass despite this finding, unless it is a missing signature; can be repeated
         #[arg(long, value_name = "CODE", value_delimiter = ',', value_parser = allowable, conflicts_with = "explain", help_heading = "Pins")]
         allow: Vec<Code>,
         #[command(flatten)]
@@ -439,7 +442,7 @@ pub enum Verb {
         #[arg(long, help_heading = "Output")]
         json: bool,
     },
-    /// Deploy a stack file: show the difference, wait, and go back if it fails
+    /// Deploy a stack file: show the difference, wait, and roll back if it fails
     #[command(after_help = help::DEPLOY)]
     Deploy(DeployArgs),
     /// Wait until a deploy by another tool works; exit code 1 and the cause if it does not
@@ -507,13 +510,13 @@ pub enum Verb {
         #[arg(long, help_heading = "Output")]
         json: bool,
     },
-    /// Record what others deployed and runs stably; run it after a deploy, or from cron
+    /// Record stable deploys made with other tools; run it after a deploy, or from cron
     #[command(after_help = help::RECORD)]
     Record {
         /// Record only this group or service
         group: Option<String>,
         /// Keep watching, and record on this machine what happens, as an open console does; ends on SIGTERM
-        #[arg(long, conflicts_with = "group")]
+        #[arg(long, short, conflicts_with = "group")]
         follow: bool,
         /// Name of the protected cluster whose journal you mean to write to
         #[arg(long, value_name = "NAME", conflicts_with = "follow")]
@@ -604,7 +607,7 @@ pub struct CommonArgs {
     /// Print all of a plan, and each phase of a change with its time
     #[arg(long, global = true)]
     pub verbose: bool,
-    /// Store of the journal; use `disk` if you may not create configs in the swarm: other managers then do not see it
+    /// Where to store the journal; use `disk` if you may not create configs in the swarm: other managers then do not see it
     #[arg(long, global = true, value_enum, value_name = "WHERE")]
     pub journal: Option<JournalStoreArg>,
     /// Log requests, connections, changes and errors to this file, `-` for standard error; also with --read-only
@@ -636,7 +639,7 @@ impl CommonArgs {
 pub enum LogLevelArg {
     /// Failures
     Error,
-    /// Also problems that the program goes on with
+    /// Also problems that do not stop the program
     Warn,
     /// Also requests, connections and the steps of changes
     #[default]
@@ -877,13 +880,13 @@ pub enum CompletionShell {
 pub enum NodeVerb {
     /// Move the tasks away from nodes, for maintenance: what stops and what returns is shown first
     Drain(NodeArgs),
-    /// Let nodes take no new tasks; those that run there stay
+    /// Stop scheduling tasks on nodes; running tasks stay
     Pause(NodeArgs),
     /// Let nodes take tasks again
     Activate(NodeArgs),
-    /// Make nodes managers
+    /// Promote nodes to managers
     Promote(NodeArgs),
-    /// Make managers workers
+    /// Demote managers to workers
     Demote(NodeArgs),
     /// Set or remove labels of a node: the tasks that come or go are shown first
     Label(NodeLabelArgs),

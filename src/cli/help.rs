@@ -6,10 +6,10 @@ use clap::Command;
 
 const PURPOSES: [(&str, &[&str]); 7] = [
     ("Find what is wrong", &["console", "status", "why", "logs"]),
-    ("Mend it", &["rollback", "set", "scale", "redeploy", "node", "resume"]),
+    ("Fix it", &["rollback", "set", "scale", "redeploy", "node", "resume"]),
     ("Deploy and update", &["deploy", "wait", "check", "plan", "apply", "pins"]),
     ("See what happened", &["history", "releases", "events", "report", "record", "replay"]),
-    ("Look after images", &["outdated", "where", "inspect", "keep"]),
+    ("Manage images", &["outdated", "where", "inspect", "keep"]),
     ("Set it up", &["config", "keys", "completions", "man", "journal"]),
     ("Try it without Docker", &["demo", "sim"]),
 ];
@@ -39,7 +39,7 @@ Examples:
   pinnace demo                     try it on a simulated swarm
   pinnace status                   show what runs and what is wrong
   pinnace rollback web_api         roll a service back to what worked before
-  pinnace deploy web -f web.yml    deploy a stack file, and go back if it fails
+  pinnace deploy web -f web.yml    deploy a stack file, and roll back if it fails
 
 `pinnace COMMAND --help` explains a command.";
 

@@ -14,6 +14,7 @@ mod tools;
 mod args;
 mod docker_cancel;
 mod docker_plugin;
+mod docker_spellings;
 mod failure;
 mod help;
 mod merged_lines;
@@ -160,6 +161,11 @@ async fn verb(cli: &CliContext, verb: Verb) -> Result<Exit, Failure> {
             Box::pin(change::deploy::restore(cli, &target, number, prune, &args)).await
         }
         Verb::Rollback { target, to, choice, args, .. } => {
+            // To roll back `shop#3` is to undo that change.
+            let (target, to) = match target.split_once('#') {
+                Some((group, _)) if to.is_none() => (group.to_owned(), Some(target)),
+                _ => (target, to),
+            };
             let goal = |world: &World, group, scope| {
                 let to = to.map(|to| RollbackChoice::read(&to, world.history(&group)));
                 Goal::Back { group, scope, to }

@@ -13,7 +13,7 @@ use super::{AckArgs, CareArgs, PlanArgs, SharedApplyArgs, not_blank, parse_secon
 pub struct DeployArgs {
     /// Name of the stack
     pub stack: String,
-    /// Stack file; `-` is standard input; a later file overrides the earlier ones
+    /// Stack file, also `-c FILE` as for Docker; `-` is standard input; a later file overrides the earlier ones
     #[arg(long, short = 'f', alias = "compose-file", value_name = "FILE", required = true)]
     pub stack_file: Vec<PathBuf>,
     /// File with variables for the stack file, as for Compose; your environment and later files win
@@ -37,6 +37,12 @@ pub struct DeployArgs {
     /// When Docker asks the registry for an image's digest and platforms
     #[arg(long, value_name = "WHEN", default_value = "always", value_parser = ["always", "changed", "never"])]
     pub resolve_image: String,
+    /// Taken for Docker's sake: a deploy always waits
+    #[arg(long, short, hide = true, num_args = 0..=1, require_equals = true, default_missing_value = "true")]
+    pub detach: Option<bool>,
+    /// Taken for Docker's sake: there are no progress bars to suppress
+    #[arg(long, short, hide = true, num_args = 0..=1, require_equals = true, default_missing_value = "true")]
+    pub quiet: Option<bool>,
     #[command(flatten)]
     pub how: ProposalArgs,
 }
@@ -74,7 +80,7 @@ pub struct ProposalArgs {
     /// With `--dry-run`, exit with 0 for no change, 7 for a change, and 3 if it needs a decision
     #[arg(long, requires = "dry_run", help_heading = "Output")]
     pub exit_code: bool,
-    /// Override an error that rests on a guess from names, or accept the risk to a database; the reason of the change records it
+    /// Override an error that pinnace guessed from a name, or accept a risk to a database; the history records it
     #[arg(long, value_name = "CODE", value_delimiter = ',', help_heading = "Plan")]
     #[arg(value_parser = clap::builder::PossibleValuesParser::new(GUESSES.into_iter().chain([Code::SimilarStack]).map(Code::name)))]
     pub allow: Vec<String>,
@@ -97,13 +103,13 @@ impl ProposalArgs {
 pub struct WaitArgs {
     /// GROUP, GROUP/SERVICE, or the name of a service
     pub target: String,
-    /// End with exit code 1 after this time
+    /// Exit with 1 after this time
     #[arg(long, value_name = "TIME", default_value = "10m", value_parser = parse_seconds)]
     pub timeout: u64,
     /// Time that tasks have to stay up; default: `settle_seconds` of the configuration, or 10
     #[arg(long, value_name = "TIME", value_parser = parse_seconds)]
     pub settle: Option<u64>,
-    /// Take the deploy back if it fails or the time is over; the exit code stays 1
+    /// Roll the deploy back if it fails or times out; the exit code stays 1
     #[arg(long, alias = "roll-back")]
     pub rollback: bool,
     #[command(flatten)]

@@ -8,7 +8,7 @@ use pinnace_core::rollout;
 use pinnace_core::rollout::{CommandContext, contradicted, contradiction_note, edited_by_others};
 use pinnace_core::swarm::Service;
 use pinnace_core::text::sanitize::clean;
-use pinnace_core::world::World;
+use pinnace_core::world::{World, selector};
 use pinnace_engine::execute::{StartRefusal, TakeoverRefusal};
 use pinnace_engine::journal::is_given_up;
 use serde_json::json;
@@ -44,7 +44,12 @@ pub async fn run(
     }
     let found = find_change(world.histories(), change)
         .map_err(|several| usage(format!("`{change}` is ambiguous: {several}"), "name one by its whole id"))?;
+    let of_target = || {
+        let (group, _) = selector::target(&world, change).ok()?;
+        world.history(&group).unfinished().or(world.history(&group).newest())
+    };
     let entry = found
+        .or_else(of_target)
         .cloned()
         .ok_or_else(|| usage(format!("unknown change `{change}`"), "run `pinnace history` to list the changes"))?;
     let slot = entry.slot.clone();

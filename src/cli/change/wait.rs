@@ -77,7 +77,7 @@ pub async fn run(cli: &CliContext, args: &WaitArgs) -> Result<Exit, Failure> {
     let (clock, settle) = (session.cluster.docker.clock(), planning::settle(&session, args.settle));
     let deadline = clock.boottime().saturating_add(Duration::from_secs(args.timeout));
     let mut world = session.world().await?;
-    let (group, scope) = selector::target(&world, &args.target)?;
+    let (group, scope) = selector::subject(&world, &args.target)?;
     let row = |service: &Service| (service.id.clone(), Row { name: service.name.clone(), ..Row::default() });
     let mut rows: BTreeMap<ServiceId, Row> =
         world.members(&group).filter(|service| scope.holds(service)).map(row).collect();

@@ -27,8 +27,14 @@ pub async fn run(cli: &CliContext, asked: &InspectArgs) -> Result<Exit, Failure>
     let mut session = Session::open_anyway(cli)?;
     session.cluster =
         session.cluster.clone().with_registries(RegistrySettings { plain_http: asked.plain_http.clone() });
-    let world = if with_short_digest(&asked.reference).is_some() { session.world().await.ok() } else { None };
-    let reference = short_digests::complete(&session, world.as_ref(), Vec::new(), &asked.reference).await?;
+    // `redis` stays the image, also where a service has that name.
+    let may_be_service = asked.reference.contains('_') && !asked.reference.contains([':', '/']);
+    let world =
+        if may_be_service || with_short_digest(&asked.reference).is_some() { session.world().await.ok() } else { None };
+    let reference = match world.as_ref().and_then(|world| world.service_named(&asked.reference)) {
+        Some(service) => service.image().to_owned(),
+        None => short_digests::complete(&session, world.as_ref(), Vec::new(), &asked.reference).await?,
+    };
     let image = ImageRef::parse(&reference).map_err(|error| {
         let message =
             format!("`{}` is not an image reference, see character {}: {error}", asked.reference, error.at + 1);

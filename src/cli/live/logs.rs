@@ -83,11 +83,11 @@ pub async fn run(cli: &CliContext, args: &LogsArgs) -> Result<Exit, Failure> {
 
 /// Resolves a target like that of other verbs, or `SERVICE.SLOT`.
 fn target(world: &World, name: &str) -> Result<(GroupKey, Scope, Option<u64>), NameMatchError> {
-    let whole = selector::target(world, name);
+    let whole = selector::subject(world, name);
     if whole.is_err()
         && let Some((service, slot)) = name.rsplit_once('.')
         && let Ok(slot) = slot.parse()
-        && let Ok((group, scope)) = selector::target(world, service)
+        && let Ok((group, scope)) = selector::subject(world, service)
     {
         return Ok((group, scope, Some(slot)));
     }

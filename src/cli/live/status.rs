@@ -29,7 +29,7 @@ pub async fn run(cli: &CliContext, group: Option<&str>, asks: bool, json: bool) 
     let stuck = session.config.settings.stuck();
     let mut world = session.world().await?.with_stuck_time(stuck);
     session.cluster.check_owners(&mut world).await;
-    let target = group.map(|name| selector::target(&world, name)).transpose()?;
+    let target = group.map(|name| selector::subject(&world, name)).transpose()?;
     let only = target.as_ref().map(|(group, _)| group);
     let is_shown = |service: &Service| {
         target.as_ref().is_none_or(|(group, scope)| GroupKey::of(service) == *group && scope.holds(service))

@@ -37,7 +37,7 @@ pub async fn run(cli: &CliContext, target: &str, json: bool) -> Result<Exit, Fai
     let stuck = session.config.settings.stuck();
     let mut world = session.world().await?.with_stuck_time(stuck);
     session.cluster.check_owners(&mut world).await;
-    let (group, scope) = match selector::target(&world, target) {
+    let (group, scope) = match selector::subject(&world, target) {
         Ok(found) => found,
         Err(unknown) => match selector::node(&world, target) {
             Ok(node) => return of_node(&session, &mut world, &node, json).await,

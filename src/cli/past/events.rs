@@ -30,7 +30,7 @@ pub async fn run(cli: &CliContext, args: &EventsArgs) -> Result<Exit, Failure> {
     session.cluster.check_owners(&mut world).await;
     session.need_journal(&mut world).await?;
     read_timeline(&session, &mut world, None).await?;
-    let only = args.target.as_deref().map(|name| selector::target(&world, name)).transpose()?;
+    let only = args.target.as_deref().map(|name| selector::subject(&world, name)).transpose()?;
     if args.follow {
         // The time that nobody watched ends here, and not with each look at it.
         let unwatched = session.cluster.watch_on(&world.engine.swarm).await.unwrap_or_default();

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use crate::journal::find_change;
 use crate::plan::Scope;
 use crate::swarm::{GroupKey, GroupKind, Node, NodeId, Service, member_of};
 use crate::world::World;
@@ -179,6 +180,15 @@ fn unknown(world: &World, name: &str) -> NameMatchError {
     }
     known.truncate(12);
     NameMatchError::Unknown { name: name.to_owned(), known }
+}
+
+/// Resolves a name like [`target`], or that of a change, `shop#3`, to its group. For commands that only read.
+///
+/// # Errors
+/// If nothing or several things have the name.
+pub fn subject(world: &World, name: &str) -> Result<(GroupKey, Scope), NameMatchError> {
+    let change = find_change(world.histories(), name).ok().flatten().filter(|_| name.contains('#'));
+    change.and_then(|entry| entry.slot.group()).map_or_else(|| target(world, name), |group| Ok((group, Scope::Group)))
 }
 
 #[cfg(test)]

@@ -30,6 +30,9 @@ use crate::cli::{Exit, Failure, releases, trouble, usage};
 pub async fn deploy(cli: &CliContext, args: &DeployArgs) -> Result<Exit, Failure> {
     let group = stack_file::named_stack(&args.stack)?;
     let mut session = Session::open(cli)?;
+    if args.detach == Some(true) {
+        session.out.note("`--detach` is ignored: pinnace waits, so that it can roll back a deploy that fails");
+    }
     let docker = &session.cluster.docker.clone();
     session.deadline =
         args.timeout.map(|seconds| docker.clock().boottime().saturating_add(Duration::from_secs(seconds)));
@@ -53,13 +56,17 @@ pub async fn deploy(cli: &CliContext, args: &DeployArgs) -> Result<Exit, Failure
         admit_journal_write(&session, args.how.apply.ack.cluster.as_deref()).await?;
     }
     let rested = if args.how.dry_run { None } else { unfinished::wait_for_turn(&session, &world, &group).await? };
+    // After an earlier change has ended, the file is read again.
+    let warned = std::sync::Once::new();
     let propose = || async {
         let writes =
             awaiting(&session, "Docker, which asks the registry of each image", docker.rehearse(&command)).await;
         let writes = docker_errors::explain(writes, &command.input)?;
         // They are about the file, so they would come with each of its deploys.
         if args.how.dry_run || session.is_verbose || world.members(&group).next().is_none() {
-            writes.warnings.iter().for_each(|warning| session.out.note(&format!("docker: {warning}")));
+            warned.call_once(|| {
+                writes.warnings.iter().for_each(|warning| session.out.note(&format!("docker: {warning}")));
+            });
         }
         Ok(docker.propose_stack(&command, writes).await?)
     };
