@@ -49,7 +49,7 @@ pub struct EffectRunner {
     changes: BTreeMap<ChangeId, RunningChange>,
     logs: Option<JoinHandle<()>>,
     files: Option<JoinHandle<()>>,
-    pub(super) values: ScreenValues,
+    pub values: ScreenValues,
     reading_values: Option<JoinHandle<()>>,
     proposing: Option<JoinHandle<()>>,
     keeping: mpsc::UnboundedSender<DraftOrder>,
@@ -127,6 +127,13 @@ impl EffectRunner {
                     inbox.send(Msg::TaskLog { task, lines });
                 });
             }
+            Effect::ReadTaskOutput { cluster, task } => {
+                let Some(cluster) = self.clusters.get(&cluster).map(|open| open.watch.cluster.clone()) else { return };
+                self.handle.spawn(async move {
+                    let found = cluster.postmortem(&task).await;
+                    inbox.send(Msg::TaskOutput { task, lines: found.last_words.map(|_| found.output) });
+                });
+            }
             Effect::ReadValues { cluster, step } => {
                 stop(&mut self.reading_values);
                 let Some(docker) = self.docker(cluster) else { return };
@@ -136,12 +143,12 @@ impl EffectRunner {
                     inbox.send(Msg::ValuesRead { service: step.service, result });
                 }));
             }
-            Effect::ReadVariables { cluster, service, with_values } => {
+            Effect::ReadVariables { cluster, service, reveal } => {
                 stop(&mut self.reading_values);
                 let Some(docker) = self.docker(cluster) else { return };
                 let values = self.values.clone();
                 self.reading_values = Some(self.handle.spawn(async move {
-                    let result = values.read_variables(&docker, &service, with_values).await;
+                    let result = values.read_variables(&docker, &service, reveal).await;
                     inbox.send(Msg::VariablesRead { service, result });
                 }));
             }

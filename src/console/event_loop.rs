@@ -129,6 +129,7 @@ fn take_in(
     if matches!(message.msg, Msg::Continued) {
         console.take_back()?;
     }
+    console.values.hand_to(state);
     perform(update::take_in(state, message), state, console, carry_out)
 }
 

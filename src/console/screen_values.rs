@@ -1,15 +1,20 @@
-//! The values of variables and parts, on their way from the engine to the terminal. They go past the messages and the state.
+//! The values of variables and parts, on their way from the engine to the terminal. They go past the messages.
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use pinnace_core::plan::{HotfixTargets, ImageStep};
 use pinnace_core::swarm::id::ServiceId;
-use pinnace_engine::docker::{Docker, PartValues, ServiceVariables};
+use pinnace_engine::docker::{Docker, PartValues};
+use pinnace_tui::app::{Dialog, State};
 use pinnace_tui::dialogs::part_values::ShownValues;
+use pinnace_tui::dialogs::variables::RevealedVariable;
 
 /// The values that were read last; all clones share them.
 #[derive(Clone, Default)]
-pub struct ScreenValues(Arc<Mutex<Vec<ShownValues>>>);
+pub struct ScreenValues {
+    parts: Arc<Mutex<Vec<ShownValues>>>,
+    variable: Arc<Mutex<Option<RevealedVariable>>>,
+}
 
 impl ScreenValues {
     /// Reads the values of a step's parts, in place of the earlier ones; the error is a sentence for the operator.
@@ -26,23 +31,28 @@ impl ScreenValues {
         Ok(())
     }
 
-    /// Reads the limits and variables of a service, and keeps their values only if they are asked for.
+    /// Reads the limits and variables of a service, and keeps the value of the one to `reveal`.
     pub(super) async fn read_variables(
         &self,
         docker: &Docker,
         service: &ServiceId,
-        with_values: bool,
+        reveal: Option<String>,
     ) -> Result<HotfixTargets, String> {
-        let ServiceVariables { targets, values } =
-            docker.variables(service).await.map_err(|fault| fault.to_string())?;
-        if with_values {
-            let shown = |(key, value)| ShownValues { service: service.clone(), key, now: Some(value), earlier: None };
-            *self.lock() = values.into_iter().map(shown).collect();
-        }
+        let (targets, value) = docker.variables(service, reveal.as_deref()).await.map_err(|fault| fault.to_string())?;
+        *self.variable.lock().unwrap_or_else(PoisonError::into_inner) =
+            reveal.zip(value).map(|(name, value)| RevealedVariable { service: service.clone(), name, value });
         Ok(targets)
     }
 
+    /// Gives a revealed variable to its window, which may edit it. It is dropped if that has closed.
+    pub fn hand_to(&self, state: &mut State) {
+        let revealed = self.variable.lock().unwrap_or_else(PoisonError::into_inner).take();
+        if let (Some(revealed), Some(Dialog::Variables(dialog))) = (revealed, &mut state.modal) {
+            dialog.show(revealed);
+        }
+    }
+
     pub(super) fn lock(&self) -> MutexGuard<'_, Vec<ShownValues>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.parts.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

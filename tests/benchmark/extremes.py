@@ -230,7 +230,7 @@ def long_pins():
         with simulated(world(0, more=services)) as (path, _), Console(path) as console:
             console.wait(COMPLETE)
             console.rest(2)
-            console.press("p")
+            console.press("pt")
             console.rest(2)
             console.press("\x1b[1;5H")  # ctrl-home
             console.press(f"\x1b[200~{text}\x1b[201~")

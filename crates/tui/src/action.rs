@@ -70,7 +70,7 @@ actions! {
     Override, "override", "override", "Allows an error that rests on a guess from names, or a risk to a database, or takes that back; the reason of the change records it.";
     WholeDeploy, "whole-deploy", "whole deploy", "Adds the healthy services that were deployed with the failing ones to this rollback, or leaves them out again.";
     AllAtOnce, "all-at-once", "all at once", "Switches between replacing all bad tasks of a service together, never those of a database, and its rollback policy.";
-    Values, "values", "values", "Shows the values of these variables, or of the parts of this rollback, read from the engine now; they are never recorded or copied.";
+    Values, "values", "values", "Shows the value of this variable, or those of the parts of this rollback, read from the engine now; they are never recorded or copied.";
     LeaveOut, "leave-out", "leave out", "Leaves this service out of the plan, or takes it in again.";
     StepMode, "step-mode", "pause after each", "Switches between pauses after each service and no pauses.";
     MoveUnitDown, "move-unit-down", "move down", "Moves this service after the next one.";
@@ -106,7 +106,11 @@ actions! {
     // The pins' text.
     Complete, "complete", "complete", "Lists images to insert: those of the version manifest, and tags of the repository.";
     SelectTag, "select-tag", "select tag", "Selects the tag of the image in this line, which becomes a pin if it is a comment: what you type next replaces it.";
-    Edit, "edit", "edit", "Moves the cursor into the text of the pins.";
+    Edit, "edit", "edit", "Edits the selected pin in the table, or moves the cursor into the text.";
+    PinNewest, "pin-newest", "newest", "Pins the newest version that does not change a database's data.";
+    Unpin, "unpin", "unpin", "Removes the selected pin.";
+    PinSameTag, "pin-same-tag", "same for all", "Gives the selected tag to all services of the group that run from its repository.";
+    PinView, "pin-view", "table or text", "Switches between the table of the pins and their text.";
     LeaveEditor, "leave-editor", "leave editor", "Leaves the editor: single keys are commands again. The draft is saved.";
     Revert, "revert", "revert", "Discards the draft and shows the pins in force.";
     Undo, "undo", "undo", "Undoes the last edit.";
@@ -170,7 +174,8 @@ named! {
         Fleet, "fleet", "The fleet: clusters, nodes, and all services.";
         Service, "service", "One service: its tasks, labels and update policy.";
         Node, "node", "One node: whether its machine can be stopped, and its tasks.";
-        Pins, "pins", "The pins, while the cursor is not in their text. A pin is the image that a service should run.";
+        Pins, "pins", "The pins, while nothing is being typed. A pin is the image that a service should run.";
+        PinCell, "pin-cell", "A pin in the table: type a tag or a whole image. Other keys are those of the palette.";
         Editor, "editor", "The text of the pins. A pin is the image that a service should run.";
         Complete, "complete", "The list of images over the text of the pins; other keys continue typing.";
         Plan, "plan", "A plan.";
@@ -194,13 +199,14 @@ impl KeyContext {
     /// Returns whether plain keys are text in this context. If so, only keys that cannot be text reach
     /// [`KeyContext::Global`].
     pub(crate) const fn takes_text(self) -> bool {
-        matches!(self, Self::Editor | Self::Complete | Self::FooterInput | Self::Palette)
+        matches!(self, Self::PinCell | Self::Editor | Self::Complete | Self::FooterInput | Self::Palette)
     }
 
     /// Returns the context that receives the keys this one does not bind, before [`KeyContext::Global`].
     pub const fn under(self) -> Option<Self> {
         match self {
             Self::Complete => Some(Self::Editor),
+            Self::PinCell => Some(Self::Palette),
             _ => None,
         }
     }

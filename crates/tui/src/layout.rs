@@ -346,6 +346,38 @@ pub(crate) fn at_line(items: impl Iterator<Item = usize>, line: usize) -> Option
     })
 }
 
+/// The panes of the pin table, inside their edges and with their titles.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct PinTableLayout {
+    pub table: Rect,
+    /// The part of the table below its heading.
+    pub rows: Rect,
+    pub below: Rect,
+}
+
+impl PinTableLayout {
+    /// Returns how many tags are listed: the title and two lines about the chosen one take the rest.
+    pub fn tags(&self) -> usize {
+        usize::from(self.below.height).saturating_sub(3).clamp(1, 10)
+    }
+}
+
+/// The table gets the height of its rows, and leaves two fifths at least.
+pub(crate) fn pin_table(body: Rect, rows: usize) -> PinTableLayout {
+    let inside = |pane: Rect| Rect {
+        x: pane.x + 1,
+        y: pane.y,
+        width: pane.width.saturating_sub(2),
+        height: pane.height.saturating_sub(1),
+    };
+    let mut below = body;
+    let table =
+        inside(below.take_top(u16::try_from(rows + 3).unwrap_or(u16::MAX).min(body.height - body.height * 2 / 5)));
+    let mut rows = table;
+    let _ = rows.take_top(2);
+    PinTableLayout { table, rows, below: inside(below) }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

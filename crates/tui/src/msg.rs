@@ -12,6 +12,7 @@ use pinnace_core::reference::Digest;
 use pinnace_core::swarm::GroupKey;
 use pinnace_core::swarm::id::{ChangeId, NodeId, ServiceId};
 use pinnace_core::swarm::logs::{LogEntry, LogNews};
+use pinnace_core::swarm::postmortem::OutputLine;
 use pinnace_core::text::redacted::Redacted;
 use pinnace_core::time::Time;
 use pinnace_core::world::Observation;
@@ -97,6 +98,8 @@ pub enum Msg {
         task: String,
         lines: Result<Vec<LogEntry>, String>,
     },
+    /// The masked end of a task's log, or why it cannot be read.
+    TaskOutput { task: String, lines: Result<Vec<OutputLine>, String> },
     /// The end of reading the values of a service's parts, with the reason if it failed. The values are in no message.
     ValuesRead { service: ServiceId, result: Result<(), String> },
     /// The limits of a service and the names of its variables, or why they cannot be read.
@@ -214,10 +217,12 @@ pub enum Effect {
         /// The task's id.
         task: String,
     },
+    /// Answered by [`Msg::TaskOutput`].
+    ReadTaskOutput { cluster: ClusterId, task: String },
     /// Reads the values of the parts of a step, for the terminal alone; answered by [`Msg::ValuesRead`].
     ReadValues { cluster: ClusterId, step: Box<ImageStep> },
-    /// Reads the limits and variables of a service, the values for the terminal alone; answered by [`Msg::VariablesRead`].
-    ReadVariables { cluster: ClusterId, service: ServiceId, with_values: bool },
+    /// Reads the limits and variables of a service, and the value of one; answered by [`Msg::VariablesRead`].
+    ReadVariables { cluster: ClusterId, service: ServiceId, reveal: Option<String> },
     /// Hands a hotfix to the engine's client, which writes nothing yet; answered by [`Msg::HotfixProposed`].
     ProposeHotfix { cluster: ClusterId, service: ServiceId, hotfix: Hotfix },
     /// Compares a release with the swarm; answered by [`Msg::ReleaseProposed`].

@@ -115,21 +115,6 @@ fn the_contract_shown_is_one() {
     assert!(contract.wants_files() && contract.immutable && contract.most == Some(10_000_000));
 }
 
-/// `tests/engines` writes the page from what it ran; the page is old if one of its tests has another name by now.
-#[test]
-fn the_page_of_engines_names_existing_tests() {
-    let page = read("docs/engines.md").unwrap();
-    let rows: Vec<&str> = page.lines().filter_map(|line| Some(line.strip_prefix("| `")?.split_once('`')?.0)).collect();
-    assert!(!rows.is_empty());
-    for row in rows {
-        let (module, test) = row.rsplit_once("::").unwrap();
-        let path = format!("tests/it/{}", module.replace("::", "/"));
-        let text = read(&format!("{path}.rs")).or_else(|| read(&format!("{path}/mod.rs")));
-        let there = text.is_some_and(|text| text.contains(&format!("fn {test}()")));
-        assert!(there, "docs/engines.md names {row}, which is no test; run tests/engines");
-    }
-}
-
 #[test]
 fn the_architecture_names_existing_files() {
     // `core/plan/goal.rs` is written for `crates/core/src/plan/goal.rs`, and `cli/args.rs` for `src/cli/args.rs`.

@@ -268,7 +268,7 @@ fn console(seen: &mut Seen, simulated: &Simulated, home: &Path) {
     };
     at(seen, &mut terminal, "", "shop");
     at(seen, &mut terminal, "/shop_c\rggG", "1 shown");
-    at(seen, &mut terminal, "p", "[service.c]");
+    at(seen, &mut terminal, "pt", "[service.c]");
     terminal.press(&("\u{1b}[B".repeat(12) + "\u{1b}[A"));
     terminal.press("\u{1b}[H\u{1b}[3~\u{1b}[3~\u{1b}[F\u{7f}\u{7f}2\"");
     // Half a frame can still have the list's footer, which offers the login too; an `L` right behind the escape is alt-L.
@@ -323,7 +323,7 @@ fn the_values_of_a_hotfix_and_a_rollback_reach_the_terminal_and_nothing_else() {
     at(&mut terminal, "/shop_a\rggG", "1 shown");
     at(&mut terminal, "e", "(hidden)");
     assert_eq!(found(&terminal.text()), None);
-    at(&mut terminal, "v", now);
+    at(&mut terminal, "jjv", now);
     at(&mut terminal, &format!("aTYPED={earlier}"), earlier);
     at(&mut terminal, "\r", "TYPED added");
     at(&mut terminal, "q", "1 shown");

@@ -1,7 +1,12 @@
 //! The console without a terminal: keys go in, messages and effects run in the same loop, frames come out as text.
 
+use pinnace::console::event_loop::{MsgQueue, MsgSender};
+use pinnace::console::{ConsoleCluster, EffectRunner};
 use pinnace_core::settings::WriteProtection;
+use pinnace_core::swarm::GroupKey;
 use pinnace_core::swarm::id::ServiceId;
+use pinnace_core::time::Time;
+use pinnace_engine::clock::Clock;
 use pinnace_tui::action::{Action, KeyContext};
 use pinnace_tui::app::update::update;
 use pinnace_tui::app::{Dialog, State, reading_time};
@@ -10,12 +15,6 @@ use pinnace_tui::dialogs::palette::{Palette, PaletteEntry, PaletteTarget};
 use pinnace_tui::layout::TerminalSize;
 use pinnace_tui::model::clusters::{ClusterId, ClusterState};
 use pinnace_tui::msg::{ArrivedMsg, Effect, Msg};
-
-use pinnace::console::event_loop::{MsgQueue, MsgSender};
-use pinnace::console::{ConsoleCluster, EffectRunner};
-use pinnace_core::swarm::GroupKey;
-use pinnace_core::time::Time;
-use pinnace_engine::clock::Clock;
 use tokio::runtime::Handle;
 
 use super::*;
@@ -87,6 +86,7 @@ impl Desk {
     }
 
     fn take_at(&mut self, at: Time, msg: Msg) {
+        self.effects.values.hand_to(&mut self.state);
         for effect in update(&mut self.state, ArrivedMsg { at, msg }) {
             if effect == Effect::Quit {
                 self.quit = true;
@@ -276,7 +276,7 @@ impl Desk {
         self.type_in("storefront member:n1");
         self.press("enter");
         self.wait("the member alone", 10, |text| text.contains("3 shown")).await;
-        self.press("g g j p");
+        self.press("g g j p t");
         self.wait("the pins", 10, |text| text.contains("[node.n1]")).await;
         // Removes the comment sign and a space, then replaces the tag and the closing quote.
         self.press("delete delete end backspace backspace");

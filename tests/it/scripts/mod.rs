@@ -15,6 +15,7 @@ mod safety;
 mod timeline;
 
 mod findings;
+mod guides;
 mod keys;
 mod random;
 mod revisions;
@@ -35,8 +36,7 @@ use hyper_util::rt::TokioIo;
 use pinnace::cli::{Out, TestContext, run_on};
 use pinnace_engine::cluster::Cluster;
 use pinnace_engine::credentials::CredentialStore;
-use pinnace_engine::docker::Docker;
-use pinnace_engine::docker::{Endpoint, EngineAddress};
+use pinnace_engine::docker::{Docker, Endpoint, EngineAddress};
 use pinnace_engine::registry::{
     ConnectionPolicy, RegistryClient, RegistryConnectError, RegistryLimits, RegistryTransport,
 };

@@ -18,7 +18,7 @@ fn pin(terminal: &mut Terminal, group: &Group, old: &str, new: &str) {
     terminal.filter(&group.name, |text| text.contains("n1") && !text.contains("kitchen-sink"));
     terminal.press("gg");
     terminal.press("j");
-    terminal.press("p");
+    terminal.press("pt");
     terminal.wait("the pins", SOON, |text| text.contains("[node.n1]"));
     // Removes the comment sign and a space, then replaces the tag and the closing quote.
     terminal.press("\x1b[3~\x1b[3~\x1b[F");

@@ -406,12 +406,12 @@ codes! {
         "Choose an image that ran with `--to`, or check this one in the history and the logs.";
         "observed on Docker Engine 28.5.2: a task that was replaced before it started looks like one that ran and was stopped";
     OnlyInJournal = "only-in-journal", "warning":
-        "A way back leads to an image of which only the journal says that the service had it. Whoever may create configs in the swarm can write that.";
+        "A rollback leads to an image of which only the journal says that the service had it. Whoever may create configs in the swarm can write that.";
         "only the journal says that r.io/web:1.6 was here: change shop#3 by root";
         "Make sure of the image and of who wrote the entry: `pinnace inspect` shows the image, `pinnace history` the change.";
         "pinnace's journal: the engine keeps few old tasks, and this machine's log only what was done or seen from here";
     OtherRepository = "other-repository", "warning":
-        "A way back leads to another repository than the one the service runs from.";
+        "A rollback leads to another repository than the one the service runs from.";
         "goes back to another repository: ghcr.io/acme/web instead of ghcr.io/acme/web-next (known from change shop#3 by root)";
         "Make sure that this repository is meant: `pinnace inspect` shows the image.";
         "pinnace's rollbacks: another repository may be anybody's";
@@ -428,12 +428,12 @@ codes! {
     ClusterNotWhole = "cluster-not-whole", "error that can be allowed; info where only the member's own command can decide":
         "A Patroni cluster has no primary, a replica does not stream, or a member with the label `pinnace.ready` is down. Stopping a member that works would weaken it further.";
         "the cluster is not whole (pg-3: replica, does not stream, lag 6.5 MB)";
-        "Mend it first, or roll back. `--partial` updates only the broken members; `--allow cluster-not-whole` updates them first, and then the others.";
+        "Fix it first, or roll back. `--partial` updates only the broken members; `--allow cluster-not-whole` updates them first, and then the others.";
         "observed with Patroni 3.0.2: members that were stopped while another one was down lost acknowledged rows";
     NoReplicaStreams = "no-replica-streams", "error that can be allowed":
         "A primary that works would stop, and no replica that streams can take over. Patroni may then promote a stale one.";
         "no replica streams: if the primary stops, a stale member may be promoted, and rows are lost";
-        "Mend a replica first. Only `--allow no-replica-streams` stops the primary all the same.";
+        "Fix a replica first. Only `--allow no-replica-streams` stops the primary anyway.";
         "observed with Patroni 3.0.2 and 4.1.5: a replica that is less than `maximum_lag_on_failover` behind is promoted";
     PatroniPaused = "patroni-paused", "error":
         "Patroni is in maintenance mode, in which it does not start PostgreSQL after a restart.";
@@ -468,7 +468,7 @@ codes! {
     DcsDown = "dcs-down", "error that can be allowed":
         "Patroni is in failsafe mode, because it cannot reach its DCS. The primary then takes writes only while every member answers it.";
         "Patroni cannot reach its DCS, and is in failsafe mode: if any member stops, all writes end";
-        "Mend the DCS first. `--allow dcs-down` stops the member all the same.";
+        "Fix the DCS first. `--allow dcs-down` stops the member anyway.";
         "Patroni's documentation, DCS Failsafe Mode";
     StaleStart = "stale-start", "warning":
         "A member of a stopped Patroni cluster starts, and may not be the one that led last. Patroni promotes the first member that starts, and the rows that it lacks are lost.";
@@ -491,7 +491,7 @@ codes! {
         "Choose a quiet time, or update directly.";
         "pgEdge's control plane, its API";
     SpecFromFile = "spec-from-file", "info; warning if the file has no secret for a service":
-        "What the control plane drops or rounds on reading is taken from your complete spec. Nothing else of that file is posted.";
+        "What the control plane drops or rounds on reading is taken from your complete spec. Nothing else of that file is sent.";
         "takes from the file: `jwt_secret` of service api";
         "Make sure that the file has every secret: one that it lacks is lost.";
         "pgEdge's control plane, its API";
@@ -508,7 +508,7 @@ codes! {
     NoProbe = "no-probe", "error; warning for a label":
         "The probe cannot be read, or no way leads to the tasks: that needs a network, or a port in host mode.";
         "`pinnace.probe`: `80a` is not a port";
-        "Mend the label, or plan with another `--probe`, or `--probe off`.";
+        "Fix the label, or plan with another `--probe`, or `--probe off`.";
         "Docker Engine 28.5, measured";
     NotVerified = "not-verified", "warning with a separate acknowledgement":
         "No registry verifies the image. It is that of the previous spec or a digest that ran here, so nodes that ran it may have it cached; or it is taken for an image that was built on the nodes, because it ran in the service, the engine has it, or the service's present image is in no registry either.";

@@ -1,8 +1,10 @@
 //! The words for what other clients did to services, for verbs and screens.
 
+use std::collections::BTreeMap;
+
 use crate::journal::ServiceAction;
 use crate::plan::counted_replicas;
-use crate::swarm::{FORCE, MOUNTS, PartDifference, PartKey, REPLICAS, SpecDifference, SpecPart};
+use crate::swarm::{FORCE, MOUNTS, PartDifference, PartKey, PartReference, REPLICAS, SpecDifference, SpecPart};
 use crate::text::clean;
 
 /// The most names that are listed for one field.
@@ -72,6 +74,20 @@ pub(crate) fn part_words(part: &PartDifference<'_>) -> (String, String) {
         [None, None] => name.clone(),
     };
     (clean(word), name)
+}
+
+/// Describes the limits and reservations that differ: `memory 64 MiB → 1 GiB`. Empty for any other part.
+pub(crate) fn changed_amounts(part: &PartDifference<'_>) -> String {
+    let mut amounts = BTreeMap::new();
+    for (side, spec) in [part.from, part.to].into_iter().enumerate() {
+        for reference in spec.into_iter().flat_map(|spec| &spec.references) {
+            if let PartReference::Amount { of, text } = reference {
+                amounts.entry(of).or_insert(["none"; 2])[side] = text;
+            }
+        }
+    }
+    let changed = amounts.into_iter().filter(|(_, [from, to])| from != to);
+    changed.map(|(of, [from, to])| format!("{of} {from} → {to}")).collect::<Vec<_>>().join(", ")
 }
 
 /// Returns a name without the words at its start that another one has too: `v3` of `db_pw_v3`, beside `db_pw_v2`.

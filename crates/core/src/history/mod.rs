@@ -37,7 +37,7 @@ pub use candidates::{
 pub(crate) use deploy_origin::deploy_origin;
 pub(crate) use deploys::{NewestDeploy, Together, Write};
 pub use docker_rollback::DockerRollback;
-pub(crate) use edit_description::part_words;
+pub(crate) use edit_description::{changed_amounts, part_words};
 pub use edit_description::{describe_edits, field_word};
 pub use episodes::{Episode, episodes};
 pub(crate) use evidence::{Outages, claimed_by, is_known_beside_journal, last_healthy, ran_here};

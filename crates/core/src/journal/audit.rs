@@ -99,9 +99,7 @@ impl JournalPlace {
             Self::Folder(folder) => format!("`cat {folder}/{entry}.json`"),
         };
         let remove = self.remove(entry);
-        JournalRepair::Keep(format!(
-            "{what}; look at it with {look}, and remove it with {remove} if nobody can mend it"
-        ))
+        JournalRepair::Keep(format!("{what}; look at it with {look}, and remove it with {remove} if nobody can fix it"))
     }
 }
 

@@ -49,7 +49,7 @@ impl ImportError {
         match self {
             Self::Syntax(_) => "copy the whole text, from the first brace to the last",
             Self::NoDatabase(_) => "write pins as TOML: `image = \"…\"`",
-            Self::ErrorAnswer(_) => "mend the request that gave this file",
+            Self::ErrorAnswer(_) => "fix the request that gave this file",
             Self::NoSpec => "use the `spec` of a request to pgEdge's API, or of its answer",
         }
     }

@@ -184,7 +184,7 @@ impl ImageRef {
     }
 
     /// Returns the tag, or `latest` if none is written, as Docker does.
-    pub(crate) fn tag_or_latest(&self) -> &str {
+    pub fn tag_or_latest(&self) -> &str {
         self.tag.as_deref().unwrap_or("latest")
     }
 

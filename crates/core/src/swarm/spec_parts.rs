@@ -62,7 +62,7 @@ pub struct SpecPart {
     pub references: Vec<PartReference>,
 }
 
-/// Something outside the spec that a part names.
+/// Something that a part names.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum PartReference {
     /// A secret or a config. The id decides: a new one with the name of a removed one does not take its place.
@@ -71,6 +71,8 @@ pub enum PartReference {
     Network(String),
     /// The volume or the path on the host that is mounted.
     Source(String),
+    /// A limit or a reservation, in words.
+    Amount { of: &'static str, text: String },
 }
 
 impl SpecPart {
@@ -78,7 +80,7 @@ impl SpecPart {
     pub(crate) fn referred_name(&self) -> Option<&str> {
         match self.references.first()? {
             PartReference::File { name, .. } | PartReference::Source(name) => Some(name),
-            PartReference::Network(_) => None,
+            PartReference::Network(_) | PartReference::Amount { .. } => None,
         }
     }
 }

@@ -7,6 +7,7 @@
 //!
 //! `bollard` reads the version and `/distribution` over the same transport ([`bollard_calls`]).
 
+mod amounts;
 mod bollard_calls;
 mod call_monitor;
 mod client;
@@ -68,7 +69,6 @@ pub use rollback_pace::PacedUpdate;
 pub(crate) use service_lists::{KnownServices, ServiceList};
 pub use service_update::{ServiceRevision, SpecEditState, UpdateCredentials};
 pub(crate) use tls::CertificatePaths;
-pub use variables::ServiceVariables;
 
 pub(crate) fn hash_of(value: impl Hash) -> u64 {
     BuildHasherDefault::<DefaultHasher>::new().hash_one(value)

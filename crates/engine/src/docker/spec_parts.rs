@@ -2,12 +2,13 @@
 
 use std::collections::BTreeMap;
 
-use serde_json::{Map, Value};
-
-use super::spec_fields::{DEEP, entries, is_empty};
 use pinnace_core::swarm::secret_reference::SecretKind;
 use pinnace_core::swarm::{Fingerprint, MOUNTS, PORTS, PartKey, PartReference, SpecPart, TEMPLATE, is_bookkeeping};
 use pinnace_core::text::sanitize::clean;
+use serde_json::{Map, Value};
+
+use super::amounts::{AMOUNTS, RESOURCES};
+use super::spec_fields::{DEEP, entries, is_empty};
 
 pub(super) const LABELS: &str = "/Labels";
 pub(super) const CONTAINER_LABELS: &str = "/TaskTemplate/ContainerSpec/Labels";
@@ -99,6 +100,14 @@ fn references(path: &str, value: &Value) -> Vec<PartReference> {
         name: text(value, &format!("/{key}Name")),
     };
     match path {
+        RESOURCES => AMOUNTS
+            .iter()
+            .filter_map(|amount| {
+                let number =
+                    value.pointer(amount.path.strip_prefix(RESOURCES)?)?.as_u64().filter(|number| *number > 0)?;
+                Some(PartReference::Amount { of: amount.word, text: (amount.describe)(number) })
+            })
+            .collect(),
         SECRETS => vec![file(SecretKind::Secret, "Secret")],
         CONFIGS => vec![file(SecretKind::Config, "Config")],
         MOUNTS => Some(text(value, "/Source"))
@@ -181,10 +190,10 @@ pub(super) fn set(spec: &mut Value, path: &str, value: Option<Value>) {
 
 #[cfg(test)]
 mod tests {
+    use pinnace_core::swarm::PartsHash;
     use serde_json::json;
 
     use super::*;
-    use pinnace_core::swarm::PartsHash;
 
     fn template(container: &Value) -> Value {
         json!({ "ContainerSpec": container })

@@ -2,45 +2,41 @@
 
 use std::collections::BTreeMap;
 
+use pinnace_core::plan::HotfixTargets;
+use pinnace_core::swarm::id::ServiceId;
+use pinnace_core::swarm::{CPU_LIMIT, MEMORY_LIMIT};
+use pinnace_core::text::redacted::Redacted;
+use pinnace_core::text::sanitize::clean;
 use serde_json::Value;
 
 use super::client::Docker;
 use super::error::DockerError;
 use super::spec_parts::ENVIRONMENT;
-use pinnace_core::plan::HotfixTargets;
-use pinnace_core::swarm::id::ServiceId;
-use pinnace_core::swarm::{CPU_LIMIT, MEMORY_LIMIT, PartKey};
-use pinnace_core::text::redacted::Redacted;
-use pinnace_core::text::sanitize::clean;
-
-#[derive(Clone, Debug)]
-pub struct ServiceVariables {
-    pub targets: HotfixTargets,
-    /// For the screen alone.
-    pub values: BTreeMap<PartKey, Redacted>,
-}
 
 impl Docker {
-    /// Reads the variables and limits that a service has now.
+    /// Reads the variables and limits that a service has now, and the exact value of the variable to `reveal`.
     ///
     /// # Errors
     /// A fault if the service cannot be read.
-    pub async fn variables(&self, service: &ServiceId) -> Result<ServiceVariables, DockerError> {
+    pub async fn variables(
+        &self,
+        service: &ServiceId,
+        reveal: Option<&str>,
+    ) -> Result<(HotfixTargets, Option<Redacted>), DockerError> {
         let spec = self.get_for_update(service).await?.spec;
         let entries = spec.pointer(ENVIRONMENT).and_then(Value::as_array).into_iter().flatten();
         // An entry without `=` may be the rest of a secret. Of two with one name, the container gets the last.
         let values: BTreeMap<_, _> = entries
             .filter_map(|entry| entry.as_str()?.split_once('='))
-            .map(|(name, value)| {
-                (PartKey { path: ENVIRONMENT.to_owned(), name: clean(name) }, Redacted::new(clean(value)))
-            })
+            .map(|(name, value)| (clean(name), value))
             .collect();
         let limit = |path| spec.pointer(path).and_then(Value::as_u64).unwrap_or(0);
+        let revealed = reveal.and_then(|name| values.get(name)).map(|value| Redacted::new(*value));
         let targets = HotfixTargets {
-            variables: values.keys().map(|key| key.name.clone()).collect(),
+            variables: values.into_keys().collect(),
             memory: limit(MEMORY_LIMIT),
             cpu: limit(CPU_LIMIT),
         };
-        Ok(ServiceVariables { targets, values })
+        Ok((targets, revealed))
     }
 }

@@ -339,7 +339,7 @@ pub fn view(frame: &mut Frame<'_>, area: Rect, state: &State) {
         Some(Dialog::Messages(scroll)) => texts::messages(frame, area, &state.model, *scroll),
         Some(Dialog::Detail(detail)) => text(frame, area, &state.model, detail),
         Some(Dialog::Values(dialog)) => part_values::view(frame, area, &state.model, dialog, &[]),
-        Some(Dialog::Variables(dialog)) => variables::view::view(frame, area, &state.model, dialog, None),
+        Some(Dialog::Variables(dialog)) => variables::view::view(frame, area, &state.model, dialog, false),
         Some(Dialog::Images(picker)) => image_picker::view(frame, area, &state.model, picker),
         Some(Dialog::Login(form)) => login::view(frame, area, &state.model, form),
         Some(Dialog::Ask(question)) => ask(frame, area, &state.model, question),

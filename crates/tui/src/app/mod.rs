@@ -123,7 +123,7 @@ pub enum Dialog {
 impl Dialog {
     /// Returns whether it shows values that are kept outside of the state.
     pub fn shows_values(&self) -> bool {
-        matches!(self, Self::Values(_)) || matches!(self, Self::Variables(dialog) if dialog.shows_values)
+        matches!(self, Self::Values(_))
     }
 
     /// Returns the section of the keymap for this dialog.

@@ -84,7 +84,7 @@ const fn own(context: KeyContext) -> &'static [Action] {
         KeyContext::Fleet => ACTIONS,
         KeyContext::Service => service::ACTIONS,
         KeyContext::Node => node::ACTIONS,
-        KeyContext::Pins | KeyContext::Editor | KeyContext::Complete => pins::ACTIONS,
+        KeyContext::PinCell | KeyContext::Pins | KeyContext::Editor | KeyContext::Complete => pins::ACTIONS,
         KeyContext::Plan => plan::ACTIONS,
         KeyContext::Change => change::ACTIONS,
         KeyContext::History => history::ACTIONS,

@@ -66,8 +66,8 @@ pub fn instruction(state: &State) -> Option<TourInstruction> {
     let Some(step) = tour.next() else {
         let (action, text) = match (state.model.all_clusters, state.screens.is_empty()) {
             (true, _) => (Action::Tour, "try anything; it all ends with the demo"),
-            (false, true) => (Action::AllClusters, "the other clusters have databases, and more to mend"),
-            (false, false) => (way_out(state), "that was the last step; there is more to mend in the list"),
+            (false, true) => (Action::AllClusters, "the other clusters have databases, and more to fix"),
+            (false, false) => (way_out(state), "that was the last step; there is more to fix in the list"),
         };
         return Some(TourInstruction { key: key(state, action), text: text.to_owned() });
     };

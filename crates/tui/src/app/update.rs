@@ -108,7 +108,12 @@ pub fn take_in(state: &mut State, mut stamped: ArrivedMsg) -> Vec<Effect> {
         Msg::RegistryPinged { cluster, host, down } => pinged(state, cluster, &host, down.as_deref()),
         Msg::QueryFailed { cluster, want, why } => failed(&mut state.model, cluster, want, why),
         // They are for screens alone.
-        Msg::Log { .. } | Msg::TaskLog { .. } | Msg::LogEnded { .. } | Msg::Files { .. } | Msg::Draft { .. } => {}
+        Msg::Log { .. }
+        | Msg::TaskLog { .. }
+        | Msg::TaskOutput { .. }
+        | Msg::LogEnded { .. }
+        | Msg::Files { .. }
+        | Msg::Draft { .. } => {}
         Msg::ChangeStarted { cluster, plan, change } => changes::started(&mut state.model, cluster, &plan, &change),
         Msg::ChangeRefused { cluster, plan, why, hint } => {
             changes::refused(&mut state.model, cluster, &plan, &why, &hint);

@@ -50,7 +50,7 @@ pub fn reveal(frame: &mut Frame<'_>, state: &State, values: &[ShownValues]) {
             part_values::view(frame, model.frame_layout().body, model, dialog, values);
         }
         Some(Dialog::Variables(dialog)) => {
-            variables::view::view(frame, model.frame_layout().body, model, dialog, Some(values));
+            variables::view::view(frame, model.frame_layout().body, model, dialog, true);
         }
         _ => {}
     }

@@ -17,7 +17,8 @@ const PURPOSES: [(&str, &[Action]); 8] = {
     [
         ("CHANGE", &[
             Action::Apply, Action::EndWatch, Action::Acknowledge, Action::AcceptUnverified, Action::Override, Action::ContinuePastFailure, Action::Rollback, Action::ResumeKeep,
-            Action::Stop, Action::Candidates, Action::PickImage, Action::Pins, Action::Edit, Action::Plan, Action::Revert, Action::ToPin, Action::AcceptDrift,
+            Action::Stop, Action::Candidates, Action::PickImage, Action::Pins, Action::Edit, Action::PinNewest, Action::Unpin, Action::PinSameTag,
+            Action::PinView, Action::Plan, Action::Revert, Action::ToPin, Action::AcceptDrift,
             Action::Variables, Action::MakePermanent, Action::Redeploy, Action::ScaleUp, Action::ScaleDown, Action::SetReplicas, Action::NodeActions,
         ]),
         ("OPTIONS", &[
@@ -26,7 +27,7 @@ const PURPOSES: [(&str, &[Action]); 8] = {
         ]),
         ("TEXT", &[Action::Complete, Action::SelectTag, Action::LeaveEditor, Action::Undo, Action::Redo, Action::DeleteWordBack, Action::DeleteLine]),
         ("LOOK", &[
-            Action::Open, Action::Details, Action::Logs, Action::Why, Action::History, Action::Timeline, Action::Outdated, Action::Inspect, Action::Files, Action::Values,
+            Action::Open, Action::Details, Action::Logs, Action::Shell, Action::Why, Action::History, Action::Timeline, Action::Outdated, Action::Inspect, Action::Files, Action::Values,
             Action::AskDatabase, Action::EarlierTask, Action::LaterTask, Action::Follow, Action::Since, Action::Wrap,
         ]),
         ("FIND", &[

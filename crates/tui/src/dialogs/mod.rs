@@ -9,4 +9,4 @@ pub mod palette;
 pub mod part_values;
 pub(crate) mod picker;
 pub(crate) mod texts;
-pub(crate) mod variables;
+pub mod variables;

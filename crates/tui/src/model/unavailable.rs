@@ -32,6 +32,9 @@ pub enum Unavailable {
     Reading,
     /// Pin text that equals the pins in force.
     NotEdited,
+    NothingNewer,
+    NoOwnPin,
+    NoSameRepository,
     /// No pinned image here.
     NoPins,
     /// No image at the text cursor.
@@ -106,6 +109,9 @@ impl std::fmt::Display for Unavailable {
             Self::NotHere => "not on this screen",
             Self::Reading => "still loading",
             Self::NotEdited => "the text equals the pins in force",
+            Self::NothingNewer => "no newer version is known",
+            Self::NoOwnPin => "this row has no pin of its own",
+            Self::NoSameRepository => "no other service runs from this repository",
             Self::NoPins => "no image is pinned here: nothing to make permanent",
             Self::NoImage => "the cursor is not inside an `image = \"…\"`",
             Self::Obstacle(why) => return f.write_str(why),

@@ -1,5 +1,6 @@
 //! The lines of a pane of details: sections with labelled facts, wrapped to the width of the pane.
 
+use pinnace_core::swarm::postmortem::OutputLine;
 use ratatui::text::Line;
 
 use crate::config::{StyleRole, Theme};
@@ -102,6 +103,23 @@ pub(crate) fn wrapped_parts(parts: &[(StyleRole, String)], cells: usize) -> Vec<
         lines.push(text);
     }
     lines
+}
+impl DetailLines<'_> {
+    /// Adds the last lines of a task's output, each with its time unless that repeats.
+    pub(crate) fn output(&mut self, lines: &[OutputLine], rows: usize, offset: i32) {
+        let mut last_time = String::new();
+        for line in &lines[lines.len().saturating_sub(rows)..] {
+            let mut pen = self.pen();
+            let time = line.at.map(|at| at.clock(offset)).unwrap_or_default();
+            if time != last_time {
+                pen.put(StyleRole::Dim, &time);
+            }
+            last_time = time;
+            pen.until(10);
+            pen.put(if line.is_error { StyleRole::TintRed } else { StyleRole::Text }, &line.text);
+            self.push(pen);
+        }
+    }
 }
 
 #[cfg(test)]

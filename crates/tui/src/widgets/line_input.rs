@@ -5,7 +5,7 @@ use ratatui::text::Line;
 use crate::action::Action;
 use crate::config::{StyleRole, Theme};
 use crate::widgets::line_builder::LineBuilder;
-use crate::wrap::width;
+use crate::wrap::{end, width};
 
 /// The longest text of a line, in bytes: tokens of registries have several thousand.
 const LONGEST: usize = 16_000;
@@ -133,19 +133,28 @@ impl LineInput {
 
 /// Builds the line of a typed text. The beginning of a long one gives way to the cursor.
 pub(crate) fn typed(line: &LineInput, theme: &Theme, room: usize) -> Line<'static> {
+    let mut pen = LineBuilder::new(theme, room);
+    put_typed(pen.put(StyleRole::Key, "> "), line, room.saturating_sub(3));
+    pen.line()
+}
+
+/// Puts as much of a line as fits around its cursor.
+pub(crate) fn put_typed(pen: &mut LineBuilder<'_>, line: &LineInput, room: usize) {
     let (before, after) = line.parts();
     let mut cells = 0;
-    let hidden = before.char_indices().rfind(|(at, letter)| {
-        cells += width(&before[*at..at + letter.len_utf8()]);
-        cells + 5 > room
-    });
+    let hidden = before
+        .char_indices()
+        .rfind(|(at, letter)| {
+            cells += width(&before[*at..at + letter.len_utf8()]);
+            cells + 2 > room
+        })
+        .filter(|_| width(before) >= room);
     let before =
         hidden.map_or_else(|| before.to_owned(), |(at, letter)| format!("…{}", &before[at + letter.len_utf8()..]));
     let mut rest = after.chars();
     let under = rest.next().map_or(" ".to_owned(), String::from);
-    let mut pen = LineBuilder::new(theme, room);
-    pen.put(StyleRole::Key, "> ").put(StyleRole::Text, &before);
-    pen.put(StyleRole::Cursor, &under).put(StyleRole::Text, rest.as_str()).line()
+    let after = end(rest.as_str(), room.saturating_sub(width(&before) + width(&under)));
+    pen.put(StyleRole::Text, &before).put(StyleRole::Cursor, &under).put(StyleRole::Text, &after);
 }
 
 pub(crate) fn editing(action: Action) -> Option<fn(&mut LineInput)> {

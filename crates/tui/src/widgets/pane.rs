@@ -6,7 +6,7 @@ use ratatui::symbols::border;
 
 use crate::config::StyleRole;
 use crate::model::Model;
-use crate::widgets::line_builder::ascii;
+use crate::widgets::line_builder::{ascii, draw, plain_line};
 
 const ASCII: border::Set<'static> = border::Set {
     top_left: "+",
@@ -25,7 +25,23 @@ pub(super) fn edges(model: &Model) -> border::Set<'static> {
 
 /// Draws the edge around the content of a pane, which must be drawn already.
 pub(crate) fn surround(frame: &mut Frame<'_>, inner: Rect, model: &Model, has_focus: bool) {
-    if inner.is_empty() || !model.size.has_edges() {
+    if model.size.has_edges() {
+        outline(frame, inner, model, has_focus);
+    }
+}
+
+/// Draws it around the list that has the focus, with a title in the free row above that.
+pub(crate) fn around_list(frame: &mut Frame<'_>, list: Rect, title: &str, model: &Model) {
+    if model.size.has_edges() {
+        let inner = Rect { y: list.y.saturating_sub(1), height: list.height + 1, ..list };
+        draw(frame, inner, 0, &plain_line(model.theme(), inner.width.into(), 1, StyleRole::TableHeader, title));
+        outline(frame, inner, model, true);
+    }
+}
+
+/// Draws it on a narrow terminal too.
+pub(crate) fn outline(frame: &mut Frame<'_>, inner: Rect, model: &Model, has_focus: bool) {
+    if inner.is_empty() {
         return;
     }
     let (set, buffer) = (edges(model), frame.buffer_mut());

@@ -26,7 +26,7 @@ pub(crate) fn beside_diagnosis(
     let mut pair = |label: &'static str, parts: StyledText| lines.push(SummaryLine { label, parts });
     let health = cluster.world.health(&service.id);
     if let Some(health) = health {
-        let role = symbols::state_role(health.state);
+        let role = symbols::health_role(health);
         let sign = symbols::state(health.state, ascii(model));
         // During an update, and after one that stopped half-way, some tasks still have the former image.
         let fresh =

@@ -7,6 +7,7 @@ use pinnace_core::history::TimelineEntry;
 use pinnace_core::journal::{ExternalEvent, ExternalEventKind, ServiceAction};
 use pinnace_core::plan::StepState;
 use pinnace_core::swarm::{Availability, HealthState, Node, NodeState, Task, TaskState};
+use pinnace_core::timeline::Health;
 use pinnace_core::world::World;
 
 use crate::config::StyleRole;
@@ -28,6 +29,11 @@ pub fn state(state: HealthState, ascii: bool) -> &'static str {
         HealthState::Stopped => ("○", "o"),
     };
     if ascii { plain } else { sign }
+}
+
+/// Returns the role of its state, which is no alarm once its tasks are up again.
+pub(crate) fn health_role(health: &Health) -> StyleRole {
+    if health.is_up_again() { StyleRole::Waiting } else { state_role(health.state) }
 }
 
 /// Returns the role of a service's state.

@@ -30,7 +30,7 @@ pub(crate) fn parts(area: Rect, model: &Model, group: &GroupKey) -> (Rect, Rect)
     let mut list = area;
     let place = if group.kind == GroupKind::Nodes { DetailsPlace::Off } else { model.details };
     let details = take_details(model.size, &mut list, place);
-    (list, details)
+    (model.size.inside(list), details)
 }
 
 /// Draws the details that `add` writes.
@@ -42,8 +42,7 @@ pub(crate) fn view(frame: &mut Frame<'_>, area: Rect, model: &Model, add: impl F
     let mut page = DetailLines::new(model.theme(), usize::from(inner.width));
     add(&mut page);
     draw_lines(frame, inner, 0, &page.lines);
-    let height = area.height.min(page.lines.len().try_into().unwrap_or(u16::MAX));
-    surround(frame, Rect { height, ..area }, model, false);
+    surround(frame, area, model, false);
 }
 
 /// The moment at which a step is looked at.

@@ -139,7 +139,7 @@ pub fn night(width: u16, height: u16) -> State {
 /// The pins of the failing service's group, with the cursor on this service.
 pub fn pins(width: u16, height: u16) -> State {
     let mut state = night(width, height);
-    press(&mut state, "p");
+    press(&mut state, "p t");
     no_draft(&mut state);
     state
 }
@@ -349,7 +349,7 @@ pub fn event(state: &mut State, kind: ChangeEventKind) -> Vec<Effect> {
     )
 }
 
-fn phase(state: &mut State, unit: usize, phase: StepPhase, milliseconds: i64) {
+pub fn phase(state: &mut State, unit: usize, phase: StepPhase, milliseconds: i64) {
     pass(state, milliseconds);
     event(state, ChangeEventKind::Phase { unit, phase, direction: Direction::Forward });
 }

@@ -44,7 +44,7 @@ impl Condition {
 }
 
 /// The screens by name, with the keys that open them and whether they need a service.
-pub const SCREENS: [(&str, &str, bool); 23] = [
+pub const SCREENS: [(&str, &str, bool); 24] = [
     ("fleet", "", false),
     ("nodes", "tab", false),
     ("node", "tab enter", false),
@@ -56,7 +56,8 @@ pub const SCREENS: [(&str, &str, bool); 23] = [
     ("service-settings", "enter tab", true),
     ("service-changes", "enter tab tab", true),
     ("pending", "W", true),
-    ("pins", "p", true),
+    ("pins", "p t", true),
+    ("pin-table", "p", true),
     ("rollback", "R", true),
     ("redeploy", "d", true),
     ("candidates", "B", true),

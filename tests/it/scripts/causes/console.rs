@@ -63,6 +63,14 @@ async fn a_victim_and_its_stack_offer_the_way_back_of_the_root() {
         assert_eq!(incident.swarm.specs(&[API, WORKER]).await, clients);
         desk.press("esc");
         desk.wait("the victim's recovery", 10, |text| text.contains("up again") && !text.contains("crash-loop")).await;
+        let lines = desk.lines();
+        let mut places = lines
+            .iter()
+            .zip(0..)
+            .skip(1)
+            .filter_map(|(line, y)| Some((line[..line.find("up again")?].chars().count(), y)));
+        let (x, y) = places.next().unwrap();
+        assert_eq!(desk.buffer()[(u16::try_from(x).unwrap(), y)].fg, ratatui::style::Color::Yellow);
     }
 }
 

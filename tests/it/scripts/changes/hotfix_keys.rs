@@ -52,6 +52,9 @@ async fn each_edit_is_planned_applied_and_undone() {
         desk.idle(3).await;
         desk.press("R");
         desk.wait("the way back", 10, |text| text.contains("up to date")).await;
+        if let Some((before, after)) = said.split_once(" → ") {
+            assert!(desk.text().contains(&format!("{after} → {before}")), "{}", desk.text());
+        }
         desk.press("a");
         desk.wait("the rollback", 120, |text| text.contains("Done.")).await;
         assert_eq!(template(&swarm).await, before);
@@ -79,9 +82,29 @@ async fn bad_input_stays_in_its_line_and_a_cancelled_edit_opens_no_plan() {
 async fn a_read_only_console_offers_no_edit() {
     let operator = Swarm::start().at("node-1");
     let mut desk = variables(&operator, "read_only = true").await;
-    assert_eq!(desk.lines().last().unwrap().trim(), "v show values  esc back");
+    desk.press("end");
+    assert_eq!(desk.lines().last().unwrap().trim(), "v show value  esc back");
     for key in ["enter", "a", "x"] {
         desk.press(key);
         assert!(desk.text().contains("this cluster is read-only here"), "{}", desk.text());
+    }
+}
+#[tokio::test(start_paused = true)]
+async fn only_the_selected_value_is_revealed_and_its_edit_starts_with_it() {
+    for (moves, expected) in [("enter", "B=MARKER +"), ("k j enter", "B=+"), ("v enter", "B=+")] {
+        let swarm = Swarm::start();
+        swarm.at("node-2").run(&["set", "whole", "--env-add", "B=MARKER "]).await.exit(0);
+        let mut desk = variables(&swarm.at("node-1"), "settle_seconds = 0").await;
+        desk.press("end v");
+        desk.idle(1).await;
+        assert_eq!(desk.text().matches("(hidden)").count(), 1, "{}", desk.text());
+        desk.press(moves);
+        assert!(!format!("{:?}{}", desk.state(), desk.text()).contains("MARKER"));
+        desk.press("+ enter");
+        desk.wait("the plan", 10, |text| text.contains("B changed") && text.contains("up to date")).await;
+        desk.idle(1).await;
+        desk.press("a");
+        desk.wait("the outcome", 120, |text| text.contains("Done.")).await;
+        assert_eq!(template(&swarm).await["ContainerSpec"]["Env"], json!(["A=1", expected]));
     }
 }

@@ -3,6 +3,7 @@
 mod automatic_rollback;
 mod clocks;
 mod follow_change;
+mod habits;
 mod heartbeats;
 mod hotfix_keys;
 mod jobs;
@@ -13,6 +14,7 @@ mod node_screen;
 pub(crate) mod nodes;
 mod one_shots;
 mod outages;
+mod pin_table;
 mod rollback_candidates;
 mod scale;
 mod takeovers;

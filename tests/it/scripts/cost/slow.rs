@@ -35,7 +35,7 @@ impl Typist {
         desk.wait("first screen", 10, |text| text.contains("storefront")).await;
         desk.press("/");
         desk.type_in("storefront member:n1");
-        desk.press("enter g g j p");
+        desk.press("enter g g j p t");
         desk.wait("the pins", 10, |text| text.contains("[node.n1]")).await;
         desk.press("ctrl-home");
         desk.press(&"ctrl-k ".repeat(30));

@@ -11,7 +11,7 @@ pub(crate) fn demo() -> (Swarm, Operator) {
     cluster(0, "mgr-1")
 }
 
-fn cluster(nth: usize, manager: &str) -> (Swarm, Operator) {
+pub(crate) fn cluster(nth: usize, manager: &str) -> (Swarm, Operator) {
     let mut clusters = demo_world(START).unwrap();
     let swarm = Swarm { sim: Sim::start(clusters.remove(nth).world, 1.0) };
     let mut operator = swarm.at(manager);

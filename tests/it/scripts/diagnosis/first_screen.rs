@@ -28,11 +28,22 @@ async fn the_screenshots_of_the_readme_show_the_demo() {
     let (_swarm, operator) = demo();
     let desk = arrive(&operator, (120, 38)).await;
     assert!(place(&desk, "LIKELY CAUSE").1 < place(&desk, "R  Roll it back.").1);
+    compare_picture("demo", &desk, (120, 38));
+
+    let mut desk = arrive(&operator, (120, 26)).await;
+    desk.press("p");
+    desk.wait("the table", 10, |text| text.contains("NEWEST")).await;
+    desk.idle(2).await;
+    desk.press("u end k enter 1 . 3");
+    desk.idle(3).await;
+    compare_picture("demo-pins", &desk, (120, 26));
+}
+
+fn compare_picture(name: &str, desk: &Desk, size: (u16, u16)) {
     for (shade, theme) in [("dark", "night"), ("light", "day")] {
         let (theme, _) = Theme::load(theme, &[]);
-        let picture =
-            svg::svg(&crate::drawing::draw_at(&desk.state(), (120, 38), &theme), theme.style(StyleRole::Screen));
-        let file = Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("screenshots/demo-{shade}.svg"));
+        let picture = svg::svg(&crate::drawing::draw_at(&desk.state(), size, &theme), theme.style(StyleRole::Screen));
+        let file = Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("screenshots/{name}-{shade}.svg"));
         if std::env::var_os("UPDATE").is_some() {
             std::fs::write(&file, &picture).unwrap();
         }
@@ -131,7 +142,9 @@ async fn the_handover_has_the_cause_of_a_failed_change_once_and_status_has_drift
 
 #[tokio::test(start_paused = true)]
 async fn a_shell_goes_by_the_setting_and_read_only_mode_has_none() {
-    use pinnace_tui::{action::Action, app::resolve, screens::Intent};
+    use pinnace_tui::action::Action;
+    use pinnace_tui::app::resolve;
+    use pinnace_tui::screens::Intent;
     let (_swarm, operator) = demo();
     for (settings, is_offered) in [("node_host = 'ssh://ops@{hostname}.lan'", true), ("read_only = true", false)] {
         let mut desk = Desk::configured(&operator.given, (200, 60), settings);

@@ -182,7 +182,7 @@ async fn the_permanent_fix_of_a_database_says_how_to_keep_its_other_nodes() {
     desk.type_in("storefront");
     desk.press("enter g g");
     desk.wait("the database alone", 10, |text| text.contains("5 shown")).await;
-    desk.press("p");
+    desk.press("p t");
     desk.wait("its pins", 10, |text| text.contains("[node.n1]")).await;
     desk.press("esc");
     desk.press("Y");

@@ -155,7 +155,7 @@ impl Set {
         desk.wait("the first screen", 10, |text| text.contains(case.group)).await;
         desk.press("/");
         desk.type_in(case.group);
-        desk.press("enter g g p");
+        desk.press("enter g g p t");
         desk.wait("the pins, read", 10, |text| text.contains("pins · ") && text.contains("in force")).await;
         if !case.pins.is_empty() {
             let pins = self.filled(case.pins);

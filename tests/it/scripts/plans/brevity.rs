@@ -78,7 +78,7 @@ async fn a_running_task_has_a_command_for_a_shell() {
 #[tokio::test(start_paused = true)]
 async fn the_help_is_one_screen() {
     let swarm = swarm("");
-    for keys in ["", "enter", "tab", "l", "h", "u", "B", "d", "p", "tab enter"] {
+    for keys in ["", "enter", "tab", "l", "h", "u", "B", "d", "p", "p t", "tab enter"] {
         let mut desk = Desk::open(&swarm.at("node-1"), (80, 24));
         desk.wait("the fleet", 10, |text| text.contains("web")).await;
         desk.pass(2000, |_| ()).await;

@@ -3,10 +3,10 @@
 //! `storefront`: names must match completely.
 
 use serde_json::json;
+use swarm_sim::{Fault, PlannedFault, plan_fault};
 
 use crate::scripts::keys::Desk;
 use crate::scripts::*;
-use swarm_sim::{Fault, PlannedFault, plan_fault};
 
 const CUSTOM: &str = include_str!("custom_images.toml");
 const PG: &str = "ghcr.io/pgedge/pgedge-postgres";
@@ -127,7 +127,7 @@ impl Script {
         desk.wait("the first screen", 10, |text| text.contains("no-image")).await;
         desk.press("/");
         desk.type_in("postgres-storefront-n1");
-        desk.press("enter g g p");
+        desk.press("enter g g p t");
         desk.wait("the pins", 10, |text| text.contains("pins · database storefront ")).await;
         desk
     }

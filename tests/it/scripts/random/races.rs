@@ -59,7 +59,7 @@ async fn verbs() {
 /// Moves from the first screen to the plan of another image for `a`.
 async fn planned(desk: &mut Desk) {
     desk.wait("the first screen", 10, |text| text.contains("shop")).await;
-    desk.press("p");
+    desk.press("p t");
     desk.wait("the pins", 10, |text| text.contains("[service.a]")).await;
     desk.press("down down down down delete delete end backspace backspace");
     desk.type_in("2\"");

@@ -102,7 +102,7 @@ async fn what_cannot_be_put_back_is_named_and_the_others_go_on() {
 /// Moves from the service's row to the plan of another image for a service of the stack `s`.
 async fn desk_plans(desk: &mut Desk, tag: &str) {
     desk_at(desk, "s_a").await;
-    desk.press("p");
+    desk.press("p t");
     desk.wait("the pins", 10, |text| text.contains("[service.a]")).await;
     desk.press("ctrl-u");
     desk.type_in(&format!("image = \"{HUB}/app:{tag}\""));

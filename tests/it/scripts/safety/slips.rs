@@ -124,7 +124,7 @@ async fn the_editor_refuses_a_second_name() {
     desk.wait("the first screen", 10, |text| text.contains("shop")).await;
     desk.press("/");
     desk.type_in("shop");
-    desk.press("enter g g p");
+    desk.press("enter g g p t");
     desk.wait("the pins", 10, |text| text.contains("[service.shop_a]")).await;
     desk.press("ctrl-home");
     desk.type_in(&format!("[service.a]\nimage = '{ONE}'\n"));

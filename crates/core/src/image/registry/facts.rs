@@ -210,13 +210,13 @@ impl Facts {
     }
 
     /// Returns the query about an image's signature; `None` without a rule for it, and while its digest is not known.
-    pub(crate) fn signature_query(&self, image: &ImageRef) -> Option<SignatureQuery> {
+    pub fn signature_query(&self, image: &ImageRef) -> Option<SignatureQuery> {
         let rules: Vec<TrustRule> = self.trust.iter().filter(|rule| rule.covers(image)).cloned().collect();
         (!rules.is_empty())
             .then(|| Some(SignatureQuery { image: image.by_digest(&self.digest(&image.text)?), rules }))?
     }
 
-    pub(crate) fn signature(&self, query: &SignatureQuery) -> &Fact<Signed> {
+    pub fn signature(&self, query: &SignatureQuery) -> &Fact<Signed> {
         self.signatures.get(query).unwrap_or(&Fact::Unknown)
     }
 

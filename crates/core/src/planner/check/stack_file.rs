@@ -94,7 +94,7 @@ pub fn check(group: &GroupKey, images: &[FileImage], in_force: &PinDoc, world: &
         {
             let message = format!("{}, and the file may bring that back", rollback.describe());
             found.push(
-                about(Severity::Warning, Code::BringsBack, message).hint("make sure that the file mends what failed"),
+                about(Severity::Warning, Code::BringsBack, message).hint("make sure that the file fixes what failed"),
             );
         }
         let reversal = RolledBack::of(world, group, service).find(image, digest.as_ref());

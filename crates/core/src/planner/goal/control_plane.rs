@@ -123,7 +123,7 @@ pub(crate) fn ask_control_plane<'a>(input: &Inputs<'a>, draft: &mut Draft<'a>) -
         return Ok(());
     }
     if draft.steps.iter().any(|step| step.action == StepAction::Blocked) {
-        return Err(Problem::new("the spec is not changed in part", "mend the other errors first"));
+        return Err(Problem::new("the spec is not changed in part", "fix the other errors first"));
     }
     let after = draft.pins_afterwards();
     let mut edit = PinEdit { before: &input.pins, after, named, layout: &managed.layout, shared: None };
@@ -270,7 +270,7 @@ fn completes(
             Part::Service(id) => target.pin == layout.services[id],
         })
     };
-    let hint = "give the complete spec, as it was posted last, with `--spec FILE` or the setting `specs`; " + direct();
+    let hint = "give the complete spec, as it was last sent, with `--spec FILE` or the setting `specs`; " + direct();
     match &managed.completion {
         _ if managed.losses.is_empty() => Ok(None),
         Some(Ok(completion)) => {

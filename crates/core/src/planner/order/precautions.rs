@@ -124,7 +124,7 @@ pub(crate) fn probe(input: &Inputs<'_>, step: &Step, service: &Service, findings
             ),
             "give it a network, or plan with `--probe off`",
         ),
-        Err(why) => (format!("`{PROBE_LABEL}`: {why}"), "mend the label, or plan with `--probe`"),
+        Err(why) => (format!("`{PROBE_LABEL}`: {why}"), "fix the label, or plan with `--probe`"),
     };
     let severity = if chosen.is_some() { Severity::Error } else { Severity::Warning };
     findings.push(Finding::new(severity, Code::NoProbe, step.member.clone(), why).hint(hint).on([step.name.clone()]));

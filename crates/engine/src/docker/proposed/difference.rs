@@ -5,13 +5,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use pinnace_core::history::field_word;
 use pinnace_core::plan::{PartChange, PartEdit};
 use pinnace_core::reference::{ImageRef, apart};
-use pinnace_core::swarm::{
-    CPU_LIMIT, FORCE, IMAGE, MEMORY_LIMIT, MODE, PLATFORMS, PORTS, PartKey, PublishedPort, REPLICAS, STACK_IMAGE_LABEL,
-};
+use pinnace_core::swarm::{FORCE, IMAGE, MODE, PLATFORMS, PORTS, PartKey, PublishedPort, REPLICAS, STACK_IMAGE_LABEL};
 use pinnace_core::text::sanitize::clean;
-use pinnace_core::text::size;
 use serde_json::Value;
 
+use crate::docker::amounts::amount_at;
 use crate::docker::spec_fields::{DEEP, entries};
 use crate::docker::spec_parts::{CONTAINER_LABELS, LABELS, named_entries};
 
@@ -94,11 +92,7 @@ fn word(path: &str) -> &str {
         PLATFORMS => "platforms",
         FORCE => "forced restart",
         REPLICAS => "replicas",
-        MEMORY_LIMIT => "memory",
-        CPU_LIMIT => "CPUs",
-        "/TaskTemplate/Resources/Reservations/MemoryBytes" => "reserved memory",
-        "/TaskTemplate/Resources/Reservations/NanoCPUs" => "reserved CPUs",
-        _ => field_word(path),
+        _ => amount_at(path).map_or_else(|| field_word(path), |amount| amount.word),
     }
 }
 
@@ -119,17 +113,6 @@ fn values(path: &str, from: &Value, to: &Value) -> Option<[String; 2]> {
             let ports = if ports.is_empty() { "none".to_owned() } else { ports.join(" ") };
             if endpoint["Mode"] == "dnsrr" { format!("{ports} (dnsrr)") } else { ports }
         }),
-        // The permanent fix repeats these, so they are exact.
-        _ if path.ends_with("/MemoryBytes") => numbers(|bytes| {
-            let forms = [size::memory(bytes), format!("{} MiB", bytes >> 20)];
-            forms.into_iter().find(|form| size::read(form) == Some(bytes)).unwrap_or_else(|| format!("{bytes} B"))
-        }),
-        _ if path.ends_with("/NanoCPUs") => numbers(|shares| {
-            format!("{}.{:09}", shares / 1_000_000_000, shares % 1_000_000_000)
-                .trim_end_matches('0')
-                .trim_end_matches('.')
-                .to_owned()
-        }),
-        _ => return None,
+        _ => numbers(amount_at(path)?.describe),
     })
 }

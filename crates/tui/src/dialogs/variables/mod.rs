@@ -1,6 +1,6 @@
 //! The window with a service's limits and variables, in which one of them is edited.
 //!
-//! The values of variables take the way of those in [`super::part_values`]. What is typed for one is drawn on the terminal alone too.
+//! Only the value that the operator asks for is read. Like what is typed for one, it is drawn on the terminal alone, and never recorded.
 
 pub(crate) mod view;
 
@@ -8,6 +8,7 @@ use pinnace_core::diagnosis::cause::outgrows_memory_limit;
 use pinnace_core::plan::{Hotfix, HotfixTargets};
 use pinnace_core::swarm::GroupKey;
 use pinnace_core::swarm::id::ServiceId;
+use pinnace_core::text::redacted::Redacted;
 use pinnace_core::text::sanitize::clean;
 
 use super::login::SecretInput;
@@ -29,12 +30,20 @@ pub struct VariablesDialog {
     /// `None` until they are read.
     targets: Option<HotfixTargets>,
     at: usize,
-    pub(crate) shows_values: bool,
+    /// The variable whose value is asked for, until the cursor leaves it.
+    reveal: Option<String>,
+    value: Option<Redacted>,
     editor: Option<Editor>,
     /// Set while the engine is asked what the edit makes of the service.
     pub(crate) is_proposing: bool,
     /// Why the last reading or edit failed.
     problem: Option<String>,
+}
+
+pub struct RevealedVariable {
+    pub service: ServiceId,
+    pub name: String,
+    pub value: Redacted,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -84,7 +93,8 @@ impl VariablesDialog {
             name: clean(&service.name),
             targets: None,
             at: 0,
-            shows_values: false,
+            reveal: None,
+            value: None,
             editor: raises_limit.then(|| Editor::of(Some(Row::Memory))),
             is_proposing: false,
             problem: None,
@@ -94,7 +104,7 @@ impl VariablesDialog {
     }
 
     fn reading(&self) -> Effect {
-        Effect::ReadVariables { cluster: self.cluster, service: self.service.clone(), with_values: self.shows_values }
+        Effect::ReadVariables { cluster: self.cluster, service: self.service.clone(), reveal: self.reveal.clone() }
     }
 
     pub(crate) fn context(&self) -> KeyContext {
@@ -139,6 +149,9 @@ impl VariablesDialog {
         match action {
             _ if edits && model.guard(self.cluster).read_only().is_some() => Err(Unavailable::ReadOnly),
             _ if edits && (self.targets.is_none() || self.is_proposing) => Err(Unavailable::Reading),
+            Action::Values if !matches!(self.row(), Some(Row::Variable(_))) => {
+                Err(Unavailable::Obstacle("select a variable first".to_owned()))
+            }
             Action::Unset if self.removal().is_none() => Err(Unavailable::Obstacle("no such limit is set".to_owned())),
             _ => Ok(()),
         }
@@ -149,8 +162,8 @@ impl VariablesDialog {
             Action::Open if self.editor.is_some() => "plan it",
             Action::Back if self.editor.is_some() => "cancel",
             Action::Open => "edit",
-            Action::Values if self.shows_values => "hide values",
-            Action::Values => "show values",
+            Action::Values if self.reveal.is_some() => "hide value",
+            Action::Values => "show value",
             _ => action.label(),
         }
     }
@@ -173,16 +186,45 @@ impl VariablesDialog {
             },
             (Some(_), _) if let Some(change) = editing(action) => self.edit(change),
             (Some(_), _) => {}
-            (None, Action::Open) => self.editor = Some(Editor::of(self.row())),
+            (None, Action::Open) => self.open_editor(),
             (None, Action::AddVariable) => self.editor = Some(Editor::of(None)),
             (None, Action::Unset) if let Some(hotfix) = self.removal() => self.propose(hotfix, effects),
-            (None, Action::Values) => {
-                (self.shows_values, self.problem) = (!self.shows_values, None);
+            (None, Action::Values) if let (None, Some(Row::Variable(name))) = (&self.reveal, self.row()) => {
+                self.reveal = Some(name);
+                self.problem = None;
                 effects.push(self.reading());
             }
-            (None, _) => self.at = motion::moved(action, self.at, self.rows().len(), PICKS).unwrap_or(self.at),
+            (None, _) => {
+                self.at = motion::moved(action, self.at, self.rows().len(), PICKS).unwrap_or(self.at);
+                self.reveal = None;
+                self.value = None;
+            }
         }
         true
+    }
+
+    /// Returns the value of a row, if it is revealed.
+    fn value(&self, row: &Row) -> Option<&str> {
+        let is_it = matches!(row, Row::Variable(name) if self.reveal.as_ref() == Some(name));
+        self.value.as_ref().filter(|_| is_it).map(Redacted::reveal)
+    }
+
+    pub fn show(&mut self, revealed: RevealedVariable) {
+        if revealed.service == self.service && self.reveal == Some(revealed.name) {
+            self.value = Some(revealed.value);
+        }
+    }
+
+    fn open_editor(&mut self) {
+        let mut editor = Editor::of(self.row());
+        match editor.row.as_ref().and_then(|row| self.value(row)) {
+            Some(value) if clean(value) == value => editor.line.0 = LineInput::new(value),
+            Some(_) => {
+                self.fail("this value has line breaks or control characters, so it can only be replaced as a whole");
+            }
+            None => {}
+        }
+        self.editor = Some(editor);
     }
 
     fn propose(&mut self, hotfix: Hotfix, effects: &mut Vec<Effect>) {

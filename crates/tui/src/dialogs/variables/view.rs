@@ -1,6 +1,7 @@
 //! The view of a service's limits and variables. Its size does not depend on the values, so that a recording does not tell their length.
 
 use pinnace_core::swarm::ResourceKind;
+use pinnace_core::text::sanitize::clean;
 use pinnace_core::text::size::memory;
 use ratatui::Frame;
 use ratatui::layout::Rect;
@@ -8,7 +9,7 @@ use ratatui::text::Line;
 
 use super::{Editor, Row, VariablesDialog};
 use crate::config::{StyleRole, Theme};
-use crate::dialogs::part_values::{BLANK, ShownValues, pieces};
+use crate::dialogs::part_values::{BLANK, pieces};
 use crate::model::Model;
 use crate::widgets::line_builder::{LineBuilder, draw, draw_lines, plain_line, select, wrapped_lines};
 use crate::widgets::line_input::typed;
@@ -28,14 +29,8 @@ impl Row {
     }
 }
 
-/// Draws the window. `values` is `None` for a frame that may be recorded.
-pub(crate) fn view(
-    frame: &mut Frame<'_>,
-    area: Rect,
-    model: &Model,
-    dialog: &VariablesDialog,
-    values: Option<&[ShownValues]>,
-) {
+/// Draws the window. `is_terminal` is false for a frame that may be recorded.
+pub(crate) fn view(frame: &mut Frame<'_>, area: Rect, model: &Model, dialog: &VariablesDialog, is_terminal: bool) {
     let theme = model.theme();
     let rows = dialog.rows();
     let title = end(&format!("limits and variables of {}", dialog.name), usize::from(area.width).saturating_sub(6));
@@ -45,7 +40,7 @@ pub(crate) fn view(
     let top = (dialog.at + 1).saturating_sub(page);
     let mut below = Vec::new();
     for (at, row) in rows.iter().enumerate().skip(top).take(page) {
-        let (role, text) = value(dialog, row, values.unwrap_or_default());
+        let (role, text) = value(dialog, row, is_terminal);
         let mut pen = LineBuilder::new(theme, room);
         pen.gap(1).column(StyleRole::Text, &middle(row.name(), names), names + 3);
         if at == dialog.at && width(&text) > pen.room() {
@@ -62,28 +57,25 @@ pub(crate) fn view(
         draw(frame, inner, page, &plain_line(theme, room, 1, StyleRole::Key, &text));
     }
     if let Some((role, text)) = note(dialog) {
-        below = Vec::from_iter(dialog.editor.as_ref().map(|editor| input(editor, theme, room, values.is_some())));
+        below = Vec::from_iter(dialog.editor.as_ref().map(|editor| input(editor, theme, room, is_terminal)));
         below.extend(wrapped_lines(theme, room, 0, role, &text));
     }
     draw_lines(frame, inner, page + 1, &below);
 }
 
-fn value(dialog: &VariablesDialog, row: &Row, values: &[ShownValues]) -> (StyleRole, String) {
+fn value(dialog: &VariablesDialog, row: &Row, is_terminal: bool) -> (StyleRole, String) {
     let absent = match (row, &dialog.targets) {
         (Row::Memory, Some(limits)) if limits.memory > 0 => return (StyleRole::Title, memory(limits.memory)),
         (Row::Cpu, Some(limits)) if limits.cpu > 0 => {
             return (StyleRole::Title, ResourceKind::Cpu.describe(limits.cpu));
         }
         (Row::Memory | Row::Cpu, _) => "none",
-        (Row::Variable(_), _) if !dialog.shows_values => "(hidden)",
-        (Row::Variable(name), _) => {
-            let known = values.iter().find(|one| one.service == dialog.service && one.key.name == *name);
-            match known.and_then(|one| Some(one.now.as_ref()?.reveal())) {
-                None => BLANK,
-                Some("") => "(empty)",
-                Some(text) => return (StyleRole::Title, text.to_owned()),
-            }
-        }
+        (Row::Variable(name), _) if dialog.reveal.as_ref() != Some(name) => "(hidden)",
+        (Row::Variable(_), _) => match dialog.value(row).filter(|_| is_terminal) {
+            None => BLANK,
+            Some("") => "(empty)",
+            Some(text) => return (StyleRole::Title, clean(text)),
+        },
     };
     (StyleRole::Dim, absent.to_owned())
 }

@@ -75,7 +75,7 @@ fn summary(one: &ClusterState, model: &Model, room: usize, screen: &CandidatesSt
     pen.gap(1).put(StyleRole::Dim, &text);
     match one.world.health(&screen.service) {
         Some(health) => {
-            let (sign, role) = (symbols::state(health.state, ascii(model)), symbols::state_role(health.state));
+            let (sign, role) = (symbols::state(health.state, ascii(model)), symbols::health_role(health));
             pen.put(StyleRole::Dim, " · now ").put(role, &format!("{sign} {}", health.label()));
         }
         None => {

@@ -1,12 +1,15 @@
 //! The screen of a change: running, unfinished or finished.
 
+mod output;
 mod view;
 
 use std::borrow::Cow;
 use std::collections::BTreeSet;
 
 use pinnace_core::admission::{Consent, Request, admit};
-use pinnace_core::change::{ChangeState, ExecutionPolicy, OperatorCommand, Progress, Question, default_policy};
+use pinnace_core::change::{
+    ChangeState, ExecutionPolicy, OperatorCommand, Progress, Question, TaskLine, default_policy,
+};
 use pinnace_core::diagnosis::cause;
 use pinnace_core::diagnosis::spread::UnevenSpread;
 use pinnace_core::finding::{Code, Severity};
@@ -53,12 +56,32 @@ pub struct ChangeScreenState {
     pub why: String,
     /// The name that the operator typed for the cluster.
     pub(crate) named: Option<String>,
+    output: output::NewOutput,
 }
 
 impl ChangeScreenState {
     /// Makes the screen of a change, which follows the step that needs attention.
     pub(crate) fn new(cluster: ClusterId, group: GroupKey, id: ChangeKey) -> Self {
-        Self { cluster, group, id, unit: None, failed: None, why: String::new(), named: None }
+        Self {
+            cluster,
+            group,
+            id,
+            unit: None,
+            failed: None,
+            why: String::new(),
+            named: None,
+            output: output::NewOutput::default(),
+        }
+    }
+
+    /// Returns the newest task of the step in view that has a container, while that step runs here.
+    fn new_task<'a>(&self, seen: &'a ShownChange<'_>) -> Option<&'a TaskLine> {
+        let step = seen.progress.steps.get(self.unit.or(seen.focus())?)?;
+        let is_moving = seen.is_running() && step.ended.is_none() && seen.progress.asking.is_none();
+        let is_up = |task: &&TaskLine| {
+            task.fresh && task.service.is_empty() && matches!(task.state.as_str(), "starting" | "running")
+        };
+        step.tasks.iter().filter(is_up).max_by_key(|task| task.since).filter(|_| is_moving)
     }
 
     /// Returns the request to take the change over; `None` unless it was left unfinished and its plan is known.
@@ -424,6 +447,7 @@ impl Screen for ChangeScreenState {
             {
                 self.id = ChangeKey::Change(change.clone());
             }
+            Msg::TaskOutput { task, lines } => self.output.take(task, lines, model.now),
             Msg::TaskLog { task, lines }
                 if let Some(failed) = self.failed.as_mut().filter(|failed| failed.task == *task) =>
             {
@@ -440,8 +464,14 @@ impl Screen for ChangeScreenState {
         if !news.is_on_top {
             return;
         }
-        // The log of the first failed task is requested once there is one, unless it was read before.
         let Some(seen) = shown(model, self) else { return };
+        if let Some(task) = self.new_task(&seen)
+            && view::output_rows(model, self, &seen) > 0
+            && self.output.follow(task, model.now)
+        {
+            effects.push(Effect::ReadTaskOutput { cluster: self.cluster, task: task.id.clone() });
+        }
+        // The log of the first failed task is requested once there is one, unless it was read before.
         let Some(step) = self.unit.or(seen.focus()) else { return };
         let state = seen.progress.steps.get(step).map(|progress| progress.state);
         let is_known = self.failed.as_ref().is_some_and(|known| known.unit == step);

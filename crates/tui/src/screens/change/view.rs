@@ -34,7 +34,7 @@ use crate::model::{Model, changes};
 use crate::screens::change::{ChangeScreenState, ShownChange, describe, is_offered, shown};
 use crate::widgets::line_builder::{LineBuilder, ascii, draw, draw_lines, plain_line, select, window, wrapped_lines};
 use crate::widgets::unit_details::{self, parts};
-use crate::widgets::{hint, symbols};
+use crate::widgets::{hint, pane, symbols};
 use crate::wrap::{end, width, wrapped};
 
 /// Draws the change screen.
@@ -49,8 +49,12 @@ pub fn view(frame: &mut Frame<'_>, area: Rect, model: &Model, screen: &ChangeScr
     if let Some(bar) = whole.bar() {
         draw(frame, area, 1, &bar);
     }
+    let mut area = area;
+    let spare = area.take_bottom(output_rows(model, screen, &seen));
+    screen.output.view(frame, model.size.inside(spare), model);
     let (area, mut details) = unit_details::parts(area, model, &screen.group);
-    let _ = details.take_top(u16::try_from(whole.first_row()).unwrap_or(0));
+    let first_row = u16::try_from(whole.first_row()).unwrap_or(1);
+    let _ = details.take_top(first_row - 1);
     let page = ChangeView::new(area, model, screen, &seen);
     let focus = page.focus().unwrap_or(0);
     if let Some((plan, step)) = seen.plan.and_then(|plan| Some((plan, plan.steps.get(focus)?))) {
@@ -63,6 +67,21 @@ pub fn view(frame: &mut Frame<'_>, area: Rect, model: &Model, screen: &ChangeScr
     if let Some(chosen) = screen.unit.and_then(|at| units.get(at)).filter(|chosen| chosen.start >= top) {
         select(frame, list, chosen.start - top, model, true);
     }
+    let mut steps = area;
+    let _ = steps.take_top(first_row);
+    pane::around_list(frame, steps, "STEPS", model);
+}
+
+/// Returns the rows that the steps leave for the output of a new task; 0 if there is no such task, or too little room.
+pub(super) fn output_rows(model: &Model, screen: &ChangeScreenState, seen: &ShownChange<'_>) -> u16 {
+    if screen.new_task(seen).is_none() {
+        return 0;
+    }
+    let (area, _) = parts(model.body(), model, &screen.group);
+    let page = ChangeView::new(area, model, screen, seen);
+    let list = page.list(area, page.notes().len());
+    let spare = list.area.height.saturating_sub(u16::try_from(list.lines.len() + 1).unwrap_or(u16::MAX));
+    if spare < 4 { 0 } else { spare.min(area.height / 3) }
 }
 
 pub(crate) struct ChangeView<'a> {

@@ -196,7 +196,12 @@ pub(crate) fn lines(
             vec![group(&GroupRow { state: HealthState::Unknown, ..GroupRow::clone(row) }, model, columns)]
         }
         FleetRow::Service(row) if is_checking && row.state == HealthState::Ok => {
-            let row = ServiceRow { state: HealthState::Unknown, state_label: "checking", ..ServiceRow::clone(row) };
+            let row = ServiceRow {
+                state: HealthState::Unknown,
+                state_label: "checking",
+                state_role: StyleRole::Unknown,
+                ..ServiceRow::clone(row)
+            };
             service(&row, model, columns)
         }
         FleetRow::Group(row) => vec![group(row, model, columns)],
@@ -292,10 +297,11 @@ fn service(row: &ServiceRow, model: &Model, columns: &FleetColumns<'_>) -> Vec<L
 /// Writes the state's sign, the name, the host, and the state's word if there is room. A dot marks a service outside of any stack.
 fn name_and_host(pen: &mut LineBuilder<'_>, row: &ServiceRow, model: &Model, word: usize, cells: usize) {
     let ascii = ascii(model);
-    let role = symbols::state_role(row.state);
+    let role = row.state_role;
     let before = pen.room();
     // Of a cluster that does not answer, the word says what was known last.
     let known = if row.is_old && word > 0 { HealthState::Unknown } else { row.state };
+    let sign_role = if known == row.state { role } else { StyleRole::Unknown };
     let alone = if row.nested || row.cluster.is_some() {
         " "
     } else if ascii {
@@ -303,7 +309,7 @@ fn name_and_host(pen: &mut LineBuilder<'_>, row: &ServiceRow, model: &Model, wor
     } else {
         "·"
     };
-    pen.gap(1).put(StyleRole::Dim, alone).gap(1).put(symbols::state_role(known), symbols::state(known, ascii)).gap(1);
+    pen.gap(1).put(StyleRole::Dim, alone).gap(1).put(sign_role, symbols::state(known, ascii)).gap(1);
     let cells = cells - word;
     let most = cells.saturating_sub(before - pen.room());
     let host = row.host.as_ref().map(|host| format!(" · {host}")).unwrap_or_default();
@@ -498,7 +504,7 @@ fn problem_parts(
     model: &Model,
     (room, aged): (usize, bool),
 ) -> Vec<(StyleRole, String)> {
-    let role = if wrong.waits { StyleRole::Waiting } else { symbols::state_role(row.state) };
+    let role = if wrong.waits { StyleRole::Waiting } else { row.state_role };
     let state_says_so = matches!(row.state, HealthState::Pending | HealthState::Held | HealthState::HeldLong);
     let lead = if wrong.waits && !state_says_so { "pending: " } else { "" };
     let age = if aged { ago_words(model, wrong.at) } else { String::new() };

@@ -20,6 +20,7 @@ use pinnace_core::time::Time;
 use pinnace_core::world::{Membership, World};
 
 use self::group::{Density, GroupMember, ListedGroup, RowCache, Urgency, gather};
+use crate::config::StyleRole;
 use crate::filter::FleetFilter;
 use crate::model::badges::Badge;
 use crate::model::clusters::ClusterId;
@@ -218,6 +219,7 @@ pub struct ServiceRow {
     pub nested: bool,
     pub state: HealthState,
     pub state_label: &'static str,
+    pub state_role: StyleRole,
     /// What its users lose by its trouble.
     pub loss: ServiceLoss,
     /// The number of running tasks.

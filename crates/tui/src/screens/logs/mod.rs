@@ -413,7 +413,7 @@ pub(crate) fn take(model: &Model, logs: &mut LogsState, news: LogNews) {
 
 /// Returns the place for the lines.
 fn page(model: &Model, logs: &LogsState) -> LogPage {
-    let body = model.body();
+    let body = model.size.inside(model.body());
     let rows = usize::from(layout::titled(body, 1 + u16::from(logs.has_notes())).list.height);
     logs.page(rows, usize::from(body.width).saturating_sub(1), logs.time_cells(model.now, model.offset))
 }

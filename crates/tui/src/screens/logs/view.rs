@@ -20,6 +20,7 @@ use crate::screens::logs::buffer::BufferedLine;
 use crate::screens::logs::scroll::LogRow;
 use crate::screens::logs::{LogsState, lives};
 use crate::widgets::line_builder::{LineBuilder, draw, plain_line, select};
+use crate::widgets::pane::surround;
 use crate::wrap::{front, middle};
 
 /// The most bytes of one cell: a character with its accents.
@@ -31,6 +32,7 @@ const TASKS: [StyleRole; 5] =
 
 /// Draws the screen of logs.
 pub fn view(frame: &mut Frame<'_>, area: Rect, model: &Model, screen: &LogsState) {
+    let area = model.size.inside(area);
     let parts = layout::titled(area, 1 + u16::from(screen.has_notes()));
     let time_cells = screen.time_cells(model.now, model.offset);
     let view = LogView { model, screen, room: usize::from(area.width).saturating_sub(1), time_cells };
@@ -53,6 +55,7 @@ pub fn view(frame: &mut Frame<'_>, area: Rect, model: &Model, screen: &LogsState
     if shown.is_none() {
         draw(frame, list, 0, &plain_line(model.theme(), view.room, 1, StyleRole::Dim, &view.why_empty()));
     }
+    surround(frame, area, model, true);
 }
 
 struct LogView<'a> {

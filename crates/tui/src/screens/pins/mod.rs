@@ -1,9 +1,10 @@
-//! The pins screen of a group: the text, its findings, and completion of images.
+//! The pins screen of a group: one draft, shown as a table or as text.
 
 pub(crate) mod completion;
 pub mod editor;
 mod editor_view;
 mod registry_facts;
+mod table;
 pub mod text;
 mod view;
 
@@ -12,7 +13,7 @@ use std::time::Duration;
 
 use pinnace_core::finding::Severity;
 use pinnace_core::image::registry::FactQuery;
-use pinnace_core::pins::MANIFEST;
+use pinnace_core::pins::{MANIFEST, PinScope};
 use pinnace_core::plan::{Goal, Scope};
 use pinnace_core::swarm::id::ServiceId;
 use pinnace_core::swarm::{GroupKey, Service};
@@ -26,6 +27,7 @@ use ratatui::layout::Rect;
 
 use self::completion::{on_cursor_line, select_tag, under_cursor};
 use self::editor::Editor;
+use self::table::PinTable;
 use self::text::EditedPins;
 use self::view::images_length;
 use crate::action::{Action, KeyContext};
@@ -38,7 +40,7 @@ use crate::model::timeline::HistoryScope;
 use crate::model::unavailable::Unavailable;
 use crate::msg::{Effect, Msg};
 use crate::prompts::TextDialog;
-use crate::screens::{ActionOutcome, Click, Intent, News, Resolution, Screen, resolve_common};
+use crate::screens::{ActionOutcome, Click, FooterPlace, Intent, News, Resolution, Screen, local_if, resolve_common};
 use crate::widgets::hint;
 use crate::widgets::tag_list::CompletionState;
 use crate::{layout, motion};
@@ -66,6 +68,7 @@ pub struct PinsState {
     pub top: usize,
     /// The completion list under the cursor's line, while it is open.
     pub complete: Option<CompletionState>,
+    table: PinTable,
 }
 
 /// The draft on disk, as far as it is known.
@@ -82,6 +85,7 @@ pub enum SavedDraft {
 /// The input mode of the pins screen.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum PinsMode {
+    Table,
     /// Text input: keys type into the text.
     Editing,
     /// Command input: keys are commands.
@@ -101,6 +105,10 @@ pub enum PinsPane {
 pub(crate) const ACTIONS: &[Action] = &[
     Action::Plan,
     Action::Revert,
+    Action::PinView,
+    Action::PinNewest,
+    Action::PinSameTag,
+    Action::Unpin,
     Action::Complete,
     Action::SelectTag,
     Action::Undo,
@@ -125,13 +133,36 @@ impl PinsState {
         effects: &mut Vec<Effect>,
     ) -> Self {
         effects.push(Effect::LoadDraft { cluster, group: group.clone() });
-        let (mode, pane) = (PinsMode::Editing, PinsPane::Text);
-        Self { cluster, group, service, text: None, draft: SavedDraft::Asked, mode, pane, top: 0, complete: None }
+        Self {
+            table: PinTable::new(cluster, group.clone()),
+            cluster,
+            group,
+            service,
+            text: None,
+            draft: SavedDraft::Asked,
+            mode: PinsMode::Table,
+            pane: PinsPane::Text,
+            top: 0,
+            complete: None,
+        }
     }
 
     /// Returns the text while keys type into it.
     fn typed_text(&self) -> Option<&EditedPins> {
         self.text.as_ref().filter(|_| self.mode == PinsMode::Editing)
+    }
+
+    /// Shows the table, or the text with the cursor on the pin that was selected.
+    fn switch_view(&mut self, model: &Model) {
+        self.mode = if self.mode == PinsMode::Table { PinsMode::Editing } else { PinsMode::Table };
+        self.pane = PinsPane::Text;
+        self.complete = None;
+        let Some((text, row)) = self.text.as_mut().zip(self.table.row()) else { return };
+        if let Some(service) = row.members(&model.clusters[self.cluster].world).next() {
+            let keys = pins::keys_of(&self.group, service);
+            let level = keys.iter().position(|key| *key == row.key && !matches!(key, PinScope::Service(_)));
+            text.go_to(&keys[level.unwrap_or(0)..]);
+        }
     }
 
     /// Checks the text if that waits for a pause: an action may need the result.
@@ -173,7 +204,8 @@ impl Screen for PinsState {
         match (self.mode, &self.complete) {
             (PinsMode::Editing, Some(_)) => KeyContext::Complete,
             (PinsMode::Editing, None) => KeyContext::Editor,
-            (PinsMode::Reading, _) => KeyContext::Pins,
+            (PinsMode::Table, _) if self.table.is_typing() => KeyContext::PinCell,
+            (PinsMode::Table | PinsMode::Reading, _) => KeyContext::Pins,
         }
     }
 
@@ -188,11 +220,15 @@ impl Screen for PinsState {
         let fix = self.text.as_ref().map(|text| FixSource::Edited { doc: &text.doc, in_force: &text.in_force });
         let selection = Selection { fix: fix.ok_or(Unavailable::Reading), ..selection };
         let Some(text) = &self.text else { return selection };
-        let key = text.pin_at(text.editor.cursor().0);
+        let row = self.table.row().filter(|_| self.mode == PinsMode::Table);
+        let key = row.map_or_else(|| text.pin_at(text.editor.cursor().0), |row| Some(&row.key));
         let covers = |service: &&Service| key.is_some_and(|key| pins::covers(key, &self.group, service));
         let opened_for = self.service.as_ref().and_then(|name| one.world.service_named(name));
         let opened_for = opened_for.filter(|service| key.is_none() || covers(service));
-        let checked = || one.world.services.get(text.judged.as_ref()?.first_covered.get(key?)?);
+        let checked = || match row {
+            Some(row) => row.members(&one.world).next(),
+            None => one.world.services.get(text.judged.as_ref()?.first_covered.get(key?)?),
+        };
         let service =
             opened_for.or_else(checked).or_else(|| key.and_then(|_| one.world.members(&self.group).find(covers)));
         let selection = match service {
@@ -217,11 +253,29 @@ impl Screen for PinsState {
     fn resolve(&self, model: &Model, selection: &Selection<'_>, action: Action) -> Resolution {
         match action {
             Action::Pins => return Err(Unavailable::NotHere),
+            Action::PinView => return local_if(!self.table.is_typing(), action, Unavailable::NotHere),
             _ if WITHOUT_TEXT.contains(&action) => return resolve_common(model, selection, action),
             _ => {}
         }
         let text = self.text.as_ref().ok_or(Unavailable::Reading)?;
+        let row = self
+            .table
+            .row()
+            .filter(|_| self.mode == PinsMode::Table && !self.table.is_typing())
+            .ok_or(Unavailable::NotHere);
         match action {
+            Action::Back | Action::Complete if self.table.is_typing() => Ok(Intent::Local(action)),
+            Action::PinNewest => local_if(self.table.newest(row?).is_some(), action, Unavailable::NothingNewer),
+            Action::Unpin => local_if(row?.own_pin(&text.doc).is_some(), action, Unavailable::NoOwnPin),
+            Action::PinSameTag => {
+                row?;
+                local_if(self.table.same_tag_edits(model, text).nth(1).is_some(), action, Unavailable::NoSameRepository)
+            }
+            Action::NextPane | Action::PreviousPane | Action::Undo | Action::Redo | Action::LeaveEditor
+                if self.mode == PinsMode::Table =>
+            {
+                Err(Unavailable::NotHere)
+            }
             Action::Revert if !text.is_edited() => Err(Unavailable::NotEdited),
             Action::Complete | Action::SelectTag if self.mode != PinsMode::Editing => Err(Unavailable::NotHere),
             Action::Complete if under_cursor(text).is_none() && on_cursor_line(text).is_none() => {
@@ -238,7 +292,8 @@ impl Screen for PinsState {
     }
 
     fn run(&mut self, model: &mut Model, action: Action, effects: &mut Vec<Effect>) -> ActionOutcome {
-        if completion::run(model, self, action) {
+        let of_table = self.text.as_mut().filter(|_| self.mode == PinsMode::Table);
+        if of_table.is_some_and(|text| self.table.run(model, text, action)) || completion::run(model, self, action) {
             return ActionOutcome::Handled;
         }
         let parts = layout::pins(model.size, model.body());
@@ -257,6 +312,7 @@ impl Screen for PinsState {
                 }
             }
             Action::Revert => revert(model, self, effects),
+            Action::PinView => self.switch_view(model),
             Action::Complete => {
                 if let Some(text) = self.text.as_mut().filter(|text| under_cursor(text).is_none()) {
                     select_tag(text);
@@ -284,6 +340,7 @@ impl Screen for PinsState {
                 }
             }
             Action::Details => return ActionOutcome::show(details(model, self)),
+            _ if self.mode == PinsMode::Table => return ActionOutcome::NotMine,
             _ if self.pane == PinsPane::Images => {
                 let area = if parts.is_both() { parts.images } else { parts.text };
                 let len = images_length(model, self, area);
@@ -299,11 +356,25 @@ impl Screen for PinsState {
     }
 
     fn draw(&self, frame: &mut Frame<'_>, area: Rect, model: &Model) {
-        view::view(frame, area, model, self);
+        match &self.text {
+            Some(text) if self.mode == PinsMode::Table => table::view::view(frame, model, &self.table, text),
+            _ => view::view(frame, area, model, self),
+        }
+    }
+
+    fn footer_place(&self, _: &Model, action: Action, is_possible: bool) -> FooterPlace {
+        let is_of_table = matches!(action, Action::PinNewest | Action::Unpin | Action::PinSameTag);
+        if !is_possible && (is_of_table || self.mode == PinsMode::Table) {
+            FooterPlace::Hidden
+        } else {
+            FooterPlace::Usual
+        }
     }
 
     fn label(&self, _: &Model, _: &Selection<'_>, action: Action) -> Option<String> {
         match (self.context(), action) {
+            (KeyContext::PinCell, Action::Open) => Some("keep".to_owned()),
+            (_, Action::PinView) => Some(if self.mode == PinsMode::Table { "text" } else { "table" }.to_owned()),
             (KeyContext::Complete, Action::Open) => Some("insert".to_owned()),
             (KeyContext::Editor, Action::LeaveEditor) => Some("leave text (then P: plan)".to_owned()),
             _ => None,
@@ -326,14 +397,25 @@ impl Screen for PinsState {
                 flush(self, effects);
             }
         }
+        self.table.has_news |= news.knowledge;
         // Below another screen, the text is parsed and checked when it is on top again.
         if !news.is_on_top {
             return;
         }
-        follow(self, &model.clusters[self.cluster]);
+        // A cell goes back to the draft from before it, so new pins in force are merged in afterwards.
+        if !self.table.is_typing() {
+            follow(self, &model.clusters[self.cluster]);
+        }
         // The list of images is that of the text as it is.
-        if self.complete.is_some() || self.text.as_ref().is_some_and(|text| !text.can_wait()) {
+        if self.mode == PinsMode::Table
+            || self.complete.is_some()
+            || self.text.as_ref().is_some_and(|text| !text.can_wait())
+        {
             self.check_now(model);
+        }
+
+        if let Some(text) = self.text.as_mut().filter(|_| self.mode == PinsMode::Table) {
+            self.table.follow_up(model, text, self.service.as_deref());
         }
         self.complete = self.complete.take().and_then(|list| completion::renewed(model, self, list, news.knowledge));
     }
@@ -345,6 +427,9 @@ impl Screen for PinsState {
     fn wanted_facts(&self, model: &Model, _: ClusterId) -> BTreeSet<FactQuery> {
         let mut wants = needed(model, self);
         wants.extend(completion::queries(model, self));
+        if let Some(text) = self.text.as_ref().filter(|_| self.mode == PinsMode::Table) {
+            wants.extend(self.table.queries(model, text));
+        }
         wants
     }
 
@@ -353,6 +438,12 @@ impl Screen for PinsState {
     }
 
     fn click(&mut self, model: &mut Model, column: u16, row: u16) -> Option<Click> {
+        if self.mode == PinsMode::Table {
+            return Some(Click::Item {
+                selected: self.table.scroll.at,
+                clicked: table::view::row_at(model, &self.table, column, row)?,
+            });
+        }
         let area = layout::pins(model.size, model.body()).text;
         let line = area.line_at(column, row).filter(|_| self.pane == PinsPane::Text)?;
         Some(Click::Item {
@@ -424,7 +515,9 @@ pub(crate) fn edit(model: &Model, screen: &mut PinsState, change: impl FnOnce(&m
 
 /// Inserts a typed character, if a text takes input and has room.
 pub(crate) fn type_in(model: &mut Model, screen: &mut PinsState, c: char) {
-    if has_room(model, screen, c.len_utf8()) {
+    if let Some(text) = screen.text.as_mut().filter(|_| screen.table.is_typing()) {
+        screen.table.type_in(model, text, |line| line.insert(c));
+    } else if has_room(model, screen, c.len_utf8()) {
         edit(model, screen, |editor| editor.insert(c));
     }
 }
@@ -445,6 +538,24 @@ fn has_room(model: &mut Model, screen: &PinsState, more: usize) -> bool {
 /// A database spec from pgEdge's API is converted to a pin document. Other JSON is rejected: it is no pin
 /// document, and it may contain passwords, which a draft would store on disk.
 pub(crate) fn paste(model: &mut Model, screen: &mut PinsState, pasted: &str) {
+    if screen.mode == PinsMode::Table {
+        if pinning::is_json(pasted) || pasted.trim().contains('\n') {
+            // A whole document belongs in the text.
+            if !screen.table.is_typing() {
+                screen.switch_view(model);
+            }
+        } else if let Some(text) = &mut screen.text {
+            screen.table.run(model, text, Action::Edit);
+            let mut fits = true;
+            screen.table.type_in(model, text, |line| fits = line.paste(pasted.trim()));
+            if fits {
+                return;
+            }
+        }
+    }
+    if screen.mode == PinsMode::Table {
+        return model.say(Severity::Warning, "not pasted: this takes one tag or image", "");
+    }
     if screen.typed_text().is_none() {
         return;
     }
@@ -497,7 +608,7 @@ fn details(model: &Model, screen: &PinsState) -> Option<TextDialog> {
     let text = screen.text.as_ref()?;
     let line = text.editor.cursor().0;
     let all = |here: bool| text.placed.iter().filter(move |placed| !here || text.line_of(placed.at.start) == line);
-    let here = all(true).next().is_some();
+    let here = screen.mode != PinsMode::Table && all(true).next().is_some();
     let mut lines = Vec::new();
     for placed in all(here) {
         let finding = &placed.finding;

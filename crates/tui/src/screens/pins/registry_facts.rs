@@ -6,6 +6,7 @@ use pinnace_core::image::registry::{BaseStatus, Fact, FactSource, ResolvedImage,
 use pinnace_core::planner::check;
 use pinnace_core::reference::{ImageRef, Platform, digest_of};
 use pinnace_core::swarm::Service;
+use pinnace_core::text::name_list::counted;
 use pinnace_core::text::sanitize::clean;
 use pinnace_core::text::size::size;
 use pinnace_core::time::{Time, age};
@@ -30,7 +31,13 @@ pub(crate) fn summaries<'a>(
     images.into_iter().map(one)
 }
 
-fn summary(cluster: &ClusterState, services: &[&Service], image: &str, base: Option<&str>, now: Time) -> String {
+pub(super) fn summary(
+    cluster: &ClusterState,
+    services: &[&Service],
+    image: &str,
+    base: Option<&str>,
+    now: Time,
+) -> String {
     let (fact, at, via) = match cluster.facts.image(image) {
         Fact::Unknown => return "not looked up yet".to_owned(),
         Fact::Pending => return "asking the registry …".to_owned(),
@@ -58,12 +65,17 @@ fn summary(cluster: &ClusterState, services: &[&Service], image: &str, base: Opt
 }
 
 fn runnable(cluster: &ClusterState, services: &[&Service], platforms: &[Platform]) -> String {
+    let (fitting, all) = fitting_nodes(cluster, services, platforms);
+    format!("platform fits {fitting} of {}", counted(all, "node"))
+}
+
+/// Counts the nodes of some services that have one of these platforms, and all of them.
+pub(super) fn fitting_nodes(cluster: &ClusterState, services: &[&Service], platforms: &[Platform]) -> (usize, usize) {
     let nodes: BTreeSet<_> =
         services.iter().flat_map(|service| cluster.world.candidates(service)).map(|node| &node.id).collect();
     let can = nodes.iter().filter_map(|id| cluster.world.nodes.get(*id));
     let can = can.filter(|node| platforms.contains(&node.platform)).count();
-    let noun = if nodes.len() == 1 { "node" } else { "nodes" };
-    format!("platform fits {can} of {} {noun}", nodes.len())
+    (can, nodes.len())
 }
 
 /// Describes size, age and base image: the parts that need the image's configuration.

@@ -27,6 +27,7 @@ use ratatui::text::Line;
 
 use crate::action::KeyContext;
 use crate::config::StyleRole;
+use crate::layout::Area;
 use crate::model::Model;
 use crate::model::changes::name_cells;
 use crate::screens::plan::readiness::is_blocked;
@@ -36,7 +37,7 @@ use crate::widgets::line_builder::{
     LineBuilder, ascii, draw, draw_lines, out_of_sight, plain_line, select, window, wrapped_lines,
 };
 use crate::widgets::unit_details::{self, StepView, add_present_tasks, add_unit, remark_role};
-use crate::widgets::{finding, symbols};
+use crate::widgets::{finding, pane, symbols};
 use crate::wrap::{middle, width, wrapped};
 
 /// The indentation of a step's details, in cells.
@@ -65,6 +66,7 @@ pub fn view(frame: &mut Frame<'_>, area: Rect, model: &Model, screen: &PlanState
     if let Some(chosen) = items.get(chosen).filter(|chosen| !screen.is_empty() && chosen.start >= top) {
         select(frame, list, chosen.start - top, model, true);
     }
+    pane::around_list(frame, list, "STEPS", model);
 }
 
 /// Returns the place of the cursor among the steps and findings of all groups, and the one at this cell.
@@ -195,8 +197,11 @@ fn severities(screen: &PlanState) -> impl Iterator<Item = Option<Severity>> {
 
 /// Returns the areas of the list below the heading, and of the details beside it.
 fn parts(area: Rect, model: &Model, screen: &PlanState) -> (Rect, Rect) {
-    let below = Rect { y: area.y + 3.min(area.height), height: area.height.saturating_sub(3), ..area };
-    unit_details::parts(below, model, screen.goal.group())
+    let mut below = area;
+    let _ = below.take_top(2);
+    let (mut list, details) = unit_details::parts(below, model, screen.goal.group());
+    let _ = list.take_top(1);
+    (list, details)
 }
 
 /// What the lines of a plan are drawn from.
@@ -375,7 +380,9 @@ impl<'a> PlanView<'a> {
     /// Adds a row for each part of a rollback: whether it is taken, what it is, and what becomes of it.
     fn parts(&self, parts: &[PlannedPart], lines: &mut Vec<Line<'static>>) {
         let widest = |text: fn(&PlannedPart) -> &str| parts.iter().map(|part| width(text(part))).max().unwrap_or(0);
-        let (words, details) = (widest(|part| &part.word), widest(|part| &part.detail).min(self.room / 3));
+        let words = widest(|part| &part.word);
+        let fates = parts.iter().map(|part| width(&part.fate())).max().unwrap_or(0);
+        let details = widest(|part| &part.detail).min(self.room.saturating_sub(15 + words + fates).max(self.room / 3));
         for part in parts {
             let (mark, role) = match (&part.obstacle, part.is_taken) {
                 (Some(_), _) => ("[-]", StyleRole::Warning),

@@ -1,18 +1,19 @@
 //! Tests of the completions under a line of the pins: keys, effects, the list, and snapshots.
 
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use pinnace_core::image::registry::{
+    Fact, FactQuery, FactSource, FactUpdate, LookupError, RateLimit, ResolvedImage, VersionManifest,
+    VersionManifestOrigin,
+};
+use pinnace_core::time::Time;
 use pinnace_tui::action::KeyContext;
 use pinnace_tui::app::State;
 use pinnace_tui::app::stack::OpenScreen;
 use pinnace_tui::model::clusters::ClusterId;
 use pinnace_tui::msg::{Effect, Msg};
 use pinnace_tui::widgets::tag_list::CompletionState;
-use std::collections::BTreeSet;
-use std::sync::Arc;
-
-use pinnace_core::image::registry::FactQuery;
-use pinnace_core::image::registry::{Fact, FactSource, FactUpdate, LookupError, RateLimit, ResolvedImage};
-use pinnace_core::image::registry::{VersionManifest, VersionManifestOrigin};
-use pinnace_core::time::Time;
 
 use crate::changes::completion_states::{
     REPOSITORY, TAGS, digest, full, image, known, learn, manifest, refused, tags, typed,
@@ -293,7 +294,7 @@ fn the_choice_stays_while_the_list_moves() {
 fn a_stack_is_completed_by_its_service_and_not_by_the_whole() {
     let mut state = scenario::night(120, 40);
     state.fleet.cursor = Some(pinnace_tui::screens::fleet::rows::FleetRowId::Service("shop_api-id".into()));
-    press(&mut state, "p");
+    press(&mut state, "p t");
     let group = pinnace_core::swarm::GroupKey::parse("stack/shop").unwrap();
     send(&mut state, Msg::Draft { cluster: ClusterId::FIRST, group, text: None, at: None });
     press(&mut state, "ctrl-u enter up");

@@ -45,7 +45,7 @@ fn a_choice_is_another_plan_and_its_warnings_are_to_be_seen_again() {
     assert_eq!(shown(&state).shown.plan.id, before, "and back");
     press(&mut state, "S");
     assert_eq!(shown(&state).options.replacing, UpdateOrderOption::AsItIs, "the tasks of a database could clash");
-    press(&mut state, "p");
+    press(&mut state, "p t");
     assert_eq!(shown(&state).options.care.pull_first, Some(false));
     press(&mut state, "ctrl-r");
     found(&mut state, scenario::GOOD, '1');

@@ -50,6 +50,18 @@ fn text(state: &State) -> String {
 }
 
 #[test]
+fn an_update_that_the_engine_refused_gets_no_tick() {
+    let mut state = scenario::working(120, 40);
+    event(&mut state, ChangeEventKind::Unit { unit: 1, state: StepState::Updating });
+    scenario::phase(&mut state, 1, pinnace_core::change::StepPhase::Update, 200);
+    event(&mut state, ChangeEventKind::Failed { unit: 1, why: "invalid mount".into(), hint: "".into() });
+    event(&mut state, ChangeEventKind::Unit { unit: 1, state: StepState::RolledBack });
+    let lines = lines_of(&state);
+    let phases = lines.iter().skip_while(|line| !line.contains("refused")).nth(1);
+    assert!(phases.is_some_and(|line| line.contains("✖ update")), "{lines:#?}");
+}
+
+#[test]
 fn a_task_on_a_node_that_is_down_neither_runs_nor_stays() {
     let mut state = scenario::working(120, 40);
     let task = |node: &str| TaskLine {
@@ -67,7 +79,7 @@ fn a_task_on_a_node_that_is_down_neither_runs_nor_stays() {
     let lines = lines_of(&state);
     let line = |node: &str| lines.iter().find(|line| line.contains("slot 2") && line.contains(node)).unwrap();
     assert!(line("wrk-1").contains("stays") && line("wrk-1").contains("running"), "{lines:#?}");
-    let lost = line("wrk-2");
+    let lost = line("wrk-2").split("││").next().unwrap();
     assert!(lost.contains("not known") && lost.contains("node down"), "{lost}");
     assert!(!lost.contains("stays") && !lost.contains("running") && !lost.contains("3d"), "{lost}");
 }
@@ -75,7 +87,7 @@ fn a_task_on_a_node_that_is_down_neither_runs_nor_stays() {
 #[test]
 fn pins_open_on_the_member_ready_to_type() {
     let mut state = scenario::night(120, 40);
-    let effects = press(&mut state, "p");
+    let effects = press(&mut state, "p t");
     assert!(effects.contains(&Effect::LoadDraft { cluster: ClusterId::FIRST, group: group() }), "{effects:?}");
     scenario::no_draft(&mut state);
     assert_eq!(state.context(), KeyContext::Editor);
@@ -145,7 +157,7 @@ fn a_late_answer_for_a_text_that_has_changed_is_on_no_other_line() {
 #[test]
 fn a_kept_draft_wins_and_says_so() {
     let mut state = scenario::night(120, 40);
-    press(&mut state, "p");
+    press(&mut state, "p t");
     let draft = format!("[node.n1]\nimage = \"{GOOD}\"\n");
     send(
         &mut state,
@@ -775,7 +787,7 @@ fn the_manifest_is_only_proposed_where_it_means_the_pinned_image() {
     for (image, is_proposed) in [(PG, true), (upgrade, false)] {
         let mut state = scenario::night(200, 60);
         state.fleet.cursor = Some(FleetRowId::Service("storefront-n2-host-3-id".into()));
-        press(&mut state, "p");
+        press(&mut state, "p t");
         scenario::no_draft(&mut state);
         pin(&mut state, image);
         missing(&mut state, WRONG);

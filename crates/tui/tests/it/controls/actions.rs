@@ -14,7 +14,7 @@ use crate::fixture::{self, bad_night, console, press, seen, six_nodes};
 use crate::scenario;
 
 /// Keys that lead to states of a night with trouble.
-const NIGHT: [&str; 41] = [
+const NIGHT: [&str; 43] = [
     "",
     "g g",
     "down",
@@ -42,6 +42,8 @@ const NIGHT: [&str; 41] = [
     "i",
     "d",
     "p",
+    "p t",
+    "p enter",
     "R",
     "n I",
     "enter h",

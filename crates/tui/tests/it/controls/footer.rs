@@ -106,7 +106,7 @@ fn a_service_without_a_node_is_helped_by_the_node_and_not_by_another_image() {
 fn long_lists_beside_the_pins_scroll() {
     let service = |at: usize| One::new(&format!("big_s{at:02}"), &pinned(PG, '1'), 1).stack("big").up("mgr-1", 9000);
     let mut state = console(120, 40, seen((0..40).map(service).collect(), six_nodes(), Vec::new()));
-    press(&mut state, "p");
+    press(&mut state, "p t");
     let group = GroupKey::parse("stack/big").unwrap();
     scenario::send(&mut state, Msg::Draft { cluster: ClusterId::FIRST, group, text: None, at: None });
     press(&mut state, "esc");

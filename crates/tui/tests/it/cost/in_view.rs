@@ -76,7 +76,7 @@ fn a_notice_covers_no_row() {
 #[test]
 fn the_effective_images_end_with_their_last_line() {
     let mut state = console(80, 24, fixture::seen(fixture::bad_night(31), fixture::six_nodes(), Vec::new()));
-    press(&mut state, "p");
+    press(&mut state, "p t");
     let (cluster, group) = match state.screens.last() {
         Some(OpenScreen::Pins(pins)) => (pins.cluster, pins.group.clone()),
         other => panic!("{other:?}"),

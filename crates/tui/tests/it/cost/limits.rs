@@ -61,7 +61,7 @@ fn the_longest_log_line_is_kept_whole_for_searches() {
 fn nothing_that_is_copied_acts_where_it_is_pasted() {
     let hostile = "r.example/x:1\u{1b}[201~\n touch /tmp/x\r\n\u{9b}2J";
     let mut copied = 0;
-    for keys in ["j y", "j enter y", "j i y", "j B y", "j h y", "j p esc y", "j Y"] {
+    for keys in ["j y", "j enter y", "j i y", "j B y", "j h y", "j p y", "j p t esc y", "j Y"] {
         let one = One::new("a_x", hostile, 1).stack("a").up("mgr-1", 5000).before("mgr-1", hostile, 600);
         let mut state = console(120, 40, fixture::seen(vec![one], fixture::six_nodes(), Vec::new()));
         for effect in press(&mut state, keys) {

@@ -6,6 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
 use pinnace_core::change::ChangeState;
+use pinnace_core::swarm::postmortem::OutputLine;
 use pinnace_tui::app::State;
 use pinnace_tui::config::{StyleRole, Theme};
 use pinnace_tui::model::clusters::ClusterId;
@@ -30,6 +31,9 @@ fn tour(size: (u16, u16)) -> Vec<(&'static str, State)> {
     let mut steps = vec![("plan", state.clone())];
     state = scenario::applied(state);
     scenario::at_work(&mut state, 0);
+    let line = |text: &str| OutputLine { at: Some(state.model.now), text: text.to_owned(), is_error: false };
+    let output = ["LOG:  starting PostgreSQL 17.9", "LOG:  redo starts at 0/5000028"].map(line);
+    scenario::send(&mut state, Msg::TaskOutput { task: "task-starting".into(), lines: Ok(output.into()) });
     steps.push(("change", state.clone()));
     scenario::finish(&mut state, 0);
     let wrong = "ghcr.io/pgedge/pgedge-postgres:my-custom-image";

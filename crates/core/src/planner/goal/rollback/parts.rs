@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use crate::finding::{Code, Finding, Severity};
 use crate::history::{
-    CandidateSource, Revision, RollbackTarget, field_word, is_failing, offered, part_words, revisions,
+    CandidateSource, Revision, RollbackTarget, changed_amounts, field_word, is_failing, offered, part_words, revisions,
 };
 use crate::image::registry::FactQuery;
 use crate::plan::{PlannedPart, Restore, RestoreEnd, StepParts};
@@ -54,7 +54,8 @@ pub(crate) fn choose_parts(
     let takes_image = list.iter().all(|image| image.is_taken);
     let mut lost = Vec::new();
     for difference in &differences {
-        let (word, detail) = part_words(difference);
+        let (word, name) = part_words(difference);
+        let detail = name + &changed_amounts(difference);
         let mut part = PlannedPart { key: difference.key.clone(), word, detail, is_taken: false, obstacle: None };
         for reference in difference.to.iter().flat_map(|part| &part.references) {
             part.obstacle = part.obstacle.or(missing(input, draft, service, reference));
@@ -136,7 +137,7 @@ fn missing(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service, referen
             }
             (name == Some(None)).then(|| format!("the network {id} was removed"))
         }
-        PartReference::Source(_) => None,
+        PartReference::Source(_) | PartReference::Amount { .. } => None,
     }
 }
 

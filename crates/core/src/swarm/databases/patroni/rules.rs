@@ -53,7 +53,7 @@ pub enum PlannedRole {
     Replica,
     #[strum(serialize = "sync replica")]
     Synchronous,
-    #[strum(serialize = "role unknown")]
+    #[strum(serialize = "member")]
     Unknown,
     Primary,
 }
@@ -139,7 +139,7 @@ impl PatroniCluster {
         // A member without a container has stopped answering already.
         if self.is_failsafe && !rule.allows_no_dcs && member.task.is_some() {
             let why = "Patroni cannot reach its DCS, and is in failsafe mode: if any member stops, all writes end";
-            return Way::Blocked(Code::DcsDown, Problem::new(why, "mend the DCS first"));
+            return Way::Blocked(Code::DcsDown, Problem::new(why, "fix the DCS first"));
         }
         let may_crash =
             |one: &Member| !one.has_failed && (one.has_just_started || (one.is_silent_leader() && one.has_answered));

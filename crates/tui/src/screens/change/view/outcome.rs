@@ -41,7 +41,7 @@ impl<'a> ChangeView<'a> {
             }
             ChangeState::Partial if is_of_labels && !self.is_replaced() => (
                 "Partial: the labels may be set, but not all tasks run as planned",
-                "press R to plan the way back, or D for the cause",
+                "press R to plan a rollback, or D for the cause",
             ),
             ChangeState::RolledBackByUser if is_of_nodes => {
                 ("Taken back: each node has its former availability and role", "press esc to close")
@@ -50,10 +50,10 @@ impl<'a> ChangeView<'a> {
             ChangeState::Partial if is_removal => ("Partial: some nodes were removed", "press D for the cause"),
             ChangeState::Partial if is_of_nodes && self.active() == 1 && self.drains() => (
                 "Partial: the node is drained, but not all tasks that left it run elsewhere",
-                "press R to plan the way back, or D for the cause",
+                "press R to plan a rollback, or D for the cause",
             ),
             ChangeState::Partial if is_of_nodes => {
-                ("Partial: some nodes were changed", "press R to plan the way back, or D for the cause")
+                ("Partial: some nodes were changed", "press R to plan a rollback, or D for the cause")
             }
             ChangeState::Done if self.seen.progress.is_too_early() => {
                 ("Too early to tell whether that helped", "press esc to close")
@@ -74,7 +74,7 @@ impl<'a> ChangeView<'a> {
             }
             ChangeState::RolledBackByUser => ("Rolled back: no service has the new spec", "press esc to close"),
             ChangeState::Partial if self.seen.plan.is_some_and(|plan| plan.kind == PlanKind::Scale) => {
-                ("Partial: the number of replicas may be the new one", "press R to plan the way back")
+                ("Partial: the number of replicas may be the new one", "press R to plan a rollback")
             }
             ChangeState::Partial if self.seen.plan.is_some_and(|plan| plan.kind == PlanKind::Redeploy) => {
                 ("Partial: some tasks may be new", "press esc to close, and d on the group to restart all tasks")

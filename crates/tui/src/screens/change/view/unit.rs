@@ -223,7 +223,7 @@ impl ChangeView<'_> {
     /// Builds the line of steps: the finished ones with their durations, the current one, and those to come.
     fn steps(&self, planned: Option<&Step>, step: &StepProgress) -> Line<'static> {
         let mut pen = self.pen();
-        let failed = matches!(step.state, StepState::Failed | StepState::Superseded);
+        let failed = step.is_refused || matches!(step.state, StepState::Failed | StepState::Superseded);
         let back = step.direction == Direction::Back;
         // With its label, the line of a rollback needs the room of the indentation on a narrow screen.
         let is_tight = back && self.room < 100;

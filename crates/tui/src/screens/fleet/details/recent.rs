@@ -61,18 +61,7 @@ fn add_output(page: &mut DetailLines<'_>, model: &Model, found: &Postmortem, row
         pen.separate().put(StyleRole::Dim, &ago_in_words(model, at));
     }
     page.push(pen);
-    let mut last_time = String::new();
-    for line in &found.output[found.output.len().saturating_sub(rows)..] {
-        let mut pen = page.pen();
-        let time = line.at.map(|at| at.clock(model.offset)).unwrap_or_default();
-        if time != last_time {
-            pen.put(StyleRole::Dim, &time);
-        }
-        last_time = time;
-        pen.until(10);
-        pen.put(if line.is_error { StyleRole::TintRed } else { StyleRole::Text }, &line.text);
-        page.push(pen);
-    }
+    page.output(&found.output, rows, model.offset);
 }
 
 /// Returns whether the pane has these last words in view; a stack trace may have pushed them out.

@@ -19,6 +19,7 @@ use crate::model::badges::{Badge, badges};
 use crate::model::changes;
 use crate::screens::fleet::order::ServiceLoss;
 use crate::screens::fleet::rows::{FleetRowsInput, RecentServiceChange, ServiceRow};
+use crate::widgets::symbols;
 
 /// The time for which an automatic rollback by the engine is shown in full.
 const NEWS: Duration = Duration::from_secs(24 * 3600);
@@ -44,6 +45,7 @@ pub(crate) fn row(view: &FleetRowsInput<'_>, group: &GroupKey, pins: Option<&Pin
         row = ServiceRow {
             state,
             state_label: health.label(),
+            state_role: symbols::health_role(health),
             loss,
             running,
             desired,
@@ -119,6 +121,7 @@ fn bare_row(view: &FleetRowsInput<'_>, group: &GroupKey, name: &str, member: Str
         nested: group.kind != GroupKind::Service && view.flat.is_none(),
         state: HealthState::Unknown,
         state_label: HealthState::Unknown.label(),
+        state_role: symbols::state_role(HealthState::Unknown),
         loss: ServiceLoss::None,
         running: 0,
         desired: 0,
@@ -167,6 +170,7 @@ pub(crate) fn missing(view: &FleetRowsInput<'_>, group: &GroupKey, entry: &Chang
         host: (group.kind == GroupKind::Database && !step.hosts.is_empty()).then(|| clean(&step.hosts)),
         state: HealthState::Missing,
         state_label: HealthState::Missing.label(),
+        state_role: symbols::state_role(HealthState::Missing),
         loss: ServiceLoss::Whole,
         image: left_by(entry, step),
         changed: Some(RecentServiceChange::Gone { summary: clean(&entry.slot.labels.summary), at }),

@@ -1,0 +1,92 @@
+//! The pin that is being typed in the table. Each key goes into the draft at once, so that it gets the checks of the text.
+
+use pinnace_core::pins::MANIFEST;
+
+use crate::action::Action;
+use crate::motion;
+use crate::screens::pins::editor::Editor;
+use crate::widgets::line_input::LineInput;
+use crate::widgets::tag_list::CompletionState;
+
+#[derive(Clone, Debug)]
+pub struct Cell {
+    pub line: LineInput,
+    pub list: CompletionState,
+    /// The repository of a bare tag.
+    pub repository: String,
+    /// The draft without this edit.
+    pub before: Editor,
+}
+
+impl Cell {
+    /// Returns the image that is typed; `None` while nothing is.
+    pub fn image(&self) -> Option<String> {
+        let typed = self.line.text().trim();
+        (!typed.is_empty()).then(|| expand(typed, &self.repository))
+    }
+
+    /// Returns the repository to list, and the text that filters its tags.
+    pub fn search(&self) -> (String, String) {
+        let typed = self.line.text().trim().split('@').next().unwrap_or_default();
+        let named = typed.rsplit_once(':').filter(|(name, tag)| *name != "sha256" && !tag.contains('/'));
+        let (repository, tag) = named.unwrap_or((&self.repository, typed));
+        (repository.to_owned(), tag.to_owned())
+    }
+
+    /// Returns what the highlighted entry of the list would put into the cell, unless that is there already.
+    pub fn offer(&self) -> Option<&str> {
+        let text = self.list.text(*self.list.found.get(self.list.index())?);
+        let tag = text.strip_prefix(&self.repository).and_then(|rest| rest.strip_prefix(':'));
+        Some(tag.unwrap_or(text)).filter(|_| self.image().as_deref() != Some(text))
+    }
+
+    /// Returns whether the list has exactly the tag that is typed.
+    pub fn is_listed(&self) -> bool {
+        let (_, typed) = self.search();
+        self.list.all.iter().any(|image| image.tags().any(|tag| tag == typed))
+    }
+
+    /// Takes the highlighted entry, or else moves on to another one and takes that. The filter stays.
+    pub fn choose(&mut self, motion: Action, page: usize) {
+        if self.offer().is_none()
+            && let Some(at) = motion::moved(motion, self.list.index(), self.list.found.len(), page)
+        {
+            self.list.chosen = self.list.found.get(at).map(|pick| self.list.text(*pick).to_owned());
+        }
+        if let Some(offer) = self.offer() {
+            self.line = LineInput::new(offer);
+        }
+    }
+}
+
+/// Completes a bare tag or digest with a repository.
+fn expand(typed: &str, repository: &str) -> String {
+    let name = typed.split('@').next().unwrap_or_default();
+    if name.is_empty() || name.starts_with("sha256:") {
+        format!("{repository}@{}", typed.trim_start_matches('@'))
+    } else if name.contains([':', '/']) || typed == MANIFEST {
+        typed.to_owned()
+    } else {
+        format!("{repository}:{typed}")
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_bare_tag_or_digest_gets_the_repository() {
+        for (typed, image) in [
+            ("2.9", "r:5000/app:2.9"),
+            ("2.9@sha256:ab", "r:5000/app:2.9@sha256:ab"),
+            ("sha256:ab", "r:5000/app@sha256:ab"),
+            ("@sha256:ab", "r:5000/app@sha256:ab"),
+            ("redis:7", "redis:7"),
+            ("other/app", "other/app"),
+            ("manifest", "manifest"),
+        ] {
+            assert_eq!(expand(typed, "r:5000/app"), image);
+        }
+    }
+}

@@ -1,0 +1,26 @@
+//! Commands as somebody who knows Docker would guess them.
+
+use super::pin_table::{stack, tags};
+use crate::scripts::*;
+
+#[tokio::test(start_paused = true)]
+async fn the_command_that_a_write_is_answered_with_works_and_its_change_names_the_group() {
+    let swarm = stack();
+    let operator = swarm.at("node-1");
+    let run = async |line: &str| operator.run(&line.split(' ').collect::<Vec<_>>()).await;
+    let refusal = run(&format!("service update --image {HUB}/app:2.9.0 s_api")).await.exit(2);
+    assert!(operator.calls().is_empty());
+    run(refusal.err.split('`').find_map(|piece| piece.strip_prefix("pinnace ")).unwrap()).await.exit(0);
+    for line in ["ps", "status s#1", "history s#1", "events s#1", "report s#1", "service logs s#1", "inspect s_api"] {
+        let said = run(line).await.exit(0);
+        assert!(said.has("2.9.0"), "{said:?}");
+    }
+    run("rollback s#1").await.exit(0);
+    assert_eq!(tags(&swarm).await, "2.8.0 1.0 2.8.0");
+
+    for name in ["s", "s_api"] {
+        run(&format!("apply s --pin api={HUB}/app:2.9.0 --pin worker={HUB}/app:2.9.0 --step --ack")).await.exit(5);
+        run(&format!("resume {name} --roll-back")).await;
+        assert_eq!(tags(&swarm).await, "2.8.0 1.0 2.8.0");
+    }
+}

@@ -1,0 +1,116 @@
+//! The pin table, from the first key to the rollback.
+
+use crate::scripts::databases::nodes_and_registry;
+use crate::scripts::diagnosis::demo_world::cluster;
+use crate::scripts::keys::Desk;
+use crate::scripts::*;
+
+/// Returns the stack `s`, whose `api` and `worker` share a repository.
+pub(super) fn stack() -> Swarm {
+    let mut text = nodes_and_registry(3);
+    let images =
+        [("app:2.8.0", ""), ("app:2.9.0", ""), ("app:2.8.5", "platforms = ['linux/s390x']"), ("proxy:1.0", "")];
+    text.extend(images.map(|(image, more)| format!("[[image]]\nref = '{HUB}/{image}'\nbehaviour = 'run'\n{more}\n")));
+    text.extend([("api", "app:2.8.0"), ("proxy", "proxy:1.0"), ("worker", "app:2.8.0")].map(|(name, image)| {
+        format!("[[service]]\nname = 's_{name}'\nstack = 's'\nimage = '{HUB}/{image}'\npinned = true\n")
+    }));
+    Swarm::of(&text)
+}
+
+pub(super) async fn tags(swarm: &Swarm) -> String {
+    let mut tags = Vec::new();
+    for name in ["s_api", "s_proxy", "s_worker"] {
+        let spec: Value = serde_json::from_str(&swarm.spec(name).await).unwrap();
+        tags.push(
+            spec["TaskTemplate"]["ContainerSpec"]["Image"]
+                .as_str()
+                .unwrap()
+                .split(['@', ':'])
+                .nth(2)
+                .unwrap()
+                .to_owned(),
+        );
+    }
+    tags.join(" ")
+}
+
+async fn open(operator: &Operator) -> Desk {
+    let mut desk = Desk::open(operator, (80, 24));
+    desk.wait("the list", 10, |text| text.contains("worker")).await;
+    desk.press("p");
+    desk.wait("the newest version", 10, |text| text.contains("NEWEST") && text.contains("2.9.0")).await;
+    desk
+}
+
+async fn apply(desk: &mut Desk, key: &str) {
+    desk.press(key);
+    desk.wait("the plan", 10, |text| text.contains("up to date")).await;
+    desk.idle(1).await;
+    desk.press("a");
+    desk.wait("a new task's output", 60, |text| {
+        text.split_once("OUTPUT").is_some_and(|(_, pane)| pane.contains("starting"))
+    })
+    .await;
+    desk.wait("the outcome", 120, |text| text.contains("Done.")).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn each_way_to_pin_is_applied_and_rolled_back() {
+    for (keys, expected) in [
+        ("enter 2 . 9 . 0 enter", "2.9.0 1.0 2.8.0"),
+        ("enter 2 . 9 tab enter", "2.9.0 1.0 2.8.0"),
+        ("u *", "2.9.0 1.0 2.9.0"),
+        ("u * x", "2.8.0 1.0 2.9.0"),
+        ("u enter b a d esc", "2.9.0 1.0 2.8.0"),
+        ("u enter enter", "2.9.0 1.0 2.8.0"),
+        ("enter 2 . 9 ? esc . 0 enter", "2.9.0 1.0 2.8.0"),
+    ] {
+        let swarm = stack();
+        let operator = swarm.at("node-1");
+        let mut desk = open(&operator).await;
+        desk.press(keys);
+        apply(&mut desk, "P").await;
+        assert_eq!(tags(&swarm).await, expected, "{keys}");
+        desk.idle(3).await;
+        apply(&mut desk, "R").await;
+        assert_eq!(tags(&swarm).await, "2.8.0 1.0 2.8.0", "{keys}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_typo_and_a_wrong_platform_show_in_their_rows() {
+    let operator = stack().at("node-1");
+    let mut desk = open(&operator).await;
+    desk.press("enter 2 . 9 . O");
+    desk.wait("the check", 10, |text| text.contains("no such tag")).await;
+    insta::assert_snapshot!("typo", desk.text());
+    desk.press("tab enter end enter 2 . 8 . 5 enter");
+    desk.wait("both checks", 10, |text| text.contains("fits all 3 nodes") && text.contains("s390x")).await;
+    insta::assert_snapshot!("platform", desk.text());
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_text_is_the_same_draft_and_keeps_its_comments() {
+    let operator = stack().at("node-1");
+    let mut desk = open(&operator).await;
+    desk.press("u t end");
+    desk.type_in(" # ticket 7");
+    desk.press("esc t enter 2 . 8 . 0 enter t");
+    assert!(desk.text().contains("app:2.8.0\" # ticket 7"), "{}", desk.text());
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_database_shows_which_level_decides() {
+    let (_swarm, operator) = cluster(2, "mgr-1");
+    let mut desk = Desk::open(&operator, (100, 24));
+    desk.wait("the list", 10, |text| text.contains("storefront")).await;
+    desk.press("/ l e d g e r enter home p");
+    desk.wait("the table", 10, |text| text.contains("NEWEST")).await;
+    for tag in ["17.9-spock5.0.6-standard-2", "17.10-spock5.0.10-standard-1"] {
+        desk.press("enter");
+        desk.key_in(tag);
+        desk.press("enter down");
+    }
+    desk.wait("both levels", 10, |text| text.contains("from n1") && !text.contains("checking")).await;
+    insta::assert_snapshot!(desk.text());
+}
