@@ -360,6 +360,12 @@ pub enum Verb {
         #[arg(long, help_heading = "Output")]
         json: bool,
     },
+    /// List tasks, as `docker service ps` does
+    #[command(hide = true)]
+    Tasks {
+        /// Show only those of this group, service or node
+        target: Option<String>,
+    },
     /// Show where an image, a base image or a package runs, in all clusters
     Where(SearchArgs),
     /// Show which services have a newer build or version

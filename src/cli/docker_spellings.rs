@@ -45,13 +45,15 @@ const BY_FILE: &str = "edit the stack file, and run `pinnace deploy STACK -c FIL
 const SPELLINGS: &[(&[&str], Meaning)] = &[
     (&["stack deploy", "stack up"], Meaning::Runs("deploy")),
     (&["ps", "ls", "list", "info", "services", "stacks", "nodes", "system info"], Meaning::Runs("status")),
-    (&["service ls", "service list", "service inspect", "node ls", "node list"], Meaning::Runs("status")),
-    (&["stack ls", "stack list", "stack ps", "stack services", "container ls"], Meaning::Runs("status")),
-    (&["service ps", "node ps", "node inspect", "describe"], Meaning::Runs("why")),
+    (&["service ls", "service list", "node ls", "node list"], Meaning::Runs("status")),
+    (&["stack ls", "stack list", "stack services", "container ls"], Meaning::Runs("status")),
+    (&["service ps", "stack ps", "node ps"], Meaning::Runs("tasks")),
+    (&["node inspect", "describe"], Meaning::Runs("why")),
+    (&["tags"], Meaning::Runs("inspect --tags")),
     (&["service logs", "stack logs", "log"], Meaning::Runs("logs")),
     (&["system events"], Meaning::Runs("events")),
     (&["image inspect", "manifest inspect"], Meaning::Runs("inspect")),
-    (&["images", "image ls"], Meaning::Runs("pins")),
+    (&["images", "image ls"], Meaning::Runs("status")),
     (&["version", "-v"], Meaning::Runs("--version")),
     (&["service update", "update"], Meaning::Updates(OF_SERVICE)),
     (&["node update"], Meaning::Updates(OF_NODE)),
@@ -86,6 +88,12 @@ const SPELLINGS: &[(&[&str], Meaning)] = &[
             "use `docker` for this; `pinnace deploy STACK -c FILE --rotate` deploys an edited secret or config",
         ),
     ),
+    (
+        &["service inspect"],
+        Meaning::Advice("`docker service inspect` prints the spec; `pinnace why SERVICE` shows its state"),
+    ),
+    (&["pin", "upgrade"], Meaning::Advice("`pinnace apply SERVICE --pin IMAGE:TAG` changes the image")),
+    (&["unpin"], Meaning::Advice("`pinnace apply STACK --unpin SERVICE` clears a pin")),
     (&["context"], Meaning::Advice("use `docker context`; `pinnace --context NAME` chooses one")),
     (&["login", "logout"], Meaning::Advice("pinnace uses the credentials of `docker login`")),
     (
@@ -134,7 +142,13 @@ pub(super) fn translate(command: &Command, args: Vec<OsString>) -> Result<Vec<Os
         }
         (None, _) => return Ok(args),
     };
-    Ok(global.iter().chain([&verb]).map(OsString::from).chain(rest.into_iter().map(OsString::from)).collect())
+    Ok(global
+        .iter()
+        .copied()
+        .chain(verb.split(' '))
+        .map(OsString::from)
+        .chain(rest.into_iter().map(OsString::from))
+        .collect())
 }
 
 fn takes_value(command: &Command, word: &str) -> bool {
@@ -286,8 +300,9 @@ mod tests {
         for (typed, own) in [
             ("ps -a", "status"),
             ("-c ps service ls --format json", "-c ps status --json"),
-            ("stack ps --no-trunc shop", "status shop"),
-            ("node ps", "status"),
+            ("stack ps --no-trunc shop", "tasks shop"),
+            ("describe", "status"),
+            ("tags shop_api", "inspect --tags shop_api"),
             ("service logs -f -t --tail 5 api", "logs -f --tail 5 api"),
             ("status ps", "status ps"),
             ("config check", "config check"),

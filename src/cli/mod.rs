@@ -135,6 +135,7 @@ async fn verb(cli: &CliContext, verb: Verb) -> Result<Exit, Failure> {
         Verb::Status { group, ask, json } => status::run(cli, group.as_deref(), ask, json).await,
         Verb::Logs(args) => Box::pin(logs::run(cli, &args)).await,
         Verb::Where(asked) => Box::pin(image_search::run(cli, &asked)).await,
+        Verb::Tasks { target } => live::tasks::run(cli, target.as_deref()).await,
         Verb::Why { target, json } => why::run(cli, &target, json).await,
         Verb::Outdated(asked) => Box::pin(images::outdated::run(cli, &asked)).await,
         Verb::Keep(asked) => Box::pin(images::keep::run(cli, &asked)).await,

@@ -8,4 +8,5 @@ pub(super) mod node_conditions;
 pub(super) mod returned;
 pub(super) mod show_pins;
 pub(super) mod status;
+pub(super) mod tasks;
 pub(super) mod why;

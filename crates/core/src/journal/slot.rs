@@ -144,7 +144,7 @@ impl SlotContent {
         };
     }
 
-    pub(super) fn kind(&self) -> Option<&str> {
+    pub(crate) fn kind(&self) -> Option<&str> {
         self.extra.get(KIND).map(String::as_str)
     }
 

@@ -15,6 +15,7 @@ async fn the_command_that_a_write_is_answered_with_works_and_its_change_names_th
         let said = run(line).await.exit(0);
         assert!(said.has("2.9.0"), "{said:?}");
     }
+    insta::assert_snapshot!(run("service ps s_api").await.exit(0).out + &run("node ps node-2").await.exit(0).out);
     run("rollback s#1").await.exit(0);
     assert_eq!(tags(&swarm).await, "2.8.0 1.0 2.8.0");
 
@@ -23,4 +24,15 @@ async fn the_command_that_a_write_is_answered_with_works_and_its_change_names_th
         run(&format!("resume {name} --roll-back")).await;
         assert_eq!(tags(&swarm).await, "2.8.0 1.0 2.8.0");
     }
+}
+#[tokio::test(start_paused = true)]
+async fn a_rollback_after_a_scaling_names_what_undoes_that() {
+    let swarm = stack();
+    let operator = swarm.at("node-1");
+    let before = swarm.spec("s_api").await;
+    operator.run(&["scale", "s_api=3"]).await.exit(0);
+    let said = operator.run(&["rollback", "s_api"]).await.exit(0);
+    assert!(said.has("`pinnace rollback 's#1'`"), "{said:?}");
+    operator.run(&["rollback", "s#1"]).await.exit(0);
+    assert_eq!(swarm.spec("s_api").await, before);
 }

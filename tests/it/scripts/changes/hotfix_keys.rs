@@ -82,7 +82,6 @@ async fn bad_input_stays_in_its_line_and_a_cancelled_edit_opens_no_plan() {
 async fn a_read_only_console_offers_no_edit() {
     let operator = Swarm::start().at("node-1");
     let mut desk = variables(&operator, "read_only = true").await;
-    desk.press("end");
     assert_eq!(desk.lines().last().unwrap().trim(), "v show value  esc back");
     for key in ["enter", "a", "x"] {
         desk.press(key);

@@ -114,3 +114,29 @@ async fn a_database_shows_which_level_decides() {
     desk.wait("both levels", 10, |text| text.contains("from n1") && !text.contains("checking")).await;
     insta::assert_snapshot!(desk.text());
 }
+#[tokio::test(start_paused = true)]
+async fn a_wrong_pin_is_corrected_in_place() {
+    let operator = stack().at("node-1");
+    let mut desk = open(&operator).await;
+    desk.press("enter 2 . 9 . 1 enter");
+    desk.wait("the check", 10, |text| text.contains("no such tag")).await;
+    desk.press("enter backspace");
+    desk.wait("the start of a tag", 10, |text| text.contains("not a whole tag yet")).await;
+    desk.press("0 enter");
+    desk.wait("the check", 10, |text| text.contains("fits all 3 nodes")).await;
+    desk.press("t end [ esc t");
+    desk.wait("the broken text", 10, |text| text.contains("error") && !text.contains('✓')).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_blocked_service_keeps_its_pin() {
+    for blocked in ["9.9.9", "2.8.5"] {
+        let swarm = stack();
+        let operator = swarm.at("node-1");
+        let pins = [format!("--pin=api={HUB}/app:{blocked}"), format!("--pin=worker={HUB}/app:2.9.0")];
+        operator.run(&["apply", "s", &pins[0], &pins[1], "--partial", "--ack"]).await.exit(0);
+        assert_eq!(tags(&swarm).await, "2.8.0 1.0 2.9.0");
+        let said = operator.run(&["pins", "s"]).await;
+        assert!(said.has("2.9.0") && !said.has(blocked), "{said:?}");
+    }
+}

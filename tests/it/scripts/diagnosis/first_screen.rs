@@ -34,7 +34,7 @@ async fn the_screenshots_of_the_readme_show_the_demo() {
     desk.press("p");
     desk.wait("the table", 10, |text| text.contains("NEWEST")).await;
     desk.idle(2).await;
-    desk.press("u end k enter 1 . 3");
+    desk.press("home u end u k enter 1 . 3");
     desk.idle(3).await;
     compare_picture("demo-pins", &desk, (120, 26));
 }

@@ -10,6 +10,7 @@ use std::collections::BTreeSet;
 use super::{Draft, Inputs, check};
 use crate::finding::{Code, Severity};
 use crate::plan::{PlanKind, StepAction};
+use crate::planner::goal::left_out::pins_without;
 use crate::reference::ImageRef;
 use crate::swarm::Service;
 use crate::world::World;
@@ -19,6 +20,7 @@ pub(super) fn conclude(input: &Inputs<'_>, draft: &mut Draft<'_>) {
     // A step that an error blocks still says what it would do.
     let planned: Vec<bool> = draft.steps.iter().map(|step| step.action.is_active()).collect();
     block(draft);
+    keep_blocked_pins(input, draft);
     mark_unverified(input, draft);
     notes::annotate(input, draft, &planned);
     members::note_members(input, draft);
@@ -47,6 +49,20 @@ fn block(draft: &mut Draft<'_>) {
             blocks_all |= step.expects.workload == crate::timeline::Workload::Job;
         }
     }
+}
+
+/// If the other steps can be applied, a blocked service keeps its pin along with its image.
+fn keep_blocked_pins(input: &Inputs<'_>, draft: &mut Draft<'_>) {
+    let blocked: Vec<&String> =
+        draft.steps.iter().filter(|step| step.action == StepAction::Blocked).map(|step| &step.name).collect();
+    if blocked.is_empty() || !draft.steps.iter().any(|step| step.action.is_active()) {
+        return;
+    }
+    let after = draft.pins_afterwards();
+    let is_edited =
+        |service: &Service| after.effective(input.group, service) != input.pins.effective(input.group, service);
+    let edited = blocked.into_iter().filter(|name| input.world.service_named(name).is_some_and(is_edited));
+    draft.pins_after = draft.pins_after.as_ref().map(|text| pins_without(input, text, edited));
 }
 
 /// Marks the steps whose images no registry confirms: they need an acknowledgement of their own.

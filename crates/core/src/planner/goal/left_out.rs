@@ -28,10 +28,14 @@ pub(crate) fn leave_out(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Ser
     is_left_out
 }
 
-/// Takes the edits back that would make such a service drift.
-pub(crate) fn pins_without_left_out(input: &Inputs<'_>, edited: &str) -> String {
+/// Takes the edits back that would make these services drift, because they are left out or blocked.
+pub(crate) fn pins_without<'a>(
+    input: &Inputs<'_>,
+    edited: &str,
+    names: impl IntoIterator<Item = &'a String>,
+) -> String {
     let mut text = edited.to_owned();
-    for service in input.options.left_out.iter().filter_map(|name| input.world.service_named(name)) {
+    for service in names.into_iter().filter_map(|name| input.world.service_named(name)) {
         let pin = |doc: &PinDoc| doc.effective(input.group, service).map(|(_, image)| image.to_owned());
 
         let key = input.own_key(&pins::read(&text), service);

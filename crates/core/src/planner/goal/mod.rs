@@ -5,7 +5,7 @@ pub(super) mod deploy;
 mod drift;
 pub(crate) mod image;
 mod journal;
-mod left_out;
+pub(super) mod left_out;
 pub(crate) mod node;
 mod pins;
 mod redeploy;

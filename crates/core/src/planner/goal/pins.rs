@@ -10,7 +10,7 @@ use crate::pins::{PinDoc, PinScope};
 use crate::plan::{PlanKind, StepAction};
 use crate::planner::check::image_check_input::ImageCheckReason;
 use crate::planner::goal::image::{effect, keep, push_step};
-use crate::planner::goal::left_out::{leave_out, pins_without_left_out};
+use crate::planner::goal::left_out::{leave_out, pins_without};
 use crate::planner::{Draft, Inputs, check};
 use crate::reference::{ImageRef, is_equivalent};
 use crate::swarm::{EditableFields, GroupKey, Service, admits, candidates, member_of, with_image};
@@ -19,7 +19,7 @@ use crate::{pinning, pins};
 /// Plans the services whose effective pin differs between the edited document and the one in force.
 pub(crate) fn edit_pins(input: &Inputs<'_>, draft: &mut Draft<'_>, text: &str, set: &BTreeSet<PinScope>) {
     let before = &input.pins;
-    let text = pins_without_left_out(input, text);
+    let text = pins_without(input, text, &input.options.left_out);
     let after = pins::read(&text);
     if !before.means_as(&after) {
         draft.pins_after = Some(text);

@@ -116,6 +116,10 @@ impl VariablesDialog {
         [Row::Memory, Row::Cpu].into_iter().chain(targets.variables.iter().cloned().map(Row::Variable)).collect()
     }
 
+    fn first_variable(&self) -> Option<usize> {
+        self.rows().iter().position(|row| matches!(row, Row::Variable(_)))
+    }
+
     fn row(&self) -> Option<Row> {
         self.rows().into_iter().nth(self.at)
     }
@@ -149,8 +153,8 @@ impl VariablesDialog {
         match action {
             _ if edits && model.guard(self.cluster).read_only().is_some() => Err(Unavailable::ReadOnly),
             _ if edits && (self.targets.is_none() || self.is_proposing) => Err(Unavailable::Reading),
-            Action::Values if !matches!(self.row(), Some(Row::Variable(_))) => {
-                Err(Unavailable::Obstacle("select a variable first".to_owned()))
+            Action::Values if self.first_variable().is_none() => {
+                Err(Unavailable::Obstacle("it has no variables".to_owned()))
             }
             Action::Unset if self.removal().is_none() => Err(Unavailable::Obstacle("no such limit is set".to_owned())),
             _ => Ok(()),
@@ -194,6 +198,8 @@ impl VariablesDialog {
                 self.problem = None;
                 effects.push(self.reading());
             }
+            // On a limit, the key only moves: nobody has chosen a value to reveal.
+            (None, Action::Values) if self.reveal.is_none() => self.at = self.first_variable().unwrap_or(self.at),
             (None, _) => {
                 self.at = motion::moved(action, self.at, self.rows().len(), PICKS).unwrap_or(self.at);
                 self.reveal = None;

@@ -2,7 +2,7 @@
 
 use crate::finding::{Code, Finding, Severity};
 use crate::history::{DockerRollback, is_mended_by_docker, revisions};
-use crate::plan::Scope;
+use crate::plan::{PlanKind, Scope};
 use crate::planner::Inputs;
 use crate::planner::check::other_causes::{copy_is_gone, keep_copies};
 use crate::planner::goal::rollback::root_causes::other_cause;
@@ -114,7 +114,12 @@ pub(crate) fn dead_end_findings(
             (None, Some(false)) => {
                 choose + "; if more than the image changed, the copy of what worked is gone" + keep_copies(world)
             }
-            (None, None) => choose,
+            (None, None) => match input.history.newest_first().next() {
+                Some(entry) if entry.slot.labels.kind() == Some(PlanKind::Scale.as_str()) && !entry.left_nothing() => {
+                    choose + format!("; `pinnace rollback {}` undoes the last scaling", quoted(&entry.slot.name()))
+                }
+                _ => choose,
+            },
         };
         if is_choice && world.service_named(&subject).is_some() {
             chosen.push(subject);

@@ -50,7 +50,8 @@ impl ChangeView<'_> {
         let cells = self.names;
         pen.column(if does { StyleRole::Text } else { StyleRole::Dim }, &middle(&name, cells), cells + 2);
         if !does {
-            pen.put(StyleRole::Dim, "no change");
+            let is_blocked = planned.is_some_and(|step| step.action == StepAction::Blocked);
+            pen.put(StyleRole::Dim, if is_blocked { "left out: an error blocks it" } else { "no change" });
             lines.push(pen.line());
             return;
         }

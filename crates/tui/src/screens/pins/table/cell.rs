@@ -46,6 +46,11 @@ impl Cell {
         self.list.all.iter().any(|image| image.tags().any(|tag| tag == typed))
     }
 
+    /// Returns whether what is typed is only the start of a tag.
+    pub fn is_unfinished(&self) -> bool {
+        !self.is_listed() && self.offer().is_some_and(|offer| offer.starts_with(self.line.text()))
+    }
+
     /// Takes the highlighted entry, or else moves on to another one and takes that. The filter stays.
     pub fn choose(&mut self, motion: Action, page: usize) {
         if self.offer().is_none()

@@ -47,6 +47,7 @@ pub(super) fn verdict(model: &Model, table: &PinTable, text: &EditedPins, row: &
                 "no such tag".to_owned()
             }
             Some(why) => why.brief().into_owned(),
+            None if finding.is(Code::FailedHere) => "failed or undone".to_owned(),
             None => finding.code.replace('-', " "),
         };
         return (role, format!("{sign} {}", clean(&brief)));
@@ -72,6 +73,12 @@ pub(super) fn verdict(model: &Model, table: &PinTable, text: &EditedPins, row: &
             StyleRole::Dim,
             changed.map_or_else(|| "pinned".to_owned(), |at| format!("pinned for {}+", age(model.now.since(at)))),
         );
+    }
+    // An error in the text as a whole blocks every pin.
+    if text.placed.iter().any(|placed| {
+        placed.finding.severity == Severity::Error && placed.key.is_none() && placed.finding.services.is_empty()
+    }) {
+        return (StyleRole::Dim, "error in the text".to_owned());
     }
     let Some(found) = fact.and_then(|fact| fact.known()) else {
         return (StyleRole::Waiting, "checking …".to_owned());

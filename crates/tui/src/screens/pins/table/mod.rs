@@ -7,6 +7,7 @@ pub(super) mod view;
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use pinnace_core::finding::Severity;
 use pinnace_core::history::RolledBack;
 use pinnace_core::image::registry::FactQuery;
 use pinnace_core::pinning;
@@ -14,6 +15,7 @@ use pinnace_core::pins::PinScope;
 use pinnace_core::reference::ImageRef;
 use pinnace_core::report::updates::{self, Level, Offer, Outdated, Survey};
 use pinnace_core::swarm::GroupKey;
+use pinnace_core::text::sanitize::clean;
 
 use self::cell::Cell;
 use self::rows::PinRow;
@@ -170,8 +172,13 @@ impl PinTable {
                 let repository =
                     row.image(&text.doc, world).map(|image| image.repository().to_owned()).unwrap_or_default();
                 model.clusters[self.cluster].renew_old_tags(&repository, model.now);
-                let list = CompletionState { whole: false, ..CompletionState::new(0, "") };
-                self.cell = Some(Cell { line: LineInput::default(), list, repository, before: text.editor.clone() });
+                // A pin with an error is there to be corrected, and any other to be replaced.
+                let is_wrong =
+                    check::findings(model, self, text, row).iter().any(|found| found.severity == Severity::Error);
+                let pin = row.own_pin(&text.doc).filter(|_| is_wrong).unwrap_or_default();
+                let typed = clean(pin.strip_prefix(&format!("{repository}:")).unwrap_or(pin));
+                let list = CompletionState { whole: false, ..CompletionState::new(0, &typed) };
+                self.cell = Some(Cell { line: LineInput::new(&typed), list, repository, before: text.editor.clone() });
                 return true;
             }
             Action::NextTrouble | Action::PreviousTrouble => {

@@ -63,7 +63,9 @@ fn title(model: &Model, table: &PinTable, text: &EditedPins, room: usize) -> Lin
         parts.push((StyleRole::Waiting, format!(" {origin}{what}, not applied ")));
     }
     for (severity, role) in [(Severity::Error, StyleRole::Error), (Severity::Warning, StyleRole::Warning)] {
-        if let count @ 1.. = text.count(severity) {
+        if let count @ 1.. = text.count(severity)
+            && !table.cell.as_ref().is_some_and(Cell::is_unfinished)
+        {
             parts.push((role, format!(" {} ", counted(count, &severity.to_string()))));
         }
     }
@@ -135,6 +137,7 @@ fn columns<'a>(model: &'a Model, table: &'a PinTable, text: &'a EditedPins, room
     let verdict = Column::rest("CHECK", move |pen, row: &PinRow| {
         let (role, words) = match typed(row) {
             Some(cell) if cell.image().is_none() => (StyleRole::Dim, "type a tag".to_owned()),
+            Some(cell) if cell.is_unfinished() => (StyleRole::Dim, "not a whole tag yet".to_owned()),
             _ => check::verdict(model, table, text, row),
         };
         pen.put(role, &words);
@@ -179,7 +182,8 @@ fn details(frame: &mut Frame<'_>, area: Rect, model: &Model, table: &PinTable, t
     let cluster = &model.clusters[table.cluster];
     let theme = model.theme();
     let room = usize::from(area.width).saturating_sub(1);
-    let image = row.image(&text.doc, &cluster.world);
+    let is_invalid = row.pin(&text.doc).is_some_and(|(_, pin)| ImageRef::parse(pin).is_err());
+    let image = row.image(&text.doc, &cluster.world).filter(|_| !is_invalid);
     let title = image.as_ref().map_or_else(|| row.name.clone(), |image| clean(image.without_digest()));
     let mut lines = vec![plain_line(theme, room, 1, StyleRole::Title, &middle(&title, room.saturating_sub(2)))];
     let errors = text.placed.iter().filter(|placed| placed.finding.severity == Severity::Error);
@@ -222,5 +226,11 @@ fn details(frame: &mut Frame<'_>, area: Rect, model: &Model, table: &PinTable, t
         let summary = registry_facts::summary(cluster, &services, &image.text, base.as_deref(), model.now);
         lines.extend(wrapped_lines(theme, room, 1, StyleRole::Dim, &summary));
     }
+    // The columns may have cut these.
+    let mut running: Vec<String> = row.members(&cluster.world).map(|service| short(service.image(), None)).collect();
+    running.sort();
+    running.dedup();
+    let newest = table.newest(row).map(|offer| format!("; the newest is {}", clean(&offer.tag))).unwrap_or_default();
+    lines.extend(wrapped_lines(theme, room, 1, StyleRole::Dim, &format!("Runs {}{newest}.", running.join(", "))));
     draw_lines(frame, area, 0, lines.iter().take(area.height.into()));
 }

@@ -1,0 +1,52 @@
+//! The list of tasks, for Docker's `service ps`, `stack ps` and `node ps`.
+
+use std::cmp::Reverse;
+
+use pinnace_core::text::sanitize::clean;
+use pinnace_core::time::age;
+use pinnace_core::world::selector;
+use pinnace_engine::docker::TaskFilter;
+
+use crate::cli::connect::session::{CliContext, Session};
+use crate::cli::{Exit, Failure};
+use crate::out::short;
+
+pub async fn run(cli: &CliContext, target: Option<&str>) -> Result<Exit, Failure> {
+    let session = Session::open(cli)?;
+    let world = session.world().await?;
+    let docker = &session.cluster.docker;
+    let found = match target.map(|name| (name, selector::subject(&world, name))) {
+        None => docker.tasks(TaskFilter::Running).await?,
+        Some((_, Ok((group, scope)))) => {
+            let ids: Vec<_> = world
+                .members(&group)
+                .filter(|service| scope.holds(service))
+                .map(|service| service.id.clone())
+                .collect();
+            docker.tasks(TaskFilter::History(&ids)).await?
+        }
+        Some((name, Err(unknown))) => {
+            docker.tasks(TaskFilter::On(&selector::node(&world, name).map_err(|_| unknown)?)).await?
+        }
+    };
+    let mut tasks: Vec<_> = found.iter().filter_map(|task| Some((world.services.get(&task.service)?, task))).collect();
+    tasks.sort_by_key(|(service, task)| (&service.name, task.slot, Reverse(task.created)));
+    let now = session.cluster.docker.clock().now();
+    let mut rows = vec![["TASK", "NODE", "STATE", "SINCE", "IMAGE", "ERROR"].map(str::to_owned).to_vec()];
+    for (service, task) in tasks {
+        let node = task.node.as_ref().and_then(|id| world.nodes.get(id));
+        // The engine keeps the last state that a lost node reported.
+        let remark = if task.lingers() { ", to be stopped" } else { "" };
+        let cells = [
+            service.name.clone() + &task.slot.map(|slot| format!(".{slot}")).unwrap_or_default(),
+            node.map(|node| node.hostname.clone()).unwrap_or_default(),
+            format!("{}{remark}", task.state),
+            task.since.map(|at| age(now.since(at))).unwrap_or_default(),
+            short(&task.image),
+            task.error.to_string(),
+        ];
+        rows.push(cells.iter().map(|cell| clean(cell)).collect());
+    }
+    session.out.table(&rows);
+    Ok(Exit::Done)
+}
