@@ -28,7 +28,6 @@ fn a_recorded_console_is_played_in_a_smaller_terminal() {
     console.resize((110, 35));
     console.press("R");
     console.wait("the plan", SOON, |text| text.contains("up to date"));
-    let last = console.text();
     // Each frame is in the file as soon as it was drawn.
     console.wait("the last frame in the file", SOON, |_| std::fs::read_to_string(&path).unwrap().contains("[x]"));
     console.press("\u{3}");
@@ -36,6 +35,12 @@ fn a_recorded_console_is_played_in_a_smaller_terminal() {
     console.assert_given_back();
     assert!(console.text().contains("pinnace replay"), "{}", console.text());
     assert_eq!(path.metadata().unwrap().permissions().mode() & 0o777, 0o600);
+
+    // The header changes until the console ends: the clock goes on, and other clusters answer.
+    let mut shown = vt100::Parser::new(35, 110, 0);
+    shown.process(console.written().split("\x1b[?1049l").next().unwrap().as_bytes());
+    let last = shown.screen().rows(0, 110).next().unwrap();
+    assert!(last.contains("› plan"), "{last}");
 
     let mut player = start(folder.path(), &["replay", file], (80, 24));
     player.wait("the player", SOON, |text| text.contains("cut to 80x23"));
@@ -52,7 +57,7 @@ fn a_recorded_console_is_played_in_a_smaller_terminal() {
     }
     player.wait("the end", SOON, |text| text.contains(" end ") && text.contains("110x35 cut to 80x23"));
     player.resize((120, 40));
-    let first = last.lines().next().unwrap().trim_end();
+    let first = last.trim_end();
     player.wait("the whole screen", SOON, |text| text.starts_with(first) && text.contains("up to date"));
     player.press("q");
     assert_eq!(player.end(SOON), 0);
