@@ -134,6 +134,12 @@ pub(super) fn translate(command: &Command, args: Vec<OsString>) -> Result<Vec<Os
     });
     let (verb, rest) = match (found, typed) {
         (Some((_, Meaning::Runs("deploy"), rest)), _) | (None, ["deploy", rest @ ..]) => ("deploy", deploy_flags(rest)),
+        (Some(("ps", _, rest @ [name, ..])), _) if !name.starts_with('-') => ("tasks", output_flags(rest)),
+        (Some((_, Meaning::Runs(_), rest)), _)
+            if output_flags(rest).iter().any(|word| word.starts_with("--filter") || word.starts_with("--format")) =>
+        {
+            return Err("pinnace has no filters or templates\nhint: name a stack or a service, as in `pinnace status NAME --json`\n".to_owned());
+        }
         (Some((_, Meaning::Runs("why"), [])), _) => ("status", Vec::new()),
         (Some((_, Meaning::Runs(verb), rest)), _) => (*verb, output_flags(rest)),
         (Some((spelling, meaning, rest)), _) => {
@@ -299,6 +305,7 @@ mod tests {
     fn what_only_reads_and_a_deploy_are_carried_out() {
         for (typed, own) in [
             ("ps -a", "status"),
+            ("ps api", "tasks api"),
             ("-c ps service ls --format json", "-c ps status --json"),
             ("stack ps --no-trunc shop", "tasks shop"),
             ("describe", "status"),
@@ -343,6 +350,13 @@ mod tests {
         ] {
             let advice = translated(typed).unwrap_err();
             assert_eq!(advice.split('`').nth(3), Some(format!("pinnace {own}").as_str()), "{advice}");
+        }
+    }
+
+    #[test]
+    fn a_filter_or_a_template_is_not_ignored() {
+        for typed in ["service ls --filter name=a", "ps --format {{.Name}}"] {
+            assert!(translated(typed).unwrap_err().contains("status NAME --json"));
         }
     }
 

@@ -239,7 +239,8 @@ mod tests {
         let mut command = crate::cli::Args::command_line();
         let help = command.render_help().to_string();
         for verb in command.get_subcommands().map(clap::Command::get_name).filter(|name| *name != "help") {
-            assert_eq!(help.matches(&format!("\n  {verb} ")).count(), 1, "{verb}\n{help}");
+            // That one only stands behind Docker's `ps`.
+            assert_eq!(help.matches(&format!("\n  {verb} ")).count(), usize::from(verb != "tasks"), "{verb}\n{help}");
         }
     }
 }

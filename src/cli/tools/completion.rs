@@ -262,8 +262,8 @@ mod tests {
         };
         let verbs: Vec<&str> = command.get_subcommands().filter(|sub| completes(sub)).map(Command::get_name).collect();
         let named = [
-            "status", "why", "outdated", "keep", "logs", "pins", "check", "plan", "apply", "deploy", "wait", "set",
-            "rollback", "redeploy", "node", "scale", "record", "events", "report", "history",
+            "status", "why", "tasks", "outdated", "keep", "logs", "pins", "check", "plan", "apply", "deploy", "wait",
+            "set", "rollback", "releases", "redeploy", "node", "scale", "record", "events", "report", "history",
         ];
         assert_eq!(verbs, named);
     }
@@ -271,7 +271,7 @@ mod tests {
     #[test]
     fn the_manual_has_the_options_of_every_verb() {
         let manual = manual().unwrap();
-        for verb in Args::command_line().get_subcommands() {
+        for verb in Args::command_line().get_subcommands().filter(|verb| !verb.is_hide_set()) {
             assert!(manual.contains(&format!(".SH PINNACE {}", verb.get_name().to_uppercase())), "{}", verb.get_name());
         }
         assert!(manual.contains("\\-\\-roll\\-back") && !manual.contains("(1)\n"));

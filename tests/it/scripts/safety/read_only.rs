@@ -193,6 +193,7 @@ const SCREENS: &[(&str, KeyContext)] = &[
     ("enter", KeyContext::Service),
     ("tab enter", KeyContext::Node),
     ("p", KeyContext::Pins),
+    ("p enter", KeyContext::PinCell),
     ("p t", KeyContext::Editor),
     ("R", KeyContext::Plan),
     ("h", KeyContext::Change),
@@ -233,8 +234,10 @@ async fn no_action_of_any_screen_changes_anything() {
         operator(&swarm, false).run(if *context == KeyContext::Change { STEP } else { &apply }).await;
         let reader = operator(&swarm, true);
         let mut desk = desk_on_shop(&reader).await;
-        desk.press(keys);
-        desk.idle(2).await;
+        for key in keys.split(' ') {
+            desk.press(key);
+            desk.idle(2).await;
+        }
         assert_eq!(desk.screen(), *context, "{keys}:\n{}", desk.text());
         let opened = desk.state();
         for action in actions(*context) {

@@ -47,7 +47,7 @@ impl Cell {
     }
 
     /// Returns whether what is typed is only the start of a tag.
-    pub fn is_unfinished(&self) -> bool {
+    pub(crate) fn is_unfinished(&self) -> bool {
         !self.is_listed() && self.offer().is_some_and(|offer| offer.starts_with(self.line.text()))
     }
 

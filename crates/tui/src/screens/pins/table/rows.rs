@@ -69,7 +69,7 @@ impl PinRow {
         self.services.iter().filter_map(|id| world.services.get(id))
     }
 
-    pub fn own_pin<'a>(&self, doc: &'a PinDoc) -> Option<&'a str> {
+    pub(crate) fn own_pin<'a>(&self, doc: &'a PinDoc) -> Option<&'a str> {
         self.own.iter().find_map(|key| doc.pins.get(key)).map(String::as_str)
     }
 

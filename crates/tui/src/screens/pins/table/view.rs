@@ -49,7 +49,7 @@ pub fn view(frame: &mut Frame<'_>, model: &Model, table: &PinTable, text: &Edite
 }
 
 /// Returns the index of the row at a cell of the screen.
-pub fn row_at(model: &Model, table: &PinTable, column: u16, row: u16) -> Option<usize> {
+pub(crate) fn row_at(model: &Model, table: &PinTable, column: u16, row: u16) -> Option<usize> {
     let at = table.scroll.top + table.layout(model).rows.line_at(column, row)?;
     (at < table.rows.len() && !table.is_typing()).then_some(at)
 }
