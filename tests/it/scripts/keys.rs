@@ -152,7 +152,8 @@ impl Desk {
     /// Returns the size of everything that the console keeps, as text, in bytes; without the events, of which a fixed number
     /// is kept.
     pub(super) fn size(&self) -> usize {
-        let events = self.state.model.clusters[ClusterId::FIRST].world.events();
+        let world = &self.state.model.clusters[ClusterId::FIRST].world;
+        let events = (world.events(), world.service_events());
         format!("{:?}", self.state).len() - format!("{events:?}").len()
     }
 

@@ -115,3 +115,16 @@ fn advice_touches_something_innocent_in_at_most_one_world_of_fifty() {
     println!("{}\nwrong in {} of {} worlds", wrong.join("\n"), wrong.len(), seeds.clone().count());
     assert!(wrong.len() <= seeds.count() / 50);
 }
+#[tokio::test(start_paused = true)]
+async fn a_deploy_during_an_outage_further_down_is_not_blamed() {
+    for cause in [Cause::RootScaledToZero, Cause::RootRemoved] {
+        let mut incident = Incident::of(SHOP);
+        pass(7200).await;
+        cause.inject(&mut incident, API).await;
+        pass(120).await;
+        incident.deploy(WEB, GOOD);
+        pass(40).await;
+        let said = incident.swarm.at("node-1").run(&["why", WEB]).await;
+        assert!(said.has("likely: shop_redis") && !said.has("pinnace rollback"), "{said:?}");
+    }
+}

@@ -30,6 +30,8 @@ fn is_right(cause: Cause, truth: &Truth, viewpoint: &Viewpoint, [kind, subject]:
         }
         // Only its node knows that the kernel killed it, and a kill alone does not point to a deploy whose start is forgotten.
         Cause::Leak => kind == "memory" && viewpoint.is_late,
+        // Where the full disk breaks a bystander too, the node comes first.
+        Cause::DiskFull => (kind, subject) == ("node", "node-3"),
         Cause::VolumeOptions if viewpoint.node != "node-3" => kind == "unknown",
         _ => false,
     }

@@ -67,7 +67,15 @@ impl<'a> Chain<'a> {
         };
         let is_before = used.at.is_none_or(|at| trouble.is_after(at));
         let is_near = used.at.is_none_or(|at| trouble.began.since(at) <= limit);
-        let is_direct = link == Link::Named && used.through.is_empty();
+        // A service that the error names and that is down explains it, however long ago its own cause began.
+        let fails = |name: &&str| {
+            trouble
+                .world
+                .service_named(name)
+                .and_then(|service| Trouble::of(trouble.world, service))
+                .is_some_and(|other| is_down(&other))
+        };
+        let is_direct = link == Link::Named && used.through.iter().all(fails);
         let (link, objection) = match used.event {
             Event::Absent => (Some(Link::NoSuchName), None),
             Event::Changed(_) | Event::Restarted => {
