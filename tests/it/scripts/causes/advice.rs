@@ -128,3 +128,32 @@ async fn a_deploy_during_an_outage_further_down_is_not_blamed() {
         assert!(said.has("likely: shop_redis") && !said.has("pinnace rollback"), "{said:?}");
     }
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_deploy_seconds_from_a_cause_in_what_the_service_uses_is_not_blamed() {
+    for (trouble, style) in [
+        (Trouble::Overlay, LogStyle::Plain),
+        (Trouble::Visible(Cause::RootImage), LogStyle::Node),
+        (Trouble::Visible(Cause::RootVariable), LogStyle::Vague),
+    ] {
+        for is_before in [true, false] {
+            let mut incident = Incident::of(SHOP);
+            incident.swarm.sim.with(|world| world.dependencies.get_mut(WORKER).unwrap().logs = style);
+            incident.edit_task(WORKER, &json!({ "Placement": { "Constraints": ["node.hostname==node-3"] } }));
+            pass(7200).await;
+            if is_before {
+                incident.deploy(WORKER, GOOD);
+                pass(5).await;
+            }
+            trouble.begin(&mut incident, WORKER).await;
+            if !is_before {
+                pass(45).await;
+                incident.deploy(WORKER, GOOD);
+            }
+            pass(60).await;
+            let said = incident.swarm.at("node-1").run(&["why", WORKER]).await;
+            let next = if matches!(trouble, Trouble::Overlay) { "logs shop_worker" } else { "rollback shop_redis" };
+            assert!(said.has(&format!("pinnace {next}")), "{}{}", incident.story, said.out);
+        }
+    }
+}

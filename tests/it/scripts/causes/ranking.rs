@@ -18,6 +18,8 @@ async fn vague_worker() -> Incident {
 async fn an_error_that_names_nothing_is_linked_to_an_outage_and_not_to_a_change() {
     for cause in [Cause::RootImage, Cause::RootCrashes, Cause::RootScaledToZero, Cause::RootRemoved] {
         let mut incident = vague_worker().await;
+        // The error of another client would be a link.
+        incident.swarm.sim.with(|world| world.dependencies.get_mut(API).unwrap().logs = LogStyle::Vague);
         cause.inject(&mut incident, WORKER).await;
         // The engine has the first failure, and then no longer.
         for seconds in [15, 200] {

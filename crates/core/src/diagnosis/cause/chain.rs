@@ -79,7 +79,9 @@ impl<'a> Chain<'a> {
         let (link, objection) = match used.event {
             Event::Absent => (Some(Link::NoSuchName), None),
             Event::Changed(_) | Event::Restarted => {
-                let is_linked = is_near && (link == Link::Named || trouble.topic().is_about_peer());
+                used.fails_others = is_near && broke_other_client(trouble, &used);
+                let is_linked =
+                    is_near && (link == Link::Named || trouble.topic().is_about_peer() || used.fails_others);
                 let works = is_linked && self.works_for_others(trouble, &mut used);
                 let objection = if is_before {
                     works.then_some(Objection::WorksForOthers)
@@ -96,20 +98,13 @@ impl<'a> Chain<'a> {
 
     /// Looks at the other tasks and clients of a service that changed.
     fn works_for_others(&mut self, trouble: &Trouble<'a>, used: &mut UsedService<'a>) -> bool {
-        let Some(server) = used.service else { return false };
         let world = trouble.world;
-        let clients = world.clients_of(server).filter(|client| client.id != trouble.service.id).take(VISITS);
         let mut has_working_client = false;
-        for client in clients.filter(|client| !used.through.contains(&&*client.name)) {
-            if let Some(other) = Trouble::of(world, client).filter(|_| !world.is_serving(&client.id)) {
-                used.fails_others |= other.topic().is_about_peer() && used.at.is_some_and(|at| other.is_after(at));
-            } else if world.is_serving(&client.id) {
-                self.bystanders.push(client);
-                let complains =
-                    world.recurring_error(&client.id).is_some_and(|error| error.words.topic.is_about_peer());
-                used.fails_others |= complains;
-                has_working_client |= !complains;
-            }
+        for client in other_clients(trouble, used).into_iter().filter(|client| world.is_serving(&client.id)) {
+            self.bystanders.push(client);
+            let complains = world.recurring_error(&client.id).is_some_and(|error| error.words.topic.is_about_peer());
+            used.fails_others |= complains;
+            has_working_client |= !complains;
         }
         // That it works now says nothing about a failure while it restarted.
         let fails_on = trouble.failures.first().and_then(|task| task.since) > used.at.map(|at| at.after(AT_ONCE));
@@ -166,6 +161,19 @@ impl<'a> Chain<'a> {
     fn is_on_path(&self, service: &Service) -> bool {
         self.path.iter().any(|other| other.id == service.id)
     }
+}
+
+fn other_clients<'a>(trouble: &Trouble<'a>, used: &UsedService<'a>) -> Vec<&'a Service> {
+    let clients = used.service.into_iter().flat_map(|server| trouble.world.clients_of(server));
+    let others = clients.filter(|client| client.id != trouble.service.id).take(VISITS);
+    others.filter(|client| !used.through.contains(&&*client.name)).collect()
+}
+
+/// Returns whether another client has failed to connect since a service changed.
+fn broke_other_client<'a>(trouble: &Trouble<'a>, used: &UsedService<'a>) -> bool {
+    let down = other_clients(trouble, used).into_iter().filter(|client| !trouble.world.is_serving(&client.id));
+    let mut troubles = down.filter_map(|client| Trouble::of(trouble.world, client));
+    troubles.any(|other| other.topic().is_about_peer() && used.at.is_some_and(|at| other.is_after(at)))
 }
 
 /// Returns whether a service's own deploy is among its causes.

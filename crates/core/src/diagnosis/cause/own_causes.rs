@@ -114,7 +114,8 @@ fn deploy<'a>(trouble: &Trouble<'a>, memory: Option<Link>) -> Option<Suspect<'a>
     } else if !trouble.survivors().is_empty() {
         Some(Objection::WorksForOthers)
     } else {
-        names_outside_host(trouble).then_some(Objection::OtherHost)
+        let is_elsewhere = names_outside_host(trouble) || (write.edits.is_empty() && may_be_cut_off(trouble));
+        is_elsewhere.then_some(Objection::OtherHost)
     };
     Some(Suspect { cause: Cause::Deploy(write), link, objection })
 }
@@ -133,4 +134,9 @@ fn failed_from_first_task(trouble: &Trouble<'_>, written: Time) -> bool {
 
 fn names_outside_host(trouble: &Trouble<'_>) -> bool {
     trouble.last_words().is_some_and(|words| matches!(&words.addresses[..], [(_, host)] if host.contains('.')))
+}
+
+/// Returns whether its tasks get no answer from a service, and have tried from one node only. An image does not change that route.
+fn may_be_cut_off(trouble: &Trouble<'_>) -> bool {
+    trouble.topic() == Topic::Timeout && !trouble.named_services().is_empty() && trouble.failing_nodes().len() == 1
 }

@@ -9,7 +9,7 @@ use crate::swarm::host_names::HostName;
 use crate::swarm::postmortem::{LastWords, Postmortem, Topic};
 use crate::swarm::{FailureAction, HealthState, NodeId, Service, Task, TaskState, UpdateState};
 use crate::time::Time;
-use crate::timeline::limits::{RECENT, SLACK};
+use crate::timeline::limits::{CERTAIN_DEPLOY, RECENT, SLACK};
 use crate::timeline::{Health, Run, Timeline};
 use crate::world::World;
 
@@ -92,8 +92,11 @@ impl<'a> Trouble<'a> {
         self.health.state == HealthState::Ok && !self.is_taken_back
     }
 
+    /// Returns whether the trouble can have begun after an event. Once Docker has forgotten the first crashes, `began` is the start of
+    /// the rollout that they paused, which does not put them before the other writes of that deploy.
     pub(crate) fn is_after(&self, event: Time) -> bool {
-        event.since(self.began) <= SLACK
+        let is_rollout_start = self.service.update.as_ref().is_some_and(|update| update.started == Some(self.began));
+        event.since(self.began) <= if is_rollout_start { CERTAIN_DEPLOY } else { SLACK }
     }
 
     /// Returns the task whose log may say why: the one that ended last, else one that does not become healthy or stays down.
