@@ -1,0 +1,104 @@
+//! Composes the command to run instead of one that pinnace does not carry out.
+
+use clap::{ArgAction, Command};
+use pinnace_core::text::sanitize::{clean, quoted};
+
+use super::table::{BY_FILE, IGNORED, Meaning, OF_SERVICE};
+use super::takes_value;
+
+/// Names the commands that do what was typed, on the same cluster.
+pub(super) fn advise(command: &Command, global: &[&str], spelling: &str, meaning: &Meaning, words: &[&str]) -> String {
+    let (mut chosen, edits) = match meaning {
+        Meaning::Advice(advice) => return (*advice).to_owned(),
+        Meaning::LeftToDocker => return docker_command(global, spelling, words),
+        Meaning::Shows(pattern) | Meaning::Runs(pattern) | Meaning::Writes(pattern) => (vec![(*pattern, "")], &[][..]),
+        Meaning::Updates(edits) => (Vec::new(), *edits),
+    };
+    let mut names = Vec::new();
+    let mut flags = global.to_vec();
+    let mut remark = "";
+    let mut sends_login = false;
+    let mut words = words.iter().copied().filter(|word| {
+        !IGNORED.contains(word) && !["--quiet", "-q", "--detach=true", "--no-resolve-image"].contains(word)
+    });
+    while let Some(word) = words.next() {
+        let (flag, attached) = word.split_once('=').map_or((word, None), |(flag, value)| (flag, Some(value)));
+        if let Some((known, pattern)) = edits.iter().find(|(known, _)| known.split('=').next() == Some(flag)) {
+            let has_value = known.contains('=') || pattern.contains('%');
+            let mut value = if has_value { attached.or_else(|| words.next()).unwrap_or("VALUE") } else { "" };
+            // It may be a password, and this may be the log of a pipeline.
+            if let ("--env-add", Some((name, _))) = (flag, value.split_once('=')) {
+                value = name;
+                remark = "; add `=VALUE` to each variable, as you typed it";
+            }
+            let fits = |known: &str| known == flag || known == format!("{flag}={value}");
+            chosen.extend(edits.iter().find(|(known, _)| fits(known)).map(|(_, pattern)| (*pattern, value)));
+        } else if word == "--with-registry-auth" {
+            sends_login = true;
+        } else if word.starts_with('-') {
+            flags.push(word);
+            let is_valued = takes_value(command, word)
+                || command.find_subcommand("rollback").is_some_and(|verb| takes_value(verb, word));
+            flags.extend(words.by_ref().take(usize::from(is_valued)));
+        } else {
+            names.push(word);
+        }
+    }
+    if names.is_empty() {
+        names.push("NAME");
+    }
+    let mut lines = command_lines(command, &chosen, &names);
+    for line in &mut lines {
+        if sends_login && ["apply", "redeploy", "rollback"].contains(&line[1].as_str()) {
+            line.push("--send-credentials".to_owned());
+        }
+        line.extend(flags.iter().map(|flag| (*flag).to_owned()));
+    }
+    // Half of what was asked for would be wrong advice.
+    if lines.is_empty() || lines.iter().any(|line| command.clone().try_get_matches_from(line).is_err()) {
+        return match meaning {
+            Meaning::Updates(edits) if *edits == OF_SERVICE => format!(
+                "`pinnace apply SERVICE --pin IMAGE` changes the image, and `pinnace set` variables and limits; for anything else, {BY_FILE}"
+            ),
+            Meaning::Writes(pattern) => {
+                format!("see `pinnace {}--help`", pattern.split('@').next().unwrap_or_default())
+            }
+            _ => "see `pinnace node --help`".to_owned(),
+        };
+    }
+    let text = |line: &Vec<String>| line.iter().map(|word| quoted(word)).collect::<Vec<_>>().join(" ");
+    clean(&format!("run `{}`{remark}", lines.iter().map(text).collect::<Vec<_>>().join(" && ")))
+}
+
+/// Repeats a command up to its first flag, whose value may be a password or a token.
+fn docker_command(global: &[&str], spelling: &str, words: &[&str]) -> String {
+    let names: Vec<String> = words.iter().take_while(|word| !word.starts_with('-')).map(|word| quoted(word)).collect();
+    let remark = if global.is_empty() && names.len() == words.len() { "" } else { " with your options" };
+    let line = format!("docker {spelling} {}", names.join(" "));
+    clean(&format!("run `{}`{remark}", line.trim_end()))
+}
+
+/// Returns whether the verb of a command line takes several services or nodes. One plan can then put them in a safe order.
+fn takes_several(command: &Command, verb: &[String]) -> bool {
+    let verb = verb.iter().try_fold(command, |command, word| command.find_subcommand(word));
+    verb.and_then(|verb| verb.get_positionals().next())
+        .is_some_and(|first| matches!(first.get_action(), ArgAction::Append))
+}
+
+/// Fills the patterns in. Edits that one command can make together share it.
+fn command_lines(command: &Command, chosen: &[(&str, &str)], names: &[&str]) -> Vec<Vec<String>> {
+    let mut lines: Vec<Vec<String>> = Vec::new();
+    for name in names {
+        for (pattern, value) in chosen {
+            let fill = |word: &str| word.split('@').map(|part| part.replace('%', value)).collect::<Vec<_>>().join(name);
+            let line: Vec<String> = ["pinnace"].into_iter().chain(pattern.split(' ')).map(fill).collect();
+            let name_at = 1 + pattern.split(' ').take_while(|word| !word.contains('@')).count();
+            let head = name_at + usize::from(!takes_several(command, &line[1..name_at]));
+            match lines.iter_mut().find(|known| known.starts_with(&line[..head])) {
+                Some(known) => known.extend_from_slice(&line[head..]),
+                None => lines.push(line),
+            }
+        }
+    }
+    lines
+}

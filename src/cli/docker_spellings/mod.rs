@@ -1,0 +1,198 @@
+//! What somebody who knows Docker types. A command that only reads is carried out. One that writes is answered with pinnace's own,
+//! because a guess must not change a swarm. `stack deploy` is the exception: a pipeline changes one word for it.
+
+use std::ffi::OsString;
+
+use clap::Command;
+
+use self::advice::advise;
+use self::table::{IGNORED, Meaning, SPELLINGS};
+
+mod advice;
+mod table;
+
+/// Returns the command line in pinnace's own words, or what to run instead.
+pub(super) fn translate(command: &Command, args: Vec<OsString>) -> Result<Vec<OsString>, String> {
+    let Some(words) = args.iter().map(|word| word.to_str()).collect::<Option<Vec<&str>>>() else { return Ok(args) };
+    let (global, typed) = words.split_at(verb_position(command, &words).min(words.len()));
+    let mut spellings =
+        SPELLINGS.iter().flat_map(|(spellings, meaning)| spellings.iter().map(move |spelling| (*spelling, meaning)));
+    let found = spellings.find_map(|(spelling, meaning)| {
+        Some((spelling, meaning, typed.strip_prefix(&spelling.split(' ').collect::<Vec<_>>()[..])?))
+    });
+    let (verb, rest) = match (found, typed) {
+        (Some((_, Meaning::Runs("deploy"), rest)), _) | (None, ["deploy", rest @ ..]) => ("deploy", deploy_flags(rest)),
+        (Some((_, Meaning::Runs(_) | Meaning::Shows(_), rest)), _)
+            if output_flags(rest).iter().any(|word| word.starts_with("--filter") || word.starts_with("--format")) =>
+        {
+            return Err("pinnace has no filters or templates\nhint: name a stack or a service, as in `pinnace status NAME --json`\n".to_owned());
+        }
+        (Some((_, Meaning::Shows(_), rest)), _) if !has_name(command, rest) => ("status", output_flags(rest)),
+        (Some((_, Meaning::Runs(verb) | Meaning::Shows(verb), rest)), _) => (*verb, output_flags(rest)),
+        (Some((spelling, meaning, rest)), _) => {
+            let hint = advise(command, &global[1..], spelling, meaning, rest);
+            return Err(format!("pinnace has no command `{spelling}`, and nothing was changed\nhint: {hint}\n"));
+        }
+        (None, _) => return Ok(args),
+    };
+    Ok(global
+        .iter()
+        .copied()
+        .chain(verb.split(' '))
+        .map(OsString::from)
+        .chain(rest.into_iter().map(OsString::from))
+        .collect())
+}
+
+fn takes_value(command: &Command, word: &str) -> bool {
+    let is_it = |arg: &&clap::Arg| {
+        arg.get_long().is_some_and(|long| word == format!("--{long}"))
+            || arg.get_short().is_some_and(|short| word == format!("-{short}"))
+    };
+    command
+        .get_arguments()
+        .find(is_it)
+        .is_some_and(|arg| arg.get_action().takes_values() && !arg.is_require_equals_set())
+}
+
+fn verb_position(command: &Command, words: &[&str]) -> usize {
+    let mut at = 1;
+    while let Some(flag) = words.get(at).filter(|word| word.starts_with('-') && **word != "-v") {
+        at += 1 + usize::from(takes_value(command, flag));
+    }
+    at
+}
+
+fn has_name(command: &Command, words: &[&str]) -> bool {
+    let words = output_flags(words);
+    let line: Vec<&str> = ["pinnace"].into_iter().chain(words.iter().map(String::as_str)).collect();
+    verb_position(command, &line) < line.len()
+}
+
+fn output_flags(words: &[&str]) -> Vec<String> {
+    let mut words = words.iter().copied().filter(|word| !IGNORED.contains(word)).peekable();
+    let mut own = Vec::new();
+    while let Some(word) = words.next() {
+        let is_json = word == "--format=json" || (word == "--format" && words.next_if_eq(&"json").is_some());
+        own.push(if is_json { "--json" } else { word }.to_owned());
+    }
+    own
+}
+
+/// `-c` is the stack file, as for Docker, unless another flag names that: then it is the context.
+fn deploy_flags(words: &[&str]) -> Vec<String> {
+    let has_file =
+        words.iter().any(|word| ["--stack-file", "--compose-file", "-f"].iter().any(|flag| word.starts_with(flag)));
+    let mut words = words.iter().copied();
+    let mut own = Vec::new();
+    while let Some(word) = words.next() {
+        match (word.strip_prefix("-c").filter(|_| !has_file), word.split_once('=')) {
+            (Some(attached), _) => {
+                let files = if attached.is_empty() {
+                    words.next().unwrap_or_default()
+                } else {
+                    attached.trim_start_matches('=')
+                };
+                own.extend(files.split(',').map(|file| format!("--stack-file={file}")));
+            }
+            (_, Some((flag @ ("--prune" | "--with-registry-auth"), "true"))) => own.push(flag.to_owned()),
+            (_, Some(("--prune" | "--with-registry-auth", "false"))) => {}
+            _ => own.push(word.to_owned()),
+        }
+    }
+    own
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::cli::args::Args;
+
+    fn translated(line: &str) -> Result<String, String> {
+        let words = translate(&Args::command_line(), format!("pinnace {line}").split(' ').map(Into::into).collect())?;
+        Ok(words[1..].join(" ".as_ref()).into_string().unwrap())
+    }
+
+    #[test]
+    fn what_only_reads_and_a_deploy_are_carried_out() {
+        for (typed, own) in [
+            ("ps -a", "status"),
+            ("ps api", "tasks api"),
+            ("ps --no-trunc api", "tasks api"),
+            ("ps -c prod", "status -c prod"),
+            ("-c ps service ls --format json", "-c ps status --json"),
+            ("stack ps --no-trunc shop", "tasks shop"),
+            ("describe", "status"),
+            ("tags shop_api", "inspect --tags shop_api"),
+            ("service logs -f -t --tail 5 api", "logs -f --tail 5 api"),
+            ("status ps", "status ps"),
+            ("config check", "config check"),
+            (
+                "-c prod stack deploy -c a.yml,b.yml -c=- --prune=true shop",
+                "-c prod deploy --stack-file=a.yml --stack-file=b.yml --stack-file=- --prune shop",
+            ),
+            ("deploy -ca.yml --prune=false --detach=false -q shop", "deploy --stack-file=a.yml --detach=false -q shop"),
+            ("deploy shop -c prod --stack-file a.yml", "deploy shop -c prod --stack-file a.yml"),
+            ("deploy shop -f a.yml -c prod", "deploy shop -f a.yml -c prod"),
+        ] {
+            assert_eq!(translated(typed).unwrap(), own);
+            Args::command_line().try_get_matches_from(format!("pinnace {own}").split(' ')).unwrap();
+        }
+    }
+
+    #[test]
+    fn what_writes_is_answered_with_the_exact_command() {
+        for (typed, own) in [
+            ("-c prod service update -d --image r/a:2@sha256:1 api", "apply api --pin r/a:2@sha256:1 -c prod"),
+            (
+                "update api --image=r/a:2 --with-registry-auth --dry-run",
+                "apply api --pin r/a:2 --send-credentials --dry-run",
+            ),
+            (
+                "service update --env-add A=hunter2 --replicas 3 --limit-cpu 2 api",
+                "set api --env-add A --limit-cpu 2 && pinnace scale api=3",
+            ),
+            ("service update --force api --context prod", "redeploy api --context prod"),
+            ("service update --image r/a:2 --publish-add 80 api", "apply SERVICE --pin IMAGE"),
+            ("service scale api=2", "scale api=2"),
+            ("restart api web", "redeploy api && pinnace redeploy web"),
+            ("stop pg1 pg2", "scale pg1=0 pg2=0"),
+            ("drain n1 n2", "node drain n1 n2"),
+            ("node update --availability drain n2", "node drain n2"),
+            ("node update --availability=active n2", "node activate n2"),
+            ("node update --availability off n2", "node --help"),
+            ("node update --label-add a=b --label-rm c n2", "node label n2 a=b --rm c"),
+        ] {
+            let advice = translated(typed).unwrap_err();
+            assert_eq!(advice.split('`').nth(3), Some(format!("pinnace {own}").as_str()), "{advice}");
+        }
+    }
+
+    #[test]
+    fn what_only_docker_does_is_repeated_without_the_values_of_flags() {
+        assert!(translated("secret ls").unwrap_err().ends_with("run `docker secret ls`\n"));
+        assert!(
+            translated("swarm join --token T a:1")
+                .unwrap_err()
+                .ends_with("run `docker swarm join` with your options\n")
+        );
+    }
+
+    #[test]
+    fn a_filter_or_a_template_is_not_ignored() {
+        for typed in ["service ls --filter name=a", "ps --format {{.Name}}"] {
+            assert!(translated(typed).unwrap_err().contains("status NAME --json"));
+        }
+    }
+
+    #[test]
+    fn no_spelling_hides_a_command() {
+        let command = Args::command_line();
+        for spelling in SPELLINGS.iter().flat_map(|(spellings, _)| *spellings) {
+            assert!(
+                spelling.split(' ').try_fold(&command, |command, word| command.find_subcommand(word)).is_none(),
+                "{spelling}"
+            );
+        }
+    }
+}

@@ -1,0 +1,125 @@
+//! Docker's commands and flags, and what each means to pinnace.
+
+pub(super) enum Meaning {
+    Runs(&'static str),
+    /// Runs this verb for a name, and `status` without one.
+    Shows(&'static str),
+    Writes(&'static str),
+    /// Its flags decide what it writes.
+    Updates(&'static [Edit]),
+    /// pinnace has no such command.
+    Advice(&'static str),
+    /// Only Docker has it.
+    LeftToDocker,
+}
+
+/// A flag of an update, and pinnace's command for it. `@` stands for the service or node, and `%` for the flag's value.
+pub(super) type Edit = (&'static str, &'static str);
+
+pub(super) const OF_SERVICE: &[Edit] = &[
+    ("--image", "apply @ --pin %"),
+    ("--replicas", "scale @=%"),
+    ("--env-add", "set @ --env-add %"),
+    ("--env-rm", "set @ --env-rm %"),
+    ("--limit-memory", "set @ --limit-memory %"),
+    ("--limit-cpu", "set @ --limit-cpu %"),
+    ("--force", "redeploy @"),
+    ("--rollback", "rollback @"),
+];
+
+const OF_NODE: &[Edit] = &[
+    ("--availability=drain", "node drain @"),
+    ("--availability=pause", "node pause @"),
+    ("--availability=active", "node activate @"),
+    ("--role=manager", "node promote @"),
+    ("--role=worker", "node demote @"),
+    ("--label-add", "node label @ %"),
+    ("--label-rm", "node label @ --rm %"),
+];
+
+pub(super) const BY_FILE: &str = "edit the stack file, and run `pinnace deploy STACK -c FILE`";
+
+/// The first spelling that matches counts.
+pub(super) const SPELLINGS: &[(&[&str], Meaning)] = &[
+    (&["stack deploy", "stack up"], Meaning::Runs("deploy")),
+    (&["ps"], Meaning::Shows("tasks")),
+    (&["ls", "list", "info", "services", "stacks", "nodes", "system info"], Meaning::Runs("status")),
+    (&["service ls", "service list", "node ls", "node list"], Meaning::Runs("status")),
+    (&["stack ls", "stack list", "stack services", "container ls"], Meaning::Runs("status")),
+    (&["service ps", "stack ps", "node ps"], Meaning::Runs("tasks")),
+    (&["node inspect", "describe"], Meaning::Shows("why")),
+    (&["tags"], Meaning::Runs("inspect --tags")),
+    (&["service logs", "stack logs", "log"], Meaning::Runs("logs")),
+    (&["system events"], Meaning::Runs("events")),
+    (&["image inspect", "manifest inspect"], Meaning::Runs("inspect")),
+    (&["images", "image ls"], Meaning::Runs("status")),
+    (&["version", "-v"], Meaning::Runs("--version")),
+    (&["service update", "update"], Meaning::Updates(OF_SERVICE)),
+    (&["node update"], Meaning::Updates(OF_NODE)),
+    (&["service rollback", "stack rollback", "undo"], Meaning::Writes("rollback @")),
+    (&["service scale"], Meaning::Writes("scale @")),
+    (&["restart", "service restart", "stack restart"], Meaning::Writes("redeploy @")),
+    (&["stop", "service stop"], Meaning::Writes("scale @=0")),
+    (&["start", "service start"], Meaning::Writes("scale @=start")),
+    (&["drain"], Meaning::Writes("node drain @")),
+    (&["activate"], Meaning::Writes("node activate @")),
+    (&["promote"], Meaning::Writes("node promote @")),
+    (&["demote"], Meaning::Writes("node demote @")),
+    (
+        &["exec", "attach", "shell", "service exec"],
+        Meaning::Advice("open the console with `pinnace`, select the service, and press `s` for a shell"),
+    ),
+    (&["service create", "create", "run", "up", "compose"], Meaning::Advice(BY_FILE)),
+    (
+        &["service rm", "service remove", "rm"],
+        Meaning::Advice(
+            "use `docker service rm`, or take it out of the stack file and run `pinnace deploy STACK -c FILE --prune`",
+        ),
+    ),
+    (&["stack rm", "stack remove", "stack down"], Meaning::LeftToDocker),
+    (&["down"], Meaning::Advice("use `docker stack rm STACK`")),
+    (&["secret ls", "secret inspect", "secret rm", "config ls", "config inspect", "config rm"], Meaning::LeftToDocker),
+    (
+        &["stack config", "stack diff", "diff"],
+        Meaning::Advice("`pinnace deploy STACK -c FILE --dry-run` shows what a stack file would change"),
+    ),
+    (
+        &["secret", "config create"],
+        Meaning::Advice(
+            "use `docker secret` or `docker config`; `pinnace deploy STACK -c FILE --rotate` deploys an edited one",
+        ),
+    ),
+    (
+        &["service inspect"],
+        Meaning::Advice("`docker service inspect` prints the spec; `pinnace why SERVICE` shows its state"),
+    ),
+    (&["pin", "upgrade"], Meaning::Advice("`pinnace apply SERVICE --pin IMAGE:TAG` changes the image")),
+    (&["unpin"], Meaning::Advice("`pinnace apply STACK --unpin SERVICE --ack` clears a pin")),
+    (&["context"], Meaning::Advice("use `docker context`; `pinnace --context NAME` chooses one")),
+    (&["login", "logout"], Meaning::Advice("pinnace uses the credentials of `docker login`")),
+    (
+        &["network", "volume", "swarm", "system", "container", "image", "build", "pull", "push", "stats", "top"],
+        Meaning::LeftToDocker,
+    ),
+    (
+        &["service", "stack"],
+        Meaning::Advice(
+            "commands take the name of a service or a stack, as in `pinnace status NAME`; `pinnace --help` lists them",
+        ),
+    ),
+];
+
+/// Docker's flags that only shape its output, or say whether it waits.
+pub(super) const IGNORED: [&str; 11] = [
+    "--no-trunc",
+    "--no-resolve",
+    "--no-task-ids",
+    "--raw",
+    "--pretty",
+    "--timestamps",
+    "-t",
+    "-a",
+    "--detach",
+    "-d",
+    "--detach=false",
+];
