@@ -119,7 +119,7 @@ impl Docker {
         let first = self.resource(kind, base).await?;
         let read = |found: &Value| {
             let name = found["Spec"]["Name"].as_str()?;
-            let number = if name == base { 1 } else { name.rsplit_once(".v")?.1.parse::<u32>().ok()?.into() };
+            let number = if name == base { 1 } else { Rotation::split_name(name)?.1.into() };
             Some(Version {
                 number,
                 name: name.to_owned(),

@@ -111,8 +111,7 @@ fn lost_resource(input: &Inputs<'_>, lost: &LostResource) -> Option<Finding> {
         }
         _ => String::new(),
     };
-    let version = lost.name.rsplit_once(".v").filter(|(_, number)| number.parse::<u32>().is_ok());
-    if let Some((base, _)) = version.filter(|_| lost.resource != Resource::Network) {
+    if let Some((base, _)) = Rotation::split_name(&lost.name).filter(|_| lost.resource != Resource::Network) {
         label = format!("{label} --label {}", quoted(&format!("{}={base}", Rotation::VERSION_OF)));
     }
     let (severity, what, hint) = match (lost.resource, lost.is_replaced) {
