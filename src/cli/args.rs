@@ -835,7 +835,10 @@ pub struct EventsArgs {
     /// Show only what happened since then: a duration (`5m`, `2h30m`), a time of day (`03:10`), a date (`2026-12-26 03:10`) or seconds since 1970
     #[arg(long, value_name = "WHEN", help_heading = "Output")]
     pub since: Option<String>,
-    /// Go on until interrupted, and record what happens
+    /// Show only what happened until then, written as for `--since`
+#[arg(long, value_name = "WHEN", conflicts_with = "follow", help_heading = "Output")]
+pub until: Option<String>,
+/// Go on until interrupted, and record what happens
     #[arg(long, short, help_heading = "Output")]
     pub follow: bool,
     /// Print JSON, one event a line

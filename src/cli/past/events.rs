@@ -26,7 +26,9 @@ pub async fn run(cli: &CliContext, args: &EventsArgs) -> Result<Exit, Failure> {
     let now = session.cluster.docker.clock().now();
     let since = args.since.as_deref().map(|text| parse_since(text, now, offset())).transpose();
     let since = since.map_err(|message| usage(message, "`--since 2h` shows the last two hours"))?;
-    let mut world = session.world().await?;
+    let until = args.until.as_deref().map(|text| parse_since(text, now, offset())).transpose();
+let until = until.map_err(|message| usage(message, "`--until 2h` leaves out the last two hours"))?;
+let mut world = session.world().await?;
     session.cluster.check_owners(&mut world).await;
     session.need_journal(&mut world).await?;
     read_timeline(&session, &mut world, None).await?;
@@ -37,7 +39,7 @@ pub async fn run(cli: &CliContext, args: &EventsArgs) -> Result<Exit, Failure> {
         world.apply(Observation::Unwatched(unwatched), now);
     }
     let mut printer = TimelinePrinter { out: session.out.clone(), json: args.json, only, since, ..Default::default() };
-    printer.print(&world, |_| true);
+    printer.print(&world, |entry| until.is_none() || entry.at() <= until);
     if args.follow && !printer.is_closed {
         return follow(guarded(session).await, printer, |printer| !printer.is_closed).await;
     }
