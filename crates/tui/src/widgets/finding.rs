@@ -11,7 +11,6 @@ use crate::model::Model;
 use crate::widgets::detail_lines::wrapped_parts;
 use crate::widgets::line_builder::{LineBuilder, ascii};
 use crate::widgets::{hint, symbols};
-use crate::wrap::wrapped;
 
 /// Builds the lines of a finding; long text is wrapped, never cut.
 pub(crate) fn lines(finding: &Finding, model: &Model, here: KeyContext, room: usize) -> Vec<Line<'static>> {
@@ -32,17 +31,10 @@ pub(crate) fn lines(finding: &Finding, model: &Model, here: KeyContext, room: us
     lines
 }
 
-/// Builds at most so many lines with as much of a finding's statement as fits.
-pub(crate) fn beginning(finding: &Finding, most: usize, model: &Model, room: usize) -> Vec<Line<'static>> {
-    let (sign, role) = symbols::severity(finding.severity, ascii(model));
-    let role = if finding.severity == Severity::Info { StyleRole::Dim } else { role };
-    let mut pieces = wrapped(&statement(finding), room.saturating_sub(4));
-    let last = pieces.split_off(pieces.len().min(most.max(1)) - 1).join(" ");
-    let line = |(at, piece): (usize, String)| {
-        let mut pen = LineBuilder::new(model.theme(), room);
-        pen.gap(2).put(role, if at == 0 { sign } else { " " }).gap(1).put(role, &piece).line()
-    };
-    pieces.into_iter().chain([last]).enumerate().map(line).collect()
+/// Builds one dim line with as much of a finding's statement as fits.
+pub(crate) fn beginning(finding: &Finding, model: &Model, room: usize) -> Line<'static> {
+    let (sign, _) = symbols::severity(finding.severity, ascii(model));
+    LineBuilder::new(model.theme(), room).gap(2).put(StyleRole::Dim, &format!("{sign} {}", statement(finding))).line()
 }
 
 fn statement(finding: &Finding) -> String {

@@ -40,7 +40,7 @@ async fn a_harmless_plan_fits_and_has_no_warning() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn each_warning_of_a_drain_begins_in_the_first_ten_lines() {
+async fn each_warning_of_a_drain_is_on_the_first_screen_once_with_its_hint() {
     let mut more = String::new();
     for count in 1..=4 {
         let _ = writeln!(more, "[[service]]\nname = 's{count}'\nimage = '{HUB}/app:1'\npinned = true");
@@ -54,8 +54,11 @@ async fn each_warning_of_a_drain_begins_in_the_first_ten_lines() {
         let warnings =
             planned["findings"].as_array().unwrap().iter().filter(|one| one["severity"] == "warning").count();
         let desk = plan(&swarm, "tab g g o enter").await;
-        let on_top = desk.lines()[..10].iter().filter(|line| line.starts_with("  ! ")).count();
-        assert!(warnings > 0 && on_top >= warnings, "{warnings}: {}", desk.text());
+        let text = desk.text();
+        assert!(desk.lines()[..10].iter().any(|line| line.starts_with("  ! ")), "{text}");
+        assert_eq!(text.matches("\n  ! ").count(), warnings, "{text}");
+        let words = text.split_whitespace().collect::<Vec<_>>().join(" ");
+        assert_eq!(words.matches("or another one accepts it").count(), warnings, "{text}");
     }
 }
 

@@ -116,7 +116,7 @@ struct PlanList {
 }
 
 impl PlanList {
-    /// Lays the list out so that each warning begins in the upper part of the screen, and a short plan fits it.
+    /// Lays the list out so that no step pushes a warning out of the upper part of the screen, and a short plan fits it.
     fn new(area: Rect, model: &Model, screen: &PlanState) -> Self {
         let steps = || screen.each().flat_map(|plan| &plan.shown.plan.steps);
         let room = usize::from(area.width).saturating_sub(1);
@@ -127,13 +127,11 @@ impl PlanList {
         let page = PlanView { model, screen, room, names, actions, is_short, is_alone: !screen.has_others() };
         // Ten lines of 24.
         let fold = usize::from((model.size.height * 5 / 12).max(10).saturating_sub(area.y));
-        let warnings = severities(screen).flatten().filter(|severity| *severity != Severity::Info).count();
-        let lines_each = fold.saturating_sub(1) / warnings.saturating_sub(1).max(1);
         let rows = usize::from(area.height);
         let mut order = if is_short { Order::StepsFirst } else { Order::WarningsFirst };
         let mut list = Self::of(&page, order, false);
-        while list.last_warning(screen).is_some_and(|start| start >= fold) && !matches!(order, Order::Digest(_)) {
-            order = if order == Order::StepsFirst { Order::WarningsFirst } else { Order::Digest(lines_each) };
+        if is_short && list.last_warning(screen).is_some_and(|start| start >= fold) {
+            order = Order::WarningsFirst;
             list = Self::of(&page, order, false);
         }
         if list.lines.len() > rows && is_short && !screen.has_others() {
@@ -150,10 +148,6 @@ impl PlanList {
 
     fn of(page: &PlanView<'_>, order: Order, is_tight: bool) -> Self {
         let (screen, mut list) = (page.screen, Self::default());
-        if let Order::Digest(most) = order {
-            list.lines.extend(screen.each().flat_map(|plan| PlanView { screen: plan, ..*page }.digest(most)));
-            list.lines.push(Line::default());
-        }
         for (nth, plan) in screen.each().enumerate() {
             let page = PlanView { screen: plan, ..*page };
             if screen.has_others() {
@@ -181,8 +175,6 @@ impl PlanList {
 enum Order {
     StepsFirst,
     WarningsFirst,
-    /// Below the steps, with so many lines of each above them.
-    Digest(usize),
 }
 
 /// Returns the severity of each item of the list; `None` for steps and their parts.
@@ -236,12 +228,6 @@ impl<'a> PlanView<'a> {
         shown
     }
 
-    /// Builds at most so many lines for each warning and error.
-    fn digest(&self, most: usize) -> Vec<Line<'static>> {
-        let all = self.screen.shown.plan.findings.iter().filter(|finding| finding.severity != Severity::Info);
-        all.flat_map(|one| finding::beginning(&self.shortened(one), most, self.model, self.room)).collect()
-    }
-
     /// Adds the steps and findings of the plan; returns the lines of each, or an empty place if there are none. If `is_tight`,
     /// what needs no decision gets one line each.
     fn list(&self, order: Order, is_tight: bool, lines: &mut Vec<Line<'static>>) -> Vec<Range<usize>> {
@@ -252,7 +238,7 @@ impl<'a> PlanView<'a> {
             for (finding, item) in plan.decisive_findings().zip(&mut *of_findings).filter(|(one, _)| is_wanted(one)) {
                 let (from, finding) = (lines.len(), self.shortened(finding));
                 if is_tight && finding.severity == Severity::Info {
-                    lines.extend(finding::beginning(&finding, 1, self.model, self.room));
+                    lines.push(finding::beginning(&finding, self.model, self.room));
                 } else {
                     lines.extend(finding::lines(&finding, self.model, KeyContext::Plan, self.room));
                 }
@@ -267,7 +253,6 @@ impl<'a> PlanView<'a> {
         let leads = |finding: &Finding| match order {
             Order::StepsFirst => is_about_all(finding),
             Order::WarningsFirst => finding.severity != Severity::Info,
-            Order::Digest(_) => false,
         };
         findings(&leads, lines);
         paragraph(lines);
