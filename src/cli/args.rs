@@ -107,7 +107,7 @@ pub struct PinEditArgs {
 pub struct PinArgs {
     #[command(flatten)]
     pub edit: PinEditArgs,
-    /// Resolve drift: update the services to their pins, or accept what they run, also if it was rolled back
+    /// Resolve drift: update the services to their pins, or accept what they run, even if it was rolled back
     #[arg(long, value_enum, num_args = 0..=1, default_missing_value = "to-pin", require_equals = true)]
     #[arg(conflicts_with_all = ["pin", "unpin", "pins"])]
     pub drift: Option<DriftChoice>,
@@ -139,7 +139,7 @@ pub enum UpdateLevel {
 pub struct SurveyArgs {
     /// Only this group or service
     pub group: Option<String>,
-    /// Also ask for what Docker Hub counts as pulls: build times and base images, or the images of each index
+    /// Also make the requests that Docker Hub counts as pulls, for build times and base images, or the images of each index
     #[arg(long)]
     pub details: bool,
     /// Print JSON
@@ -170,10 +170,10 @@ pub struct PlanArgs {
     /// Update the services in this order; the others follow
     #[arg(long, value_name = "SERVICE,…", value_delimiter = ',')]
     pub order: Vec<String>,
-    /// Who updates a database of pgEdge; use the control plane, so that pins survive its updates
+    /// How to update a pgEdge database; pins survive the control plane's updates only if they go through it
     #[arg(long, value_enum, value_name = "WHO")]
     pub via: Option<ViaArg>,
-    /// Complete spec of that database (JSON), for the secrets and limits that the control plane does not give back
+    /// Complete spec of that database (JSON), for the secrets and limits that the control plane does not return
     #[arg(long, value_name = "FILE", value_parser = real_file)]
     pub spec: Option<PathBuf>,
     /// Update independent services together; members of a database still go one at a time
@@ -187,19 +187,19 @@ pub struct PlanArgs {
 #[derive(Clone, Debug, Default, PartialEq, Eq, clap::Args)]
 #[command(next_help_heading = "Plan")]
 pub struct CareArgs {
-    /// Let all nodes that may get a task pull the image before any task stops; the default for databases
+    /// Pull the image on all eligible nodes before any task stops; the default for databases
     #[arg(long)]
     pub pull_first: bool,
     /// Do not pull first
     #[arg(long, conflicts_with = "pull_first")]
     pub no_pull_first: bool,
-    /// Update N tasks of each service, then hold, and end with exit code 5; `resume` decides
+    /// Update N tasks of each service, then pause and exit with 5; use `resume` to continue or roll back
     #[arg(long, value_name = "N", value_parser = |text: &str| text.parse::<u64>().ok().filter(|tasks| *tasks > 0).ok_or("use a number of tasks, 1 or more"))]
     pub canary: Option<u64>,
     /// Watch the canary for this time (`5m`, at most `1d`), then release the rest if nothing failed
     #[arg(long, value_name = "TIME", value_parser = hold_time)]
     pub canary_for: Option<u64>,
-    /// Ask each new task: `http://:PORT/PATH`, `tcp://:PORT`, or `off`; default: the service's label `pinnace.probe`
+    /// Probe each new task: `http://:PORT/PATH`, `tcp://:PORT`, or `off`; default: the service's label `pinnace.probe`
     #[arg(long, value_name = "URL", value_parser = |text: &str| Probe::read(text).map(|_| text.to_owned()))]
     pub probe: Option<String>,
 }
@@ -217,7 +217,7 @@ pub enum ViaArg {
 #[derive(Clone, Debug, clap::Args)]
 #[command(next_help_heading = "Rollback")]
 pub struct RollbackArgs {
-    /// Restore only the image, also of a failing service; the plan says what stays
+    /// Restore only the image, even for a failing service; the plan says what stays
     #[arg(long, conflicts_with_all = ["with", "without"])]
     pub image_only: bool,
     /// Also restore these parts, by their names in the plan: `environment.DB_URL`, `secrets`, `all`; `SERVICE:PART` in one service
@@ -281,7 +281,7 @@ pub struct AckArgs {
     /// Accept an image that no registry confirms: a digest that ran here, or an image that was built on the nodes
     #[arg(long, alias = "unchecked")]
     pub unverified: bool,
-    /// Name of the protected cluster that you mean to change
+    /// Confirm a change to a protected cluster by its name
     #[arg(long = "ack-cluster", value_name = "NAME")]
     pub cluster: Option<String>,
 }
@@ -292,7 +292,7 @@ pub struct AckArgs {
 pub struct SharedApplyArgs {
     #[command(flatten)]
     pub ack: AckArgs,
-    /// Apply the other services if errors block some
+    /// Skip the services that errors block, and update the rest
     #[arg(long)]
     pub partial: bool,
     /// Stop after one service and leave the rest to `resume`
@@ -344,7 +344,7 @@ pub enum Verb {
     Status {
         /// Show only this group or service
         group: Option<String>,
-        /// Ask Patroni where its port is not published, by exec or a short job
+        /// Query Patroni members without a published port, using exec or a short job
         #[arg(long)]
         ask: bool,
         /// Print JSON
@@ -354,7 +354,7 @@ pub enum Verb {
     /// Show what is wrong with a service or a node, the likely cause, and the next step
     #[command(after_help = help::WHY)]
     Why {
-        /// GROUP, GROUP/SERVICE, or the name of a service; of a group, its services in trouble. Or a node
+        /// GROUP, GROUP/SERVICE, or the name of a service; for a group, explains its failing services. Also takes a node
         target: String,
         /// Print JSON
         #[arg(long, help_heading = "Output")]
@@ -374,9 +374,9 @@ pub enum Verb {
     /// Print every image that runs or that a rollback may need, so that a clean-up can skip it
     #[command(after_help = help::KEEP)]
     Keep(SurveyArgs),
-    /// Show the logs of a service or a group, merged in time
+    /// Show the logs of a service or a group, in time order
     Logs(LogsArgs),
-    /// Show the pins in force, and which of them decides the image of each service
+    /// Show the current pins, and which one applies to each service
     #[command(after_help = help::PINS)]
     Pins {
         /// Show only this group or service
@@ -384,7 +384,7 @@ pub enum Verb {
         /// Print the permanent fix: for pgEdge's API, for the stack file, or as a docker command
         #[arg(long, requires = "group", help_heading = "Output")]
         permanent: bool,
-        /// Write the images of pins and rollbacks into this stack file, and change nothing else of it; `-` filters standard input
+        /// Write the images of pins and rollbacks into this stack file, and change nothing else in it; `-` filters standard input
         #[arg(long, value_name = "FILE", requires = "group", conflicts_with = "permanent", help_heading = "Output")]
         write: Option<PathBuf>,
         /// Print JSON
@@ -524,7 +524,7 @@ pub enum Verb {
         /// Keep watching, and record on this machine what happens, as an open console does; ends on SIGTERM
         #[arg(long, short, conflicts_with = "group")]
         follow: bool,
-        /// Name of the protected cluster whose journal you mean to write to
+        /// Confirm writing to a protected cluster's journal by its name
         #[arg(long, value_name = "NAME", conflicts_with = "follow")]
         ack_cluster: Option<String>,
         /// Print JSON
@@ -565,7 +565,7 @@ pub enum Verb {
         #[arg(long, help_heading = "Output")]
         json: bool,
     },
-    /// Print the code that completes commands and names of the swarm in your shell
+    /// Print a shell completion script for commands and names
     #[command(after_help = help::COMPLETIONS)]
     Completions {
         /// Shell to complete in
@@ -610,7 +610,7 @@ pub struct CommonArgs {
     /// Change nothing in the swarm, and write no files but those you ask for
     #[arg(long, global = true)]
     pub read_only: bool,
-    /// Print all of a plan, and each phase of a change with its time
+    /// Print the full plan, and the time of each phase of a change
     #[arg(long, global = true)]
     pub verbose: bool,
     /// Where to store the journal; use `disk` if you may not create configs in the swarm: other managers then do not see it
@@ -692,7 +692,7 @@ pub struct SearchArgs {
     /// Search for images that are built on this base image
     #[arg(long, value_name = "IMAGE", conflicts_with_all = ["image", "package"])]
     pub base: Option<String>,
-    /// Search for images that contain this package, by the lists that their builder attached (SBOM)
+    /// Search for images that contain this package, according to their SBOM
     #[arg(long, value_name = "NAME[@VERSION]", conflicts_with = "image")]
     pub package: Option<String>,
     /// Print JSON
@@ -710,10 +710,10 @@ fn line_count(text: &str) -> Result<u32, &'static str> {
 pub struct LogsArgs {
     /// GROUP, GROUP/SERVICE, the name of a service, or SERVICE.SLOT for the tasks of one slot
     pub target: String,
-    /// Start at this time: a duration (`5m`, `2h30m`), a time of day (`03:10`), a date (`2026-12-26 03:10`) or seconds since 1970; else with the last lines of each task
+    /// Start at this time: a duration (`5m`, `2h30m`), a time of day (`03:10`), a date (`2026-12-26 03:10`) or seconds since 1970; default: the last lines of each task
     #[arg(long, value_name = "TIME")]
     pub since: Option<String>,
-    /// Print only lines with this text, in upper or lower case
+    /// Print only lines that contain this text, ignoring case
     #[arg(long, value_name = "TEXT")]
     pub grep: Option<String>,
     /// Start with at most this many lines of each task; `all` is 50,000
@@ -722,10 +722,10 @@ pub struct LogsArgs {
     /// Accepted as `docker service logs` does: lines always have their times
     #[arg(long, short, hide = true)]
     pub timestamps: bool,
-    /// Wait for new lines; end with ctrl-c
+    /// Follow the log until ctrl-c
     #[arg(long, short)]
     pub follow: bool,
-    /// Print JSON, an object for each line
+    /// Print JSON, one object per line
     #[arg(long, help_heading = "Output")]
     pub json: bool,
 }
@@ -747,7 +747,7 @@ pub struct ScaleArgs {
     /// Scale the services in this order; the others follow
     #[arg(long, value_name = "SERVICE,…", value_delimiter = ',', help_heading = "Plan")]
     pub order: Vec<String>,
-    /// Override an error that rests on a guess from names; the reason of the change records it
+    /// Override an error that is inferred from names; it is recorded in the change's reason
     #[arg(long, value_name = "CODE", value_delimiter = ',', value_parser = GUESSES.map(Code::name), help_heading = "Plan")]
     pub allow: Vec<String>,
     #[command(flatten)]
@@ -776,7 +776,7 @@ pub struct ResumeChoice {
 /// The subcommands of `journal`.
 #[derive(Clone, Debug, Subcommand)]
 pub enum JournalVerb {
-    /// List the entries that cannot be read or contradict others, with what they harm; exit code 1 if there are any
+    /// List the entries that cannot be read or contradict others, and what they affect; exit code 1 if there are any
     Check {
         /// Print JSON
         #[arg(long, help_heading = "Output")]
@@ -815,10 +815,10 @@ pub struct InspectArgs {
     /// List the tags of the repository, with their ages and digests; those like the given tag first
     #[arg(long, conflicts_with_all = ["contract", "platform", "files"])]
     pub tags: bool,
-    /// Look up the first 30 tags also at a registry that counts pulls
+    /// Look up the first 30 tags, even if the registry counts them as pulls
     #[arg(long, requires = "tags")]
     pub details: bool,
-    /// Use this registry, `host[:port]`, as an engine uses an insecure one: HTTPS without a check of its certificate, else plain HTTP; can be repeated
+    /// Treat this registry, `host[:port]`, as insecure: use HTTPS without verifying its certificate, or else plain HTTP; can be repeated
     #[arg(long, value_name = "HOST")]
     pub plain_http: Vec<String>,
     /// Print JSON
@@ -836,12 +836,12 @@ pub struct EventsArgs {
     #[arg(long, value_name = "WHEN", help_heading = "Output")]
     pub since: Option<String>,
     /// Show only what happened until then, written as for `--since`
-#[arg(long, value_name = "WHEN", conflicts_with = "follow", help_heading = "Output")]
-pub until: Option<String>,
-/// Go on until interrupted, and record what happens
+    #[arg(long, value_name = "WHEN", conflicts_with = "follow", help_heading = "Output")]
+    pub until: Option<String>,
+    /// Keep watching until interrupted, and record what happens
     #[arg(long, short, help_heading = "Output")]
     pub follow: bool,
-    /// Print JSON, one event a line
+    /// Print JSON, one event per line
     #[arg(long, help_heading = "Output")]
     pub json: bool,
 }
@@ -869,7 +869,7 @@ pub enum ConfigVerb {
     Init,
     /// Check the configuration, keymaps, themes and contracts; exit code 1 if there are mistakes
     Check,
-    /// Print where the configuration and the files that pinnace writes are
+    /// Print the paths of the configuration and of the files that pinnace writes
     Path,
 }
 
@@ -887,7 +887,7 @@ pub enum CompletionShell {
 /// The subcommands of `node`.
 #[derive(Clone, Debug, Subcommand)]
 pub enum NodeVerb {
-    /// Move the tasks away from nodes, for maintenance: what stops and what returns is shown first
+    /// Move all tasks off nodes for maintenance, after showing what happens to each
     Drain(NodeArgs),
     /// Stop scheduling tasks on nodes; running tasks stay
     Pause(NodeArgs),
@@ -897,9 +897,9 @@ pub enum NodeVerb {
     Promote(NodeArgs),
     /// Demote managers to workers
     Demote(NodeArgs),
-    /// Set or remove labels of a node: the tasks that come or go are shown first
+    /// Set or remove labels of a node: the tasks that start or stop are shown first
     Label(NodeLabelArgs),
-    /// Remove nodes that are down and never come back; a manager has to be demoted first
+    /// Remove nodes that are down for good; demote a manager first
     #[command(alias = "remove")]
     Rm(NodeArgs),
 }
@@ -933,7 +933,7 @@ pub struct NodeLabelArgs {
 // It is about images, and kept so that scripts can pass the same options everywhere.
 #[command(mut_arg("unverified", |arg| arg.hide(true)))]
 pub struct NodeOptions {
-    /// Stop a member of a cluster in spite of this error; the reason of the change records it
+    /// Stop a member of a cluster in spite of this error; it is recorded in the change's reason
     #[arg(long, value_name = "CODE", value_delimiter = ',', value_parser = [Code::NoReplicaStreams, Code::ClusterNotWhole, Code::DcsDown].map(Code::name), help_heading = "Plan")]
     pub allow: Vec<String>,
     /// Print the plan, and do not apply it
@@ -955,7 +955,7 @@ pub enum DriftChoice {
     /// Update the services to their pins
     #[value(alias = "back")]
     ToPin,
-    /// Pin what the services run, and accept what is back after a rollback; no service is touched
+    /// Pin what the services run, and accept revisions that returned after a rollback; no service is touched
     Accept,
 }
 

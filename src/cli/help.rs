@@ -56,17 +56,17 @@ Examples:
   pinnace status storefront --json";
 pub(super) const WHY: &str = "\
 Examples:
-  pinnace why shop_api          its last words, the suspects and the next step; exit code 1 if something is wrong
-  pinnace why stack/shop        every service of the stack that is in trouble, the root first
+  pinnace why shop_api          its error, the likely cause and the next step; exit code 1 if something is wrong
+  pinnace why stack/shop        every failing service of the stack, the root cause first
   pinnace why worker-3          what fails on a node, and where its tasks went if it is drained or lost";
 pub(super) const RELEASES: &str = "\
 Examples:
-  pinnace releases enable             once for a swarm
+  pinnace releases enable             once per swarm
   pinnace releases shop               what changed in each release of a stack
   pinnace rollback shop --release 3   go back to one of them";
 pub(super) const WHERE: &str = "\
 Examples:
-  pinnace where ghcr.io/acme/api:1.7     in the clusters of the configuration and the present one
+  pinnace where ghcr.io/acme/api:1.7     in the clusters of the configuration and the current one
   pinnace where sha256:5b0b…             a digest or its beginning: of an index, or of one platform
   pinnace where --base debian:12 --all   also in all Docker contexts
   pinnace where --package openssl@3.0.17 --json";
@@ -81,10 +81,10 @@ Examples:
   pinnace keep --json     with the services that need each";
 pub(super) const LOGS: &str = "\
 Examples:
-  pinnace logs shop_api                           the last lines of each task, in the order of their times
+  pinnace logs shop_api                           the last lines of each task, in time order
   pinnace logs shop_api --since 5m --grep error   in upper or lower case
   pinnace logs stack/shop --since 03:10 --follow  every service of the stack, until ctrl-c
-  pinnace logs shop_api.2 --json                  only the tasks of slot 2, an object for each line";
+  pinnace logs shop_api.2 --json                  only the tasks of slot 2, one object per line";
 pub(super) const PINS: &str = "\
 Examples:
   pinnace pins storefront
@@ -108,7 +108,7 @@ Examples:
 pub(super) const DEPLOY: &str = "\
 Examples:
   pinnace deploy shop --stack-file stack.yml --dry-run    show the difference
-  pinnace deploy shop --stack-file stack.yml              exit code 1 if it failed and went back
+  pinnace deploy shop --stack-file stack.yml              exit code 1 if it failed and was rolled back
   pinnace deploy shop -f stack.yml -f prod.yml --prune --with-registry-auth --ack";
 
 pub(super) const WAIT: &str = "\
@@ -147,7 +147,7 @@ Examples:
   pinnace scale web_api=+2                two more than it has; -2 for two fewer
   pinnace scale web_api=0 web_job=0       stop two services of a stack
   pinnace scale web_api=start             start it with the number it had
-  pinnace rollback web --to CHANGE        take that change back";
+  pinnace rollback web --to CHANGE        undo that change";
 pub(super) const RESUME: &str = "\
 Examples:
   pinnace resume shop#3                 show what each choice would do

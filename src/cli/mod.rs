@@ -211,6 +211,7 @@ async fn verb(cli: &CliContext, verb: Verb) -> Result<Exit, Failure> {
 async fn console(cli: &CliContext, record: Option<PathBuf>) -> Result<Exit, Failure> {
     let parts = ConsoleSetup { record, ..console_clusters::console_setup(cli)? };
     let shown = crate::console::console(parts).await;
-    shown.map_err(|error| usage(error.to_string(), "use `pinnace status` or another verb: they need no terminal"))?;
+    shown
+        .map_err(|error| usage(error.to_string(), "use `pinnace status` or another command: they need no terminal"))?;
     Ok(Exit::Done)
 }

@@ -49,7 +49,11 @@ impl LayoutWriter {
                 let written = spawn_blocking(write).await;
                 if let Ok(Err(error)) = written {
                     let text = format!("cannot save the layout of the console: {error}");
-                    inbox.send(notice(Severity::Warning, text, "the next console begins with the usual one".into()));
+                    inbox.send(notice(
+                        Severity::Warning,
+                        text,
+                        "the next console starts with the default layout".into(),
+                    ));
                 }
             }
         });

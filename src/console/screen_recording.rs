@@ -2,9 +2,8 @@
 
 use std::time::Duration;
 
-use serde::Deserialize;
-
 use pinnace_core::time::Time;
+use serde::Deserialize;
 
 /// The largest width and height of a recorded screen.
 const LARGEST: u16 = 1000;
@@ -59,7 +58,7 @@ impl ScreenRecording {
         let mut lines = text.lines().zip(1..).filter(|(line, _)| !line.trim().is_empty());
         let (first, _) = lines.next().ok_or("it is empty")?;
         let header: Header =
-            serde_json::from_str(first).map_err(|error| format!("line 1 is not that of a recording: {error}"))?;
+            serde_json::from_str(first).map_err(|error| format!("line 1 is not a recording's header: {error}"))?;
         if header.version != 2 {
             return Err(format!("line 1: version {} of the format is not known; version 2 is", header.version));
         }
@@ -129,7 +128,7 @@ mod tests {
     fn another_file_is_refused_with_its_line() {
         for (text, why) in [
             ("", "it is empty"),
-            ("hello", "line 1 is not that of a recording: expected value at line 1 column 1"),
+            ("hello", "line 1 is not a recording's header: expected value at line 1 column 1"),
             (
                 "{\"version\": 3, \"width\": 80, \"height\": 24}",
                 "line 1: version 3 of the format is not known; version 2 is",

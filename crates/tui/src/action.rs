@@ -25,11 +25,11 @@ macro_rules! actions {
 
 actions! {
     // Actions for an engineer on call.
-    Rollback, "rollback", "roll back", "Opens the plan that rolls back to what ran before; while a change runs, rolls it back at once.";
+    Rollback, "rollback", "roll back", "Plans a rollback to what worked before; while a change runs, rolls it back at once.";
     Candidates, "candidates", "earlier images", "Lists what this service can be rolled back to: its revisions, the images it ran, and tags of its repository. On a stack, lists its releases.";
     Why, "why", "why pending", "Shows why a task of this service is pending, node by node, and what would help.";
     Pins, "pins", "pins", "Opens the pins of this group, with the cursor on this service.";
-    PickImage, "pick-image", "change image", "Lists the tags to change the image of this service to, the newest like it first; the picked one opens the plan that pins it.";
+    PickImage, "pick-image", "change image", "Lists this service's tags, with the newest similar ones first. Pick one to plan the update.";
     Plan, "plan", "plan", "Opens the plan for the edited pins.";
     ToPin, "to-pin", "to pin", "Opens the plan that undoes drift: it updates the services back to their pins.";
     AcceptDrift, "accept-drift", "accept", "Opens the plan that accepts what another client deployed, against a pin or a rollback; it updates no service.";
@@ -38,9 +38,9 @@ actions! {
     Redeploy, "redeploy", "redeploy", "Opens the plan that restarts the tasks of this service, or of its group; among the nodes, those that are unevenly spread, to rebalance them.";
     ScaleUp, "scale-up", "scale up", "Opens the plan that adds a replica to this service, or starts it again with its last number; in that plan, adds one more.";
     ScaleDown, "scale-down", "scale down", "Opens the plan that removes a replica from this service, or stops it; in that plan, removes one more.";
-    SetReplicas, "set-replicas", "replicas", "Plans the number of replicas that you type for this service; 0 stops it.";
-    Variables, "variables", "env, limits", "Shows the memory and CPU limits and the environment variables of this service; an edit of one opens the plan of that hotfix.";
-    AddVariable, "add-variable", "add a variable", "Plans the variable that you type as NAME=VALUE.";
+    SetReplicas, "set-replicas", "replicas", "Changes the replica count of this service; 0 stops it.";
+    Variables, "variables", "env, limits", "Shows the memory and CPU limits and the environment variables of this service; edit one to plan a hotfix.";
+    AddVariable, "add-variable", "add a variable", "Adds a variable, typed as NAME=VALUE, and shows the plan.";
     Unset, "unset", "remove", "Plans the removal of the selected variable or limit.";
     NodeActions, "node-actions", "drain, pause …", "Lists what can be done with this node: drain, pause, activate, label, promote, demote or remove it; the picked action opens its plan.";
     Outdated, "outdated", "outdated", "Lists the services that have a newer build or version, and plans their updates.";
@@ -63,22 +63,22 @@ actions! {
 
     // The plan.
     Apply, "apply", "apply", "Applies the plan.";
-    EndWatch, "end-watch", "end watch, apply", "Ends the change that this plan waits for, if that is only being watched, and then applies the plan, unless it has something new to say.";
+    EndWatch, "end-watch", "end watch, apply", "Ends the change that this plan waits for, if that is only being watched, and then applies the plan, unless the plan has changed.";
     Acknowledge, "acknowledge", "acknowledge", "Acknowledges the warnings, so that the plan can be applied.";
     AcceptUnverified, "accept-unverified", "use unverified", "Accepts images that no registry confirms: they ran here, or are local.";
     StopFirst, "stop-first", "set stop-first", "Switches start-first services whose tasks could clash, such as databases, to stop-first, or back.";
-    Override, "override", "override", "Allows an error that rests on a guess from names, or a risk to a database, or takes that back; the reason of the change records it.";
+    Override, "override", "override", "Allows an error that is inferred from names, or a risk to a database, or withdraws that; it is recorded in the change's reason.";
     WholeDeploy, "whole-deploy", "whole deploy", "Adds the healthy services that were deployed with the failing ones to this rollback, or leaves them out again.";
     AllAtOnce, "all-at-once", "all at once", "Switches between replacing all bad tasks of a service together, never those of a database, and its rollback policy.";
     Values, "values", "values", "Shows the value of this variable, or those of the parts of this rollback, read from the engine now; they are never recorded or copied.";
-    LeaveOut, "leave-out", "leave out", "Leaves this service out of the plan, or takes it in again.";
-    StepMode, "step-mode", "pause after each", "Switches between pauses after each service and no pauses.";
+    LeaveOut, "leave-out", "leave out", "Leaves this service out of the plan, or includes it again.";
+    StepMode, "step-mode", "pause after each", "Turns the pause after each service on or off.";
     MoveUnitDown, "move-unit-down", "move down", "Moves this service after the next one.";
     MoveUnitUp, "move-unit-up", "move up", "Moves this service before the previous one.";
 
     Credentials, "credentials", "use my login", "Switches between the credentials stored in the services and your own.";
     StartFirst, "start-first", "set start-first", "Switches between the services' own update order and starting new tasks before old ones stop.";
-    Via, "via", "control plane", "Switches between updating the services of a database directly, and through its control plane, where pins last.";
+    Via, "via", "control plane", "Switches between updating the services of a database directly, and through its control plane, where pins are permanent.";
     Canary, "canary", "canary first", "Switches between updating all tasks, and one task of each service before the change holds for your decision.";
     PullFirst, "pull-first", "pull first", "Switches between pulling the image on all nodes before any task stops, and as each task starts.";
     Newest, "newest", "newest", "Switches between the digests that run and those the tags name now.";
@@ -92,8 +92,8 @@ actions! {
     EarlierTask, "earlier-task", "earlier task", "Shows only the task that ended last; then the one before it in its slot.";
     LaterTask, "later-task", "later task", "Shows the task that came after this one in its slot; after the newest, all tasks.";
     Follow, "follow", "follow", "Follows the end of the log, or holds the lines on the screen.";
-    Wrap, "wrap", "wrap", "Continues long lines on the next row, or cuts them off; the arrows move sideways.";
-    Since, "since", "since", "Reads the log from a time on, such as 5m ago or 03:10.";
+    Wrap, "wrap", "wrap", "Wraps long lines, or cuts them off; the arrows move sideways.";
+    Since, "since", "since", "Reads the log from a given time, such as 5m ago or 03:10.";
     SaveLog, "save-log", "save", "Saves the shown lines to a file, with time and task.";
 
     // A running change, or one left unfinished.
@@ -114,11 +114,11 @@ actions! {
     LeaveEditor, "leave-editor", "leave editor", "Leaves the editor: single keys are commands again. The draft is saved.";
     Revert, "revert", "revert", "Discards the draft and shows the pins in force.";
     Undo, "undo", "undo", "Undoes the last edit.";
-    Redo, "redo", "redo", "Repeats the edit that was undone last.";
+    Redo, "redo", "redo", "Redoes the last undone edit.";
 
     // Navigation.
     Back, "back", "back", "Closes this screen or window.";
-    Forward, "forward", "forward", "Opens the screen again that was closed last.";
+    Forward, "forward", "forward", "Reopens the last closed screen.";
     NextTrouble, "next-trouble", "next trouble", "Moves to the next row or line with a problem.";
     PreviousTrouble, "previous-trouble", "previous trouble", "Moves to the previous row or line with a problem.";
     Mark, "mark", "mark", "Marks this row, or removes its mark, and moves on; then the keys that change something act on all marked rows.";
@@ -146,11 +146,11 @@ actions! {
     Tour, "tour", "tour", "Shows or hides the tour of the demo.";
     Mouse, "mouse", "mouse", "Turns the mouse on or off. On: a click selects, a double click opens, the wheel moves, and the keys in the footer can be clicked. Off: the terminal selects text.";
     ThemePicker, "theme-picker", "theme", "Lists the themes to choose from.";
-    Refresh, "refresh", "refresh", "Reads the swarm again, at once.";
-    Redraw, "redraw", "redraw", "Draws the whole screen again.";
-    Quit, "quit", "quit", "Ends the console; asks first while a change is running.";
-    ForceQuit, "force-quit", "quit now", "Ends the console from anywhere, also from a text; asks first while a change is running.";
-    Suspend, "suspend", "suspend", "Gives the terminal back to the shell until `fg`; not while a change is running.";
+    Refresh, "refresh", "refresh", "Refreshes the swarm's state now.";
+    Redraw, "redraw", "redraw", "Redraws the screen.";
+    Quit, "quit", "quit", "Quits the console; asks first while a change is running.";
+    ForceQuit, "force-quit", "quit now", "Quits the console from anywhere, also from a text; asks first while a change is running.";
+    Suspend, "suspend", "suspend", "Suspends the console until `fg`; not while a change is running.";
 
     // Inside a text.
     CursorLeft, "cursor-left", "left", "Moves the cursor left by a character.";

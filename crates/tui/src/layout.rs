@@ -300,14 +300,19 @@ impl PinsLayout {
 pub fn pins(size: TerminalSize, body: Rect) -> PinsLayout {
     let mut text = body;
     let title = text.take_top(1);
+    let mut images = text;
     if size.is_wide() {
-        let side = (size.width / 3).clamp(40, 66);
-        let mut images = text;
-        text = images.take_left(size.width - side);
-        return PinsLayout { title, text, images };
+        text = images.take_left(size.width - (size.width / 3).clamp(40, 66));
+    } else {
+        images = text.take_bottom(if size.height >= TALL { text.height / 3 } else { 1 });
     }
-    let below = if size.height >= TALL { text.height / 3 } else { 1 };
-    let images = text.take_bottom(below);
+    if size.has_edges() {
+        text = size.inside(text);
+        let _ = text.take_top(1);
+        if images.height > 1 {
+            images = size.inside(images);
+        }
+    }
     PinsLayout { title, text, images }
 }
 

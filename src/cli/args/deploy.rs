@@ -22,16 +22,16 @@ pub struct DeployArgs {
     /// Leave these services as they are
     #[arg(long, value_name = "SERVICE", value_delimiter = ',', value_parser = not_blank)]
     pub skip: Vec<String>,
-    /// Wait this long for what is stuck, then fail; a rollback has its own time, and a job keeps running
+    /// Fail if the deploy is still stuck after this time; this limits neither a rollback nor a running job
     #[arg(long, value_name = "TIME", value_parser = parse_seconds)]
     pub timeout: Option<u64>,
-    /// Remove the services that the file does not have, once the rest works
+    /// Remove the services that are not in the file, once the rest works
     #[arg(long)]
     pub prune: bool,
     /// Deploy an edited config or secret under a new name; its path in the container stays
     #[arg(long)]
     pub rotate: bool,
-    /// Give the services your login for their registry
+    /// Send your registry credentials to the services
     #[arg(long)]
     pub with_registry_auth: bool,
     /// When Docker asks the registry for an image's digest and platforms

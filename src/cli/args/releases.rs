@@ -18,7 +18,7 @@ pub enum ReleasesVerb {
         /// Number of releases to keep for each group, up to 100; default: 10
         #[arg(long, value_name = "N", value_parser = clap::value_parser!(u8).range(1..=100))]
         keep: Option<u8>,
-        /// Name of the protected cluster that you mean to change
+        /// Confirm a change to a protected cluster by its name
         #[arg(long, value_name = "NAME")]
         ack_cluster: Option<String>,
     },
@@ -41,7 +41,7 @@ pub struct RemovalArgs {
     /// Acknowledge that this cannot be undone
     #[arg(long, alias = "yes")]
     pub ack: bool,
-    /// Name of the protected cluster that you mean to change
+    /// Confirm a change to a protected cluster by its name
     #[arg(long, value_name = "NAME")]
     pub ack_cluster: Option<String>,
 }

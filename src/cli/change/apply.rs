@@ -132,8 +132,9 @@ pub async fn show_or_apply(
 pub(super) async fn compare_secrets(session: &Session, names: &[String]) -> Result<(), Failure> {
     for name in names {
         if !session.cluster.docker.is_same_secret(name).await? {
-            let message =
-                format!("not started: the secret {name} has other content in the swarm, which never changes one");
+            let message = format!(
+                "not started: the secret {name} already exists with different content, which Docker cannot change"
+            );
             return Err(trouble(message, Rotate::HINT));
         }
     }
@@ -383,18 +384,18 @@ fn choices(session: &Session, change: &str, plan: &Plan, outcome: &RunOutcome, p
             let has_way_back = plan.kind != PlanKind::Redeploy && !plan.is_rollback();
             if has_way_back && progress.has_way_back(plan) {
                 out.note(&format!(
-                    "what next: take back what it changed with `pinnace rollback {group} --to {change}{cluster}`"
+                    "what next: undo what it changed with `pinnace rollback {group} --to {change}{cluster}`"
                 ));
             }
         }
         RunOutcome::Detached if let Some(step) = progress.held().and_then(|at| plan.steps.get(at)) => {
             let back = if progress.carries_beside_hold() {
                 format!(
-                    "it undoes the whole change; `pinnace rollback {}{cluster}` takes only the canary back",
+                    "it undoes the whole change; `pinnace rollback {}{cluster}` rolls back only the canary",
                     quoted(&step.name)
                 )
             } else {
-                "it takes the canary back".to_owned()
+                "it rolls back the canary".to_owned()
             };
             out.note(&format!(
                 "what next: `pinnace resume {change}{cluster} --continue` releases the rest; with `--roll-back` {back}"
@@ -405,7 +406,7 @@ fn choices(session: &Session, change: &str, plan: &Plan, outcome: &RunOutcome, p
         }
         RunOutcome::Detached | RunOutcome::Lost(_) | RunOutcome::Unfinished(_) => {
             out.note(&format!(
-                "what next: `pinnace resume {change}{cluster}` lists how to go on: --continue, --roll-back or --keep"
+                "what next: `pinnace resume {change}{cluster}` lists how to continue: --continue, --roll-back or --keep"
             ));
         }
     }

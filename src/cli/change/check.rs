@@ -117,7 +117,7 @@ pub(super) fn report(
     }
     out.findings(&findings);
     for Coverage { repositories, images } in &checked.trust {
-        out.line(&format!("the rule of trust for {} covered {images} of {}", repositories.join(", "), checked.what));
+        out.line(&format!("the trust rule for {} covered {images} of {}", repositories.join(", "), checked.what));
     }
     exit
 }

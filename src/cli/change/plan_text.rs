@@ -83,7 +83,7 @@ fn change_rows(plan: &Plan, at: usize, step: &Step) -> Vec<Vec<String>> {
     let effect = match step.effect.moves() {
         _ if step.action == StepAction::Blocked => "blocked by an error".to_owned(),
         _ if step.is_job() && step.effect.restarts + step.effect.starts > 0 => {
-            "job: runs to its end, and is never rolled back".to_owned()
+            "job: runs to completion, and is never rolled back".to_owned()
         }
         _ if step.expects.workload == Workload::Periodic && step.changes_service() => {
             "periodic: not waited for".to_owned()

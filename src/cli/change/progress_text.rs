@@ -167,7 +167,7 @@ impl Printer<'_> {
             ChangeEventKind::Asked { question: Question::Held { unit } } => about(unit, "held"),
             ChangeEventKind::Ordered { order: OperatorCommand::Detach } if progress.held().is_some() => return None,
             ChangeEventKind::Ordered { order: OperatorCommand::Detach } => "leaving the change unfinished".to_owned(),
-            ChangeEventKind::Ordered { order: OperatorCommand::Stop } => "no further step is begun".to_owned(),
+            ChangeEventKind::Ordered { order: OperatorCommand::Stop } => "no further step will start".to_owned(),
             ChangeEventKind::Ordered { order } => format!("order: {}", order.label()),
             ChangeEventKind::Lost { why } => format!("lost the claim: {why}"),
             ChangeEventKind::Ended { text, .. } => text.clone(),

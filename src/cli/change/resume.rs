@@ -92,7 +92,7 @@ pub async fn run(
     // The risk to the data comes first: it may change the operator's mind about all the rest.
     let needs = request.needs(session.own_guard(), &consent(how));
     if let Some(need) = needs.iter().find(|need| matches!(need, Need::DataChanged { .. })) {
-        let hint = "add `--ack` to roll back all the same, or use `--keep`".into();
+        let hint = "add `--ack` to roll back anyway, or use `--keep`".into();
         return Err(Failure { message: format!("not rolled back: {need}"), hint, exit: Exit::Choice });
     }
     let admitted = admit_takeover(&session, &slot, request, how).await?;
@@ -121,7 +121,7 @@ fn offer_end_of_hold(session: &Session, change: &str, service: &Service) {
         clean(&out::short(service.image()))
     ));
     let effect = if service.is_held() {
-        out.line("that rollout has the hold's update policy, and stands still after its first tasks");
+        out.line("that rollout has the hold's update policy, and stalls after its first tasks");
         "restore the update policy, so that it reaches all tasks, and end the change"
     } else {
         "end the change"

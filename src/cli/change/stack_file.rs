@@ -42,8 +42,8 @@ fn stack(world: &World, name: &str) -> Result<(GroupKey, Scope), Failure> {
     let (group, scope) = selector::target(world, name)?;
     if group.kind != GroupKind::Stack {
         return Err(usage(
-            format!("{group} is no stack, so it has no stack file"),
-            "`pinnace pins GROUP --permanent` says what makes its pins last",
+            format!("{group} is not a stack, so it has no stack file"),
+            "`pinnace pins GROUP --permanent` says what makes its pins permanent",
         ));
     }
     Ok((group, scope))
@@ -116,7 +116,7 @@ pub async fn check(cli: &CliContext, name: &str, file: &Path, allow: &[Code], js
     let mut world = session.world().await?;
     if let Some(mistake) = &session.config.settings.locked_by {
         let message =
-            format!("not checked: the mistake in line {} of the configuration may hide a rule of trust", mistake.line);
+            format!("not checked: the mistake in line {} of the configuration may hide a trust rule", mistake.line);
         return Err(trouble(message, "`pinnace config check` lists what to correct"));
     }
     let (group, scope) = match selector::target(&world, name) {

@@ -43,7 +43,7 @@ pub(super) async fn plan(
         }
         if remarks.len() == before {
             for nothing in drawn.draft.plan.findings.iter_mut().filter(|finding| finding.is(Code::NothingToDo)) {
-                nothing.message = format!("nothing to do: no service has a safe update of the level {}", level.label());
+                nothing.message = format!("nothing to do: no service has a safe update at level {}", level.label());
             }
             drawn.draft.plan.findings.append(&mut remarks);
             return Ok(drawn);

@@ -77,9 +77,9 @@ fn guard_refusal(need: &Need, cluster: &str) -> Option<Failure> {
         ),
         Need::ReadOnly => (
             format!("cluster {cluster} is read-only here"),
-            "leave out `--read-only`, or ask who set `read_only` in the configuration".to_owned(),
+            "leave out `--read-only`, or ask whoever set `read_only` in the configuration".to_owned(),
         ),
-        Need::ClusterName(_) => (need.to_string(), format!("name it if you mean it: `--ack-cluster {cluster}`")),
+        Need::ClusterName(_) => (need.to_string(), format!("confirm it by name: `--ack-cluster {cluster}`")),
         Need::Reason(_) => (need.to_string(), "add one: `--reason TEXT`".to_owned()),
         _ => return None,
     };
@@ -97,11 +97,11 @@ fn plan_refusal(need: &Need, plan: &Plan, how: &SharedApplyArgs) -> Failure {
     let acknowledge = format!("read the warnings; add `--ack={list}` to acknowledge them{step}");
     let (hint, exit) = match need {
         Need::Partial { .. } => {
-            ("read the errors: each names what to do first; `--partial` applies the others", Exit::Choice)
+            ("read the errors: each says what to do first; `--partial` applies the others", Exit::Choice)
         }
-        _ if plan.count(Severity::Error) > 0 => ("read the errors: each names what to do first", Exit::Trouble),
+        _ if plan.count(Severity::Error) > 0 => ("read the errors: each says what to do first", Exit::Trouble),
         Need::Unverified(_) => {
-            ("read where the image is known to be; add `--unverified` to go on without its registry", Exit::Choice)
+            ("read where the image is known to be; add `--unverified` to continue without its registry", Exit::Choice)
         }
         _ => (acknowledge.as_str(), Exit::Choice),
     };

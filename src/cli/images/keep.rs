@@ -96,7 +96,7 @@ async fn add_parts(session: &Session, all: &mut BTreeMap<String, NeededImage>, a
         if let Some(why) = fact.failed().filter(|why| **why != LookupError::NotFound) {
             gaps.insert(why.sentence(&image.host, "such image"));
         }
-        gaps.extend((!fact.answered()).then(|| format!("{} counts pulls; `--details` asks all the same", image.host)));
+        gaps.extend((!fact.answered()).then(|| format!("{} counts pulls; `--details` asks anyway", image.host)));
     }
     gaps
 }

@@ -27,7 +27,7 @@ pub async fn read(
             Some(DatabaseReport::Silent(why)) => why.clone(),
             Some(DatabaseReport::Patroni(survey)) if survey.source == Source::Log && !survey.clusters.is_empty() => {
                 let instead = match effort {
-                    _ if session.cluster.docker.is_read_only() => "read-only mode makes neither an exec nor a job",
+                    _ if session.cluster.docker.is_read_only() => "read-only mode allows neither an exec nor a job",
                     Effort::Ask => "no member runs",
                     _ => "`pinnace status --ask` asks Patroni, by exec or a short job",
                 };

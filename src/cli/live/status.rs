@@ -37,17 +37,16 @@ pub async fn run(cli: &CliContext, group: Option<&str>, asks: bool, json: bool) 
     let effort = if asks { Effort::Ask } else { Effort::Watch };
     databases::read(&session, &mut world, |group| only.is_none_or(|only| only == group), effort).await?;
     let mut returned = returned::read(&session, &mut world, only).await.unwrap_or_else(|failure| {
-        session.out.note(&format!(
-            "warning: whether something that was rolled back is back is not known: {}",
-            failure.message
-        ));
+        session
+            .out
+            .note(&format!("warning: cannot check whether a rolled-back revision has returned: {}", failure.message));
         BTreeMap::new()
     });
     returned.retain(|id, _| world.services.get(id).is_some_and(is_shown));
     let mut drifted = drift::read(&session, &mut world, only).await.unwrap_or_else(|failure| {
         session
             .out
-            .note(&format!("warning: whether a service has drifted from its pin is not known: {}", failure.message));
+            .note(&format!("warning: cannot check whether a service has drifted from its pin: {}", failure.message));
         BTreeMap::new()
     });
     let facts = diagnoses::read(&session, &mut world, is_shown).await;
@@ -130,7 +129,7 @@ fn hints(session: &Session, status: &StatusOutput, world: &World, only: Option<&
             format!("undo that with `pinnace rollback {name}{cluster}`")
         };
         let keep = format!("keep it with `pinnace apply {group} --drift=accept{cluster}`");
-        session.out.note(&clean(&format!("{name} has again what was rolled back: {undo}, or {keep}")));
+        session.out.note(&clean(&format!("{name} runs a rolled-back revision again: {undo}, or {keep}")));
     }
     let drifted = status.services.iter().filter(|service| service.drifted_from.is_some() && service.returned.is_none());
     for group in drifted.map(|service| quoted(&service.group)).collect::<BTreeSet<_>>() {

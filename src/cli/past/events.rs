@@ -27,8 +27,8 @@ pub async fn run(cli: &CliContext, args: &EventsArgs) -> Result<Exit, Failure> {
     let since = args.since.as_deref().map(|text| parse_since(text, now, offset())).transpose();
     let since = since.map_err(|message| usage(message, "`--since 2h` shows the last two hours"))?;
     let until = args.until.as_deref().map(|text| parse_since(text, now, offset())).transpose();
-let until = until.map_err(|message| usage(message, "`--until 2h` leaves out the last two hours"))?;
-let mut world = session.world().await?;
+    let until = until.map_err(|message| usage(message, "`--until 2h` leaves out the last two hours"))?;
+    let mut world = session.world().await?;
     session.cluster.check_owners(&mut world).await;
     session.need_journal(&mut world).await?;
     read_timeline(&session, &mut world, None).await?;

@@ -164,8 +164,10 @@ fn text(out: &Out, entries: &[TimelineEntry<'_>], view: &HistoryOutput, is_verbo
             details(out, change, offset);
         }
     }
-    if !view.external.is_empty() { out.line("deploys by other tools that were recorded as working:"); }
-let rows = view.external.iter().map(|one| {
+    if !view.external.is_empty() {
+        out.line("deploys by other tools that were recorded as working:");
+    }
+    let rows = view.external.iter().map(|one| {
         let by = format!("recorded by {}", one.by);
         vec![when(one.at, offset), "external".to_owned(), one.service.clone(), out::short(&one.image), by]
     });

@@ -10,7 +10,7 @@ use crate::cli::connect::cluster_guard::admit_journal_write;
 use crate::cli::connect::session::{CliContext, Session};
 use crate::cli::{Exit, Failure};
 
-const LEFT_JOB: &str = "a job of a pinnace that was interrupted";
+const LEFT_JOB: &str = "a job left by an interrupted pinnace";
 
 /// Lists the faulty entries; exit code 1 if there are any.
 pub async fn check(cli: &CliContext, json: bool) -> Result<Exit, Failure> {

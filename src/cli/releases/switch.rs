@@ -125,5 +125,5 @@ fn acknowledge(removal: &RemovalArgs, what: &str) -> Result<(), Failure> {
         return Ok(());
     }
     let message = format!("not started: this removes {what}, and cannot be undone");
-    Err(Failure { message, hint: "add `--ack` if you mean it".to_owned(), exit: Exit::Choice })
+    Err(Failure { message, hint: "add `--ack` to confirm".to_owned(), exit: Exit::Choice })
 }

@@ -2,6 +2,10 @@
 
 use std::io::Write as _;
 
+use pinnace_core::settings::ClusterSettings;
+use pinnace_core::text::sanitize::clean;
+use pinnace_engine::version_manifest::CacheFolder;
+use pinnace_tui::config::{Action, CONFIG_TEMPLATE};
 use serde::Serialize;
 use serde_json::json;
 
@@ -9,10 +13,6 @@ use crate::cli::connect::clusters::ClusterEndpoint;
 use crate::cli::connect::config_files::{config_file, config_folder, settings};
 use crate::cli::connect::session::{CliContext, state_folder, versions};
 use crate::cli::{Exit, Failure, usage};
-use pinnace_core::settings::ClusterSettings;
-use pinnace_core::text::sanitize::clean;
-use pinnace_engine::version_manifest::CacheFolder;
-use pinnace_tui::config::{Action, CONFIG_TEMPLATE};
 
 fn no_home() -> Failure {
     usage("no configuration folder is known: HOME is not set", "set HOME, or name a file with `--config`")
@@ -26,7 +26,7 @@ pub fn init(cli: &CliContext, json: bool) -> Result<Exit, Failure> {
     }
     let cannot = |error: std::io::Error| {
         if error.kind() == std::io::ErrorKind::AlreadyExists {
-            return usage(format!("{shown} exists already, and was not changed"), "edit it, or move it away first");
+            return usage(format!("{shown} already exists, and was not changed"), "edit it, or move it away first");
         }
         usage(format!("cannot write {shown}: {error}"), "name another file with `--config`")
     };
@@ -58,7 +58,7 @@ pub fn check(cli: &CliContext, json: bool) -> Result<Exit, Failure> {
     for why in config.settings.trust.iter().filter_map(pinnace_engine::signatures::why_unusable) {
         let hint =
             "correct `key` or `root` under `[[trust]]`; a relative path starts at the configuration file's folder";
-        unusable.push((clean(&format!("a rule of trust cannot be used: {why}")), hint.to_owned()));
+        unusable.push((clean(&format!("a trust rule cannot be used: {why}")), hint.to_owned()));
     }
     let mistakes = warnings.len() + unusable.len();
     let exit = if mistakes == 0 { Exit::Done } else { Exit::Trouble };

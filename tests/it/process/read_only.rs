@@ -59,7 +59,7 @@ fn no_changing_request_leaves_the_program_however_the_cluster_is_reached() {
     }
     for flags in [["--context", "prod-eu"], ["--host", &watched]] {
         let other = operator(&format!("{own}{ANOTHER}")).run(&[SCALE, &flags].concat()).exit(4);
-        assert!(other.err.contains("belongs to another swarm"), "{other:?}");
+        assert!(other.err.contains("belongs to a different swarm"), "{other:?}");
     }
     let said = operator(&format!("{down}{}", guard("test*"))).run(SCALE).exit(0);
     assert!(said.err.contains("guarded cluster prod-eu does not answer"), "{said:?}");

@@ -24,7 +24,7 @@ fn a_configuration_is_written_once_and_checked() {
         "{said}"
     );
     let (code, said) = pinnace(home.path(), &["config", "init"]);
-    assert!(code == Some(2) && said.contains("exists already"), "{said}");
+    assert!(code == Some(2) && said.contains("already exists"), "{said}");
     assert!(std::fs::read_to_string(&file).unwrap().contains("nihgt"), "it is kept");
     assert!(pinnace(home.path(), &["config", "path"]).1.contains(".local/state/pinnace"));
     // The keys are those of the configured keymap.

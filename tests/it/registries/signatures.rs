@@ -90,7 +90,7 @@ impl Signing {
         self.told(&copied, "why", "another digest");
         let scan = self.program.file("{\"scan\": \"failed\"}");
         self.cosign(&format!("attest --type custom --predicate {scan}"), "ours", &attested, as_bundle);
-        self.told(&attested, "why", if as_bundle { "an attestation is no signature" } else { "has none" });
+        self.told(&attested, "why", if as_bundle { "an attestation is not a signature" } else { "has none" });
         let [first, second] = ["first", "second"].map(|tag| self.index(&format!("{tag}-{as_bundle}")));
         for (signed, asked) in [(first.0, first.1), (second.1, second.0)] {
             self.cosign("sign", "ours", &signed, as_bundle);

@@ -31,13 +31,13 @@ pub(super) fn for_pending(error: &str) -> Option<&'static str> {
 pub fn for_failure(error: &str) -> &'static str {
     let error = error.trim_start_matches("failed: ").trim_start_matches("rejected: ");
     match Reason::of(error) {
-        Reason::StartCancelled => "apply it again: the engine broke off a start, and the image is not to blame",
+        Reason::StartCancelled => "apply it again: the engine aborted a task's start, and the image is not to blame",
         Reason::NoAddress => "run fewer tasks in its networks, or move it to one with a larger subnet",
-        Reason::Unhealthy => "its health check fails: look at the service's logs",
+        Reason::Unhealthy => "its health check fails: check the service's logs",
         Reason::Exited if exit_code(error) == Some(137) => {
-            "it was killed, possibly out of memory: look at its logs and its memory limit"
+            "it was killed, possibly out of memory: check its logs and its memory limit"
         }
-        Reason::Exited => "the program exited: look at the service's logs",
+        Reason::Exited => "the program exited: check the service's logs",
         Reason::MissingBindSource => "create that folder on the node, or run the service where it exists",
         Reason::MissingSecret => "give the service a secret or config that exists",
         Reason::UnknownUser => "set a user that exists in the image",

@@ -132,7 +132,7 @@ impl Wait {
 
     /// Returns what helps if the wait does not end.
     pub fn hint(&self) -> &'static str {
-        const OTHERWISE: &str = "look at the service's tasks, and at the logs of the node's engine";
+        const OTHERWISE: &str = "check the service's tasks and the logs of the node's engine";
         match self {
             Self::Scheduler(error)
             | Self::Moved { successor: Successor::Fails { error, .. } | Successor::Unplaced { error }, .. } => {
@@ -141,7 +141,7 @@ impl Wait {
             Self::Tasks { next: Some(NextTask::In { state, .. }), .. } => match state {
                 TaskState::New => "one of its networks likely has no free address: `pinnace why SERVICE` names them",
                 TaskState::Preparing => "check that node's connection to the registry: speed and name resolution",
-                TaskState::Starting => "its health check does not pass: look at its logs and at the check's command",
+                TaskState::Starting => "its health check does not pass: check its logs and the health check command",
                 _ => OTHERWISE,
             },
             Self::OldTaskKept { .. } => ACTIVATE,
@@ -191,18 +191,18 @@ impl fmt::Display for Wait {
                 write!(out, "{cause}; the engine paused the rollout, and pinnace will continue it")
             }
             Self::JudgedAfterDelay(delay) => {
-                write!(out, "a task has ended; the engine judges it after the update delay ({})", span(*delay))
+                write!(out, "a task has ended; the engine reacts after the update delay ({})", span(*delay))
             }
             Self::MonitorPeriod => write!(out, "all tasks run; the engine's monitor period is not over yet"),
             Self::JobRuns { host } => write!(out, "the job is still running on {host}"),
-            Self::Recovery => write!(out, "tasks have failed, and the next ones have yet to work"),
+            Self::Recovery => write!(out, "tasks have failed, and their replacements are not working yet"),
             Self::Health(state) => write!(out, "its state is {}", state.label()),
             Self::EndsNotChosen => write!(out, "the engine has not chosen yet which tasks end"),
             Self::Ending { host, more } => write!(out, "waiting for the task on {host} to stop{}", and_for(*more)),
             Self::EndingUnheard { node, more } => {
                 write!(out, "a task is on {node}: it may still run there{}", and_for(*more))
             }
-            Self::Promotion => write!(out, "the other managers do not reach it yet"),
+            Self::Promotion => write!(out, "the other managers cannot reach it yet"),
             Self::Demotion => write!(out, "the managers still count it as one of them"),
             Self::Leaving { tasks, services, grace } => {
                 let verb = if *tasks == 1 { "stops" } else { "stop" };
@@ -248,7 +248,7 @@ impl fmt::Display for NextTask {
 impl fmt::Display for Successor {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::NotCreated => write!(out, "its successor is not created yet"),
+            Self::NotCreated => write!(out, "its replacement has not been created yet"),
             Self::Fails { state, error } => write!(out, "its successors end as {state}: {error}"),
             Self::Unplaced { error } => write!(out, "not planned: {error}"),
             Self::In { state: TaskState::Preparing, host } => write!(out, "{host} is pulling its image"),

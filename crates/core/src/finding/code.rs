@@ -59,7 +59,7 @@ codes! {
     PinShadowed = "pin-shadowed", "error if two names of one service get different images, otherwise warning or info":
         "A pin has no effect, because another pin decides the image of all its services.";
         "it is pinned twice, as `[service.shop_api]` and as `[service.api]`, with different images";
-        "Keep one pin for a service, or clear the stronger pin.";
+        "Keep one pin for a service, or clear the more specific pin.";
         "pinnace's pin document";
     ReferenceSyntax = "reference-syntax", "error":
         "The image reference is malformed; the finding points at the mistake.";
@@ -94,13 +94,13 @@ codes! {
         "Check its name, the network and its certificate. Restarts work only where the image is cached.";
         "observed on Docker Engine 20.10: a pull that fails is a rejected task";
     RateLimited = "registry-rate-limit", "error; warning for an image that ran here":
-        "The registry accepts no more requests from here for now. The nodes' pulls may reach the same limit.";
-        "image \"nginx:1.29\" could not be verified: docker.io accepts no more requests for now";
+        "The registry is rate-limiting requests from this machine. The nodes' pulls may reach the same limit.";
+        "image \"nginx:1.29\" could not be verified: docker.io is rate-limiting requests";
         "Wait, or log in: most registries allow logged-in users more requests.";
         "HTTP 429; Docker Hub's limits, docs.docker.com/docker-hub/usage/pulls";
     RegistryFailed = "registry-failed", "error":
         "The registry answered with an error.";
-        "image \"ghcr.io/acme/api:2.8\" could not be verified: ghcr.io is not available for now (HTTP 503)";
+        "image \"ghcr.io/acme/api:2.8\" could not be verified: ghcr.io is temporarily unavailable (HTTP 503)";
         "Try again, or check the registry's status page.";
         "HTTP 5xx, and answers that break the OCI distribution-spec";
     Disagree = "registry-engine-disagree", "warning":
@@ -186,7 +186,7 @@ codes! {
         "The version manifest could not be loaded again: pinnace uses an older copy.";
         "https://…/version-manifest.json: connection refused; using an older copy (2026-11-19T21:00:00Z)";
         "Check its address in the configuration.";
-        "pgEdge control-plane: a failed refresh keeps the present manifest";
+        "pgEdge control-plane: a failed refresh keeps the current manifest";
 
     // Tags and digests.
     FloatingTag = "floating-tag", "warning":
@@ -195,12 +195,12 @@ codes! {
         "Remove `floating = true`: the plan then fixes the digest.";
         "Docker's documentation of `docker service update --image`";
     TagDigest = "tag-digest-disagree", "info if the tag is one that moves or the image ran here, otherwise warning":
-        "The tag names another digest now than the pinned one. The engine uses the digest and ignores the tag.";
+        "The tag now points to a different digest than the pinned one. The engine uses the digest and ignores the tag.";
         "`17.9-spock5.0.6-standard-2` names @1f2e3d4c now; the pinned @9a8b7c6d will run";
         "Write the tag that belongs to the digest, or the digest that belongs to the tag.";
         "observed on Docker Engine 20.10: with tag and digest the tag is ignored";
     TagMoved = "tag-moved", "info":
-        "The tag of the running image names another image now than when it was deployed.";
+        "The tag of the running image now points to a different image than when it was deployed.";
         "`16` names @1f2e3d4c now; @9a8b7c6d runs";
         "Pin the tag again to run what it names now.";
         "OCI distribution-spec: a tag may be moved";
@@ -258,9 +258,9 @@ codes! {
         "its spec names the secret db-password-1, which was removed";
         "Replace the reference with `docker service update --secret-rm` and `--secret-add`, or `--config-rm` and `--config-add`.";
         "moby/swarmkit issue 2509; confirmed on Docker Engine 28.5.2";
-    RolloutActive = "rollout-active", "warning; info for a rollback; error for another number of replicas":
-        "The service's rollout is running or paused; any edit resumes it. A one-shot that has run to its end has none, although Docker says `paused`.";
-        "its rollout is paused; this plan takes its place";
+    RolloutActive = "rollout-active", "warning; info for a rollback; error for a new replica count":
+        "The service's rollout is running or paused; any edit resumes it. A one-shot that has completed has none, although Docker says `paused`.";
+        "its rollout is paused; this plan replaces it";
         "Wait for it to end, or roll back; otherwise the engine compares all its tasks with the new spec.";
         "observed on Docker Engine 20.10";
     WillRunAgain = "will-run-again", "warning; info for a rollback, unless that stops a run":
@@ -284,8 +284,8 @@ codes! {
         "Make the same change there: `pinnace pins GROUP --permanent` prints what to write.";
         "pgEdge control-plane documentation; docker stack deploy, --resolve-image";
     NotScalable = "not-scalable", "error":
-        "The service has no number of replicas: it is global, or a job.";
-        "it runs one task on each of its nodes: it has no number of replicas";
+        "The service has no replica count: it is global, or a job.";
+        "it runs one task on each of its nodes: it has no replica count";
         "Change its placement constraints, or which nodes take tasks.";
         "Docker Engine API: only a replicated service has `Replicas`";
     DatabaseReplicas = "database-replicas", "error":
@@ -301,10 +301,10 @@ codes! {
     DatabaseSlowStop = "database-slow-stop", "warning":
         "The stop grace period of a database is a minute or more. Even stop-first, Docker waits only a minute for the old task: if the server needs longer, the new one starts on the same data directory.";
         "it keeps a database in /var/lib/postgresql/data (`pgdata`), and may take 120 s to stop: after 60 s Docker starts the new server beside it";
-        "If it can need that long, scale it to 0, make the change, and scale it back. Otherwise acknowledge it.";
+        "If it can take that long, scale it to 0, make the change, and scale it back. Otherwise acknowledge it.";
         "SwarmKit's restart supervisor; confirmed on Docker Engine 28.5.2";
     SharedStorage = "shared-storage", "warning":
-        "The tasks write to bind mounts or named volumes: a new task shares them with the present ones, or finds those of its own node.";
+        "The tasks write to bind mounts or named volumes: a new task shares them with the current ones, or finds those of its own node.";
         "its tasks write to `/srv/uploads`: new ones write to the same data, or to that of another node";
         "Make sure that the program allows both.";
         "Docker documentation: volumes of the `local` driver, and bind mounts, belong to their node";
@@ -330,14 +330,14 @@ codes! {
         "nothing to do: no pin differs from the pins in force";
         "Edit the pins first.";
         "pinnace's plans";
-    NoWayBack = "no-way-back", "info; warning if the plan tries the previous spec all the same; error if you name a target, or if the copy of the revision that worked is gone":
+    NoWayBack = "no-way-back", "info; warning if the plan tries the previous spec anyway; error if you name a target, or if the copy of the revision that worked is gone":
         "No earlier image is proven to have run well here, or every revision that the engine still has failed.";
         "nothing to do: no earlier image is known to have run well in shop_api";
         "Choose one of the images that the service had (`--to`), or pin the image it should run.";
         "pinnace's rollbacks: without a named target, a rollback uses only images that ran well here";
     OtherEdit = "other-edit", "warning; info if the edit came after the image that is rolled back":
         "The service's task template differs in more than the image from the last one that ran well, and no task has run well with it; or from the one with which the target of a rollback ran. The plan does not undo that edit, so new tasks would have it too, and its write makes the engine drop the previous spec.";
-        "environment (DB_URL) changed, and no task is known to have run well since; this plan does not undo that, and may cost the only running task";
+        "environment (DB_URL) changed, and no task is known to have run well since; this plan does not undo that, and may take down the only running task";
         "Roll back the whole revision first (`pinnace rollback`), as long as the engine has a copy of it.";
         "observed on Docker Engine 28.5.2: each update overwrites the previous spec";
     PartMissing = "part-missing", "warning; error if nothing is left to restore, if a release lacks it, or if you name a part that does not differ":
@@ -353,7 +353,7 @@ codes! {
     DatabaseMounts = "database-mounts", "warning":
         "A rollback gives a database an earlier mount. Its server may then start on older data, or on none.";
         "it is a database, and this restores the mount /data (pg_new → pg_old): it may start on other data";
-        "Make sure where the newest data is, or leave the mount out (`--without mounts`).";
+        "Check where the newest data is, or leave the mount out (`--without mounts`).";
         "pinnace's rollbacks";
     SameDeploy = "same-deploy", "info":
         "Healthy services of the stack changed within two minutes of the failing ones, or in the same change. The plan leaves them alone unless you add them.";
@@ -381,8 +381,8 @@ codes! {
         "Read `pinnace why SERVICE` first.";
         "the diagnosis";
     AlreadyFailing = "already-failing", "info":
-        "A service fails already. If it is one of several in an edit of pins and fails with the new image too, all of them are rolled back. A deploy keeps the others.";
-        "it fails already, so it will likely fail with the new image too, which undoes the other updates";
+        "A service is already failing. If it is one of several in an edit of pins and fails with the new image too, all of them are rolled back. A deploy keeps the others.";
+        "it is already failing, so it will likely fail with the new image too, which undoes the other updates";
         "Update it alone first, or apply with `--on-failure continue`.";
         "the engine's tasks";
     LeftoverHold = "leftover-hold", "info; warning if a rollout waits behind it":
@@ -408,12 +408,12 @@ codes! {
     OnlyInJournal = "only-in-journal", "warning":
         "A rollback leads to an image of which only the journal says that the service had it. Whoever may create configs in the swarm can write that.";
         "only the journal says that r.io/web:1.6 was here: change shop#3 by root";
-        "Make sure of the image and of who wrote the entry: `pinnace inspect` shows the image, `pinnace history` the change.";
+        "Check the image and who wrote the entry: `pinnace inspect` shows the image, `pinnace history` the change.";
         "pinnace's journal: the engine keeps few old tasks, and this machine's log only what was done or seen from here";
     OtherRepository = "other-repository", "warning":
-        "A rollback leads to another repository than the one the service runs from.";
+        "A rollback leads to a different repository than the one the service runs from.";
         "goes back to another repository: ghcr.io/acme/web instead of ghcr.io/acme/web-next (known from change shop#3 by root)";
-        "Make sure that this repository is meant: `pinnace inspect` shows the image.";
+        "Check that this is the right repository: `pinnace inspect` shows the image.";
         "pinnace's rollbacks: another repository may be anybody's";
     RolesUnknown = "roles-unknown", "warning in a stack; info for a pgEdge database":
         "Several members of a database restart one after another. pinnace does not know which one is the primary, or whether a replica has caught up.";
@@ -448,7 +448,7 @@ codes! {
     PatroniUnreachable = "patroni-unreachable", "warning; error if the swarm does not answer":
         "Members run, but Patroni's REST API does not answer. Roles come from the logs, replication is not checked, and the change pauses after each member.";
         "Patroni cannot be reached (connection refused): replication cannot be checked, so the change pauses after each member";
-        "Name port and TLS in the label `pinnace.patroni`, or look at `patronictl list` before you go on.";
+        "Name port and TLS in the label `pinnace.patroni`, or look at `patronictl list` before you continue.";
         "Patroni's documentation, REST API";
     PatroniLabel = "patroni-label", "warning":
         "The label `pinnace.patroni` has a mistake, so the defaults are used.";
@@ -462,7 +462,7 @@ codes! {
         "etcd's documentation, Failure modes";
     MajorityLost = "majority-lost", "warning":
         "The same as `etcd-majority` for a MongoDB replica set or Redis Sentinel, which pinnace knows by the options in their commands.";
-        "1 of 3 members of this replica set would run: no majority, and it takes no writes without one";
+        "1 of 3 members of this replica set would run: no majority, and it accepts no writes without one";
         "Bring its other members back first, or stop fewer of them.";
         "MongoDB's manual, Replica Set Elections; Redis's documentation, High availability with Redis Sentinel";
     DcsDown = "dcs-down", "error that can be allowed":
@@ -478,11 +478,11 @@ codes! {
     ControlPlaneBusy = "control-plane-busy", "warning; error if the change goes through it":
         "pgEdge's control plane is at work on this database. It replaces the specs of its services, and takes no other update meanwhile.";
         "the control plane is modifying the database (task: update)";
-        "Wait for the end of its task: `pinnace status` shows it.";
+        "Wait for its task to finish: `pinnace status` shows it.";
         "pgEdge's control plane, its API";
     ControlPlaneRefuses = "control-plane-refuses", "error":
         "The change cannot go through pgEdge's control plane: it does not answer, is too old, lacks the version, or the request would lose a secret or a limit.";
-        "an update replaces the whole spec, and the control plane does not give back the secrets of service mcp";
+        "an update replaces the whole spec, and the control plane does not return the secrets of service mcp";
         "Follow the hint, or update the services themselves with `--via direct`.";
         "pgEdge's control plane, its API";
     ControlPlaneRestarts = "control-plane-restarts", "warning":
@@ -498,7 +498,7 @@ codes! {
     NoCanary = "no-canary", "error; warning if another service of the plan has one":
         "A canary needs a service with more tasks than go first. Jobs, databases and rollbacks have none.";
         "it replaces 1 task, so none would wait";
-        "Plan without a canary. A probe is still asked, after the update.";
+        "Plan without a canary. The probe still runs, after the update.";
         "Docker Engine 28.5, measured";
     LabelIgnored = "label-ignored", "warning; info for a rollback, a stop or a drain":
         "A label looks like one of pinnace's, but is misspelled, contradicts another, or has a value that is not known. The commands of a member also need a service with one task.";
@@ -511,12 +511,12 @@ codes! {
         "Fix the label, or plan with another `--probe`, or `--probe off`.";
         "Docker Engine 28.5, measured";
     NotVerified = "not-verified", "warning with a separate acknowledgement":
-        "No registry verifies the image. It is that of the previous spec or a digest that ran here, so nodes that ran it may have it cached; or it is taken for an image that was built on the nodes, because it ran in the service, the engine has it, or the service's present image is in no registry either.";
+        "No registry verifies the image. It is that of the previous spec or a digest that ran here, so nodes that ran it may have it cached; or it is treated as an image that was built on the nodes, because it ran in the service, the engine has it, or the service's current image is in no registry either.";
         "ghcr.io cannot be reached: connection refused; starts on host-2, which had the image: likely still cached";
-        "Add `--unverified` to go on without the registry; `--ack` does not accept it.";
+        "Add `--unverified` to continue without the registry; `--ack` does not accept it.";
         "observed on Docker Engine 20.10: a node starts a digest it has cached without asking the registry";
     NotSigned = "not-signed", "error":
-        "A rule of `[[trust]]` covers the repository, and the digest has no signature that the rule accepts, or none could be read. An attestation is no signature. A rollback to what the service had needs none.";
+        "A rule of `[[trust]]` covers the repository, and the digest has no signature that the rule accepts, or none could be read. An attestation is not a signature. A rollback to what the service had needs none.";
         "image \"ghcr.io/acme/api:2.9\" has no trusted signature: it has none";
         "Sign the digest with `cosign sign`, or correct the rule.";
         "Sigstore, cosign's signature and bundle specifications";
@@ -531,7 +531,7 @@ codes! {
         "Correct the name. For the first deploy of a second stack, add `--allow similar-stack`.";
         "the names of stacks and services";
     UndoesPin = "undoes-pin", "error; warning in a deploy":
-        "The stack file names another image than the pin that a service runs, so a deploy would replace it. A release that is newer than both the pin and the last deploy passes.";
+        "The stack file names a different image than the pin that a service runs, so a deploy would replace it. A release that is newer than both the pin and the last deploy passes.";
         "line 4 has app:1.0, and the pin is app:1.1";
         "Write the pin into the file with `pinnace pins STACK --write FILE`, or clear it with `--unpin`.";
         "observed with `docker stack deploy` 28";
@@ -546,8 +546,8 @@ codes! {
         "Copy the lines of `pinnace pins SERVICE --permanent` into the file.";
         "the journal";
     ReplicasReset = "replicas-reset", "warning":
-        "The stack file names no number of replicas, so a deploy sets it to 1.";
-        "it falls from 4 replicas to 1, because the file names no number";
+        "The stack file sets no replica count, so a deploy sets it to 1.";
+        "it goes from 4 replicas to 1, because the file sets no replica count";
         "Write the number under `deploy.replicas`.";
         "observed with `docker stack deploy` 28";
     ServiceRemoval = "service-removal", "warning":
@@ -576,8 +576,8 @@ codes! {
         "To run such a job again, change anything in its task, such as a variable.";
         "the engine's tasks and the journal";
     WorkloadUnknown = "workload-unknown", "warning":
-        "A new service is never restarted, and has no port and no health check. It is taken for a server, so nothing waits for its end.";
-        "it may be a job, but is taken for a server: nothing waits for its end";
+        "A new service is never restarted, and has no port and no health check. It is treated as a server, so nothing waits for it to finish.";
+        "it may be a job, but is treated as a server: nothing waits for it to finish";
         "Add `pinnace.workload: job` or `pinnace.workload: server` to its `deploy.labels`.";
         "its spec";
     SecretUnread = "secret-unread", "info":
@@ -593,7 +593,7 @@ codes! {
     MigratedSince = "migrated-since", "info":
         "Jobs have run since the release that is restored. A rollback does not undo them.";
         "jobs have run since this release, and are not undone: shop_migrate 2.9.0";
-        "Make sure that the release works with the present schema.";
+        "Make sure that the release works with the current schema.";
         "an old migration fails on a newer schema";
     ReleaseSkipped = "release-skipped", "info":
         "A release is damaged, forged, too large or without its key. The plan does without it.";
@@ -603,16 +603,16 @@ codes! {
     LoginSent = "login-sent", "warning if the service is in trouble or a database may restart, else info":
         "`--with-registry-auth` also writes unchanged services, if you have a login for their registry. That overwrites their previous spec, and continues a paused rollout. A job gets it only when it runs anyway.";
         "its rollout is paused, and the login would continue it";
-        "Roll the service back first, unless a login is what it lacks.";
+        "Roll the service back first, unless it fails for lack of a login.";
         "observed with `docker stack deploy` 28";
     NotChecked = "not-checked", "warning about what runs, else info":
-        "A check could not be made, because the registry did not answer pinnace or did not describe the image, or because a rule of trust narrowly misses it.";
-        "ghcr.io/acme/api:2.8 was not checked: ghcr.io accepts no more requests for now";
+        "A check could not be made, because the registry did not answer pinnace or did not describe the image, or because a trust rule narrowly misses it.";
+        "ghcr.io/acme/api:2.8 was not checked: ghcr.io is rate-limiting requests";
         "Follow the hint about the registry, and check again.";
         "the engine's `/distribution` gives only digest and platforms";
     StoredLogin = "stored-login", "warning; info in a rollback":
-        "A service keeps the credentials that it was given, also after they expire. Its newest pull failed for an image that needs a login and that your login gets.";
-        "its stored credentials for ghcr.io seem refused: a node could not pull api:2.9, which your login gets";
+        "A service keeps the credentials that it was given, also after they expire. Its newest pull failed for an image that needs a login and that your login can pull.";
+        "its stored credentials for ghcr.io seem to be refused: a node could not pull api:2.9, which your login can pull";
         "Choose `use my login` in the plan, or use `--send-credentials`; `--keep-credentials` leaves them without this warning.";
         "Amazon ECR, private registry authentication: a token is valid for 12 hours";
     TaskLost = "task-lost", "warning":
@@ -621,24 +621,24 @@ codes! {
         "Start it again afterwards: `pinnace redeploy SERVICE`.";
         "observed on Docker Engine 28.5.2; swarmkit's restart supervisor, which starts to count again when another leader is elected";
     TaskStranded = "task-stranded", "warning":
-        "A drain stops a task, and no other node accepts its successor, or not together with those of the other tasks. It stays pending until a node accepts it.";
+        "A drain stops a task, and no other node accepts its replacement, or not together with those of the other tasks. It stays pending until a node accepts it.";
         "no other node accepts it: mgr-1, mgr-2 (does not satisfy node.hostname==mgr-3)";
         "Make room on another node first, or accept that it is down until the node is active again. Of a database, fail over first if the task is the primary.";
         "swarmkit's scheduler, confirmed on Docker Engine 28.5.2";
     ReturnsChanged = "returns-changed", "warning":
-        "The successor of a stopped task runs the service's present spec, not that of the task: during a paused or failed rollout this is the image that failed.";
-        "its successor runs 2.9 instead of 2.8: its rollout is paused";
-        "Roll the service back first, or wait for the end of its rollout.";
+        "The replacement for a stopped task runs the service's current spec, not that of the task: during a paused or failed rollout this is the image that failed.";
+        "its replacement runs 2.9 instead of 2.8: its rollout is paused";
+        "Roll the service back first, or wait for its rollout to finish.";
         "observed on Docker Engine 28.5.2: drains spread the image of a paused rollout";
     DataEnds = "data-ends", "warning":
         "A database has no mount for its data, so the data ends with its task. The other members of a cluster may copy the empty one. A lone Redis, Valkey or KeyDB counts as a cache, and is spared.";
         "it seems to be a database without a mount for its data: the data ends with its task";
-        "Save the data, and give the service a volume. If the data may go, set the service label `pinnace.data=disposable`.";
+        "Save the data, and give the service a volume. If the data is disposable, set the service label `pinnace.data=disposable`.";
         "observed with PostgreSQL 15, and with Redis 7.0 under Sentinel";
     DataStays = "data-stays", "warning; info for a stop, and for a rollback that risks no running database":
-        "A task that may restart or start on another node writes to binds or local volumes. They stay on the node, and its successor starts with what the other node has, such as an empty volume.";
+        "A task that may restart or start on another node writes to binds or local volumes. They stay on the node, and its replacement starts with what the other node has, such as an empty volume.";
         "writes to pgdata, which stays on mgr-3";
-        "Make sure that the data is shared storage or replicated, or keep the service on its node by a constraint. If the data may go, set the service label `pinnace.data=disposable`.";
+        "Make sure that the data is shared storage or replicated, or keep the service on its node with a constraint. If the data is disposable, set the service label `pinnace.data=disposable`.";
         "observed on Docker Engine 28.5.2: a local volume is created empty on the other node, without a warning";
     ManagerMajority = "manager-majority", "error if the majority would be lost, otherwise warning or info":
         "A majority of the managers has to be reachable, or the swarm accepts no changes.";
@@ -646,8 +646,8 @@ codes! {
         "Promote another node first; three or five managers tolerate the loss of one or two.";
         "Docker's documentation, \"Administer and maintain a swarm of Docker Engines\"";
     NodeRemoval = "node-removal", "warning":
-        "The swarm forgets a removed node: its labels, and the tasks that it counts there. Nothing takes that back.";
-        "the removal cannot be taken back";
+        "The swarm forgets a removed node: its labels, and the tasks that it counts there. This cannot be undone.";
+        "the removal cannot be undone";
         "Acknowledge it if the machine never comes back. To use the machine again, let it leave the swarm and join: it becomes a new node.";
         "observed on Docker Engine 28.5.2: a removed node that starts again is not listed any more";
     NodeUnusable = "node-unusable", "error":
@@ -668,7 +668,7 @@ codes! {
     JournalUnreadable = "journal-unreadable", "error":
         "The journal cannot be read, so that earlier changes and the pins in force are not known.";
         "changes and pins are not known: reading the journal's configs: GET /configs is refused (status 403)";
-        "Allow the call in the proxy or authorization plugin before the engine, or use `--journal disk`.";
+        "Allow the call in the proxy or authorization plugin in front of the engine, or use `--journal disk`.";
         "pinnace's journal";
     ChangeUnfinished = "change-unfinished", "error":
         "An earlier change of this group is unfinished. The dry run of a deploy that would wait for it, or take it over, only names it.";
@@ -678,8 +678,8 @@ codes! {
     ConcurrentChange = "concurrent-change", "warning":
         "An unfinished change of another group touches the same tasks: one of the two drains their node, the other updates or scales their service.";
         "change shop#3 by root is not finished (running), and touches the same tasks";
-        "Wait for its end, or finish it first: `pinnace resume CHANGE`. A change that begins after the plan was made stops yours, which then asks.";
-        "observed on Docker Engine 28.5.2: whatever replaces a task uses the service's present spec";
+        "Wait for it to finish, or end it first: `pinnace resume CHANGE`. A change that begins after the plan was made stops yours, which then asks.";
+        "observed on Docker Engine 28.5.2: whatever replaces a task uses the service's current spec";
 }
 
 impl Code {

@@ -506,7 +506,7 @@ mod tests {
         assert!(undoes(&tale));
         deploy(&mut tale, 40, &two);
         deploy(&mut tale, 30, &one);
-        assert!(!undoes(&tale), "another client deployed the present image");
+        assert!(!undoes(&tale), "another client deployed the current image");
     }
 
     /// Returns `r/web:TAG` with the digest that the registry names for a build.

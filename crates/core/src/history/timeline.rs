@@ -228,7 +228,7 @@ impl<'a> TimelineEntry<'a> {
                     format!("{}the engine rolled back to {}", of(member), short(to))
                 }
                 ExternalEventKind::Health { member, state, cause, .. } => match cause.as_str() {
-                    "" if is_well(state) => format!("{}needs no attention any more{earlier}", of(member)),
+                    "" if is_well(state) => format!("{}no longer needs attention{earlier}", of(member)),
                     "" => format!("{}the cause was not known yet{earlier}", of(member)),
                     cause => format!("{}{cause}{earlier}", of(member)),
                 },

@@ -143,8 +143,8 @@ fn slot(read: Option<ChangeSlot>, name: &str, labels: &BTreeMap<String, String>,
     let why = match (number_mistake(number), change, read) {
         (Some(why), ..) => why.to_owned(),
         _ if version.is_none() => "it has no version".to_owned(),
-        _ if !is_of_group => "its labels and its name are of different groups".to_owned(),
-        (_, Err(error), _) => format!("its data is not that of a change: {error}"),
+        _ if !is_of_group => "its labels and its name refer to different groups".to_owned(),
+        (_, Err(error), _) => format!("its data does not describe a change: {error}"),
         (_, Ok(change), _) if labels.get("pinnace.change") != Some(&change.to_string()) => {
             "its labels and its data name different changes".to_owned()
         }
@@ -228,7 +228,7 @@ impl<'a, F: Fn(&str) -> Option<ChangeRecord>> Audit<'a, F> {
         let (why, harm, repair) = match &one.content {
             AuditedContent::Newer(_) => (
                 "a newer pinnace wrote it".to_owned(),
-                "this version does not know what it says".to_owned(),
+                "this version cannot interpret it".to_owned(),
                 JournalRepair::Keep(UPDATE.to_owned()),
             ),
             AuditedContent::BadSlot { why, group, seq } => {
@@ -249,7 +249,7 @@ impl<'a, F: Fn(&str) -> Option<ChangeRecord>> Audit<'a, F> {
             }
             AuditedContent::Log if one.bytes > LARGE_LOG => {
                 let why = format!("it has {} bytes, more than any log", one.bytes);
-                (why, "it takes the room of other entries".to_owned(), JournalRepair::Remove)
+                (why, "it takes up space that other entries need".to_owned(), JournalRepair::Remove)
             }
             AuditedContent::Log => return None,
         };
@@ -307,10 +307,10 @@ impl<'a, F: Fn(&str) -> Option<ChangeRecord>> Audit<'a, F> {
         let repair = match (self.known)(&slot.change).filter(|record| slot.is_described_by(record)) {
             Some(record) => JournalRepair::Restore(Box::new(record)),
             None if slot.labels.state.is_terminal() || slot.is_unbegun() => {
-                JournalRepair::Keep("nothing needs to be done: it goes with the other old changes".to_owned())
+                JournalRepair::Keep("nothing needs to be done: it is removed with the other old changes".to_owned())
             }
             None => JournalRepair::Keep(format!(
-                "run `pinnace journal repair` where it was begun (by {}): the log there has the record. If that machine is lost, make sure that nobody applies the change, set its services right, and remove it with {}",
+                "run `pinnace journal repair` where it was started (by {}): the log there has the record. If that machine is lost, make sure that nobody applies the change, fix its services, and remove it with {}",
                 slot.labels.by,
                 self.place.remove(&format!("{SLOT}{}.{}", slot.group_hash, slot.seq))
             )),
@@ -325,7 +325,7 @@ impl<'a, F: Fn(&str) -> Option<ChangeRecord>> Audit<'a, F> {
     }
 }
 
-const NO_HARM: &str = "nothing but the room that it takes: pinnace leaves it out";
+const NO_HARM: &str = "nothing but the space that it takes: pinnace leaves it out";
 
 const UPDATE: &str = "update this pinnace: it does not touch the entries of a newer one";
 

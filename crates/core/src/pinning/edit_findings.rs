@@ -37,9 +37,9 @@ pub(crate) fn edit_findings(
     }
     let is_edited = |key: &PinScope| named.contains(key) || before.pins.get(key) != after.pins.get(key);
     let finding = |(key, stronger): (&PinScope, BTreeSet<&PinScope>)| {
-        let message = format!("it changes no image, because a stronger pin decides: {}", listed(&stronger));
+        let message = format!("it changes no image, because a more specific pin applies: {}", listed(&stronger));
         Finding::new(Severity::Warning, Code::PinShadowed, clean(&key.to_string()), message)
-            .hint("edit the stronger pin instead, or clear it: delete its line, or add `--unpin` with its name")
+            .hint("edit the more specific pin instead, or clear it: delete its line, or add `--unpin` with its name")
     };
     // Whoever writes the stronger pin in the same edit knows of it.
     stronger.retain(|key, stronger| {

@@ -19,7 +19,7 @@ const KEYS_IN_SECTION: &[&str] = &["image", "floating", "base", "contract"];
 const KNOWN: &str = "use `image`, `postgres_version`, `spock_version`, `floating`, `base`, `contract`, `[node.NAME]` or `[service.NAME]`";
 /// The hint for an unknown key in a section.
 const KNOWN_IN_SECTION: &str =
-    "use `image`, `floating`, `base` (the image it is built on) or `contract` (rules it must keep) in a section";
+    "use `image`, `floating`, `base` (the image it is built on) or `contract` (rules it must meet) in a section";
 
 /// The most passes that look for lines without a value.
 const PASSES: usize = 4;

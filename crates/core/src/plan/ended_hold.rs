@@ -19,7 +19,7 @@ impl EndedHold {
     pub fn describe(&self) -> String {
         let name = clean(&self.service);
         if self.stands {
-            format!("take the canary of {name} back")
+            format!("roll back the canary of {name}")
         } else {
             format!("end the hold of {name}, which another client superseded")
         }

@@ -35,7 +35,7 @@ impl Hotfix {
     pub fn variable(text: &str) -> Result<Self, String> {
         let (name, value) = text.split_once('=').ok_or("a variable is written as NAME=VALUE")?;
         if name.is_empty() || name.contains(|letter: char| letter.is_whitespace() || letter.is_control()) {
-            return Err("a variable needs a name without blanks before its `=`".to_owned());
+            return Err("a variable needs a name without spaces before its `=`".to_owned());
         }
         if text.len() > LONGEST || value.contains('\0') {
             return Err(format!("a variable has at most {LONGEST} bytes, and none of them is NUL"));

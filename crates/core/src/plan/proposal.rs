@@ -162,9 +162,9 @@ impl Rotation {
     /// The label in which a later version has the name from the stack file.
     pub const VERSION_OF: &str = "pinnace.version-of";
 
-/// Splits the name of a later version, such as `shop_nginx.v2`, into its base and its number.
-pub fn split_name(name: &str) -> Option<(&str, u32)> {
-    let (base, number) = name.rsplit_once(".v")?;
-    Some((base, number.parse().ok()?))
-}
+    /// Splits the name of a later version, such as `shop_nginx.v2`, into its base and its number.
+    pub fn split_name(name: &str) -> Option<(&str, u32)> {
+        let (base, number) = name.rsplit_once(".v")?;
+        Some((base, number.parse().ok()?))
+    }
 }

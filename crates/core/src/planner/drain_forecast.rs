@@ -86,7 +86,7 @@ impl<'a> DrainForecast<'a> {
         }
         let was_failing = keeps_failing(self.world, service) || is_next_try(self.world, service, task);
         if was_failing && fate == TaskFate::Moves {
-            "the change does not wait for its successor".clone_into(&mut why);
+            "the change does not wait for its replacement".clone_into(&mut why);
         }
         let is_changed = has_successor && !matches_target(task, service, &service.places);
         TaskForecast {
@@ -112,7 +112,7 @@ impl<'a> DrainForecast<'a> {
             return (TaskFate::Ends, if service.mode.is_job() { "a job is broken off" } else { "global" }.to_owned());
         }
         if service.mode.is_job() || task.desired == TaskState::Complete {
-            return (TaskFate::Stays, "a job runs on to its end".to_owned());
+            return (TaskFate::Stays, "a job keeps running until it completes".to_owned());
         }
         if service.mode == ServiceMode::Global {
             return (TaskFate::Ends, "global: it starts again when the node is active".to_owned());
@@ -131,7 +131,7 @@ impl<'a> DrainForecast<'a> {
         };
         let used = earlier().filter(counts).count() as u64;
         if used >= limit.attempts {
-            let why = format!("its restart policy allows {}, and had them", attempts(limit.attempts));
+            let why = format!("its restart policy allows {}, and they are used up", attempts(limit.attempts));
             (TaskFate::Lost, why)
         } else if earlier().count() + 1 >= KEPT {
             let why = format!("its restart policy allows {}, and some were forgotten", attempts(limit.attempts));

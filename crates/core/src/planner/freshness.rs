@@ -24,7 +24,7 @@ pub fn moved(old: &Plan, new: &Plan, world: &World) -> Option<String> {
         let exact = new.steps.iter().filter(is_same).find(|other| other.edits() == step.edits());
         let Some(now) = exact.or_else(|| new.steps.iter().find(is_same)) else {
             let there = world.object(step.target()).is_some();
-            let what = if there { "needs no change any more" } else { "no longer exists" };
+            let what = if there { "no longer needs a change" } else { "no longer exists" };
             return Some(format!("{} {what}", clean(&step.name)));
         };
         if let Some(what) = step_difference(step, now, new) {

@@ -357,7 +357,7 @@ mod tests {
         let world = world();
         let draft = plan(&pin(&format!("image = \"{OLD}\"\n")), &world, &facts(&[(OLD, "1")]), sample::NOW);
         assert!(draft.plan.steps.iter().all(|step| step.action == StepAction::None));
-        assert!(draft.plan.changes_pins() && !draft.plan.has_nothing_to_do(), "the pins change all the same");
+        assert!(draft.plan.changes_pins() && !draft.plan.has_nothing_to_do(), "the pins change anyway");
         assert!(codes(&draft.plan).contains(&"runs-by-tag"));
     }
 

@@ -373,7 +373,7 @@ fn check_path(path: &str) -> Check {
         if let Some(at) = bad_separator(part) {
             return Err((
                 start + at,
-                "between letters and digits stands one `.`, one or two `_`, or any number of `-`",
+                "letters and digits may be separated by one `.`, one or two `_`, or any number of `-`",
             ));
         }
         start += part.len() + 1;

@@ -378,7 +378,7 @@ mod tests {
             .collect();
         assert_eq!(found, [("bound", true), ("single", false)]);
         assert_eq!(report.reserved, ["0 of 4 CPUs", "3 GiB of 8 GiB of memory"]);
-        assert_eq!(report.managers.as_deref(), Some("2 of 3 managers remain, and no further one may be lost"));
+        assert_eq!(report.managers.as_deref(), Some("2 of 3 managers remain, and the swarm cannot lose another"));
         assert_eq!((report.remaining, report.conditions), (None, Vec::new()), "its tasks were not read");
     }
 

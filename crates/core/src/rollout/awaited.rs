@@ -86,7 +86,7 @@ impl AwaitedDeploy {
         };
         if service.is_held() {
             return Standing::Failed(
-                "its rollout is held after a canary; `pinnace status` says how to go on".to_owned(),
+                "its rollout is held after a canary; `pinnace status` says how to continue".to_owned(),
             );
         }
         let mut seen = service.clone();

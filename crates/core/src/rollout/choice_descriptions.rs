@@ -80,7 +80,7 @@ pub fn offer(order: OperatorCommand, offered: CommandContext<'_>) -> String {
         OperatorCommand::KeepAsIs if progress.held().is_some() && edited.is_empty() => "leave it held".to_owned(),
         OperatorCommand::Continue if plan.deploys_file() && plan.restored_release().is_none() => {
             let first = if progress.held().is_some() { "release the canary" } else { "watch the updated services" };
-            format!("{first}; to post the rest, run the same `pinnace deploy` again")
+            format!("{first}; to apply the rest, run the same `pinnace deploy` again")
         }
         OperatorCommand::Continue => {
             let (mut steps, stop) = to_continue(offered);

@@ -339,7 +339,10 @@ mod tests {
             (with(&[]), None),
             (
                 both[..2].to_vec(),
-                Some(("the node is empty; 2 of 3 moved tasks run; mq: its successor is not created yet", false)),
+                Some((
+                    "the node is empty; 2 of 3 moved tasks run; mq: its replacement has not been created yet",
+                    false,
+                )),
             ),
             // The plan said that its image may be missing.
             ([&both[..2], &[("mq", 1, "b", Rejected, Shutdown, "No such image")]].concat(), None),
@@ -353,7 +356,10 @@ mod tests {
             (with(&[("pg", 1, "a", Running, Shutdown, "")]), Some(("1 task still stops on it: pg, within 10s", false))),
             (
                 vec![both[0].clone(), both[2].clone()],
-                Some(("the node is empty; 2 of 3 moved tasks run; api: its successor is not created yet", false)),
+                Some((
+                    "the node is empty; 2 of 3 moved tasks run; api: its replacement has not been created yet",
+                    false,
+                )),
             ),
             (
                 vec![both[0].clone(), both[2].clone(), ("api", 2, "", Pending, Running, no_room)],

@@ -106,7 +106,7 @@ mod tests {
             (failed(LookupError::NoCredentials), Fact::Unknown, "requires a login, and pinnace has none"),
             (failed(LookupError::Denied), Fact::Unknown, "refuses the credentials"),
             (failed(lost()), Fact::Unknown, "cannot be reached: connection refused"),
-            (failed(LookupError::RateLimited), Fact::Unknown, "accepts no more requests"),
+            (failed(LookupError::RateLimited), Fact::Unknown, "is rate-limiting"),
             (known(&["arm64"]), Fact::Unknown, "has it for linux/arm64, but node-2 is linux/amd64"),
             (amd(), failed(LookupError::NoCredentials), "requires credentials: the service has none that work"),
             (amd(), failed(lost()), "the engine here cannot get it: connection refused"),

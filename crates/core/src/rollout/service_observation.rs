@@ -175,8 +175,7 @@ impl<'a> ServiceObservation<'a> {
             // The engine reports both as `complete`, without an error.
             (TaskState::Complete, _) => Problem::new(
                 "it exited with code 0, but should keep running",
-                "either the engine stopped it for a failed health check, or it ended on its own: look at the service's logs, \
-                 and at the health check of its spec or image",
+                "either the engine stopped it for a failed health check, or it ended on its own: check the service's logs and the health check of its spec or image",
             ),
             (_, "") => Problem::new(task.message.as_str(), for_failure(&task.message)),
             (_, error) => Problem::new(error, for_failure(error)),
@@ -331,7 +330,7 @@ impl<'a> ServiceObservation<'a> {
             Reason::ContainerLost => format!("the engine on {host} restarted, which ended a task there"),
             Reason::Evicted => format!("{host} no longer meets the constraints, which ended a task there"),
             Reason::StartCancelled => format!(
-                "{host} broke off the start of a task itself (`context canceled`, a fault of the engine and not of the image)"
+                "{host} aborted the start of a task (`context canceled`, a fault of the engine and not of the image)"
             ),
             _ => format!("a task on {host} was killed, possibly because its engine restarted ({})", task.error),
         })

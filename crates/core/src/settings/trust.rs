@@ -33,10 +33,10 @@ pub(super) fn read(entry: &TomlEntry<'_>) -> Result<TrustRule, ConfigWarning> {
     }
     let mistake = |message: &str| Err(entry.warning(message));
     let signer = match (key, identity, issuer) {
-        _ if repositories.is_empty() => return mistake("a rule of trust needs `repositories`"),
+        _ if repositories.is_empty() => return mistake("a trust rule needs `repositories`"),
         (Some(file), None, None) => Signer::Key(file),
         (None, Some(identity), Some(issuer)) if identity != "*" => Signer::Keyless { identity, issuer },
-        _ => return mistake("a rule of trust needs either `key`, or an `identity` and its `issuer`"),
+        _ => return mistake("a trust rule needs either `key`, or an `identity` and its `issuer`"),
     };
     Ok(TrustRule { repositories, signer, root })
 }
@@ -68,7 +68,7 @@ fn misplaced(entry: &TomlEntry<'_>, is_in_setting: bool) -> Option<ConfigWarning
                     .any(|word| name.contains(word)))
     };
     if is_of_rule {
-        let message = format!("`{}` looks like part of a rule of trust, and has no effect here", entry.key);
+        let message = format!("`{}` looks like part of a trust rule, and has no effect here", entry.key);
         return Some(entry.key_warning(message).with_hint("begin each rule with `[[trust]]`"));
     }
     let inner = if entry.value.is_array() { entry.items() } else { entry.entries()? };

@@ -43,7 +43,7 @@ impl ManagerVotes {
     pub(crate) fn describe(self) -> String {
         let then = match self.spare() {
             None => ": the swarm then accepts no changes",
-            Some(0) => ", and no further one may be lost",
+            Some(0) => ", and the swarm cannot lose another",
             Some(_) => "",
         };
         format!("{} of {} managers remain{then}", self.reachable, self.members)

@@ -50,7 +50,7 @@ impl Probe {
             return Ok(None);
         }
         if text.len() > LONGEST || !text.bytes().all(|byte| byte.is_ascii_graphic()) {
-            return Err(format!("a probe has at most {LONGEST} ASCII characters, and no blanks"));
+            return Err(format!("a probe has at most {LONGEST} ASCII characters, and no spaces"));
         }
         let (scheme, rest) = text.split_once("://").unwrap_or_default();
         let (authority, path) = rest.split_at(rest.find(['/', '?']).unwrap_or(rest.len()));
@@ -129,7 +129,7 @@ mod tests {
             ("http://web:80/", "host `web`"),
             ("tcp://", "not a port"),
             ("http://:0/", "not a port"),
-            ("http://:80/a b", "no blanks"),
+            ("http://:80/a b", "no spaces"),
         ] {
             assert!(read(text).is_err_and(|said| said.contains(why)), "{text}");
         }

@@ -113,7 +113,7 @@ pub(crate) fn mistakes(service: &Service) -> Vec<Problem> {
         let why = format!("`{DATA_LABEL}` is ignored: its value is not known");
         found.push(Problem::new(
             why,
-            format!("write `{DISPOSABLE}` if the data may go, or `{SHARED}` if all nodes see it"),
+            format!("write `{DISPOSABLE}` if the data is disposable, or `{SHARED}` if all nodes see it"),
         ));
     }
     if service.safety_label(WORKLOAD_LABEL).is_some() && service.declared_workload().is_none() {

@@ -79,7 +79,7 @@ impl Hint {
     }
 
     pub fn server_logs(service: &str) -> Self {
-        Self::logs(service) + " shows what its server says"
+        Self::logs(service) + " shows its server's log"
     }
 
     pub(crate) fn earlier_failure(service: &str) -> Self {

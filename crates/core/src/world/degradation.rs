@@ -112,7 +112,7 @@ impl CutOff {
     /// Returns the advice for the operator: nobody but the others knows whether they go on.
     pub fn hint(&self) -> String {
         let others: Vec<String> = self.others.iter().map(with_address).collect();
-        format!("ask another manager, they may go on without it: {}", join_names(&others, NAMED))
+        format!("ask another manager, they may still work without it: {}", join_names(&others, NAMED))
     }
 }
 
@@ -202,6 +202,6 @@ mod tests {
         let mut nodes = managers("a* -b -c");
         nodes[2].address = "0.0.0.0".into();
         let hint = CutOff::of(nodes.iter()).unwrap().hint();
-        assert_eq!(hint, "ask another manager, they may go on without it: b (10.0.0.2), c");
+        assert_eq!(hint, "ask another manager, they may still work without it: b (10.0.0.2), c");
     }
 }

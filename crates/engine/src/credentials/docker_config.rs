@@ -44,15 +44,15 @@ impl DockerCredentialConfig {
         let member = |name: &str| value.get(name).filter(|member| !member.is_null());
         let map = |name: &str| match member(name) {
             Some(Value::Object(map)) => Ok(map.iter().map(|(key, value)| (key.clone(), value.clone())).collect()),
-            Some(_) => Err(format!("`{name}` is no object")),
+            Some(_) => Err(format!("`{name}` is not an object")),
             None => Ok(BTreeMap::new()),
         };
         if !value.is_object() && !value.is_null() {
-            return Err("it is no object".to_owned());
+            return Err("it is not an object".to_owned());
         }
         let store = match member("credsStore") {
             Some(Value::String(store)) => store.clone(),
-            Some(_) => return Err("`credsStore` is no text".to_owned()),
+            Some(_) => return Err("`credsStore` is not a string".to_owned()),
             None => String::new(),
         };
         Ok(Self { auths: map("auths")?, helpers: map("credHelpers")?, store })
@@ -81,12 +81,12 @@ impl DockerCredentialConfig {
         let entry = match self.auths.get(key) {
             Some(Value::Object(entry)) => entry,
             Some(Value::Null) | None => return Ok(None),
-            Some(_) => return Err("the entry is no object".to_owned()),
+            Some(_) => return Err("the entry is not an object".to_owned()),
         };
         let text = |name: &str| match entry.get(name) {
             Some(Value::String(text)) => Ok(text.clone()),
             Some(Value::Null) | None => Ok(String::new()),
-            Some(_) => Err(format!("`{name}` is no text")),
+            Some(_) => Err(format!("`{name}` is not a string")),
         };
         let (identity, token) = (text("identitytoken")?, text("registrytoken")?);
         if !identity.is_empty() {

@@ -309,7 +309,7 @@ mod tests {
             format!("the credentials for {host} in Docker's `config.json` cannot be read: {why}")
         };
         assert_eq!(said("bad.example").await, unread("bad.example", "`auth` is not base64"));
-        assert_eq!(said("odd.example").await, unread("odd.example", "the entry is no object"));
+        assert_eq!(said("odd.example").await, unread("odd.example", "the entry is not an object"));
     }
 
     #[tokio::test]

@@ -65,7 +65,7 @@ pub(super) fn headers(folder: Option<&Path>, variable: Option<&str>) -> Result<H
     let header = |(at, (name, value)): (usize, (String, Option<String>))| {
         let value = value.and_then(|value| HeaderValue::from_str(&value).ok());
         let (name, mut value) = HeaderName::try_from(name.trim()).ok().zip(value).ok_or_else(|| {
-            let why = clean(&format!("entry {} of {place} is no HTTP header", at + 1));
+            let why = clean(&format!("entry {} of {place} is not an HTTP header", at + 1));
             DockerError::endpoint(
                 why,
                 "give each a name and a value; in the variable as name=value, separated by commas",

@@ -231,7 +231,7 @@ impl DockerError {
         } else if self.is_locked() {
             "the swarm is locked on this manager"
         } else if self.lost_leader_now() {
-            "the managers have just lost their leader, and elect another one"
+            "the managers have just lost their leader, and are electing a new one"
         } else if self.is_no_leader() {
             "this manager has no leader: an election, too few managers, or it is cut off"
         } else if self.is_unsupported_api() {
@@ -262,7 +262,9 @@ impl DockerError {
             Self::Timeout { .. } => "check the engine's host and the network; the managers may be electing a leader",
             Self::ReadOnly { .. } => "start pinnace without --read-only to change anything",
             Self::Disk { .. } => "free space, or fix the folder; XDG_STATE_HOME sets another one",
-            Self::JournalEntry { .. } => "run `pinnace journal check`: it says what the entry harms, and the way out",
+            Self::JournalEntry { .. } => {
+                "run `pinnace journal check`: it says what the entry affects, and how to fix it"
+            }
             Self::BadAnswer { .. } => "update pinnace, or report this answer: it is not as the engine's API defines it",
             Self::NotAnEngine { .. } => "check the address and its port: another program listens there",
             Self::TooOld { .. } => "update the engine to Docker 20.10 or newer, or connect to a newer manager",
@@ -285,10 +287,10 @@ impl DockerError {
                 "check the managers: an election, or one is unreachable; refresh before you try again"
             }
             Self::Http { status: 401 | 403, .. } if self.says("/configs") => {
-                "allow this call in the proxy or plugin before the engine, or use `--journal disk`: only this machine then has the journal"
+                "allow this call in the proxy or plugin in front of the engine, or use `--journal disk`: only this machine then has the journal"
             }
             Self::Http { status: 401 | 403, .. } => {
-                "allow this call in the proxy or authorization plugin before the engine"
+                "allow this call in the proxy or authorization plugin in front of the engine"
             }
             Self::Http { status: 404, .. } => "refresh: the object does not exist, or no longer exists",
             Self::Http { status: 409, .. } => "the name already exists; refresh and try again",
@@ -327,7 +329,7 @@ const PROBLEMS: [(&str, &str, &str); 8] = [
     ),
     ("fatal alert: UnknownCA", "the engine refuses this client's certificate: another CA signed it", REPLACE),
     ("fatal alert: CertificateRequired", "the engine demands a client certificate", REPLACE),
-    ("fatal alert: BadCertificate", "the engine refuses this client's certificate, or misses one", REPLACE),
+    ("fatal alert: BadCertificate", "the engine refuses this client's certificate, or needs one", REPLACE),
 ];
 
 // Engines that cannot be reached: the cause in few words, and the advice.

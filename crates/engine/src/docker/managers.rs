@@ -9,6 +9,7 @@ use std::sync::{Mutex, OnceLock};
 use std::time::Duration;
 
 use futures_util::stream::{FuturesUnordered, StreamExt as _};
+use pinnace_core::text::sanitize::clean;
 use serde_json::Value;
 use tokio::time::sleep;
 
@@ -16,7 +17,6 @@ use super::endpoint::EngineAddress;
 use super::error::DockerError;
 use super::http_client::HttpClient;
 use crate::lock;
-use pinnace_core::text::sanitize::clean;
 
 /// The time that a manager has to answer before the next one is asked as well.
 const APART: Duration = Duration::from_secs(2);
@@ -150,7 +150,7 @@ impl Managers {
         }
         lock(&self.refused_swarms).insert(swarm.clone());
         Err(DockerError::Endpoint {
-            why: format!("{} belongs to another swarm than this cluster: {swarm}, not {expected}", manager.address),
+            why: format!("{} belongs to a different swarm: {swarm}, not {expected}", manager.address),
             hint: "check `host` and `swarm` in the configuration; if the swarm was created again, restart pinnace"
                 .to_owned(),
         })

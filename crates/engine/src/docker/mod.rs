@@ -167,7 +167,7 @@ mod tests {
         );
         assert!(!fence.headers.contains_key("x-registry-auth"));
         let wrong = docker.post(&revision, &edits, Direction::Back, &UpdateCredentials::Stored).await.unwrap_err();
-        assert!(wrong.to_string().contains("the spec has another value at"), "{wrong}");
+        assert!(wrong.to_string().contains("the spec has a different value at"), "{wrong}");
         assert!(server.calls().is_empty(), "and nothing was sent");
     }
 

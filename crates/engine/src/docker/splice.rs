@@ -15,7 +15,7 @@ pub(super) enum SpliceError {
     #[error("the spec has no parent object for {0}")]
     NoParent(String),
     /// The present value is not the value that the edit expects.
-    #[error("the spec has another value at {0} than the plan expects")]
+    #[error("the spec has a different value at {0} than the plan expects")]
     Unexpected(String),
 }
 

@@ -33,7 +33,7 @@ impl ChangeRun {
             // Its tasks are up, so it is about to be done.
             Some(Wait::MonitorPeriod) => return None,
             Some(Wait::JobRuns { .. } | Wait::Gate(GateWait::EarlierRun)) => {
-                self.note(turn.at, "the time is over, and the job keeps running");
+                self.note(turn.at, "timed out; the job keeps running");
                 self.emit(ChangeEventKind::Ordered { order: OperatorCommand::Detach });
                 return Some(WatchEnd::Interrupted);
             }

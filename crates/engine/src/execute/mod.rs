@@ -134,7 +134,7 @@ pub enum StartRefusal {
     #[error("a newer pinnace made change {change}")]
     Newer { change: String },
     /// An entry of the journal that is no change has the number that the change needs.
-    #[error("not started: config {config} has the next number of the group, and is no change that can be read")]
+    #[error("not started: config {config} has the next number of the group, and is not a readable change")]
     NumberBlocked { config: String },
     /// The record of an unfinished change is that of another change.
     #[error("change {change} cannot be resumed: its record is that of another change")]

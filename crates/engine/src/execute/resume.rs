@@ -267,7 +267,7 @@ impl ChangeRun {
                         at,
                         Problem::new(
                             "its new tasks failed before the interruption",
-                            "`pinnace logs` shows what they said",
+                            "`pinnace logs` shows their output",
                         ),
                     );
                 }

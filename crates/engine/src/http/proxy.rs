@@ -73,7 +73,7 @@ impl Proxies {
         }
         let origin = if self.of_engine { "of the engine".to_owned() } else { format!("in {variable}") };
         let Some(found) = through(address).filter(|found| found.uri().scheme_str() == Some("http")) else {
-            let why = "is no http://HOST:PORT, and pinnace supports no other".to_owned();
+            let why = "is not http://HOST:PORT, and pinnace supports no other".to_owned();
             return Err(ConnectError::Proxy { proxy: origin, why });
         };
         let name = format!("{} {origin}", found.uri().authority().map_or("", |it| it.as_str()));
@@ -115,6 +115,6 @@ mod tests {
             ("p:3128 in HTTPS_PROXY", &b"Basic am86c0BjcmV0"[..])
         );
         let refused = to("socks5://jo:secret@p").err().unwrap().to_string();
-        assert_eq!(refused, "the proxy in HTTPS_PROXY is no http://HOST:PORT, and pinnace supports no other");
+        assert_eq!(refused, "the proxy in HTTPS_PROXY is not http://HOST:PORT, and pinnace supports no other");
     }
 }

@@ -14,6 +14,7 @@ use std::time::Duration;
 
 use futures_util::FutureExt as _;
 use futures_util::future::BoxFuture;
+use pinnace_core::text::sanitize::clean;
 use process_wrap::tokio::{ChildWrapper, CommandWrap, ProcessSession};
 use tokio::io::{AsyncRead, AsyncReadExt as _, AsyncWrite, ReadBuf};
 use tokio::net::UnixStream;
@@ -24,7 +25,6 @@ use tokio::time::timeout;
 
 use super::error::ConnectError;
 use crate::private_files::private_folder;
-use pinnace_core::text::sanitize::clean;
 
 /// Options of every `ssh`: a dead network is noticed within 15 s, also where the user's configuration does not ask for it.
 const OPTIONS: [&str; 8] = [
@@ -316,7 +316,7 @@ impl AsyncRead for SshChannel {
             if let Some(errors) = errors {
                 let _ = timeout(LAST_WORDS, errors.take(LONGEST).read_to_end(&mut text)).await;
             }
-            io::Error::other(said(&text).unwrap_or_else(|| "ssh ended without an answer of the engine".to_owned()))
+            io::Error::other(said(&text).unwrap_or_else(|| "ssh ended without an answer from the engine".to_owned()))
         };
         self.cause.insert(cause.boxed()).poll_unpin(cx).map(Err)
     }

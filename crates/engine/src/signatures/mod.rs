@@ -109,7 +109,7 @@ impl<'a> RuleVerifier<'a> {
                 let statement: Value = serde_json::from_slice(envelope.payload.as_bytes()).unwrap_or_default();
                 let hex = &digest.as_str()["sha256:".len()..];
                 if statement["predicateType"] != SIGNATURE {
-                    return Err("an attestation is no signature".to_owned());
+                    return Err("an attestation is not a signature".to_owned());
                 }
                 if !statement["subject"]
                     .as_array()

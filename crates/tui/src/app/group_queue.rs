@@ -164,7 +164,7 @@ pub(super) fn advance(state: &mut State, effects: &mut Vec<Effect>) {
         match queue.step(state) {
             QueueStep::Wait => state.queues.push(queue),
             QueueStep::End => {
-                state.model.say(Severity::Info, format!("the changes of all {} groups ended well", queue.begun), "");
+                state.model.say(Severity::Info, format!("the changes of all {} groups succeeded", queue.begun), "");
             }
             QueueStep::GiveUp(why) if queue.waiting.is_empty() => drop(why),
             QueueStep::GiveUp(why) => {

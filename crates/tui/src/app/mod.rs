@@ -400,7 +400,7 @@ fn quit(state: &mut State, effects: &mut Vec<Effect>) {
 /// Gives the terminal back to the shell, unless that would stop a change.
 fn suspend(state: &mut State, effects: &mut Vec<Effect>) {
     if changes::at_work_told(state).is_some() {
-        let hint = "wait for its end, or open it from its group (`h`) and detach it (`x`)";
+        let hint = "wait for it to finish, or open it from its group (`h`) and detach it (`x`)";
         state.model.say(Severity::Warning, "not suspended: the running change would stop with the console", hint);
         return;
     }

@@ -106,7 +106,7 @@ pub(super) fn learn(state: &mut State, cluster: ClusterId, learned: FactUpdate) 
                 format!("Patroni cannot be reached: {why}"),
                 "name its port in the label `pinnace.patroni`",
             ),
-            Some((None, Source::Log)) | None => state.model.say(Severity::Warning, "no member of Patroni answered", ""),
+            Some((None, Source::Log)) | None => state.model.say(Severity::Warning, "no Patroni member answered", ""),
             Some((None, source)) => {
                 state.model.say(Severity::Info, format!("Patroni answered, by {}", source.label()), "");
             }

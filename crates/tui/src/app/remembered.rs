@@ -72,11 +72,7 @@ impl RememberedLayout {
         }) {
             jump_to_cluster(&mut state.model, &mut state.fleet, last);
             let text = format!("{} is shown again, as in the last session", self.cluster);
-            state.model.say(
-                Severity::Info,
-                text,
-                format!("`--context` or the pane of clusters opens {}", self.opened_on),
-            );
+            state.model.say(Severity::Info, text, format!("`--context` or the cluster pane opens {}", self.opened_on));
         }
         state.remembered = Self::of(state);
     }

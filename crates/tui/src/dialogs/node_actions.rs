@@ -45,7 +45,7 @@ pub(crate) fn list(world: &World, nodes: &[&Node]) -> (PickerState, String) {
 /// Returns the item that sets a label, and one for the removal of each label that the node has.
 fn label_items(node: &Node) -> Vec<PickerItem> {
     let item = |pick, name, help| PickerItem { pick, name, help, why_not: None };
-    let help = "Sets a label; the plan says which tasks come or go.";
+    let help = "Sets a label; the plan says which tasks start or stop.";
     let mut items = vec![item(PickerChoice::SetLabel(node.id.clone()), "label".to_owned(), help.to_owned())];
     for (key, value) in &node.labels {
         if let Ok(labels) = NodeLabels::read(&[], &[key]) {

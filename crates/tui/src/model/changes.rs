@@ -262,6 +262,6 @@ pub(crate) fn takeover(change: Option<&ChangeEntry>) -> String {
     };
     let (by, most) = (clean(&entry.slot.labels.by), STILL.as_secs());
     format!(
-        "Waiting for a sign of life of {by}, who may still run this change; after {most} s without one, it is yours"
+        "Waiting for a sign of life from {by}, who may still run this change; after {most} s without one, it is yours"
     )
 }

@@ -96,7 +96,7 @@ impl std::fmt::Display for Unavailable {
             Self::NoNode => "choose a node first",
             Self::NoRow => "no row is selected",
             Self::NoFilter => "no filter is set",
-            Self::NothingWrong => "no trouble is known here",
+            Self::NothingWrong => "no known problems here",
             Self::NothingClosed => "no screen was closed before this one",
             Self::NothingToFold => "nothing to fold here",
             Self::Gone => "the service no longer exists",

@@ -177,7 +177,7 @@ pub(crate) fn redeploy(model: &Model, selection: &Selection<'_>) -> Resolution {
 
 /// Plans the redeploy of what is unevenly spread over the nodes.
 pub(crate) fn spread(cluster: ClusterId, uneven: Option<&UnevenSpread>) -> Resolution {
-    let uneven = uneven.ok_or_else(|| Unavailable::Obstacle("no service would be spread better by it".into()))?;
+    let uneven = uneven.ok_or_else(|| Unavailable::Obstacle("a rebalance would not help any service".into()))?;
     Ok(Intent::Plan(uneven.goals().map(|goal| (cluster, goal)).collect()))
 }
 
@@ -271,7 +271,7 @@ pub(crate) fn scale(model: &Model, selection: &Selection<'_>, action: Action) ->
     let target = match (action, service.replicas) {
         (Action::ScaleUp, 0) if selection.replicas == SelectedReplicas::Present => ReplicaTarget::Start,
         (Action::ScaleUp, now) => ReplicaTarget::Count(now.saturating_add(1)),
-        (Action::ScaleDown, 0) => return Err(Unavailable::Obstacle("the service is stopped already".to_owned())),
+        (Action::ScaleDown, 0) => return Err(Unavailable::Obstacle("the service is already stopped".to_owned())),
         (Action::ScaleDown, now) => ReplicaTarget::Count(now - 1),
         _ => return Ok(Intent::Prompt { what: FooterInputPurpose::Replicas, before: None }),
     };
@@ -401,7 +401,7 @@ pub(crate) const NO_RETURN: &str = "a removed node does not come back: its machi
 fn undo_on_node(world: &World, node: Option<&NodeId>) -> Result<(), Unavailable> {
     let newest = world.history(&GroupKey::nodes()).newest_ended();
     let newest =
-        newest.ok_or_else(|| Unavailable::Obstacle("no change of nodes is known that can be taken back".into()))?;
+        newest.ok_or_else(|| Unavailable::Obstacle("no change of nodes is known that can be undone".into()))?;
     let plan = &newest.record.as_ref().ok_or(Unavailable::Reading)?.plan;
     if plan.is_irreversible() {
         return Err(Unavailable::Obstacle(NO_RETURN.to_owned()));
@@ -410,7 +410,7 @@ fn undo_on_node(world: &World, node: Option<&NodeId>) -> Result<(), Unavailable>
     let mut ended = history.newest_first().filter(|entry| entry.slot.labels.state.is_terminal());
     let before = ended.find(|entry| entry.slot.seq < newest.slot.seq).and_then(|entry| entry.record.as_ref());
     if newest.left_nothing() || before.is_some_and(|before| plan.takes_back(&before.plan)) {
-        let why = "the last change of nodes was taken back already; press `h` to take back an older one";
+        let why = "the last change of nodes was already undone; press `h` to undo an older one";
         return Err(Unavailable::Obstacle(why.to_owned()));
     }
     if node.is_none_or(|id| plan.steps.iter().any(|step| step.target() == Target::Node(id))) {
@@ -418,7 +418,7 @@ fn undo_on_node(world: &World, node: Option<&NodeId>) -> Result<(), Unavailable>
     }
     let what = TimelineEntry::Change(newest).describe();
     Err(Unavailable::Obstacle(format!(
-        "the last change of nodes was of another one: {what}; press `h` to take back an older one"
+        "the last change of nodes was of another one: {what}; press `h` to undo an older one"
     )))
 }
 

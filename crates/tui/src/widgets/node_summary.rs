@@ -75,7 +75,7 @@ pub(crate) fn lines(model: &Model, watched: &WatchedNode, room: usize) -> Vec<Su
         let open = model.config.keymap.keys_for(KeyContext::Node, Action::History).filter(|_| is_open);
         let back = model.config.keymap.keys_for(KeyContext::Change, Action::Rollback);
         let text = match open.zip(back) {
-            Some((open, back)) => format!("press {open}, then {back} to take the change back"),
+            Some((open, back)) => format!("press {open}, then {back} to undo the change"),
             None => format!("{when}press {key} to activate it again"),
         };
         summary.put("next", StyleRole::Text, &text);
@@ -180,7 +180,7 @@ fn stop(node: &Node, report: &NodeReport) -> (StyleRole, String) {
         left.push(format!("tasks are still stopping: {}", list(stopping)));
     }
     if !jobs.is_empty() {
-        left.push(format!("{} run on to their end: {}", plural(jobs.len(), "job"), list(jobs)));
+        left.push(format!("{} run until they complete: {}", plural(jobs.len(), "job"), list(jobs)));
     }
     match (left.is_empty(), report.keeps_majority) {
         (false, _) => (StyleRole::Waiting, format!("not yet: {}", left.join("; "))),

@@ -107,7 +107,7 @@ pub async fn set(cli: &CliContext, args: &SetArgs) -> Result<Exit, Failure> {
     if !args.stray.is_empty() {
         return Err(usage(
             "`set` takes one service",
-            "give each variable its own `--env-add`, and quote a value with blanks",
+            "give each variable its own `--env-add`, and quote a value with spaces",
         ));
     }
     let mut edits: Vec<Hotfix> = args.env_rm.iter().cloned().map(Hotfix::RemoveVariable).collect();

@@ -90,7 +90,7 @@ async fn another_deploy_supersedes_a_hold() {
             if way == "resume" || keeps_policy {
                 let offered = resume(&operator, "shop", &[]).await.exit(3);
                 says(&offered, "is superseded");
-                assert_eq!(offered.out.contains("stands still"), keeps_policy, "{offered:?}");
+                assert_eq!(offered.out.contains("stall"), keeps_policy, "{offered:?}");
                 let order = if way == "resume" { "--keep" } else { "--continue" };
                 says(&resume(&operator, "shop", &[order]).await.exit(1), "during the hold, which ended it");
             } else {

@@ -72,7 +72,7 @@ async fn a_rollback_of_another_service_ends_the_hold_of_this_console() {
     desk.type_in("api");
     desk.press("enter G R");
     desk.wait("the plan", 30, |text| {
-        text.contains("first take the canary of shop_web back") && text.contains("a apply")
+        text.contains("first roll back the canary of shop_web") && text.contains("a apply")
     })
     .await;
     desk.press("a");

@@ -31,7 +31,7 @@ async fn a_key_ends_the_watch_and_the_waiting_plan_follows() {
         let operator = shop(policy).at("node-1");
         let mut desk = second_fix(&operator, service).await;
         desk.press("E");
-        assert!(desk.text().contains("still has tasks or a gate"), "{}", desk.text());
+        assert!(desk.text().contains("still waiting for tasks or a check"), "{}", desk.text());
         desk.wait("the key", 90, |text| text.contains(OFFER)).await;
         desk.press("E");
         desk.wait("the second change", 10, |text| text.contains("starting") && !text.contains("› plan")).await;

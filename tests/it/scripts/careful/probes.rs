@@ -54,7 +54,7 @@ async fn a_probe_that_decides_nothing_holds() {
     let swarm = shop(NETWORK);
     let said =
         swarm.at("node-1").run(&["apply", "shop", &format!("--pin=web={HUB}/app:2"), PROBE[0], PROBE[1]]).await.exit(5);
-    says(&said, "the probe cannot be asked: its job does not run with `probe_image` busybox");
+    says(&said, "the probe cannot run: its job does not run with `probe_image` busybox");
     assert_eq!((running(&swarm, "2").await.len(), jobs(&swarm).await), (1, 0));
 }
 

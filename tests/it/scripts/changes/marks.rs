@@ -34,7 +34,7 @@ async fn one_image_for_services_of_two_groups() {
     desk.press("w a");
     desk.wait("the first group", 30, |text| text.contains("group 1 of 2")).await;
     desk.wait("the second group", 120, |text| text.contains("group 2 of 2")).await;
-    desk.wait("the end", 120, |text| text.contains("the changes of all 2 groups ended well")).await;
+    desk.wait("the end", 120, |text| text.contains("the changes of all 2 groups succeeded")).await;
     for spec in swarm.specs(&MARKED).await {
         assert!(spec.contains("r.example:5000/app:2@sha256:"), "{spec}");
     }

@@ -86,7 +86,7 @@ async fn data_is_not_left_behind_without_a_warning() {
     says(&operator.run(&["why", "store"]).await, "pinnace node label node-2 disk=yes");
     says(&operator.run(&["node", "label", "node-3", "disk=yes"]).await.exit(3), "which stays on node-2");
     operator.run(&["node", "label", "node-2", "disk=yes"]).await.exit(0);
-    says(&operator.run(&["node", "label", "node-3", "disk=yes"]).await.exit(0), "no task comes or goes");
+    says(&operator.run(&["node", "label", "node-3", "disk=yes"]).await.exit(0), "no task starts or stops");
     says(&operator.run(&["node", "label", "node-2", "disk=no"]).await.exit(3), "that stays on node-2");
 }
 
@@ -108,7 +108,7 @@ async fn bad_labels_are_refused_before_any_call() {
     for (arguments, why) in [
         ("gpu", "is not KEY=VALUE"),
         ("=1", "needs a key"),
-        ("a b=1", "has a blank"),
+        ("a b=1", "contains a space"),
         ("gpu==yes", "reads like a constraint"),
         ("a=\u{1b}[2J", "control characters"),
         ("a=1|--rm=a", "named twice"),

@@ -39,7 +39,9 @@ async fn a_drain_is_shown_applied_and_taken_back() {
     let swarm = labelled();
     let operator = swarm.at("node-1");
     let shown = operator.run(&["node", "drain", "node-3", "--dry-run"]).await.exit(0);
-    for part in ["drain", "node-3", "stranded", "postgres-n2-a", "whatever the update policies say", "no further one"] {
+    for part in
+        ["drain", "node-3", "stranded", "postgres-n2-a", "whatever the update policies say", "cannot lose another"]
+    {
         assert!(shown.out.contains(part), "{part}: {}", shown.out);
     }
     assert!(operator.writes().is_empty());
@@ -175,7 +177,7 @@ async fn only_a_lost_worker_is_removed_and_nothing_takes_it_back() {
     let shown = operator.run(&["node", "rm", "node-3"]).await.exit(1);
     assert!(shown.out.contains("only a node that is down can be removed"), "{}", shown.out);
     let refused = operator.run(&["node", "rm", "node-4"]).await.exit(3);
-    assert!(refused.out.contains("cannot be taken back") && operator.writes().is_empty(), "{}", refused.out);
+    assert!(refused.out.contains("cannot be undone") && operator.writes().is_empty(), "{}", refused.out);
     let folder = tempfile::tempdir().unwrap();
     let saved = folder.path().join("plan.json").display().to_string();
     operator.run(&["node", "rm", "node-4", "--out", &saved]).await.exit(0);
@@ -192,7 +194,7 @@ async fn only_a_lost_worker_is_removed_and_nothing_takes_it_back() {
     assert!(removals.iter().all(|call| !call.path.contains("force")), "{removals:?}");
     assert!(!operator.run(&["status"]).await.out.contains("node-4"));
     let back = operator.run(&["rollback", "swarm/nodes"]).await.exit(0);
-    assert!(back.out.contains("cannot be taken back"), "{}", back.out);
+    assert!(back.out.contains("cannot be undone"), "{}", back.out);
 }
 
 #[tokio::test(start_paused = true)]

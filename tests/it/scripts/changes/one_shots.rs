@@ -68,7 +68,7 @@ async fn every_task_of_a_one_shot_runs_once_as_the_plan_says() {
     for (replicas, then) in [(1, "counts exit code 0 as done"), (2, "until every task has run"), (12, "until every")] {
         let swarm = one_shot(replicas, "none", "pause");
         let said = swarm.at("node-1").run(&["apply", "it", "--pin", &format!("{HUB}/job:2"), "--ack"]).await.exit(0);
-        let forecast = "if a task ends within 5 s, Docker takes that for a failure and pauses";
+        let forecast = "if a task ends within 5 s, Docker treats that as a failure and pauses";
         assert!(said.out.contains(forecast) && said.out.contains(then), "{}", said.out);
         let replicas = usize::try_from(replicas).unwrap();
         assert_eq!((runs(&swarm, "job:2").await, runs(&swarm, "job:1").await), (replicas, replicas));

@@ -140,3 +140,30 @@ async fn a_blocked_service_keeps_its_pin() {
         assert!(said.has("2.9.0") && !said.has(blocked), "{said:?}");
     }
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_command_suggests_the_tag_too() {
+    let swarm = stack();
+    for verb in ["check", "plan"] {
+        let said = swarm.at("node-1").run(&[verb, "s", &format!("--pin=api={HUB}/app:2.9.O")]).await.exit(1);
+        assert!(said.has("tag 2.9.O does not exist") && said.has("did you mean 2.9.0?"), "{said:?}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_row_of_a_blocked_step_says_why_it_was_left_out() {
+    let swarm = stack();
+    let mut desk = open(&swarm.at("node-1")).await;
+    desk.press("u * enter 2 . 8 . 5 enter P");
+    desk.wait("the plan", 10, |text| text.contains("up to date")).await;
+    for key in ["a", "enter"] {
+        desk.idle(1).await;
+        desk.press(key);
+    }
+    desk.wait("the outcome", 120, |text| text.contains("Done")).await;
+    assert!(
+        desk.lines().iter().any(|line| line.contains("api") && line.contains("an error blocks it")),
+        "{}",
+        desk.text()
+    );
+}

@@ -115,7 +115,7 @@ async fn stopped_and_started_with_the_number_that_it_had() {
     assert_eq!(start["plan"]["units"][0]["edits"][0]["after"], 2);
     assert_eq!(swarm.tasks(&["cafe_api"]).await.len(), 2);
     let plan = operator.run(&["scale", "cafe_api=4", "--dry-run"]).await.exit(0);
-    assert!(plan.out.contains("sets the number of the stack file again") && replicas(&swarm, "cafe_api").await == 2);
+    assert!(plan.out.contains("restores the stack file's replica count") && replicas(&swarm, "cafe_api").await == 2);
 }
 
 #[tokio::test(start_paused = true)]

@@ -172,7 +172,7 @@ async fn one_image_is_replaced_in_all_clusters() {
         desk.press("w a");
         desk.wait("the first cluster", 30, |text| text.contains("prod › shop › change, group 1 of 2")).await;
         desk.wait("the second cluster", 60, |text| text.contains("edge › shop › change, group 2 of 2")).await;
-        desk.wait("the end", 60, |text| text.contains("the changes of all 2 groups ended well")).await;
+        desk.wait("the end", 60, |text| text.contains("the changes of all 2 groups succeeded")).await;
         for swarm in [&prod, &edge] {
             assert!(swarm.spec("shop_web").await.contains("app:2@sha256:"), "{size:?}");
         }

@@ -1,5 +1,5 @@
 //! Everything that can keep a swarm from answering, or from more than that: verb and console tell the states apart, and say what
-//! to do. The tables of `docs/clusters.md` are what they really say.
+//! to do. The tables of `docs/connections.md` are what they really say.
 
 use std::fmt::Write as _;
 
@@ -170,7 +170,7 @@ async fn each_state_is_told_apart_with_what_to_do() {
         };
         let _ = writeln!(table, "| {name} | {} | {} |", cell(error, "pinnace:"), cell(hint, "hint:"));
     }
-    block("docs/clusters.md", "states", &table);
+    block("docs/connections.md", "states", &table);
 }
 
 /// Returns what the console knows of a cluster that answers.
@@ -299,7 +299,7 @@ async fn a_cluster_that_answers_says_what_it_cannot_do() {
         });
         let _ = writeln!(table, "| {name} | {text} | {} |", limit.hint());
     }
-    block("docs/clusters.md", "limits", &table);
+    block("docs/connections.md", "limits", &table);
 }
 
 #[tokio::test(start_paused = true)]
@@ -331,7 +331,7 @@ async fn an_address_that_leads_to_another_swarm_later_is_refused() {
     let shown = desk.services().len();
     *target.lock().unwrap() = Arc::clone(&second.sim);
     first.fault(serde_json::from_str(r#"{"kind":"daemon-gone"}"#).unwrap());
-    desk.wait("the refusal", 60, |text| text.contains("belongs to another swarm")).await;
+    desk.wait("the refusal", 60, |text| text.contains("belongs to a different swarm")).await;
     assert!(desk.services().len() == shown && !desk.text().contains("removed"), "{}", desk.text());
 }
 

@@ -197,7 +197,7 @@ async fn no_secret_and_no_limit_is_lost() {
     let file = operator.home().join("spec.json");
     let options = ["--pin", &own, "--spec", file.to_str().unwrap()];
     std::fs::write(&file, complete.to_string().replace("2GiB", "4GiB")).unwrap();
-    says(&apply(&operator, &options).await.exit(1), "the spec file does not serve");
+    says(&apply(&operator, &options).await.exit(1), "the spec file cannot be used");
     assert!(operator.writes().is_empty());
 
     // The manifest's image needs no spec.
@@ -235,7 +235,7 @@ async fn a_spec_that_changed_meanwhile_is_not_overwritten() {
         edit_spec(&operator, |spec| spec["cpus"] = json!("2"));
     };
     let (said, ()) = tokio::join!(operator.run(&saved), meanwhile);
-    says(&said, "another than when the plan was made");
+    says(&said, "has changed since the plan was made");
     assert_eq!((said.code == Some(0), posts(&operator).len(), &spec(&operator)["cpus"]), (false, 1, &json!("2")));
 }
 
@@ -279,7 +279,7 @@ async fn from_0_11_on_it_keeps_the_secrets_by_itself() {
         );
 
         edit_spec(&operator, |spec| spec["memory"] = json!("2GiB"));
-        says(&apply(&operator, &["--pin", &image(OTHER)]).await.exit(1), "does not give back the exact `memory`");
+        says(&apply(&operator, &["--pin", &image(OTHER)]).await.exit(1), "does not return the exact `memory`");
     }
 }
 
@@ -287,7 +287,7 @@ async fn from_0_11_on_it_keeps_the_secrets_by_itself() {
 async fn another_major_of_spock_is_not_posted_even_if_allowed() {
     let spock_6 = image("17.10-spock6.0.0-beta2-standard-1");
     let operator = operator("v1.0.0", &format!("[[image]]\nref = '{spock_6}'\n"));
-    says(&apply(&operator, &["--pin", &spock_6, "--allow", "major-jump"]).await.exit(1), "takes no Spock 6");
+    says(&apply(&operator, &["--pin", &spock_6, "--allow", "major-jump"]).await.exit(1), "does not accept Spock 6");
     assert!(operator.writes().is_empty());
 }
 
@@ -305,6 +305,6 @@ async fn a_version_that_the_built_in_manifest_lacks_is_blamed_on_its_age() {
     let file = operator.home().join("pins.toml");
     std::fs::write(&file, "postgres_version = '17.12'\nspock_version = '5'\nimage = 'manifest'\n").unwrap();
     let said = operator.run(&["plan", "shop", "--pins", file.to_str().unwrap()]).await.exit(1);
-    assert!(said.has("the built-in manifest is of 2026-07-24") && said.has("under `[manifest]`"), "{said:?}");
+    assert!(said.has("the built-in manifest dates from 2026-07-24") && said.has("under `[manifest]`"), "{said:?}");
     assert!(!said.has("17.12-spock"), "{said:?}");
 }

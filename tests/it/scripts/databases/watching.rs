@@ -39,7 +39,7 @@ async fn read_only_mode_makes_neither_exec_nor_job() {
         let host =
             pinnace_engine::docker::EngineAddress::Memory(std::sync::Arc::new(move |_: &http::Uri| wire.connect()));
         operator.given.cluster = crate::scripts::cluster_at(&operator.wire.swarm.sim, host, true);
-        says(&operator.run(&["status", "--ask", "--read-only"]).await, "read-only mode makes neither");
+        says(&operator.run(&["status", "--ask", "--read-only"]).await, "read-only mode allows neither");
         pin(&operator, "plan", "2", &["--read-only"]).await;
         assert!(operator.writes().is_empty(), "{:?}", operator.writes());
     }

@@ -136,8 +136,8 @@ async fn what_the_engine_would_refuse_touches_no_service() {
     says(&deploy(&operator, &file, &[]).await.exit(0), &["nothing to do", "compares shop_pw"]);
     file["web"] = service("2");
     for (path, value, code, text) in [
-        ("/secrets/pw", json!(2), 1, "the secret shop_pw has other content"),
-        ("/configs/conf", json!(2), 1, "the config shop_conf has other content"),
+        ("/secrets/pw", json!(2), 1, "the secret shop_pw already exists with different content"),
+        ("/configs/conf", json!(2), 1, "the config shop_conf already exists with different content"),
         ("/api/deploy", json!({ "mode": "global" }), 1, "does not change the mode"),
         ("/api/image", json!(format!("{HUB}/app:typo")), 3, "errors block 1 step"),
         ("/api/environment/DB_URL", json!(format!("{MARKER}$")), 2, "DB_URL"),

@@ -189,7 +189,7 @@ async fn a_periodic_service_comes_last_and_its_ticks_change_nothing() {
     tick(2);
     pass(20).await;
     says(&deploy(&operator, &file, &[]).await.exit(0), &["nothing to do"]);
-    says(&deploy(&operator, &stack("2", "3"), &[]).await.exit(0), &["stops its present run"]);
+    says(&deploy(&operator, &stack("2", "3"), &[]).await.exit(0), &["stops its current run"]);
 }
 
 #[tokio::test(start_paused = true)]

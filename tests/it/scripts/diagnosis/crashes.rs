@@ -35,7 +35,7 @@ async fn a_crash_loop_is_counted_for_the_present_image_only() {
     let image = swarm.image("app:1").0;
     let said = operator.run(&["apply", "loops", "--pin", &image, "--settle", "0", "--ack"]).await;
     assert_eq!(said.code, Some(0), "{said:?}");
-    assert_eq!(crashes("loops").await, Value::Null, "the present image did not crash");
+    assert_eq!(crashes("loops").await, Value::Null, "the current image did not crash");
 }
 
 #[tokio::test(start_paused = true)]

@@ -107,7 +107,7 @@ async fn a_second_acknowledgement_says_that_it_takes_the_first_back() {
     desk.key_in("/support\nR");
     desk.wait("the warning", 10, |text| text.contains("up to date") && text.contains("to acknowledge")).await;
     desk.press("w w");
-    assert!(desk.text().contains("you took the acknowledgement back"), "{}", desk.text());
+    assert!(desk.text().contains("acknowledgement withdrawn"), "{}", desk.text());
 }
 
 #[tokio::test(start_paused = true)]

@@ -52,7 +52,7 @@ async fn a_lost_node_is_one_entry_and_its_return_offers_a_redeploy() {
         "{folded}"
     );
     desk.press("g g enter");
-    assert_eq!(desk.text().matches("needs no attention any more").count(), 3, "{}", desk.text());
+    assert_eq!(desk.text().matches("no longer needs attention").count(), 3, "{}", desk.text());
     desk.press("h");
     assert!(desk.text().contains("[changes]"), "{}", desk.text());
 

@@ -79,7 +79,7 @@ async fn what_cannot_be_printed_is_named() {
     let warning = "warning: lines missing from quiet (the engine cannot read the log driver `none`)\nno lines\n";
     assert_eq!(said.err, warning);
     let said = operator.run(&["logs", "shop_web", "--since", "soon"]).await;
-    assert!(said.code == Some(2) && said.err.contains("`soon` is no time"), "{}", said.err);
+    assert!(said.code == Some(2) && said.err.contains("`soon` is not a time"), "{}", said.err);
     assert_eq!(operator.run(&["logs", "nosuch.1"]).await.code, Some(2));
 }
 

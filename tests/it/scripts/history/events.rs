@@ -30,9 +30,9 @@ async fn trouble_the_change_that_ended_it_and_its_end_stand_in_order() {
     let at = |word: &str| said.lines().position(|line| line.contains(word)).unwrap_or_else(|| panic!("{word}: {said}"));
     assert!(at("crash-loop") < at("done") && at("done") < at("healthy"), "the newest last: {said}");
     let until = &said.lines().nth(at("done")).unwrap()[..19];
-let earlier = operator.run(&["events", "loops", "--until", until]).await.exit(0).out;
-assert!(earlier.contains("crash-loop") && !earlier.contains("healthy"), "{earlier}");
-let json = operator.run(&["events", "--json"]).await.exit(0).out;
+    let earlier = operator.run(&["events", "loops", "--until", until]).await.exit(0).out;
+    assert!(earlier.contains("crash-loop") && !earlier.contains("healthy"), "{earlier}");
+    let json = operator.run(&["events", "--json"]).await.exit(0).out;
     let events: Vec<Value> = json.lines().map(|line| serde_json::from_str(line).unwrap()).collect();
     assert!(events.iter().any(|event| event["event"] == "done" && event["change"].is_string()), "{json}");
     assert!(operator.run(&["events", "--since", "soon"]).await.exit(2).err.contains("use a duration"));

@@ -169,7 +169,7 @@ async fn a_lost_record_is_written_again() {
     let said = second.run(&["resume", &change, "--continue"]).await.exit(3);
     assert!(said.err.contains("`pinnace journal check`"), "{said:?}");
     let said = second.run(&["journal", "repair", "--yes"]).await.exit(0);
-    assert!(said.out.contains("run `pinnace journal repair` where it was begun"), "{said:?}");
+    assert!(said.out.contains("run `pinnace journal repair` where it was started"), "{said:?}");
     first.run(&["journal", "repair", "--yes"]).await.exit(0);
     second.run(&["resume", &change, "--continue", "--settle", "0"]).await.exit(0);
 }

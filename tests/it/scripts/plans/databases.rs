@@ -289,7 +289,7 @@ async fn a_database_goes_back_across_a_data_step_only_on_an_acknowledged_order()
     let apply = ["apply", "m", &pins[0], &pins[1], "--ack", "--settle", "1"];
     let failing = swarm(&stack);
     let said = failing.at("node-1").run(&apply).await.exit(5);
-    assert!(said.out.contains("because the image before may not read the data"), "{}", said.out);
+    assert!(said.out.contains("because the previous image may not read the data"), "{}", said.out);
     assert_eq!(failing.tasks(&["m_db"]).await[0].2, failing.image("mongo:7.0.1").1);
 
     let paused = swarm(&stack);

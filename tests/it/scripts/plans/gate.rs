@@ -52,7 +52,7 @@ async fn a_rule_of_trust_is_never_lost_in_silence() {
     };
     let good = file(&operator, "1.2");
     for head in ["", "[[signatures]]", "[[policy.rules]]", "[bases]", "[manifest]", "[[accent]]"] {
-        says(&operator.run(&[&config(head, "/*"), "check", "shop", &good]).await.exit(1), "may hide a rule of trust");
+        says(&operator.run(&[&config(head, "/*"), "check", "shop", &good]).await.exit(1), "may hide a trust rule");
     }
     let idle = config("[[trust]]", "");
     let said = operator.run(&[&idle, "check", "shop", &good]).await.exit(0);

@@ -142,7 +142,7 @@ impl Trouble<'_> {
             }
             Cause::Memory => self.lack_of_memory(is_certain, &on),
             Cause::Disk => {
-                let next = advice(format!("free space on {on}; `docker system df` there shows what takes it"));
+                let next = advice(format!("free space on {on}; `docker system df` there shows what uses it"));
                 Worded::new(SuspectKind::Disk, &on, format!("a disk of {on} {is} full"), next).certain(is_certain)
             }
             Cause::BindSource(path) => {
@@ -163,10 +163,10 @@ impl Trouble<'_> {
                 let command = format!("docker ps -aqf {filter} | xargs -r docker rm; docker volume rm");
                 Worded::new(SuspectKind::VolumeOptions, &volume.name, text, step(how, &command, &volume.name))
                     .certain(volume.is_certain)
-                    .because("A node keeps a volume as it first made it.")
+                    .because("A volume keeps the options that it was created with.")
             }
             Cause::Port => {
-                let next = advice(format!("stop what has the port; `ss -lntup` on {on} names it"));
+                let next = advice(format!("stop the process that uses the port; `ss -lntup` on {on} names it"));
                 Worded::new(SuspectKind::Port, &on, format!("a port that it publishes {is} taken on {on}"), next)
                     .certain(true)
             }
@@ -262,7 +262,7 @@ impl Trouble<'_> {
             Event::Absent => format!("no service answers to {name} in its networks"),
         };
         let next = match (&used.event, used.remedy) {
-            (Event::Returned, _) => advice("wait and see whether the new tasks last"),
+            (Event::Returned, _) => advice("wait and see whether the new tasks stay up"),
             (Event::Removed, _) => advice(format!("deploy {name} again")),
             (Event::Absent, _) => {
                 advice("if that service was removed, deploy it again; otherwise correct the name or the networks")
@@ -275,6 +275,9 @@ impl Trouble<'_> {
         };
         let link = match link {
             _ if !used.through.is_empty() => format!("{own} uses it through {}.", used.through.join(" and ")),
+            Some(Link::Used) if used.fails_others => {
+                format!("The spec of {own} names it, and another of its clients has connection errors.")
+            }
             Some(Link::Used) => format!("The spec of {own} names it."),
             _ => "The error points to it.".to_owned(),
         };
@@ -317,7 +320,7 @@ impl Trouble<'_> {
             Fact::Known { .. } if facts.exists(&FactQuery::Public(image.to_owned())).known() == Some(&false) => {
                 let text = format!("{host} requires a login, and the service has no credentials that work");
                 Worded::new(SuspectKind::Login, &host, text, send("give it yours"))
-                    .because("Your own login gets the image.")
+                    .because("Your own login can pull the image.")
             }
             Fact::Known { .. } => {
                 Worded::new(SuspectKind::Image, image, format!("{host} has it, but {on} could not pull it"), look)
@@ -325,7 +328,11 @@ impl Trouble<'_> {
             Fact::Failed { why: why @ LookupError::NotFound, .. } => {
                 let text = format!("{}, so no node can pull it", why.sentence(&host, "such image"));
                 let next = if image.contains('@') {
-                    step("push that build again, or take what its tag names now", "pinnace redeploy --newest", name)
+                    step(
+                        "push that build again, or use the image that its tag points to now",
+                        "pinnace redeploy --newest",
+                        name,
+                    )
                 } else {
                     advice("push the image, or pin one that exists")
                 };
@@ -338,7 +345,7 @@ impl Trouble<'_> {
                 send(&format!("run `docker login {}`, then", quoted(&host))),
             ),
             Fact::Failed { why: LookupError::Unreachable(_), .. } => {
-                Worded::new(SuspectKind::Image, image, format!("{host} does not answer this machine"), look)
+                Worded::new(SuspectKind::Image, image, format!("{host} cannot be reached from this machine"), look)
             }
             Fact::Failed { why, .. } => Worded::new(SuspectKind::Image, image, why.sentence(&host, "such image"), look),
             Fact::Pending => Worded::new(SuspectKind::Image, image, format!("asking {host} …"), look).certain(true),

@@ -523,9 +523,9 @@ mod tests {
         for (set, helps) in [
         (
             &case(0) as &dyn Fn(&mut Setup),
-            "activate a: it is drained, and nothing else refuses the task there | docker node update --availability active a".to_owned(),
+            "activate a: it is drained, and the task could otherwise run there | docker node update --availability active a".to_owned(),
         ),
-        (&|setup| setup.node.state = NodeState::Down, "bring a back: nothing else refuses the task there | ".into()),
+        (&|setup| setup.node.state = NodeState::Down, "bring a back: the task could otherwise run there | ".into()),
         (
             &case(1),
             format!("lower what the service reserves, which restarts its tasks: no node that it may use is large enough, even without other tasks | {update} --reserve-cpu CPUS web"),
@@ -543,7 +543,7 @@ mod tests {
         (&case(5), "if a is meant for it, add the label disk=ssd | docker node update --label-add disk=ssd a".into()),
         (
             &|setup| setup.web.constraints = vec!["node.hostname==b".into()],
-            "no node satisfies node.hostname==b: correct it, or bring the node that it means back | ".into(),
+            "no node satisfies node.hostname==b: correct it, or bring back the node that it refers to | ".into(),
         ),
         (
             &|setup| setup.web.constraints = vec!["node.platform.arch==amd64".into()],
@@ -568,7 +568,7 @@ mod tests {
                 setup.web.previous_placement = Some(Box::new(PlacementRules::default()));
                 setup.web.constraints = vec!["node.hostname==b".into()];
             },
-            format!("undo the last update: it changed what the service needs, and before it nothing refused a | {update} --rollback web\nno node satisfies node.hostname==b: correct it, or bring the node that it means back | "),
+            format!("undo the last update: it changed what the service needs, and before it nothing refused a | {update} --rollback web\nno node satisfies node.hostname==b: correct it, or bring back the node that it refers to | "),
         ),
         (&case(7), "free port 80/tcp on a: proxy uses it | ".into()),
         (&case(8), format!("add a node, or raise its maximum of 1 task per node | {update} --replicas-max-per-node 2 web")),

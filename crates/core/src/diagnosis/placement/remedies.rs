@@ -271,7 +271,7 @@ impl<'a> RemedySearch<'a> {
         }
         let mut found = Vec::new();
         if let Some(names) = names(down.iter().copied()) {
-            let text = format!("bring {names} back: nothing else refuses the task there");
+            let text = format!("bring {names} back: the task could otherwise run there");
             found.push(other(text, String::new()).on(down));
         }
         for judged in ready.into_iter().take(MOST) {
@@ -282,7 +282,7 @@ impl<'a> RemedySearch<'a> {
             found.push(
                 PlacementRemedy {
                     action: RemedyAction::ActivateNode(judged.node.id.clone()),
-                    text: format!("activate {}: it is {why}, and nothing else refuses the task there", judged.name),
+                    text: format!("activate {}: it is {why}, and the task could otherwise run there", judged.name),
                     command: format!("docker node update --availability active {}", node_argument(judged)),
                 }
                 .on([judged]),
@@ -350,7 +350,7 @@ impl<'a> RemedySearch<'a> {
         for (constraint, _) in &impossible {
             found.push(
                 other(
-                    format!("no node satisfies {constraint}: correct it, or bring the node that it means back"),
+                    format!("no node satisfies {constraint}: correct it, or bring back the node that it refers to"),
                     String::new(),
                 )
                 .anywhere(),

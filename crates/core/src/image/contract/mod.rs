@@ -410,7 +410,7 @@ only = ["/usr/**", "/root/**"]
     fn mistakes_have_a_place_and_a_way_out() {
         for (text, place, message, hint) in [
             ("lables = {}", "line 1, column 1", "`lables` is not a known key", "use `description`"),
-            ("", "line 1, column 1", "it has no rules, so every image would keep it", "add a rule"),
+            ("", "line 1, column 1", "it has no rules, so every image would pass", "add a rule"),
             ("name = 'x'", "line 1, column 1", "the name of a contract is its file name", "remove `name`"),
             ("\n size = '10 apples'", "line 2, column 9", "`size` is not a size", "write a number of bytes"),
             ("size = -1", "line 1, column 8", "`size` is not a size", "write a number"),

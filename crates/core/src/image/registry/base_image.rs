@@ -337,7 +337,7 @@ mod tests {
                 "r.example/a:1",
                 "its base image r.example/a:1: r.example requires a login, and pinnace has none".to_owned(),
             ),
-            ("busy:1", "its base image busy:1: docker.io accepts no more requests for now".to_owned()),
+            ("busy:1", "its base image busy:1: docker.io is rate-limiting requests".to_owned()),
             ("off:1", "its base image off:1: docker.io cannot be reached: no route".to_owned()),
         ] {
             let image = with(about(&[1], "amd64"), &[(BASE_NAME, name)]);

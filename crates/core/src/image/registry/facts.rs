@@ -13,6 +13,7 @@ use crate::reference::{Digest, ImageRef, digest_of};
 use crate::swarm::databases::{DatabaseQuery, DatabaseReport, Effort};
 use crate::swarm::{Checkup, Comparison, ComparisonQuery, ControlPlaneSettings, GroupKey, ServiceId};
 use crate::text::Problem;
+use crate::text::fuzzy::nearest;
 use crate::time::Time;
 
 /// The delay before a failed query about the swarm, or a comparison, is sent again.
@@ -135,6 +136,13 @@ impl Facts {
     /// Returns whether the registry answered that it does not have the image that a reference names.
     pub fn is_gone(&self, reference: &str) -> bool {
         self.image(reference).failed() == Some(&LookupError::NotFound)
+    }
+
+    /// Returns the tag that was likely meant by one that does not exist.
+    pub fn meant_tag(&self, image: &ImageRef) -> Option<&str> {
+        let typed = image.tag.as_deref().filter(|_| image.digest.is_none() && self.is_gone(&image.text))?;
+        let tags = self.tags(image.repository()).known()?;
+        nearest(typed, tags.names.iter().map(String::as_str)).filter(|meant| *meant != typed)
     }
 
     /// Returns the description of an image, by `repository@digest`.

@@ -58,8 +58,8 @@ fn words(code: u16) -> (&'static str, &'static str) {
             "log in with an account that has the right to pull it; if yours has, a firewall or a policy blocks it",
         ),
         405 => (
-            "does not allow to read it",
-            "the address may be one for pushes only, or a proxy before it blocks the request: check both",
+            "does not allow reading it",
+            "the address may be one for pushes only, or a proxy in front of it blocks the request: check both",
         ),
         406 | 415 => ("has it in no supported format", "push the image again with a current version of its build tool"),
         407 => (
@@ -69,24 +69,24 @@ fn words(code: u16) -> (&'static str, &'static str) {
         408 => ("gave up waiting for the request", "try again; if it repeats, check the network to this registry"),
         412 => (
             "blocks it by a policy",
-            "check the project's rules there (scan results, signatures), or choose an image that keeps them",
+            "check the project's rules there (scan results, signatures), or choose an image that meets them",
         ),
-        421 => ("is not the server that was asked for", "check the setup of the proxy before this registry"),
-        423 => ("has locked it", "ask who manages this registry, or choose another image"),
+        421 => ("is not the server that was asked for", "check the setup of the proxy in front of this registry"),
+        423 => ("has locked it", "ask the registry's administrator, or choose another image"),
         451 => ("must not serve it for legal reasons", "choose an image of another registry"),
         502 | 504 | 520..=527 => (
             "is behind a proxy that gets no answer from it",
             "the registry may be down or restarting: try again, or check its status page",
         ),
         503 => (
-            "is not available for now",
+            "is temporarily unavailable",
             "the registry itself has a fault or is under maintenance: try again, or check its status page",
         ),
         501 | 505 => ("does not support this request", "check the address: it may not be that of an image registry"),
-        507 => ("has no space left", "the registry itself has a fault: ask who manages it to free some space"),
+        507 => ("has no space left", "the registry itself has a fault: ask its administrator to free some space"),
         511 => ("is behind a network that requires a sign-in", "sign in to the network that this machine uses"),
         500..=599 => ("failed", "the registry itself has a fault: try again, or check its status page"),
-        _ => ("refuses the request", "check the registry's address, and any proxy before it"),
+        _ => ("refuses the request", "check the registry's address, and any proxy in front of it"),
     }
 }
 
@@ -125,7 +125,7 @@ impl LookupError {
         Cow::Borrowed(match self {
             Self::NotFound => "not found",
             Self::ImageId => ID,
-            Self::Filtered => "a proxy before the engine refuses look-ups (GET /distribution)",
+            Self::Filtered => "a proxy in front of the engine refuses look-ups (GET /distribution)",
             Self::OldFormat(kind) => return Cow::Owned(format!("it has the image in an old format only ({kind})")),
             Self::Denied => "access denied",
             Self::NoCredentials => "login required",
@@ -145,7 +145,7 @@ impl LookupError {
             Self::Denied => "the registry refuses the credentials",
             Self::NoCredentials => "the registry requires a login",
             Self::Credentials { .. } => "your credentials for the registry cannot be used",
-            Self::RateLimited => "the registry accepts no more requests for now",
+            Self::RateLimited => "the registry is rate-limiting requests",
             Self::Unreachable(_) => "the registry cannot be reached",
             Self::Status { code, .. } => return Cow::Owned(format!("the registry {}", words(*code).0)),
             Self::WebPage(_) => "a web page answers instead of the registry",
@@ -161,7 +161,7 @@ impl LookupError {
             Self::Denied => format!("{host} refuses the credentials used here"),
             Self::NoCredentials => format!("{host} requires a login, and pinnace has none"),
             Self::Credentials { cause, .. } => format!("{host} requires a login; {cause}"),
-            Self::RateLimited => format!("{host} accepts no more requests for now"),
+            Self::RateLimited => format!("{host} is rate-limiting requests"),
             Self::Unreachable(cause) => {
                 match [Self::refused_by(host), format!("{host}: ")].iter().find_map(|it| cause.strip_prefix(it)) {
                     // The cause may name this host, or another one, such as that of the tokens.

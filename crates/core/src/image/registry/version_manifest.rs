@@ -125,7 +125,7 @@ impl VersionManifest {
     pub(crate) fn hint_of_age(&self) -> Option<String> {
         let date = self.at.filter(|_| self.origin == VersionManifestOrigin::BuiltIn)?.date(0);
         Some(format!(
-            "the built-in manifest is of {date}, and knows no later release: set `url = \"{LIVE}\"` under `[manifest]` in the configuration"
+            "the built-in manifest dates from {date}, and knows no later release: set `url = \"{LIVE}\"` under `[manifest]` in the configuration"
         ))
     }
 

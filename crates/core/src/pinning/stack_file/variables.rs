@@ -49,7 +49,7 @@ pub(super) fn parts(mut text: &str) -> Result<Vec<Part<'_>>, String> {
         };
         let (name, rule) = inner.split_at(name_end(inner));
         if !name.starts_with(|first: char| !first.is_ascii_digit()) || !(rule.is_empty() || starts_with_rule(rule)) {
-            return Err(format!("`${{{inner}}}` is no variable that `docker stack deploy` knows"));
+            return Err(format!("`${{{inner}}}` is not a variable that `docker stack deploy` knows"));
         }
         if rule.contains("${") {
             return Err(format!("Docker replaces no variable within the default of {name}"));

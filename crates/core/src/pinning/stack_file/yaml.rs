@@ -38,7 +38,7 @@ pub(crate) fn read(whole: &str) -> Result<StackFile, String> {
     let tree = Tree::read(text)?;
     let offsets: Vec<usize> = text.char_indices().map(|(at, _)| at + whole.len() - text.len()).collect();
     let section =
-        tree.get(0, "services")?.ok_or("it has no `services` in its first document, so it is no stack file")?;
+        tree.get(0, "services")?.ok_or("it has no `services` in its first document, so it is not a stack file")?;
     let mut file = StackFile::default();
     let mut users: BTreeMap<usize, Vec<String>> = BTreeMap::new();
     for (name, service) in tree.entries(section)? {
@@ -52,7 +52,7 @@ pub(crate) fn read(whole: &str) -> Result<StackFile, String> {
     for (image, services) in users {
         let line = tree.lines[image];
         let Node::Text { value, start, .. } = &tree.nodes[image] else {
-            return Err(format!("line {line}: the image of `{}` is no text", services[0]));
+            return Err(format!("line {line}: the image of `{}` is not a string", services[0]));
         };
         let start = offsets.get(*start).copied().unwrap_or(whole.len());
         let start = start + usize::from(whole[start..].starts_with(['"', '\'']));

@@ -60,10 +60,7 @@ impl PlannedGate {
                 } else {
                     String::new()
                 };
-                Some(format!(
-                    "switch the primary over from {}; writes pause for seconds{watch}",
-                    name.unwrap_or_default()
-                ))
+                Some(format!("switch the primary over from {}; writes pause briefly{watch}", name.unwrap_or_default()))
             }
             Self::Leader { leader } => Some(format!(
                 "wait until {} leads again; Patroni is asked by exec or a short job",
@@ -155,7 +152,7 @@ pub enum GateWait {
     /// `is_undecided` is set if the old tasks give the same answer.
     #[display("probe {probe} of a new task: {answer}")]
     Probe { probe: Probe, answer: ProbeAnswer, is_undecided: bool },
-    #[display("the probe cannot be asked: {error}")]
+    #[display("the probe cannot run: {error}")]
     ProbeNotAsked { error: String },
     #[display("waiting for the old task on {host} to stop: both would write to its database")]
     OldServer { host: String },

@@ -91,7 +91,9 @@ impl ObjectStep {
             ),
             Self::Login { .. } => ("login".to_owned(), "yours is sent".to_owned()),
             Self::RemoveService { .. } => ("removed".to_owned(), "once the rest works".to_owned()),
-            Self::Watch { .. } => ("unchanged".to_owned(), "not known to work yet, so it is awaited".to_owned()),
+            Self::Watch { .. } => {
+                ("unchanged".to_owned(), "not known to work yet, so the deploy waits for it".to_owned())
+            }
         };
         ChangeRow { word, detail }
     }

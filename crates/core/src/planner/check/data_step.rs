@@ -238,7 +238,7 @@ fn of_series<'a>(present: Option<&Comparison<'a>>, healthy: Option<&Comparison<'
 
 fn of_new_image(comparison: &Comparison<'_>) -> Option<FindingWithoutSubject> {
     if let Some((old, new)) = comparison.products_that_differ() {
-        let message = format!("its data is that of {}; {} may not read it", old.name, new.name);
+        let message = format!("its data was written by {}; {} may not read it", old.name, new.name);
         let hint = format!("move the data by dump and restore, or stay on {}", old.name);
         return Some(FindingWithoutSubject::new(Severity::Error, Code::MajorJump, message, hint));
     }
@@ -300,7 +300,7 @@ impl Crossing {
         let hint = format!("restore a backup that {new} made, or stay on {old}");
         if self.is_bundled {
             let message = format!("this image cannot run the data if that was upgraded to {name} {old}");
-            let hint = format!("ask the server for its version: go on if it is {new} or older");
+            let hint = format!("ask the server for its version: continue if it is {new} or older");
             FindingWithoutSubject::new(Severity::Warning, Code::Downgrade, message, hint)
         } else if old.major() == new.major() {
             FindingWithoutSubject::new(Severity::Warning, Code::Downgrade, message, hint)

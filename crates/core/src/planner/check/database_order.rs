@@ -28,11 +28,11 @@ fn slow_stop(service: &Service, data: &str, world: &World) -> Option<FindingWith
     let hint = match service.mode {
         ServiceMode::Replicated(_) => {
             format!(
-                "if it can need that long: `pinnace scale {}=0`, update this service alone, and scale it back",
+                "if it can take that long: `pinnace scale {}=0`, update this service alone, and scale it back",
                 quoted(&service.name)
             )
         }
-        _ => "if it can need that long, first do what shortens its stop, such as a checkpoint".to_owned(),
+        _ => "if it can take that long, shorten its shutdown first, for example with a checkpoint".to_owned(),
     };
     Some(FindingWithoutSubject::new(Severity::Warning, Code::DatabaseSlowStop, message, hint))
 }

@@ -48,9 +48,9 @@ fn undone(input: &Inputs<'_>, service: &Service, proposed: &ProposedService, rew
         let what = if from == 0 {
             "it was stopped, and starts again".to_owned()
         } else {
-            format!("it falls from {from} replicas to 1")
+            format!("it goes from {from} replicas to 1")
         };
-        let message = format!("{what}, because the file names no number");
+        let message = format!("{what}, because the file sets no replica count");
         warn(Code::ReplicasReset, message, format!("write `replicas: {from}` under its `deploy`"));
     }
     if let Some(parts) = returned::brought_back(world, group, service, proposed.after.image(), &proposed.content) {

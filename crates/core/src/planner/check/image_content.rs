@@ -20,7 +20,7 @@ pub fn check(case: &ImageCheckInput<'_>) -> Vec<Finding> {
         found.extend(why_undescribed(case).map(|why| {
             let message =
                 format!("the command, base and versions of image \"{}\" were not checked: {why}", case.image.text);
-            case.all(Severity::Info, Code::NotChecked, message).hint("`pinnace inspect IMAGE` says what is in the way")
+            case.all(Severity::Info, Code::NotChecked, message).hint("`pinnace inspect IMAGE` says why")
         }));
         return found;
     };

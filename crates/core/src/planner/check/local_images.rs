@@ -57,9 +57,9 @@ pub(crate) fn assess(case: &ImageCheckInput<'_>, service: &Service) -> Option<Fi
         return None;
     }
     let cause = why.sentence(&case.image.host, "such image");
-    let message = format!("{} is taken for a local image ({cause}){}", case.image.text, whereabouts(case, service));
+    let message = format!("{} is treated as a local image ({cause}){}", case.image.text, whereabouts(case, service));
     let hint = Control::AcceptUnverified.press_or_add("--unverified")
-        + " to go on without a registry: a node that lacks the image cannot start it";
+        + " to continue without a registry: a node that lacks the image cannot start it";
     Some(FindingWithoutSubject::new(Severity::Warning, Code::NotVerified, message, hint))
 }
 

@@ -200,6 +200,9 @@ fn image_wants(image: &ImageRef, base: Option<&str>, facts: &Facts) -> BTreeSet<
     if image.tag.is_some() && image.digest.is_some() {
         wants.insert(FactQuery::Image(image.without_digest().to_owned()));
     }
+    if image.digest.is_none() && facts.is_gone(&image.text) {
+        wants.insert(FactQuery::Tags(image.repository().to_owned()));
+    }
     // If only the engine could reach the registry, further queries by pinnace would fail too.
     if let Fact::Known { value, via: FactSource::Registry, .. } = facts.image(&image.text) {
         let whole = image.by_digest(&value.digest);

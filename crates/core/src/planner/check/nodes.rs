@@ -66,15 +66,15 @@ fn task_findings(input: &Inputs<'_>, tasks: &[TaskForecast], as_before: &str) ->
                         &format!("this task stays pending until this node {as_before} again, or another one accepts it")
                     }
                     _ if is_gone(&task.service_id) => "push its image again, or load it on another node first",
-                    _ => "look after it: it may stay pending; or make room on the other nodes first",
+                    _ => "it may stay pending, so make room on the other nodes first",
                 };
                 Some(about(Code::TaskStranded, task.why.clone(), hint))
             }
             TaskFate::Moves | TaskFate::Ends | TaskFate::Stays | TaskFate::Starts | TaskFate::MayStart => None,
         });
         if let Some(image) = &task.returns_with {
-            let message = format!("its successor runs the service's present spec, {}", short(image));
-            let hint = "if its rollout is paused or failed, roll the service back first; else wait for its end";
+            let message = format!("its replacement runs the service's current spec, {}", short(image));
+            let hint = "if its rollout is paused or failed, roll the service back first; else wait for it to finish";
             found.push(about(Code::ReturnsChanged, message, hint));
         }
     }
@@ -187,7 +187,7 @@ fn removal_findings(input: &Inputs<'_>, draft: &Draft<'_>, node: &Node) -> Vec<F
     let removals = || draft.steps.iter().filter_map(Step::node).filter(|step| step.removes());
     let mut remaining: Vec<&Node> = input.world.nodes.values().collect();
     remaining.retain(|node| removals().all(|step| step.node != node.id));
-    let message = "the removal cannot be taken back";
+    let message = "the removal cannot be undone";
     let mut found = vec![Finding::new(Severity::Warning, Code::NodeRemoval, name, message).hint(REJOIN)];
     for service in input.world.services.values().filter(|service| is_bound(service, node, &remaining)) {
         let rules = service.constraints.iter().map(|rule| clean(rule)).collect::<Vec<_>>().join(", ");

@@ -45,7 +45,7 @@ pub(crate) fn check(world: &World, service: &Service, step: &Step, is_rollback: 
         return None;
     }
     if image.restore().is_some() {
-        return not_the_image(world, service, "its present revision").or_else(|| ran_since(world, service, image));
+        return not_the_image(world, service, "its current revision").or_else(|| ran_since(world, service, image));
     }
     let edit = other_edit(world, service, Some(&risk(world, service)));
     if edit.is_some() || !is_rollback || image.keeps_image() {
@@ -60,7 +60,8 @@ pub(crate) fn already_failing(world: &World, service: &Service) -> Option<Findin
     if !state.is_loop() && !matches!(state, HealthState::Failing | HealthState::Paused) {
         return None;
     }
-    let message = "it fails already, so it will likely fail with the new image too, which undoes the other updates";
+    let message =
+        "it is already failing, so it will likely fail with the new image too, which undoes the other updates";
     let hint = "update it alone first, or apply with `--on-failure continue`";
     Some(about(service, Severity::Info, Code::AlreadyFailing, message).hint(hint))
 }
@@ -117,8 +118,8 @@ fn edited(edit: &OtherEdit) -> String {
 fn risk(world: &World, service: &Service) -> String {
     match world.health(&service.id).map_or(0, |health| health.running) {
         0 => "this plan does not undo that, so its new tasks may fail too".to_owned(),
-        1 => "this plan does not undo that, and may cost the only running task".to_owned(),
-        running => format!("this plan does not undo that, and may cost the {running} tasks that run"),
+        1 => "this plan does not undo that, and may take down the only running task".to_owned(),
+        running => format!("this plan does not undo that, and may take down the {running} running tasks"),
     }
 }
 

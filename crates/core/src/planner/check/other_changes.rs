@@ -18,7 +18,7 @@ pub(crate) fn check(input: &Inputs<'_>, draft: &Draft<'_>) -> Checked {
         let message =
             format!("change {} by {} is not finished ({})", slot.name(), slot.labels.by, slot.labels.state.label());
         checked.findings.push(if input.options.follows_unfinished {
-            let message = format!("{message}; a deploy would wait for it, or take it over if it was cut short");
+            let message = format!("{message}; a deploy would wait for it, or take it over if it was interrupted");
             input.finding(Severity::Info, Code::ChangeUnfinished, message)
         } else {
             let finding = input.finding(Severity::Error, Code::ChangeUnfinished, message).hint(wait_or_end(slot));
@@ -43,5 +43,5 @@ pub(crate) fn check(input: &Inputs<'_>, draft: &Draft<'_>) -> Checked {
 }
 
 fn wait_or_end(slot: &ChangeSlot) -> Hint {
-    "wait for its end, or end it first with " + Control::History.or(format!("pinnace resume {}", slot.name()))
+    "wait for it to finish, or end it first with " + Control::History.or(format!("pinnace resume {}", slot.name()))
 }

@@ -31,10 +31,9 @@ pub(super) fn check(input: &Inputs<'_>, draft: &Draft<'_>) -> Checked {
             let (why, hint) = match draft.claimed_ports.get(&holder.name) {
                 Some(claimed) if excludes(claimed, &port, mode) => ("", "give one of them another port".to_owned()),
                 Some(claimed) if !own.iter().any(|(port, mode)| excludes(claimed, port, *mode)) => continue,
-                Some(_) => (
-                    ", which waits for a port of this one",
-                    "swap them in two deploys, by way of a third port".to_owned(),
-                ),
+                Some(_) => {
+                    (", which waits for a port of this one", "swap them in two deploys, using a third port".to_owned())
+                }
                 None if proposal.removed.contains(&holder.id) => (
                     ", which is removed only once the rest works",
                     format!("deploy without that port first, or run `docker service rm {}`", quoted(&holder.name)),

@@ -10,6 +10,7 @@ use crate::image::failure;
 use crate::image::registry::{Fact, FactSource, LookupError};
 use crate::reference::Platform;
 use crate::swarm::{Node, NodeNames, Service, ServiceMode, admits, with_image};
+use crate::text::sanitize::clean;
 
 /// Checks that the image exists and that the nodes of its services can run it.
 pub fn check(case: &ImageCheckInput<'_>) -> Vec<Finding> {
@@ -19,7 +20,7 @@ pub fn check(case: &ImageCheckInput<'_>) -> Vec<Finding> {
             case.each(|service| Some(rollback_without_registry::assess(case, service, why)))
         }
         Fact::Failed { why, .. } => {
-            let said = failure(case.image, why, case.ran_here());
+            let said = mistyped_tag(case).unwrap_or_else(|| failure(case.image, why, case.ran_here()));
             case.each(|service| match super::local_images::assess(case, service) {
                 Some(local) if said.severity == Severity::Error => Some(local),
                 _ => Some(said.clone()),
@@ -34,6 +35,12 @@ pub fn check(case: &ImageCheckInput<'_>) -> Vec<Finding> {
     }
     found.extend(case.each(|service| unplaceable(service, &case.world.nodes)));
     found
+}
+
+fn mistyped_tag(case: &ImageCheckInput<'_>) -> Option<FindingWithoutSubject> {
+    let hint = format!("did you mean {}?", clean(case.facts.meant_tag(case.image)?));
+    let message = format!("tag {} does not exist in {}", case.image.tag_or_latest(), case.image.repository());
+    Some(FindingWithoutSubject::new(Severity::Error, Code::NotFound, message, hint))
 }
 
 /// Compares the engine's answer with the registry's answer to pinnace. The engine pulls as the nodes do, so

@@ -36,15 +36,15 @@ pub fn rollout(service: &Service, tasks: &[Task], to: u64, now: Time) -> Option<
     let (what, hint) = match service.update.as_ref()?.state {
         UpdateState::Updating if is_left_over(service, tasks, now) => return None,
         UpdateState::Updating => (
-            "its rollout is running, and another number of replicas would restart it",
+            "its rollout is running, and a new replica count would restart it",
             "wait until it ends, or end it with " + Hint::rollback(&name) + "; then scale",
         ),
         UpdateState::RollbackStarted => (
-            "the engine is rolling it back, and another number of replicas would interfere",
+            "the engine is rolling it back, and a new replica count would interfere",
             "wait until the rollback ends; then scale".into(),
         ),
         UpdateState::Paused | UpdateState::RollbackPaused => (
-            "its rollout is paused, and another number of replicas would resume it",
+            "its rollout is paused, and a new replica count would resume it",
             "end it first with " + Hint::rollback(&name) + "; then scale",
         ),
         _ => return None,
@@ -111,14 +111,14 @@ fn resets(group: &GroupKey, service: &Service, to: u64, world: &World) -> Vec<Fi
     }
     match group.kind {
         GroupKind::Stack if service.label(STACK_IMAGE).is_some() => {
-            found.push(info("the next `docker stack deploy` sets the number of the stack file again").hint(
+            found.push(info("the next `docker stack deploy` restores the stack file's replica count").hint(
                 Hint::from(format!("set `deploy.replicas: {to}` there to keep it"))
                     + Hint::default().in_console(Hint::from(": ") + Control::CopyFix + " copies the lines"),
             ));
         }
         GroupKind::Database if service.label(COMPONENT).is_some() && !is_postgres(service) => found.push(
             info("the pgEdge control plane sets its own number the next time it updates this service")
-                .hint("the database's spec has no number of replicas: there is no permanent fix"),
+                .hint("the database's spec has no replica count: there is no permanent fix"),
         ),
         _ => {}
     }
@@ -165,7 +165,7 @@ pub(crate) fn place<'a>(
             .filter_map(|node| Some((*node, loads.refusal(node, service, &service.places, OwnTasks::Stay)?)));
         let refusals: Vec<_> = refusals.collect();
         let why = if refusals.is_empty() {
-            "its constraints and platforms admit no node".to_owned()
+            "its constraints and platforms allow no node".to_owned()
         } else {
             listed(&refusals)
         };

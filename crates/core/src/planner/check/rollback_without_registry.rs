@@ -45,7 +45,7 @@ pub(crate) fn assess(case: &ImageCheckInput<'_>, service: &Service, why: &Lookup
         return said;
     }
     let message = format!("{}{}", reason(case.image, why), whereabouts(case, service));
-    let hint = Control::AcceptUnverified.press_or_add("--unverified") + " to go on without the registry";
+    let hint = Control::AcceptUnverified.press_or_add("--unverified") + " to continue without the registry";
     FindingWithoutSubject::new(Severity::Warning, Code::NotVerified, message, hint)
 }
 

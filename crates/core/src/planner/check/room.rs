@@ -63,7 +63,7 @@ pub(super) fn check(
             }
             // With another order, the present rollout would stop tasks that still run well.
             _ if service.update.as_ref().is_some_and(|update| update.state == UpdateState::Updating) => {
-                "free room on a node first: another edit of the service would spread the image of its present rollout"
+                "free room on a node first: another edit of the service would spread the image of its current rollout"
                     .into()
             }
             _ => Hint::from(format!(
@@ -99,7 +99,7 @@ pub(super) fn remedy(refusals: &[(&Node, Refusal)]) -> &'static str {
         Some(Refusal::MaxPerNode(_)) => "add a node, or raise `--replicas-max-per-node`",
         Some(Refusal::Plugin(_)) => "install the plugin on a node first",
         _ if is_inactive => "make a node available first: `docker node update --availability active NODE`",
-        _ if refusals.is_empty() => "add a node that its constraints and platforms admit, or change them",
+        _ if refusals.is_empty() => "add a node that its constraints and platforms allow, or change them",
         _ => "start the nodes that do not respond, or add another one",
     }
 }

@@ -27,7 +27,7 @@ pub(crate) fn check(case: &ImageCheckInput<'_>) -> Vec<Finding> {
         return case.each(|_| {
             let parent = case.facts.trust.iter().find_map(|rule| rule.lacking_star(case.image))?;
             let message =
-                format!("its signature is not checked: the rule of trust for `{parent}` covers nothing below that");
+                format!("its signature is not checked: the trust rule for `{parent}` covers nothing below that");
             let hint = format!("write `{parent}/*` in `[[trust]]`");
             Some(FindingWithoutSubject::new(Severity::Info, Code::NotChecked, message, hint))
         });

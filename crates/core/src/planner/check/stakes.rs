@@ -32,7 +32,7 @@ fn data_ends(service: &Service) -> Finding {
     let message = "it seems to be a database without a mount for its data: the data ends with its task";
     about(service, Severity::Warning, Code::DataEnds, message).service_hint(|name| {
         let label = format!("`docker service update --label-add {DATA_LABEL}={DISPOSABLE} {name}`");
-        format!("save the data first, and give it a volume; if the data may go: {label}")
+        format!("save the data first, and give it a volume; if the data is disposable: {label}")
     })
 }
 
@@ -61,7 +61,7 @@ fn data_stays(service: &Service, exposure: Exposure<'_>, hosts: &BTreeSet<&str>,
                 format!("keep it there: `docker service update --constraint-add {rule} {name}`; {shared}")
             })
         }
-        _ => finding.hint(format!("keep it on its node by a constraint, {shared}")),
+        _ => finding.hint(format!("keep it on its node with a constraint, {shared}")),
     })
 }
 
@@ -206,7 +206,7 @@ fn lost_majority(input: &Inputs<'_>, voters: &Voters<'_>, all: &[Interruption<'_
     let (code, cluster, harm) = match voters.ballot {
         Ballot::Etcd => (Code::EtcdMajority, "etcd", "Patroni demotes a primary without it"),
         Ballot::Sentinel => (Code::MajorityLost, "Sentinel", "no failover is possible without it"),
-        Ballot::ReplicaSet(_) => (Code::MajorityLost, "replica set", "it takes no writes without one"),
+        Ballot::ReplicaSet(_) => (Code::MajorityLost, "replica set", "it accepts no writes without one"),
     };
     let mut names: Vec<&str> = voters.services.iter().map(|service| service.name.as_str()).collect();
     names.sort_unstable();

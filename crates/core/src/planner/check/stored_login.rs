@@ -54,7 +54,7 @@ fn refused_login(input: &Inputs<'_>, service: &Service, host: &str, wants: &mut 
         None => "the journal does not say how old they are: no change in it sent any".to_owned(),
     };
     let message = format!(
-        "its stored credentials for {host} seem refused: a node could not pull {}, which your login gets; {age}",
+        "its stored credentials for {host} seem to be refused: a node could not pull {}, which your login can pull; {age}",
         image.short(true)
     );
     let severity = if input.is_rollback() { Severity::Info } else { Severity::Warning };

@@ -90,11 +90,12 @@ fn say_if_idle(input: &Inputs<'_>, draft: &mut Draft<'_>) {
                 "nothing to do, as far as the swarm can be read"
             }
             _ if !input.options.left_out.is_empty() => "nothing to do: every step is left out",
-            _ if input.restores_release() => "nothing to do: the swarm has what this release would restore",
-            _ if input.deploys_file() => "nothing to do: the swarm has what the file says",
-            _ if input.proposal.is_some() => "nothing to do: the service has that already",
+            _ if input.restores_release() => "nothing to do: the swarm matches this release",
+            _ if input.deploys_file() => "nothing to do: the swarm matches the file",
+            _ if input.proposal.is_some() => "nothing to do: the service already has that",
             PlanKind::Redeploy => "no task to restart: every service of the plan is stopped",
-            PlanKind::Rollback => "nothing to do: the services have the images from before it",
+            PlanKind::Rollback if draft.steps.iter().any(|step| !step.parts().is_empty()) => "no part is selected",
+            PlanKind::Rollback => "nothing to do: the services already have their earlier images",
             _ => "nothing to do: no pin differs from the pins in force",
         };
         draft.findings.push(input.finding(Severity::Info, Code::NothingToDo, message));

@@ -150,7 +150,7 @@ fn note_undo(input: &Inputs<'_>, step: &mut Step, service: &Service, others_foll
     if let Some(why) = step.image().and_then(|image| image.no_way_back) {
         let note = match why {
             NoWayBack::Data => {
-                "no way back: once a new task has started, pinnace keeps the new image, even if it fails"
+                "cannot be undone: once a new task has started, pinnace keeps the new image, even if it fails"
             }
             NoWayBack::TagMoved => "if it fails, it keeps the digest: its tag alone would start another build",
         };
@@ -160,12 +160,12 @@ fn note_undo(input: &Inputs<'_>, step: &mut Step, service: &Service, others_foll
         return step.remark(Remark::risk("a job is never rolled back, even if it fails"));
     }
     if step.expects.was_failing {
-        return step.remark(Remark::risk("it fails already; if it still does afterwards, nothing is rolled back"));
+        return step.remark(Remark::risk("it is already failing; if it still does afterwards, nothing is rolled back"));
     }
     let runs_again = input.world.timeline(service).has_finished();
     let is_restart = input.kind == PlanKind::Redeploy && step.image().is_some_and(|image| image.from == image.to);
     if (step.rewrite().is_some() || is_restart) && !runs_again {
-        return step.notes.push("if it fails, pinnace restores its present spec".to_owned());
+        return step.notes.push("if it fails, pinnace restores its current spec".to_owned());
     }
     let from = service.image();
     let digest = digest_of(from).map(|digest| format!("@{}", digest.short())).unwrap_or_default();

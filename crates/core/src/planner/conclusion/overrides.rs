@@ -30,7 +30,7 @@ pub(super) fn apply(input: &Inputs<'_>, findings: &mut Vec<Finding>) {
         let is_certain = (error.is(Code::DatabaseReplicas) || error.is(Code::DatabaseStartFirst))
             && databases.any(|database| database.is_certain());
         let hint = match GUESSES.into_iter().find(|code| error.is(*code) && !is_certain) {
-            Some(code) if input.allows(code) => "you allowed this; the reason of the change records it",
+            Some(code) if input.allows(code) => "you allowed this; it is recorded in the change's reason",
             Some(code) => {
                 error.guess = Some(Guess::Blocks);
                 error.hint =
@@ -79,11 +79,11 @@ fn fit_to_file(findings: &mut Vec<Finding>) {
         ),
         (
             Code::DataStays,
-            "keep it on its node by a constraint in the file, or add `pinnace.data: shared` to its `deploy.labels` if all nodes see that storage",
+            "keep it on its node with a constraint in the file, or add `pinnace.data: shared` to its `deploy.labels` if all nodes see that storage",
         ),
         (
             Code::DataEnds,
-            "save the data first, and give it a volume; if the data may go, add `pinnace.data: disposable` to its `deploy.labels`",
+            "save the data first, and give it a volume; if the data is disposable, add `pinnace.data: disposable` to its `deploy.labels`",
         ),
     ];
     // A file changes a job in order to run it, which its row says.

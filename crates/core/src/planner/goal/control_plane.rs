@@ -74,7 +74,7 @@ pub(crate) fn ask_control_plane<'a>(input: &Inputs<'a>, draft: &mut Draft<'a>) -
         Goal::Permanent { .. } => Some(&none),
         Goal::Pins { set, .. } if is_chosen => Some(set),
         _ if input.options.via == Some(Via::ControlPlane) => {
-            let hint = "leave out `--via`; afterwards `pinnace apply GROUP --via control-plane` makes it last";
+            let hint = "leave out `--via`; afterwards `pinnace apply GROUP --via control-plane` makes it permanent";
             return Err(Problem::new("only an edit of the pins goes through the control plane", hint));
         }
         _ if input.options.spec_file.is_some() => {
@@ -87,7 +87,7 @@ pub(crate) fn ask_control_plane<'a>(input: &Inputs<'a>, draft: &mut Draft<'a>) -
         Some(query) if is_database => query,
         _ if named.is_none() => return Ok(()),
         _ => {
-            let why = if is_database { "no control plane is known" } else { "it is no database of pgEdge" };
+            let why = if is_database { "no control plane is known" } else { "it is not a pgEdge database" };
             let hint = "name its control plane in `[[control_plane]]` of the configuration; " + direct();
             return Err(Problem::new(why, hint));
         }
@@ -104,7 +104,7 @@ pub(crate) fn ask_control_plane<'a>(input: &Inputs<'a>, draft: &mut Draft<'a>) -
     draft.managed = Some(managed);
     if let Some(activity) = managed.activity() {
         let severity = if named.is_some() { Severity::Error } else { Severity::Warning };
-        let hint = "wait for its end: it replaces the specs of the services, and undoes what differs";
+        let hint = "wait for it to finish: it replaces the specs of the services, and undoes what differs";
         draft.findings.push(input.finding(severity, Code::ControlPlaneBusy, activity).hint(hint));
     }
     let Some(named) = named else { return Ok(()) };
@@ -123,7 +123,7 @@ pub(crate) fn ask_control_plane<'a>(input: &Inputs<'a>, draft: &mut Draft<'a>) -
         return Ok(());
     }
     if draft.steps.iter().any(|step| step.action == StepAction::Blocked) {
-        return Err(Problem::new("the spec is not changed in part", "fix the other errors first"));
+        return Err(Problem::new("the spec can only be changed as a whole", "fix the other errors first"));
     }
     let after = draft.pins_afterwards();
     let mut edit = PinEdit { before: &input.pins, after, named, layout: &managed.layout, shared: None };
@@ -283,12 +283,12 @@ fn completes(
             draft.findings.push(input.finding(severity, Code::SpecFromFile, message).hint(hint));
             Ok(None)
         }
-        Some(Err(why)) => Err(Problem::new(format!("the spec file does not serve: {why}"), hint)),
+        Some(Err(why)) => Err(Problem::new(format!("the spec file cannot be used: {why}"), hint)),
         None => {
             if is_plain && let Some(image) = managed.upgrades.iter().find(fits) {
                 return Ok(Some(image.clone()));
             }
-            let why = "an update replaces the whole spec, and the control plane does not give back";
+            let why = "an update replaces the whole spec, and the control plane does not return";
             Err(Problem::new(format!("{why} {}", managed.losses.join(", ")), hint))
         }
     }
@@ -366,7 +366,7 @@ fn check_versions(managed: &ManagedDatabase, layout: &ImageLayout) -> Result<(),
     let spock = &layout.spock_version;
     let mut majors = layout.nodes.keys().filter_map(|name| Some(tag(layout.of_node(name).0?)?.spock.major()));
     if let Some(other) = majors.find(|major| major.to_string() != *spock) {
-        let why = format!("the control plane takes no Spock {other} for a database with Spock {spock}");
+        let why = format!("the control plane does not accept Spock {other} for a database with Spock {spock}");
         return Err(Problem::new(why, format!("choose an image with Spock {spock}")));
     }
     let mut versions = layout.nodes.keys().map(|name| layout.of_node(name).1);

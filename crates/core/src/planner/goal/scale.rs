@@ -68,7 +68,7 @@ pub(crate) fn unscale(input: &Inputs<'_>, draft: &mut Draft<'_>, scope: &Scope, 
                 counted_replicas(now)
             );
             let hint = Control::SetReplicas.or(format!("pinnace scale {}={before}", clean(&service.name)))
-                + " sets the number all the same";
+                + " sets the number anyway";
             let found = FindingWithoutSubject::new(Severity::Error, Code::NoWayBack, message, hint);
             draft.findings.push(found.about(&[service], world));
         }
@@ -76,7 +76,7 @@ pub(crate) fn unscale(input: &Inputs<'_>, draft: &mut Draft<'_>, scope: &Scope, 
             value: scale.edit.before.clone(),
             count: before,
             action: StepAction::Rollback,
-            reason: "goes back to the number before the change".to_owned(),
+            reason: "restores the replica count from before the change".to_owned(),
         };
         set_replicas(input, draft, service, now, to, &mut loads);
     }
@@ -85,7 +85,7 @@ pub(crate) fn unscale(input: &Inputs<'_>, draft: &mut Draft<'_>, scope: &Scope, 
 /// Returns the present number of replicas; adds an error if the service has none.
 fn scalable(draft: &mut Draft<'_>, service: &Service) -> Option<u64> {
     let ServiceMode::Replicated(now) = service.mode else {
-        let why = forbids_scaling(service).unwrap_or("it has no number of replicas");
+        let why = forbids_scaling(service).unwrap_or("it has no replica count");
         let message = format!("{} cannot be scaled: {why}", clean(&service.name));
         let hint = "leave it out";
         draft.findings.push(Finding::new(Severity::Error, Code::NotScalable, member_of(service), message).hint(hint));
@@ -109,7 +109,7 @@ fn before_stop(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service, now
             return (count, "starts again with its last number in the journal".to_owned());
         }
     }
-    (1, "starts with 1: no change says which number it had before".to_owned())
+    (1, "starts with 1: its earlier replica count is not known".to_owned())
 }
 
 /// Adds the step that sets the number of replicas of a service, with its findings.
@@ -140,7 +140,7 @@ fn set_replicas<'a>(
             notes = shrinkage(input.world.tasks(&service.id), service, running, now, count);
         }
         if action == StepAction::Rollback {
-            notes.push("if it fails, the change stops and asks you; nothing is put back automatically".to_owned());
+            notes.push("if it fails, the change stops and asks you; nothing is undone automatically".to_owned());
         } else if count > now {
             notes.push(format!("if a new task fails, pinnace returns it to {}", counted_replicas(now)));
         }
@@ -186,8 +186,8 @@ fn growth<'a>(
     let stay = match now {
         0 => "none was running",
         _ if world.health(&service.id).is_some_and(|health| health.running == 0) => "none runs now",
-        1 => "the present one stays",
-        _ => "the present ones stay",
+        1 => "the current one stays",
+        _ => "the current ones stay",
     };
     let mut notes = vec![format!("{starts}, {stay}")];
     if nodes.is_empty() {
@@ -203,9 +203,9 @@ fn growth<'a>(
 pub fn forbids_scaling(service: &Service) -> Option<&'static str> {
     match service.mode {
         ServiceMode::Replicated(_) => None,
-        ServiceMode::Global => Some("it runs one task on each of its nodes, and has no number of replicas"),
+        ServiceMode::Global => Some("it runs one task on each of its nodes, and has no replica count"),
         ServiceMode::ReplicatedJob(_) | ServiceMode::GlobalJob => {
-            Some("it is a job: it runs to its end, and has no replicas")
+            Some("it is a job: it runs to completion, and has no replicas")
         }
         ServiceMode::Other(_) => Some("its mode is not known here"),
     }
@@ -396,7 +396,7 @@ mod tests {
         );
         assert_eq!(step.service().unwrap().from, step.service().unwrap().to);
         assert_eq!(step.effect.describe(), "2 start, 3 stay");
-        assert_eq!(step.notes[0], "2 tasks start, the present ones stay");
+        assert_eq!(step.notes[0], "2 tasks start, the current ones stay");
         let nodes: Vec<&str> = step.service().unwrap().lands.iter().map(|land| land.node.as_str()).collect();
         assert!(nodes == ["a", "b", "c"] || step.notes[1] == "room on a, b, c", "{step:?}");
         assert_eq!(plan_needs(&up, &Consent::default()).first(), None);
@@ -458,7 +458,7 @@ mod tests {
         let start = draft(&unknown, &to(ReplicaTarget::Start)).plan;
         assert!(
             start.steps[0].replicas() == Some(Replicas { from: 3, to: 1 })
-                && start.steps[0].reasons[0].contains("no change says")
+                && start.steps[0].reasons[0].contains("count is not known")
         );
         set(&mut unknown, 4);
         assert!(draft(&unknown, &to(ReplicaTarget::Start)).plan.has_nothing_to_do());

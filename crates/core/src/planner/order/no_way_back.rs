@@ -27,6 +27,6 @@ pub(crate) fn mark_one_way_updates(input: &Inputs<'_>, draft: &mut Draft<'_>) {
             draft.findings.push(about(service, Severity::Warning, Code::OneWayUpdate, message).hint(hint));
         }
         step.remarks
-            .push(Remark::risk(format!("no way back to {product} {older} once {newer} has started: back up first")));
+            .push(Remark::risk(format!("no rollback to {product} {older} once {newer} has started: back up first")));
     }
 }

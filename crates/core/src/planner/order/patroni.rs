@@ -232,7 +232,7 @@ fn place(kind: PlanKind, role: PlannedRole) -> PlannedRole {
 
 fn citus(subject: String) -> Finding {
     let message =
-        "it seems to be a Citus cluster, which is not supported: members stop without a look at roles or replication";
+        "it seems to be a Citus cluster, which is not supported: members stop regardless of roles and replication";
     let hint =
         "take replicas first, switch over with `patronictl switchover --group N`, and pause after each (`--step`)";
     Finding::new(Severity::Warning, Code::RolesUnknown, subject, message).hint(hint)
@@ -248,7 +248,7 @@ fn doubt(service: &Service) -> Option<Finding> {
         Doubt::Citus => citus(member_of(service)),
         Doubt::SeveralTasks => {
             let message =
-                "its tasks are members of a Patroni cluster, and are replaced without a look at roles or replication";
+                "its tasks are members of a Patroni cluster, and are replaced regardless of roles and replication";
             let finding = Finding::new(Severity::Warning, Code::RolesUnknown, member_of(service), message);
             finding.hint("give each member a service of its own; until then, watch `patronictl list`")
         }

@@ -22,7 +22,7 @@ pub fn forbids_canary(step: &Step, service: &Service, tasks: u64) -> Option<Stri
             "it is a database: its versions must not run side by side for long".to_owned()
         }
         _ if step.image().is_some_and(|image| image.no_way_back == Some(NoWayBack::Data)) => {
-            "its first new task changes the data, so a canary could not be taken back".to_owned()
+            "its first new task changes the data, so a canary could not be undone".to_owned()
         }
         restarts if restarts <= tasks => {
             format!("it replaces {restarts} {}, so none would wait", plural(usize::from(restarts != 1) + 1, "task"))
@@ -92,7 +92,7 @@ pub(crate) fn pull(input: &Inputs<'_>, step: &Step, service: &Service) -> Result
     let is_served = |text: &str| input.facts.image(text).known().is_some();
     let target = &image.to.image;
     if chosen.is_none() && !is_served(target) && !target.split('@').next().is_some_and(is_served) {
-        return Err("no registry gives it to you, and the service's credentials cannot be read");
+        return Err("you cannot pull it from any registry, and the service's credentials cannot be read");
     }
     let places = crate::history::redone(&service.places, &image.edits, target);
     let runs_it = |node: &NodeId| {

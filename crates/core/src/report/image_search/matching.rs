@@ -145,7 +145,7 @@ fn is_built_on(base: &ImageRef, image: &ImageRef, facts: &Facts) -> MatchResult 
         let (status, wants) = base_verdict(about, configured, facts);
         return match status {
             BaseStatus::Pending => Err(ImageMatch::Needs(wants)),
-            BaseStatus::UpToDate { name, .. } => Ok(ImageMatch::Yes(format!("on the present build of {name}"))),
+            BaseStatus::UpToDate { name, .. } => Ok(ImageMatch::Yes(format!("on the current build of {name}"))),
             BaseStatus::Outdated { name, .. } => Ok(ImageMatch::Yes(format!("on an older build of {name}"))),
             BaseStatus::Unknown { .. } => Ok(ImageMatch::Yes(String::new())),
         };
@@ -157,7 +157,7 @@ fn is_built_on(base: &ImageRef, image: &ImageRef, facts: &Facts) -> MatchResult 
         Ok(false) => Err(ImageMatch::Unknown(match about.note(crate::image::registry::BASE_NAME) {
             Some("scratch") => return Ok(ImageMatch::No),
             Some(other) => format!("it is built on {other}, whose own base is not known"),
-            None => "it does not name its base image, and has not the layers of the present build".to_owned(),
+            None => "it does not name its base image, and does not have the layers of the current build".to_owned(),
         })),
         Err(Undecided::Want(want)) => Err(ImageMatch::Needs(BTreeSet::from([want]))),
         Err(Undecided::Why(why)) => Err(ImageMatch::Unknown(why)),

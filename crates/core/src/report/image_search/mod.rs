@@ -420,7 +420,7 @@ mod tests {
             ("debian:12", 2, "yes"),
             ("debian:12", 3, "yes"),
             ("debian:12", 4, "? it is built on python:3, whose own base is not known"),
-            ("debian:12", 5, "? it does not name its base image, and has not the layers of the present build"),
+            ("debian:12", 5, "? it does not name its base image, and does not have the layers of the current build"),
             ("debian:12", 6, "no"),
             (&exact, 2, "yes"),
             (&exact, 1, "no"),

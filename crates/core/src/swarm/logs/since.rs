@@ -20,7 +20,7 @@ pub fn parse_since(text: &str, now: Time, offset: i32) -> Result<Time, String> {
         .or_else(|| last_date(local, now, offset))
         .ok_or_else(|| {
             format!(
-                "`{text}` is no time: use a duration (`5m`, `2h30m`), a time of day (`03:10`) or a date (`2026-12-26`)"
+                "`{text}` is not a time: use a duration (`5m`, `2h30m`), a time of day (`03:10`) or a date (`2026-12-26`)"
             )
         })
 }

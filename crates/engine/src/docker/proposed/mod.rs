@@ -64,7 +64,8 @@ impl Docker {
                 Resource::Network => continue,
                 Resource::Secret if command.rotate != Rotate::Yes => proposal.kept_secrets.push(name.clone()),
                 Resource::Config if found["Spec"]["Data"] != spec["Data"] => {
-                    let why = format!("the config {name} has other content in the swarm, which never changes one");
+                    let why =
+                        format!("the config {name} already exists with different content, which Docker cannot change");
                     proposal.refusals.push((name.clone(), Problem::new(why, Rotate::HINT)));
                 }
                 Resource::Config | Resource::Secret => {}

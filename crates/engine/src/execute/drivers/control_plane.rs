@@ -122,7 +122,7 @@ async fn carry_out(request: &Delegation, run: &mut ChangeRun, places: &[usize]) 
         }
         if !is_same || !(layout.means_as(&request.before) || layout.means_as(&request.after)) {
             let problem = Problem::new(
-                "the database's spec is another than when the plan was made",
+                "the database's spec has changed since the plan was made",
                 "find out who changed it, then plan again",
             );
             return Ok(Outcome::Ended(StepState::Superseded, problem));
@@ -246,7 +246,7 @@ async fn back(request: &Delegation, run: &mut ChangeRun, mut steps: Vec<(usize, 
         Ok::<(), String>(())
     };
     if let Err(why) = cancelled.await {
-        run.note(*first, format!("its task may go on: {why}"));
+        run.note(*first, format!("its task may still be running: {why}"));
     }
     run.note(*first, spec_stays(&request.database));
     for (at, step) in &steps {

@@ -215,7 +215,7 @@ pub(super) fn checked(has_health_check: Option<bool>, watch: &Watch<'_>, seen: &
     let tasks =
         seen.tasks.iter().filter(|task| watch.up.value.contains(&task.id) && task.state == TaskState::Running).count();
     if tasks == 0 {
-        return "its tasks ran to their end".to_owned();
+        return "its tasks completed".to_owned();
     }
     let up =
         if watch.settle.is_zero() { "started".to_owned() } else { format!("stayed up for {}", span(watch.settle)) };

@@ -121,7 +121,9 @@ impl ChangeRun {
                 Some(number) => format!(
                     "release {number} no longer gives the planned spec of {name}: end this change, and plan again"
                 ),
-                None => format!("the journal has no values for {name}: run the same `pinnace {verb}` again to go on"),
+                None => {
+                    format!("the journal has no values for {name}: run the same `pinnace {verb}` again to continue")
+                }
             };
             self.halt(OpenQuestion::new(Question::Stopped, None, &text), OperatorCommand::Stop);
         }

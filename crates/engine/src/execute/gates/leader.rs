@@ -35,7 +35,7 @@ impl Gate for LeaderGate {
             return Ok(Ruling::Wait(GateWait::Cluster(lack)));
         }
         let text =
-            format!("{lack}: to continue starts {}, which may be promoted without the newest rows", turn.step.name);
+            format!("{lack}: continuing starts {}, which may be promoted without the newest rows", turn.step.name);
         Ok(Ruling::Ask(Some(concern), text))
     }
 }

@@ -75,12 +75,12 @@ impl Gate for ProbeGate {
         };
         let doubt = match &wait {
             GateWait::Probe { is_undecided: false, .. } if is_late => {
-                let hint = Hint::logs(&run.name_of(watch.turn.at)) + " shows what the task said";
+                let hint = Hint::logs(&run.name_of(watch.turn.at)) + " shows the task's output";
                 return Ok(Ruling::Fail(Problem::new(wait.to_string(), hint)));
             }
             GateWait::Probe { is_undecided: false, .. } => return Ok(Ruling::Wait(wait)),
             GateWait::Probe { probe, answer, .. } => {
-                format!("probe {probe} decides nothing: the old tasks fail it too ({answer})")
+                format!("probe {probe} is inconclusive: the old tasks fail it too ({answer})")
             }
             not_asked => not_asked.to_string(),
         };

@@ -189,7 +189,7 @@ impl NodePull {
                 self.state = PullState::LeftOut;
             }
             _ if run.now().saturating_sub(*since) > limit => {
-                let hint = "look at that node's way to the registry; `--stuck` allows five times its value";
+                let hint = "check that node's connection to the registry; `--stuck` allows five times its value";
                 return Some(Problem::new(format!("{host} has not pulled the image in {}", span(limit)), hint));
             }
             _ => {}

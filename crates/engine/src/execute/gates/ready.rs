@@ -161,7 +161,7 @@ impl ReadyGate {
         if !is_late {
             return Ok(Ruling::Wait(GateWait::Cluster(lack)));
         }
-        let hint = format!("fix that first; if you know better, plan again with `--allow {}`", Code::ClusterNotWhole);
+        let hint = format!("fix that first; to override this, plan again with `--allow {}`", Code::ClusterNotWhole);
         Ok(Ruling::Fail(Problem::new(format!("the cluster is not whole: {lack}"), hint).causing("not started")))
     }
 

@@ -36,7 +36,7 @@ impl Gate for StepDownGate {
         let is_repair = run.progress.answered.contains(&Concern::BrokenCluster(turn.at))
             || ask(run, (rule, READY_LABEL), own).await?.is_some_and(|all| all[0].1.fails());
         if is_repair || goes_back(run, turn) || rule.allows_not_whole {
-            run.note(turn.at, format!("{why}; it stops all the same"));
+            run.note(turn.at, format!("{why}; it stops anyway"));
             return Ok(Ruling::Pass);
         }
         let hint = format!(

@@ -527,7 +527,7 @@ impl Screen for ChangeScreenState {
 const NEWER: &str = "a newer pinnace made this change; update this one first";
 
 /// The reason why a rollback would change nothing.
-const REPLACED: &str = "nothing is left to roll back: the change's values are nowhere in force";
+const REPLACED: &str = "nothing is left to roll back: no service has this change's values";
 
 /// Checks whether the change on the screen can take an order now.
 fn check_order(model: &Model, screen: &ChangeScreenState, order: OperatorCommand) -> Result<(), Unavailable> {

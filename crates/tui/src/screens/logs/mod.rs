@@ -458,7 +458,7 @@ fn move_to_match(model: &mut Model, logs: &mut LogsState, page: LogPage, action:
     logs.current = Some(line);
     logs.top = page.revealed(&logs.lines, logs.top, line);
     if goes_around {
-        model.say(Severity::Info, format!("went on at the {end} match"), "");
+        model.say(Severity::Info, format!("continued at the {end} match"), "");
     }
 }
 

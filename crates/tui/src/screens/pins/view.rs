@@ -15,7 +15,7 @@ use crate::model::Model;
 use crate::screens::pins::text::{EditedPins, EffectiveImageRow, PinnedImageStatus};
 use crate::screens::pins::{PinsMode, PinsPane, PinsState, editor_view, registry_facts};
 use crate::widgets::line_builder::{LineBuilder, ascii, draw, draw_lines, plain_line, wrapped_lines};
-use crate::widgets::{finding, symbols};
+use crate::widgets::{finding, pane, symbols};
 use crate::wrap::{middle, width};
 
 /// Draws the pins screen.
@@ -35,9 +35,11 @@ pub fn view(frame: &mut Frame<'_>, area: Rect, model: &Model, screen: &PinsState
     };
     draw(frame, parts.title, 0, &title(model, screen, text, usize::from(area.width)));
     let side = parts.images;
+    pane::around_list(frame, parts.text, "PINS", model);
     if parts.is_both() {
         editor_view::view(frame, parts.text, model, screen, text);
         images(frame, side, model, screen, text);
+        pane::surround(frame, side, model, screen.pane == PinsPane::Images);
     } else if screen.pane == PinsPane::Images {
         images(frame, parts.text, model, screen, text);
     } else {

@@ -610,7 +610,7 @@ fn acknowledge(model: &mut Model, plan: &mut PlanState) {
     let next = read_warnings(model, plan, body).1.filter(|_| !is_given);
     let Some(steps) = next else {
         if is_given {
-            model.say(Severity::Warning, "you took the acknowledgement back", "the same key gives it again");
+            model.say(Severity::Warning, "acknowledgement withdrawn", "press the same key to acknowledge again");
         }
         let said = plan.warnings.turned();
         return plan.each_mut(|plan| plan.warnings = said);

@@ -63,9 +63,9 @@ fn check_move(screen: &PlanState, action: Action) -> Result<(), Unavailable> {
     } else if plan.kind == PlanKind::Nodes {
         "the order of a plan for nodes is fixed"
     } else if action == Action::MoveUnitUp && screen.at == 0 && plan.steps.len() > 1 {
-        "it is the first step already"
+        "it is already the first step"
     } else if action == Action::MoveUnitDown && screen.at + 1 == plan.steps.len() && screen.at > 0 {
-        "it is the last step already"
+        "it is already the last step"
     } else if screen.at >= plan.steps.len() {
         "the cursor is on a finding, which has no place in the order"
     } else {
@@ -124,7 +124,7 @@ pub(crate) fn check_action(model: &Model, screen: &PlanState, action: Action) ->
             Err(Unavailable::Obstacle("no service of this plan is start-first with tasks that could clash".to_owned()))
         }
         Action::Override if screen.each().flat_map(|one| &one.shown.plan.findings).all(|one| one.guess.is_none()) => {
-            Err(Unavailable::Obstacle("no error of this plan rests on a guess".to_owned()))
+            Err(Unavailable::Obstacle("no error in this plan can be overridden".to_owned()))
         }
         Action::StopFirst | Action::Override if screen.each().any(|one| !one.queries().is_empty()) => {
             Err(Unavailable::Stale)

@@ -47,9 +47,9 @@ impl PlanState {
             _ if !self.shown.plan.waits_for_change() => "this plan waits for no change",
             _ if self.has_others() => "it works only in the plan of one group",
             _ if self.fresh == Freshness::Incomplete => return Err(Unavailable::Stale),
-            _ if !self.only_waits() => "this plan would not be free to go then",
+            _ if !self.only_waits() => "this plan would still be blocked",
             Some(local) if !local.progress.is_only_watched(&local.plan) => {
-                "the change still has tasks or a gate to wait for"
+                "the change is still waiting for tasks or a check"
             }
             _ => return local.and_then(LocalChange::change).ok_or(Unavailable::ForeignChange),
         };
@@ -76,7 +76,7 @@ impl PlanState {
         Some(if *outcome != ChangeState::Done {
             Err(format!("the change before it ended as {}", outcome.label()))
         } else if has_news(&self.shown.plan, &seen) {
-            Err("the plan reads differently now".to_owned())
+            Err("the plan has changed".to_owned())
         } else {
             if only_warns_of_rollout(&self.shown.plan, &before.plan) {
                 self.warnings = AcknowledgementState::Given;

@@ -208,7 +208,7 @@ fn a_registry_that_refuses_says_why_and_the_manifest_is_still_there() {
         (LookupError::NoCredentials, "ghcr.io requires a login, and pinnace has none"),
         (LookupError::Unreachable("connection refused".into()), "ghcr.io cannot be reached: connection refused"),
         (LookupError::NotFound, "ghcr.io has no repository `pgedge/pgedge-postgres`"),
-        (LookupError::RateLimited, "ghcr.io accepts no more requests for now"),
+        (LookupError::RateLimited, "ghcr.io is rate-limiting requests"),
         (LookupError::Other("HTTP 405\u{1b}[2J".into()), "ghcr.io does not list the tags: HTTP 405"),
     ] {
         refused(&mut state, REPOSITORY, why);
@@ -253,7 +253,7 @@ fn the_word_tells_what_it_follows() {
     learn(&mut state, FactUpdate::Versions(fact));
     let screen = lines_of(&state).join("\n");
     assert!(screen.contains("no version manifest: m.json: unsupported schema_version 2 (want 1)"), "{screen}");
-    assert!(!picks(&state).contains(&"manifest") && picks(&state).len() > 5, "the tags are there all the same");
+    assert!(!picks(&state).contains(&"manifest") && picks(&state).len() > 5, "the tags are there anyway");
 }
 
 #[test]

@@ -87,7 +87,7 @@ fn a_stopped_service_starts_and_what_has_no_number_says_so() {
     let mut state = scaled(120, 40, "shop_web", "");
     report(&mut state, "shop_web", |service| service.mode = ServiceMode::Replicated(0));
     press(&mut state, "-");
-    assert!(state.model.notice.as_ref().unwrap().text.contains("stopped already"), "{:?}", state.model.notice);
+    assert!(state.model.notice.as_ref().unwrap().text.contains("already stopped"), "{:?}", state.model.notice);
     press(&mut state, "+");
     assert_eq!(target(&state, "shop_web"), ReplicaTarget::Start);
     press(&mut state, "esc");

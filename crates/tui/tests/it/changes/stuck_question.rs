@@ -72,7 +72,7 @@ fn a_takeover_says_what_it_waits_for_and_until_when() {
     let group = GroupKey::parse("database/storefront").unwrap();
     for (owner, expected) in [
         ("", "Taking the change over: journaling that this console has it now …"),
-        ("1f2e", "Waiting for a sign of life of root (sudo by ops, ssh from 10.0.0.7) on mgr-1"),
+        ("1f2e", "Waiting for a sign of life from root (sudo by ops, ssh from 10.0.0.7) on mgr-1"),
     ] {
         let mut state = scenario::left(200, 60);
         let mut slot = state.model.clusters[ClusterId::FIRST].world.history(&group).newest().unwrap().slot.clone();

@@ -150,7 +150,7 @@ fn a_search_moves_between_its_matches_and_a_filter_hides_the_rest() {
     line_with(&state, "fatal: 13 of 15");
     press(&mut state, "n n n");
     line_with(&state, "fatal: 1 of 15");
-    assert_eq!(state.model.notice.clone().unwrap().text, "went on at the first match");
+    assert_eq!(state.model.notice.clone().unwrap().text, "continued at the first match");
     press(&mut state, "N");
     line_with(&state, "fatal: 15 of 15");
     press(&mut state, "& c h e c k enter");
@@ -184,7 +184,7 @@ fn a_log_is_read_again_from_a_time_and_lines_of_removed_tasks_stay() {
     let mut state = night();
     fixture::log(&mut state, "l");
     press(&mut state, "s x enter");
-    assert!(state.model.notice.clone().unwrap().text.starts_with("`x` is no time: use a duration"));
+    assert!(state.model.notice.clone().unwrap().text.starts_with("`x` is not a time: use a duration"));
     assert_eq!(followed(&mut state, "backspace 5 m enter"), (vec!["queue-id".into()], Some(Time(NOW.0 - 300_000))));
     let left = logs(&state).lines.shown().map(|line| line.entry.task.id.clone()).collect::<Vec<_>>();
     assert!(!left.is_empty() && left.iter().all(|task| task == "gone"), "{left:?}");

@@ -96,7 +96,7 @@ fn what_a_filter_finds_in_all_clusters_is_changed_cluster_by_cluster() {
         effects = carried_out(&mut state, next, ChangeState::Done);
     }
     assert_eq!(applied(&effects), None);
-    assert!(said(&state).contains("all 3 groups ended well"), "{:?}", state.model.notice);
+    assert!(said(&state).contains("all 3 groups succeeded"), "{:?}", state.model.notice);
     let text = lines_of(&state).join("\n");
     assert!(!text.contains("to plan a rollback") || text.contains("to plan a rollback in lab"), "{text}");
     press(&mut state, "esc");

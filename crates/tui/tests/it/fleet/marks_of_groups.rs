@@ -61,7 +61,7 @@ fn each_group_is_changed_after_the_one_before_it() {
         effects = ended(&mut state, change, ChangeState::Done);
     }
     assert_eq!((groups.join(" "), applied(&effects)), ("shop svc00 svc01".to_owned(), None));
-    assert!(state.model.notice.as_ref().unwrap().text.contains("all 3 groups ended well"), "{:?}", state.model.notice);
+    assert!(state.model.notice.as_ref().unwrap().text.contains("all 3 groups succeeded"), "{:?}", state.model.notice);
     assert!(state.fleet.list.marks.services.is_empty());
 }
 

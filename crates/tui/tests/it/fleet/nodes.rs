@@ -67,7 +67,7 @@ fn a_lost_node_is_removed_by_its_own_plan_without_a_way_back() {
     assert_eq!(action, NodeAction::Remove);
     let node = node.to_owned();
     let text = lines_of(&state).join("\n");
-    assert!(text.contains("the removal cannot be taken back") && text.contains("docker swarm join"), "{text}");
+    assert!(text.contains("the removal cannot be undone") && text.contains("docker swarm join"), "{text}");
     assert!(press(&mut state, "a").iter().all(|effect| !matches!(effect, Effect::Execute { .. })), "a warning is open");
     let effects = press(&mut state, "w a");
     assert!(
@@ -184,7 +184,7 @@ fn what_was_taken_back_is_not_offered_again() {
         let mut state = opened(seen);
         assert!(!footer(&state).contains("undo"), "{}", footer(&state));
         press(&mut state, "R");
-        assert!(state.model.notice.take().unwrap().text.contains("taken back already"));
+        assert!(state.model.notice.take().unwrap().text.contains("already undone"));
     }
 }
 

@@ -44,7 +44,7 @@ async fn another_services_failure_leaves_it() {
     let swarm = swarm(OLD, NEW, "sleep", &[web, image("web:1", ""), image("web:2", "behaviour = 'exit:1'")].concat());
     let pins = [format!("--pin=db={HUB}/{NEW}"), format!("--pin=web={HUB}/web:2")];
     let said = swarm.at("node-1").run(&["apply", "s", &pins[0], &pins[1]]).await;
-    assert!(said.has("no way back to Elasticsearch 8.17.0"), "{said:#?}");
+    assert!(said.has("no rollback to Elasticsearch 8.17.0"), "{said:#?}");
     assert!(swarm.spec("db").await.contains(NEW) && swarm.spec("web").await.contains("web:1"), "{said:#?}");
 }
 

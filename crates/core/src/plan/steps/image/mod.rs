@@ -152,15 +152,15 @@ impl ImageStep {
     /// Returns why only an order returns the service to the image before, once the step is done.
     pub(crate) fn why_kept(&self) -> Option<&'static str> {
         if self.changes_data {
-            Some("the image before may not read the data any more")
+            Some("the previous image may not read the data any more")
         } else if self.no_way_back == Some(NoWayBack::TagMoved) {
             Some("its tag alone would start another build")
         } else if self.restore().is_some_and(|restore| restore.origin_failed)
             || self.rewrite.as_ref().is_some_and(|rewrite| rewrite.origin_worked == Some(false))
         {
-            Some("the revision before was failing")
+            Some("the previous revision was failing")
         } else {
-            self.fared.failed.then_some("the image before was failing")
+            self.fared.failed.then_some("the previous image was failing")
         }
     }
 }

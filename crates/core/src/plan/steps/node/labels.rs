@@ -35,7 +35,7 @@ impl NodeLabels {
         for text in set.iter().map(AsRef::as_ref) {
             let (key, value) = text.split_once('=').ok_or_else(|| format!("`{:.40}` is not KEY=VALUE", clean(text)))?;
             if key.contains(char::is_whitespace) {
-                return Err(format!("the key `{:.40}` has a blank, so no constraint could name it", clean(key)));
+                return Err(format!("the key `{:.40}` contains a space, so no constraint could name it", clean(key)));
             }
             if key.starts_with("node.labels.") || value.starts_with('=') {
                 return Err(format!("`{:.40}` reads like a constraint; a label is KEY=VALUE", clean(text)));

@@ -185,11 +185,11 @@ impl NodeAction {
     pub fn help(self) -> &'static str {
         match self {
             Self::Drain => "Stops its tasks; other nodes start those they accept.",
-            Self::Pause => "Lets it take no new tasks; those that run there stay.",
+            Self::Pause => "Stops scheduling tasks on it; running tasks stay.",
             Self::Activate => "Lets it take tasks again.",
             Self::Promote => "Makes it a manager.",
             Self::Demote => "Makes it a worker.",
-            Self::Remove => "Lets the swarm forget it, if it never comes back.",
+            Self::Remove => "Removes it from the swarm for good.",
         }
     }
 

@@ -157,7 +157,7 @@ impl TaskForecast {
     fn reason(&self) -> String {
         let changed = self.returns_with.as_ref().map(|image| {
             let digest = digest_of(image).map(|digest| format!("@{}", &digest.short()[..4])).unwrap_or_default();
-            format!("its successor runs the service's present spec, {}{digest}", short(image))
+            format!("its replacement runs the service's current spec, {}{digest}", short(image))
         });
         let parts = [Some(self.why.clone()).filter(|why| !why.is_empty()), changed];
         clean(&parts.into_iter().flatten().collect::<Vec<_>>().join("; "))

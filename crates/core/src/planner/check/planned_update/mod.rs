@@ -141,14 +141,16 @@ pub(crate) fn rollout(service: &Service, tasks: &[Task], back: bool, now: Time) 
     let (what, hint) = match service.update.as_ref()?.state {
         _ if Timeline::of_tasks(service, tasks).is_paused_by_its_end() => return None,
         UpdateState::Updating if is_left_over(service, tasks, now) => return None,
-        UpdateState::Updating | UpdateState::RollbackStarted if back => ("is running", "go on: the rollback ends it"),
+        UpdateState::Updating | UpdateState::RollbackStarted if back => {
+            ("is running", "continue: the rollback ends it")
+        }
         UpdateState::Updating | UpdateState::RollbackStarted => {
-            ("is running", "go on to replace every task that differs from this plan, or wait for it to end")
+            ("is running", "continue to replace every task that differs from this plan, or wait for it to end")
         }
         UpdateState::Paused | UpdateState::RollbackPaused => ("is paused", ""),
         _ => return None,
     };
-    let message = format!("its rollout {what}; this plan takes its place");
+    let message = format!("its rollout {what}; this plan replaces it");
     let severity = if back { Severity::Info } else { Severity::Warning };
     Some(FindingWithoutSubject::new(severity, Code::RolloutActive, message, hint))
 }
@@ -159,7 +161,7 @@ fn reruns(service: &Service, tasks: &[Task]) -> Option<FindingWithoutSubject> {
     } else if service.restart == RestartCondition::None {
         "it never restarts: the change runs it again"
     } else if Timeline::of_tasks(service, tasks).has_finished() {
-        "it has run to its end: the change runs it again"
+        "it has completed: the change runs it again"
     } else {
         return None;
     };
@@ -203,10 +205,10 @@ pub(crate) fn owner(group: &GroupKey, service: &Service, target: &EditableFields
     }
     let info = |message| Finding::new(Severity::Info, Code::WillBeOverwritten, group.to_string(), message);
     Some(match group.kind {
-        GroupKind::Database => info("the pgEdge control plane replaces this image at its next update of the database")
+        GroupKind::Database => info("the pgEdge control plane may bring back its spec's image at its next update")
             .hint(Hint::permanent_fix(&quoted(&group.name)) + " the `orchestrator_opts.swarm.image` for its spec"),
         GroupKind::Stack => info("the next `docker stack deploy` may bring back the stack file's image")
-            .hint(format!("`pinnace pins {} --write FILE` makes the change last", quoted(&group.name))),
+            .hint(format!("`pinnace pins {} --write FILE` makes the change permanent", quoted(&group.name))),
         GroupKind::Service | GroupKind::Nodes => return None,
     })
 }

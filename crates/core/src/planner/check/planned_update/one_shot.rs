@@ -37,7 +37,7 @@ pub(crate) fn forecast(service: &Service, tasks: &[Task], restarts: u64) -> Opti
         _ => "pauses; after exit code 0 pinnace continues until every task has run",
     };
     Some(format!(
-        "if a task ends within {}, Docker takes that for a failure and {then}",
+        "if a task ends within {}, Docker treats that as a failure and {then}",
         span(monitor_time(&service.policy))
     ))
 }

@@ -45,7 +45,7 @@ pub(super) fn has_served(input: &Inputs<'_>, service: &Service, after: &Service)
 pub(super) fn doubt(service: &Service) -> Option<Finding> {
     let has_check = matches!(service.health_check, HealthCheck::Defined { .. });
     (service.restart == RestartCondition::None && Workload::of_spec(service).is_none() && !has_check).then(|| {
-        let message = "it may be a job, but is taken for a server: nothing waits for its end";
+        let message = "it may be a job, but is treated as a server: nothing waits for it to finish";
         let hint = "add `pinnace.workload: job` or `pinnace.workload: server` to its `deploy.labels`";
         about(service, Severity::Warning, Code::WorkloadUnknown, message).hint(hint)
     })
@@ -127,8 +127,8 @@ pub(super) fn remark(input: &Inputs<'_>, step: &Step) -> Option<Remark> {
             JobState::Retrying => Remark::fact("this replaces Docker's retries of the run that failed"),
             _ => return None,
         },
-        Workload::Periodic if stops && starts => Remark::risk("the update stops its present run, and starts another"),
-        Workload::Periodic if stops => Remark::risk("the update stops its present run"),
+        Workload::Periodic if stops && starts => Remark::risk("the update stops its current run, and starts another"),
+        Workload::Periodic if stops => Remark::risk("the update stops its current run"),
         Workload::Periodic if starts => Remark::fact("this starts a run"),
         Workload::Periodic if step.effect.stays == 0 && timeline.is_some() => {
             Remark::fact("the update starts no run, and stops one that has begun by then")

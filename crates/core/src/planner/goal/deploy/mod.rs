@@ -198,7 +198,7 @@ fn push_rewrite(
             input.source(),
             mount.key.name
         );
-        let hint = "make sure where the newest data is";
+        let hint = "check where the newest data is";
         draft.findings.push(about(service, Severity::Warning, Code::DatabaseMounts, message).hint(hint));
     }
     draft.projected.insert(service.id.clone(), after.clone());

@@ -63,7 +63,7 @@ pub(super) fn explain(
     let jobs = jobs_since(input, draft, release);
     if !jobs.is_empty() {
         let message = format!("jobs have run since this release, and are not undone: {}", join_names(&jobs, NAMED));
-        let hint = "if they are migrations, make sure that the release works with the present schema";
+        let hint = "if they are migrations, make sure that the release works with the current schema";
         draft.findings.push(input.finding(Severity::Info, Code::MigratedSince, clean(&message)).hint(hint));
     }
     left_out

@@ -44,7 +44,7 @@ pub(crate) fn undo_beside_specs(input: &Inputs<'_>, draft: &mut Draft<'_>, scope
                         ),
                     ),
                     None => (
-                        "that deploy removed it, and it cannot come back",
+                        "that deploy removed it, and it cannot be restored",
                         format!("deploy the earlier file{}", keep_copies(input.world)),
                     ),
                 }
@@ -111,7 +111,7 @@ pub(crate) fn restore_settings(input: &Inputs<'_>, draft: &mut Draft<'_>, servic
     if !lost.is_empty() {
         let severity =
             if lost.iter().any(|change| change.key.is_in_template()) { Severity::Warning } else { Severity::Info };
-        let message = format!("this cannot come back, and stays as it is: {}", PartChange::join(lost));
+        let message = format!("this cannot be restored, and stays as it is: {}", PartChange::join(lost));
         draft.findings.push(
             about(service, severity, Code::PartMissing, message)
                 .hint(format!("deploy the earlier file to restore it{}", keep_copies(input.world))),

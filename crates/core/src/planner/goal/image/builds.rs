@@ -56,7 +56,7 @@ pub(crate) fn build_to_keep(
         let names = format!("`{}` names @{} now", tagged.tag_or_latest(), now.digest.short());
         let message = match digests.first() {
             Some(digest) => {
-                format!("@{} runs, but its registry does not give it; {names}, another build", digest.short())
+                format!("@{} runs, but its registry does not serve it; {names}, another build", digest.short())
             }
             None => format!("the build that runs is not known; {names}, which may be another"),
         };

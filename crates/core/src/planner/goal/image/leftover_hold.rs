@@ -51,7 +51,7 @@ pub(crate) fn without_leftover_hold(
     let message = format!("its update policy has the endless delay of an earlier hold; it gets {which}");
     let waiting = effect(service, target, input.world.tasks(&service.id)).restarts;
     draft.findings.push(if *target == service.places && waiting > 0 {
-        let message = format!("{message}, and the rollout that stands still goes on");
+        let message = format!("{message}, and the stalled rollout continues");
         about(service, Severity::Warning, Code::LeftoverHold, message)
             .hint("to go back instead, choose an image with " + Control::Candidates.or("--to IMAGE"))
     } else {

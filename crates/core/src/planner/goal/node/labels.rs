@@ -28,7 +28,7 @@ pub(crate) fn label_node(input: &Inputs<'_>, draft: &mut Draft<'_>, id: &NodeId,
     let (labelled, leaving) = (labels.put_on(node), BTreeSet::from([id.clone()]));
     if !node.takes_tasks() {
         let mut step = edit_step(input, node, edits, Vec::new());
-        step.remark(Remark::fact(format!("the node is {}: no task comes or goes now", node.standing())));
+        step.remark(Remark::fact(format!("the node is {}: no task starts or stops now", node.standing())));
         draft.findings.extend(later_evictions(world, &labelled));
         return draft.steps.push(step);
     }
@@ -46,9 +46,9 @@ pub(crate) fn label_node(input: &Inputs<'_>, draft: &mut Draft<'_>, id: &NodeId,
     let mut step = edit_step(input, node, edits, tasks);
     if evicts {
         step.remark(Remark::fact("tasks that no longer fit stop at once, whatever the update policies say"));
-        step.notes.push("a successor starts after its restart delay, even if the old task still stops".to_owned());
+        step.notes.push("a replacement starts after its restart delay, even if the old task still stops".to_owned());
     } else if step.forecast().is_empty() {
-        step.remark(Remark::fact("no task comes or goes"));
+        step.remark(Remark::fact("no task starts or stops"));
     }
     draft.steps.push(step);
 }

@@ -46,7 +46,7 @@ pub(crate) fn nodes_back(input: &Inputs<'_>, draft: &mut Draft<'_>, to: Option<&
         None => history.newest_ended(),
     };
     let Some(entry) = entry.filter(|entry| entry.record.is_some() || !history.is_gone(entry)) else {
-        let message = "no change of nodes that can be taken back";
+        let message = "no change of nodes that can be undone";
         let hint = "run `pinnace history` to list the changes";
         return draft.findings.push(input.finding(Severity::Info, Code::NoWayBack, message).hint(hint));
     };
@@ -59,7 +59,7 @@ pub(crate) fn nodes_back(input: &Inputs<'_>, draft: &mut Draft<'_>, to: Option<&
     for (_, planned) in record.plan.active() {
         let Some(step) = planned.node() else { continue };
         if step.removes() {
-            let message = "it was removed from the swarm, which cannot be taken back";
+            let message = "it was removed from the swarm, which cannot be undone";
             let finding = Finding::new(Severity::Info, Code::NoWayBack, clean(&planned.member), message);
             draft.findings.push(finding.hint(REJOIN));
             continue;
@@ -195,7 +195,7 @@ fn note_drain(input: &Inputs<'_>, step: &mut Step, node: &Node, leaving: &BTreeS
         let stop = if count == 1 { "task stops" } else { "tasks stop" };
         let most = at_most(step.forecast());
         step.remark(Remark::fact(format!("{most}{count} {stop} at once, whatever the update policies say")));
-        step.notes.push("each stops before its successor starts; the engine chooses the other node".to_owned());
+        step.notes.push("each stops before its replacement starts; the engine chooses the other node".to_owned());
     }
 }
 
@@ -394,7 +394,7 @@ mod tests {
             assert_eq!(fate(name), wanted, "{name}");
         }
         assert!(step.notes[0].starts_with("up to 10 tasks stop at once"), "{:?}", step.notes);
-        assert!(step.notes.last().unwrap().ends_with("2 of 3 managers remain, and no further one may be lost"));
+        assert!(step.notes.last().unwrap().ends_with("2 of 3 managers remain, and the swarm cannot lose another"));
         let codes: Vec<_> =
             draft.plan.findings.iter().map(|finding| (finding.severity, finding.code.as_str())).collect();
         assert!(codes.iter().all(|(severity, _)| *severity == Severity::Warning), "{codes:?}");

@@ -331,7 +331,7 @@ fn check_image(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service, way
             let hint = |name: &str| {
                 "choose an image that ran ("
                     + Control::Candidates.or("--to")
-                    + "), or make sure of this one: "
+                    + "), or check this one: "
                     + Hint::history(name)
                     + " shows the history, "
                     + Hint::logs(name)
@@ -399,7 +399,7 @@ pub(crate) fn check_provenance(input: &Inputs<'_>, draft: &mut Draft<'_>, servic
             let by = by().unwrap_or_else(|| "an entry that is not read".to_owned());
             let message = format!("only the journal says that {} was here: {by}", image.without_digest());
             let hint = |name: &str| {
-                "make sure of the image and of who wrote the entry: "
+                "check the image and who wrote the entry: "
                     + Control::Inspect.or("pinnace inspect IMAGE")
                     + " shows the image, "
                     + Hint::history(name)
@@ -415,7 +415,7 @@ pub(crate) fn check_provenance(input: &Inputs<'_>, draft: &mut Draft<'_>, servic
         let (to, from) = (image.repository(), present.repository());
         let by = by().map(|by| format!(" (known from {by})")).unwrap_or_default();
         let message = format!("goes back to another repository: {to} instead of {from}{by}");
-        let hint = "make sure that this repository is meant: "
+        let hint = "check that this is the right repository: "
             + Control::Inspect.or("pinnace inspect IMAGE")
             + " shows the image";
         draft.findings.push(about(service, Severity::Warning, Code::OtherRepository, message).hint(hint));

@@ -31,7 +31,7 @@ pub(crate) fn named_revision(input: &Inputs<'_>, draft: &mut Draft<'_>, scope: &
         }
     }
     if ways.is_empty() && is_present {
-        let message = "nothing to do: that is the present revision";
+        let message = "nothing to do: that is the current revision";
         draft.findings.push(Finding::new(Severity::Info, Code::NothingToDo, clean(id), message));
     } else if ways.is_empty() && draft.wants.is_empty() {
         let finding =

@@ -127,8 +127,9 @@ fn missing(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service, referen
             let query = FactQuery::Secret { kind: *kind, id: id.clone(), since: service.last_update() };
             let fact = input.facts.exists(&query);
             draft.want(input, query);
-            (fact.known() == Some(&false))
-                .then(|| format!("the {} {name} was removed (a new one of that name is another one)", kind.word()))
+            (fact.known() == Some(&false)).then(|| {
+                format!("the {} {name} was removed (a new one with that name does not replace it)", kind.word())
+            })
         }
         PartReference::Network(id) => {
             let name = input.world.network_name(id);
@@ -153,7 +154,7 @@ fn check_parts(draft: &mut Draft<'_>, service: &Service, parts: &StepParts, lost
     if parts.restore.is_some() && !is_known && lost.is_empty() {
         let message =
             "this combination is not known to have run, and the engine may drop its copy of the earlier revision";
-        let hint = "take every part to go back to what ran (" + Control::MarkAll.or("--with all") + ")";
+        let hint = "select all parts to restore what ran (" + Control::MarkAll.or("--with all") + ")";
         draft.findings.push(about(service, Severity::Warning, Code::NewCombination, message).hint(hint));
     }
     let mounts: Vec<&str> =
@@ -161,7 +162,7 @@ fn check_parts(draft: &mut Draft<'_>, service: &Service, parts: &StepParts, lost
     if !mounts.is_empty() && Database::of(service).is_some() {
         let message =
             format!("it is a database, and this restores the mount {}: it may start on other data", mounts.join(", "));
-        let hint = "make sure where the newest data is, or leave the mount out ("
+        let hint = "check where the newest data is, or leave the mount out ("
             + Control::ToggleFold.or("--without mounts")
             + ")";
         draft.findings.push(about(service, Severity::Warning, Code::DatabaseMounts, message).hint(hint));

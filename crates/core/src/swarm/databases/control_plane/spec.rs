@@ -214,7 +214,7 @@ fn take_config(service: &mut Value, given: &Value, name: &str) -> Result<Vec<Str
     }
     let mut added = Vec::new();
     compare(&service["config"], &config, &mut added)
-        .map_err(|key| format!("`{key}` of {name} is another there than now"))?;
+        .map_err(|key| format!("`{key}` of {name} differs from the current value"))?;
     if config.is_object() {
         put(service, "config", Some(config));
     }

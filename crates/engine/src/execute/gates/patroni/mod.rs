@@ -265,7 +265,7 @@ impl PatroniGate {
                             }
                         }
                     }
-                    let hint = hint + format!("; if you know better, plan again with `--allow {code}`");
+                    let hint = hint + format!("; to override this, plan again with `--allow {code}`");
                     return Ok(Ruling::Fail(Problem::new(why, hint).causing("not started")));
                 }
                 Way::Blocked(_, problem) => problem,

@@ -37,14 +37,14 @@ impl<'a> ChangeView<'a> {
         let (word, next) = match state {
             ChangeState::Failed if is_of_nodes => ("Failed: no node was changed", "press D for the cause"),
             ChangeState::RolledBackByUser if is_of_labels => {
-                ("Taken back: the node has its former labels", "press esc to close")
+                ("Undone: the node has its former labels", "press esc to close")
             }
             ChangeState::Partial if is_of_labels && !self.is_replaced() => (
                 "Partial: the labels may be set, but not all tasks run as planned",
                 "press R to plan a rollback, or D for the cause",
             ),
             ChangeState::RolledBackByUser if is_of_nodes => {
-                ("Taken back: each node has its former availability and role", "press esc to close")
+                ("Undone: each node has its former availability and role", "press esc to close")
             }
             ChangeState::Partial if self.is_replaced() => ("Ended: no service has the new spec", "press esc to close"),
             ChangeState::Partial if is_removal => ("Partial: some nodes were removed", "press D for the cause"),
@@ -156,7 +156,7 @@ impl<'a> ChangeView<'a> {
             let is_managed = self.model.clusters[self.screen.cluster].world.managed(&self.screen.group).is_some();
             let key =
                 self.model.config.keymap.keys_for(KeyContext::Change, Action::MakePermanent).filter(|_| is_managed);
-            let way = key.map(|key| format!("; {key} makes it last")).unwrap_or_default();
+            let way = key.map(|key| format!("; {key} makes it permanent")).unwrap_or_default();
             for message in self.overwritten() {
                 self.say(StyleRole::Text, &format!("Not permanent: {}{way}.", clean(message)), lines);
             }

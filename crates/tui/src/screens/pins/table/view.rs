@@ -3,7 +3,6 @@
 use pinnace_core::finding::Severity;
 use pinnace_core::reference::ImageRef;
 use pinnace_core::swarm::Service;
-use pinnace_core::text::fuzzy::nearest;
 use pinnace_core::text::name_list::counted;
 use pinnace_core::text::sanitize::clean;
 use ratatui::Frame;
@@ -196,11 +195,7 @@ fn details(frame: &mut Frame<'_>, area: Rect, model: &Model, table: &PinTable, t
         );
         lines.extend(wrapped_lines(theme, room, 1, StyleRole::Error, &words));
     }
-    let missing = image.as_ref().filter(|image| image.digest.is_none() && cluster.facts.is_gone(&image.text));
-    let meant = missing.and_then(|image| {
-        let tags = cluster.facts.tags(image.repository()).known()?;
-        Some((image.tag_or_latest(), nearest(image.tag_or_latest(), tags.names.iter().map(String::as_str))?))
-    });
+    let meant = image.as_ref().and_then(|image| Some((image.tag_or_latest(), cluster.facts.meant_tag(image)?)));
     if let Some((tag, meant)) = meant {
         lines.extend(wrapped_lines(
             theme,
