@@ -6,7 +6,7 @@ use std::ffi::OsString;
 use clap::Command;
 
 use self::advice::advise;
-use self::table::{IGNORED, Meaning, SPELLINGS};
+use self::table::{IGNORED, Meaning, SPELLINGS, UNSUPPORTED};
 
 mod advice;
 mod table;
@@ -23,9 +23,11 @@ pub(super) fn translate(command: &Command, args: Vec<OsString>) -> Result<Vec<Os
     let (verb, rest) = match (found, typed) {
         (Some((_, Meaning::Runs("deploy"), rest)), _) | (None, ["deploy", rest @ ..]) => ("deploy", deploy_flags(rest)),
         (Some((_, Meaning::Runs(_) | Meaning::Shows(_), rest)), _)
-            if output_flags(rest).iter().any(|word| word.starts_with("--filter") || word.starts_with("--format")) =>
+        | (None, ["inspect" | "events" | "status", rest @ ..])
+            if let Some(flag) = unsupported_flag(rest) =>
         {
-            return Err("pinnace has no filters or templates\nhint: name a stack or a service, as in `pinnace status NAME --json`\n".to_owned());
+            let hint = "name a stack or a service, as in `pinnace status NAME --json`, or run this with `docker`";
+            return Err(format!("pinnace has no option `{flag}`\nhint: {hint}\n"));
         }
         (Some((_, Meaning::Shows(_), rest)), _) if !has_name(command, rest) => ("status", output_flags(rest)),
         (Some((_, Meaning::Runs(verb) | Meaning::Shows(verb), rest)), _) => (*verb, output_flags(rest)),
@@ -61,6 +63,11 @@ fn verb_position(command: &Command, words: &[&str]) -> usize {
         at += 1 + usize::from(takes_value(command, flag));
     }
     at
+}
+
+fn unsupported_flag(words: &[&str]) -> Option<&'static str> {
+    let words = output_flags(words);
+    UNSUPPORTED.into_iter().find(|flag| words.iter().any(|word| word.split('=').next() == Some(flag)))
 }
 
 fn has_name(command: &Command, words: &[&str]) -> bool {
@@ -180,7 +187,9 @@ mod tests {
 
     #[test]
     fn a_filter_or_a_template_is_not_ignored() {
-        for typed in ["service ls --filter name=a", "ps --format {{.Name}}"] {
+        for typed in
+            ["service ls --filter name=a", "ps --format {{.Name}}", "service ls -q", "inspect api --format {{.ID}}"]
+        {
             assert!(translated(typed).unwrap_err().contains("status NAME --json"));
         }
     }

@@ -94,7 +94,7 @@ pub(super) const SPELLINGS: &[(&[&str], Meaning)] = &[
         Meaning::Advice("`docker service inspect` prints the spec; `pinnace why SERVICE` shows its state"),
     ),
     (&["pin", "upgrade"], Meaning::Advice("`pinnace apply SERVICE --pin IMAGE:TAG` changes the image")),
-    (&["unpin"], Meaning::Advice("`pinnace apply STACK --unpin SERVICE --ack` clears a pin")),
+    (&["unpin"], Meaning::Advice("`pinnace apply STACK --unpin SERVICE` clears a pin")),
     (&["context"], Meaning::Advice("use `docker context`; `pinnace --context NAME` chooses one")),
     (&["login", "logout"], Meaning::Advice("pinnace uses the credentials of `docker login`")),
     (
@@ -123,3 +123,6 @@ pub(super) const IGNORED: [&str; 11] = [
     "-d",
     "--detach=false",
 ];
+
+/// Docker's flags that select what it prints. A script would misread the output if they were ignored.
+pub(super) const UNSUPPORTED: [&str; 4] = ["--filter", "--format", "--quiet", "-q"];

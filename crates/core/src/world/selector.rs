@@ -177,6 +177,10 @@ fn unknown(world: &World, name: &str) -> NameMatchError {
     let near = name.rsplit('/').next().unwrap_or(name);
     if known.iter().any(|key| key.contains(near)) {
         known.retain(|key| key.contains(near));
+    } else if world.services.values().any(|service| service.name.contains(near)) {
+        known =
+            world.services.values().map(|service| service.name.clone()).filter(|name| name.contains(near)).collect();
+        known.sort();
     }
     known.truncate(12);
     NameMatchError::Unknown { name: name.to_owned(), known }
@@ -242,6 +246,7 @@ mod tests {
         assert!(
             matches!(group(&world, "sho"), Err(NameMatchError::Unknown { known, .. }) if known == ["database/shop", "stack/shop"])
         );
+        assert_eq!(target(&world, "shop_w").unwrap_err().hint(), "choose one of: shop_web");
         assert_eq!(target(&world, "shop_web").unwrap().1, Scope::Service("shop_web".into()));
         assert_eq!(target(&world, "stack/shop/web").unwrap().1, Scope::Member("web".into()));
         assert!(

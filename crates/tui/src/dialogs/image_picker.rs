@@ -14,7 +14,7 @@ use ratatui::Frame;
 use ratatui::layout::Rect;
 use ratatui::text::Line;
 
-use crate::action::Action;
+use crate::action::{Action, KeyContext};
 use crate::config::StyleRole;
 use crate::model::Model;
 use crate::model::clusters::{ClusterId, ClusterState, Clusters};
@@ -158,6 +158,11 @@ impl ImagePicker {
     pub(crate) fn run(&mut self, model: &mut Model, action: Action) -> Option<Vec<(ClusterId, Goal)>> {
         let page = rows(model);
         let list = &mut self.list;
+        if let Some(meant) = list.meant.and_then(|at| list.all.get(at)).filter(|_| action == Action::Down) {
+            self.line = LineInput::new(&meant.tag);
+            self.filter(page);
+            return None;
+        }
         if action != Action::Open {
             if let Some(at) = motion::moved(action, list.index(), list.found.len(), page) {
                 list.chosen = list.found.get(at).map(|pick| list.text(*pick).to_owned());
@@ -227,6 +232,12 @@ pub(crate) fn view(frame: &mut Frame<'_>, area: Rect, model: &Model, picker: &Im
     let missing =
         picker.nothing_in_common(cluster).map(|why| Line::styled(end(&why, room), model.theme().style(StyleRole::Dim)));
     let mut lines = missing.map_or(list.lines, |why| vec![why]);
+    if let Some(meant) = picker.list.meant.and_then(|at| picker.list.all.get(at))
+        && let Some(key) = model.config.keymap.keys_for(KeyContext::Palette, Action::Down)
+    {
+        let text = format!("Did you mean {}? Press {key} to take it.", clean(&meant.tag));
+        lines = vec![Line::styled(end(&text, room), model.theme().style(StyleRole::Warning))];
+    }
     if picker.targets.first().and_then(|target| picker.typed_image(&model.clusters, target)).is_some() {
         let text = format!("enter plans the tag {} as you typed it", clean(picker.line.text().trim()));
         lines.push(Line::styled(end(&text, room), model.theme().style(StyleRole::Hint)));

@@ -59,6 +59,7 @@ async fn each_way_to_pin_is_applied_and_rolled_back() {
     for (keys, expected) in [
         ("enter 2 . 9 . 0 enter", "2.9.0 1.0 2.8.0"),
         ("enter 2 . 9 tab enter", "2.9.0 1.0 2.8.0"),
+        ("enter 2 . 9 enter", "2.9.0 1.0 2.8.0"),
         ("u *", "2.9.0 1.0 2.9.0"),
         ("u * x", "2.8.0 1.0 2.9.0"),
         ("u enter b a d esc", "2.9.0 1.0 2.8.0"),
@@ -166,4 +167,26 @@ async fn the_row_of_a_blocked_step_says_why_it_was_left_out() {
         "{}",
         desk.text()
     );
+}
+
+#[tokio::test(start_paused = true)]
+async fn typing_replaces_a_wrong_pin() {
+    let operator = stack().at("node-1");
+    let mut desk = open(&operator).await;
+    desk.press("enter 2 . 8 . 5 enter");
+    desk.wait("the check", 10, |text| text.contains("s390x")).await;
+    desk.press("enter 2 . 9 . 0 enter");
+    desk.wait("the check", 10, |text| text.contains("fits all 3 nodes")).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_newest_version_keeps_the_major_of_a_database_that_only_its_labels_show() {
+    let images = ["17.9", "17.10", "18.4"].map(|tag| format!("[[image]]\nref = '{HUB}/own:{tag}'\n")).concat();
+    let labels = "spec.Labels = { 'pgedge.database.id' = 'db', 'pgedge.component' = 'postgres' }";
+    let service = format!("[[service]]\nname = 'n1'\nimage = '{HUB}/own:17.9'\n{labels}\n");
+    let swarm = Swarm::of(&(nodes_and_registry(1) + &images + &service));
+    let mut desk = Desk::open(&swarm.at("node-1"), (80, 24));
+    desk.wait("the list", 10, |text| text.contains("17.9")).await;
+    desk.press("p");
+    desk.wait("the newest version", 10, |text| text.contains("the newest is 17.10")).await;
 }

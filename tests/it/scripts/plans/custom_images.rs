@@ -396,7 +396,7 @@ async fn a_cleared_pin_of_a_stack_keeps_what_runs() {
     let told = script.json(&["check", "shop", "--unpin", "web"], 0).await;
     let falls = told["findings"].as_array().unwrap().iter().find(|finding| finding["code"] == "falls-back").unwrap();
     let message = falls["message"].as_str().unwrap();
-    assert!(message.starts_with(&format!("its pin is cleared: keeps what it runs, {runs} (")), "{message}");
+    assert_eq!(message, format!("its pin is cleared: keeps what it runs, {runs}"));
     let (spec, tasks) = (script.swarm.spec("shop_web").await, script.swarm.tasks(&["shop_web"]).await);
     let plan = script.json(&["plan", "shop", "--unpin", "web"], 0).await;
     let unit = &plan["units"][0];

@@ -14,6 +14,11 @@ use crate::reference::tag::{Version, leading};
 use crate::reference::{ImageRef, same};
 use crate::swarm::{HealthState, Service, has_started, is_postgres};
 
+/// Returns the product that a service runs with an image, if its labels or the image's name say it.
+pub(crate) fn named_product(service: &Service, image: &ImageRef) -> Option<&'static Product> {
+    if is_postgres(service) { Some(Product::postgresql()) } else { Product::of_image(image) }
+}
+
 /// An image that a service had, beside the image under check.
 pub(super) struct Comparison<'a> {
     case: &'a ImageCheckInput<'a>,
@@ -75,7 +80,7 @@ impl<'a> Comparison<'a> {
 
     /// Returns the product that wrote the data, if the service's labels or the earlier image's name say it.
     fn named_product(&self) -> Option<&'static Product> {
-        if is_postgres(self.service) { Some(Product::postgresql()) } else { Product::of_image(&self.before) }
+        named_product(self.service, &self.before)
     }
 
     /// Returns the products whose data directories the service mounts.

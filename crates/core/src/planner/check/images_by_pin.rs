@@ -10,7 +10,7 @@ use crate::pins::{PinDoc, PinScope};
 use crate::planner::check::image_check_input::{ImageCheckInput, ImageCheckReason};
 use crate::planner::check::{about_image, data_step, image_check_input};
 use crate::reference::ImageRef;
-use crate::swarm::{GroupKey, Service, is_postgres};
+use crate::swarm::{GroupKey, GroupKind, Service, is_postgres};
 use crate::text::hint::Hint;
 use crate::world::World;
 
@@ -115,11 +115,14 @@ impl PinnedImage<'_> {
             (Some(version), _) => {
                 format!("its pin is cleared: falls back to {image}, the manifest image for {version}")
             }
-            (None, Some(problem)) => format!("its pin is cleared: keeps what it runs, {image} ({problem})"),
-            (None, None) => format!("its pin is cleared: keeps what it runs, {image}"),
+            (None, Some(problem))
+                if self.services.iter().any(|service| GroupKey::of(service).kind == GroupKind::Database) =>
+            {
+                format!("its pin is cleared: keeps what it runs, {image} ({problem})")
+            }
+            (None, _) => format!("its pin is cleared: keeps what it runs, {image}"),
         };
-        let hint =
-            |name: &str| "roll back instead with " + Hint::rollback(name) + ", or set `image = \"…\"` to another image";
+        let hint = |name: &str| "roll back instead with " + Hint::rollback(name) + ", or pin another image";
         let names = self.services.iter().map(|service| service.name.clone());
         Some(Finding::new(Severity::Info, Code::FallsBack, subject, message).on(names).service_hint(hint).on([]))
     }

@@ -116,16 +116,19 @@ impl ReleaseLines {
     }
 }
 
-/// Returns the rules of an image's product, with its versions in the image's tag and in another one.
-fn versions(image: &ImageRef, tag: &str) -> Option<(&'static DataStep, [Option<Version>; 2])> {
-    let product = Product::of_image(image)?;
+/// Returns the rules of a product, with its versions in an image's tag and in another one.
+fn versions(
+    product: &'static Product,
+    image: &ImageRef,
+    tag: &str,
+) -> Option<(&'static DataStep, [Option<Version>; 2])> {
     let other = ImageRef { tag: Some(tag.to_owned()), ..image.clone() };
     Some((product.data_step.as_ref()?, [image, &other].map(|image| product.named_version(image, None))))
 }
 
 /// Returns whether another tag of an image's repository names a version that changes the data.
-pub(crate) fn changes_data(image: &ImageRef, tag: &str) -> bool {
-    match versions(image, tag) {
+pub(crate) fn changes_data(product: &'static Product, image: &ImageRef, tag: &str) -> bool {
+    match versions(product, image, tag) {
         Some((step, [Some(old), Some(new)])) => step.separates(&old, &new),
         Some((_, [old, new])) => old != new,
         None => false,
@@ -133,6 +136,6 @@ pub(crate) fn changes_data(image: &ImageRef, tag: &str) -> bool {
 }
 
 /// Returns whether an image refuses its data after an update to another tag of its repository.
-pub(crate) fn is_one_way(image: &ImageRef, tag: &str) -> bool {
-    matches!(versions(image, tag), Some((step, [Some(old), Some(new)])) if step.is_one_way(&old, &new))
+pub(crate) fn is_one_way(product: &'static Product, image: &ImageRef, tag: &str) -> bool {
+    matches!(versions(product, image, tag), Some((step, [Some(old), Some(new)])) if step.is_one_way(&old, &new))
 }

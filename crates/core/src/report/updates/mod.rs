@@ -15,6 +15,7 @@ use crate::image::registry::{Fact, FactQuery, Facts, LookupError, Tags, built};
 use crate::image::version_tags::VersionTags;
 use crate::pinning;
 use crate::plan::Goal;
+use crate::planner::check::data_step::named_product;
 use crate::planner::check::running_image_checks;
 use crate::reference::product::release_lines::{changes_data, is_one_way};
 use crate::reference::tag::constancy;
@@ -112,7 +113,7 @@ impl Survey {
                 let surveyed = self.surveyed(&image, tags, facts);
                 row.note_versions(&image, surveyed, facts);
                 match &surveyed.newer {
-                    Ok(newer) => row.note_newer(&image, newer, &rolled_back, facts),
+                    Ok(newer) => row.note_newer(service, &image, newer, &rolled_back, facts),
                     Err(why) => row.unknown = Some(why.clone()),
                 }
                 row.notes.extend(tags.cut.then(|| "the registry has more tags than were read".to_owned()));
@@ -181,7 +182,15 @@ impl Outdated {
         }
     }
 
-    fn note_newer(&mut self, image: &ImageRef, newer: &NewerTags, rolled_back: &RolledBack, facts: &Facts) {
+    fn note_newer(
+        &mut self,
+        service: &Service,
+        image: &ImageRef,
+        newer: &NewerTags,
+        rolled_back: &RolledBack,
+        facts: &Facts,
+    ) {
+        let product = named_product(service, image);
         for level in [Level::Patch, Level::Minor, Level::Major] {
             for (_, tag) in newer.all.iter().filter(|(its, _)| *its == level) {
                 let text = format!("{}:{tag}", image.repository());
@@ -193,11 +202,11 @@ impl Outdated {
                 } else if built.zip(self.built).is_some_and(|(theirs, ours)| theirs < ours) {
                     self.notes.push(format!("{tag} was built before what runs"));
                 } else {
-                    let changes_data = changes_data(image, tag);
+                    let changes_data = product.is_some_and(|product| changes_data(product, image, tag));
                     if image.digest.is_some() && image.digest == facts.digest(&text) {
                         self.offer_notes.push(format!("{tag} is the same image as what runs"));
-                    } else if !changes_data && is_one_way(image, tag) {
-                        self.offer_notes.push(format!("{tag} has no way back"));
+                    } else if !changes_data && product.is_some_and(|product| is_one_way(product, image, tag)) {
+                        self.offer_notes.push(format!("{tag} cannot be undone"));
                     }
                     self.offers.push(Offer { level, tag: tag.clone(), image: text, built, changes_data });
                     break;

@@ -131,8 +131,12 @@ impl PlanList {
         let mut order = if is_short { Order::StepsFirst } else { Order::WarningsFirst };
         let mut list = Self::of(&page, order, false);
         if is_short && list.last_warning(screen).is_some_and(|start| start >= fold) {
-            order = Order::WarningsFirst;
-            list = Self::of(&page, order, false);
+            let reordered = Self::of(&page, Order::WarningsFirst, false);
+            // Otherwise the window would follow the cursor past the first errors.
+            if reordered.items.first().is_some_and(|step| step.start + 1 < rows) {
+                order = Order::WarningsFirst;
+                list = reordered;
+            }
         }
         if list.lines.len() > rows && is_short && !screen.has_others() {
             list = Self::of(&page, order, true);

@@ -51,7 +51,7 @@ fn tags(model: &Model, cluster: &ClusterState, list: &CompletionState) -> Option
     let why = match cluster.facts.tags(repository) {
         Fact::Failed { why, .. } => why,
         _ if let Some(similar) = list.meant.and_then(|at| list.all.get(at)) => {
-            let text = format!("no tag contains these letters in this order; {} is similar", similar.tag);
+            let text = format!("no tag matches; {} is similar", similar.tag);
             return Some(problem(&text, ""));
         }
         _ if !list.found.is_empty() => return None,

@@ -123,7 +123,7 @@ fn a_mistyped_tag_is_planned_as_typed_and_the_similar_one_is_named() {
     let mut state = opened(120, 40);
     type_text(&mut state, "17.10-spock5.0.01-standard-1");
     let text = lines_of(&state).join("\n");
-    assert!(text.contains(&format!("{NEWER} is similar")), "{text}");
+    assert!(text.contains(&format!("Did you mean {NEWER}?")), "{text}");
     press(&mut state, "enter");
     let Some(OpenScreen::Plan(plan)) = state.screens.last() else { panic!("{}", lines_of(&state).join("\n")) };
     let Goal::Pins { text, .. } = &plan.goal else { panic!("{:?}", plan.goal) };
@@ -178,4 +178,15 @@ fn the_key_that_selects_the_tag_makes_a_pin_of_a_proposal() {
     type_text(&mut state, "17.10");
     let now = &lines(&state)[at];
     assert!(now.starts_with("image = ") && now.contains(":17.10\""), "{now}");
+}
+
+#[test]
+fn a_key_takes_the_suggested_tag() {
+    for keys in ["tab enter", "down enter"] {
+        let mut state = opened(120, 40);
+        type_text(&mut state, "17.10-spock5.0.01-standard-1");
+        press(&mut state, keys);
+        let Some(OpenScreen::Plan(plan)) = state.screens.last() else { panic!("{}", lines_of(&state).join("\n")) };
+        assert!(matches!(&plan.goal, Goal::Pins { text, .. } if text.contains(NEWER)), "{:?}", plan.goal);
+    }
 }

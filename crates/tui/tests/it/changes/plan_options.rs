@@ -135,6 +135,7 @@ fn warnings_below_the_screen_are_shown_before_they_are_acknowledged() {
     let findings = &mut plan.shown.plan.findings;
     let warning = Finding::new(Severity::Warning, Code::RolesUnknown, "n1", "a warning");
     findings.extend((0..30).map(|at| Finding { message: format!("warning number {at}"), ..warning.clone() }));
+    assert!(lines_of(&state).join("\n").contains("warning number 0"), "the list opens at its beginning");
     let mut read = String::new();
     for _ in 0..10 {
         read += &lines_of(&state).join("\n");

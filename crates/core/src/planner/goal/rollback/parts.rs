@@ -92,7 +92,7 @@ pub(crate) fn choose_parts(
     let has_run = !keeps_ports && all.iter().any(|one| one.verdict == RunVerdict::Ran && one.is(image, &to));
     let found_in = source.source.label().to_owned();
     let parts = StepParts { list, source: source.copy(with_outer), found_in, restore };
-    check_parts(draft, service, &parts, &lost, is_source || has_run);
+    check_parts(input, draft, service, &parts, &lost, is_source || has_run);
     let result = if restores { projected(service, source, &taken, to.text) } else { service.clone() };
     Some(ChosenParts { parts, places, result })
 }
@@ -144,13 +144,24 @@ fn missing(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service, referen
 
 /// Adds the warnings about the choice. `lost` has a message for each chosen part that cannot be restored; `is_known` is
 /// set if the choice gives a revision that the service had.
-fn check_parts(draft: &mut Draft<'_>, service: &Service, parts: &StepParts, lost: &[String], is_known: bool) {
+fn check_parts(
+    input: &Inputs<'_>,
+    draft: &mut Draft<'_>,
+    service: &Service,
+    parts: &StepParts,
+    lost: &[String],
+    is_known: bool,
+) {
     let (severity, hint) = if parts.list.iter().any(|part| part.is_taken) {
         (Severity::Warning, "this plan leaves that part as it is; deploy it again if the service needs it")
     } else {
         (Severity::Error, "nothing else is left to restore: deploy that part again")
     };
-    draft.findings.extend(lost.iter().map(|why| about(service, severity, Code::PartMissing, why).hint(hint)));
+    let release =
+        if input.world.keeps_releases() { "; or recreate it, and restore a release with `--release N`" } else { "" };
+    draft.findings.extend(
+        lost.iter().map(|why| about(service, severity, Code::PartMissing, why).hint(format!("{hint}{release}"))),
+    );
     if parts.restore.is_some() && !is_known && lost.is_empty() {
         let message =
             "this combination is not known to have run, and the engine may drop its copy of the earlier revision";

@@ -16,6 +16,8 @@ pub struct Cell {
     pub repository: String,
     /// The draft without this edit.
     pub before: Editor,
+    /// Set while it holds the earlier pin untouched: typing replaces that, and other keys edit it.
+    pub is_selected: bool,
 }
 
 impl Cell {
@@ -60,6 +62,7 @@ impl Cell {
         }
         if let Some(offer) = self.offer() {
             self.line = LineInput::new(offer);
+            self.is_selected = false;
         }
     }
 }

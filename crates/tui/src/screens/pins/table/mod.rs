@@ -155,13 +155,21 @@ impl PinTable {
         let parts = self.layout(model);
         if let Some(cell) = &mut self.cell {
             match action {
-                Action::Open => self.cell = None,
+                Action::Open => {
+                    let facts = &model.clusters[self.cluster].facts;
+                    // The list may be older than a tag that was just pushed.
+                    if cell.is_unfinished() && cell.image().is_some_and(|image| facts.image(&image).known().is_none()) {
+                        cell.choose(Action::Down, parts.tags());
+                        self.write_cell(model, text);
+                    }
+                    self.cell = None;
+                }
                 Action::Back => self.cancel(model, text),
                 Action::Complete | Action::Down | Action::Up | Action::PageDown | Action::PageUp => {
                     cell.choose(if action == Action::Complete { Action::Down } else { action }, parts.tags());
                     self.write_cell(model, text);
                 }
-                _ => return editing(action).map(|edit| self.type_in(model, text, edit)).is_some(),
+                _ => return editing(action).map(|edit| self.edit_cell(model, text, edit)).is_some(),
             }
             return true;
         }
@@ -178,7 +186,13 @@ impl PinTable {
                 let pin = row.own_pin(&text.doc).filter(|_| is_wrong).unwrap_or_default();
                 let typed = clean(pin.strip_prefix(&format!("{repository}:")).unwrap_or(pin));
                 let list = CompletionState { whole: false, ..CompletionState::new(0, &typed) };
-                self.cell = Some(Cell { line: LineInput::new(&typed), list, repository, before: text.editor.clone() });
+                self.cell = Some(Cell {
+                    line: LineInput::new(&typed),
+                    list,
+                    repository,
+                    before: text.editor.clone(),
+                    is_selected: !typed.is_empty(),
+                });
                 return true;
             }
             Action::NextTrouble | Action::PreviousTrouble => {
@@ -198,9 +212,17 @@ impl PinTable {
         true
     }
 
-    /// Edits the cell, if one is open.
-    pub(super) fn type_in(&mut self, model: &Model, text: &mut EditedPins, edit: impl FnOnce(&mut LineInput)) {
+    /// Inserts text into the cell, in place of what is selected.
+    pub(super) fn type_in(&mut self, model: &Model, text: &mut EditedPins, insert: impl FnOnce(&mut LineInput)) {
+        if let Some(cell) = self.cell.as_mut().filter(|cell| cell.is_selected) {
+            cell.line = LineInput::default();
+        }
+        self.edit_cell(model, text, insert);
+    }
+
+    fn edit_cell(&mut self, model: &Model, text: &mut EditedPins, edit: impl FnOnce(&mut LineInput)) {
         if let Some(cell) = &mut self.cell {
+            cell.is_selected = false;
             edit(&mut cell.line);
             cell.list.filter(cell.search().1);
             self.write_cell(model, text);

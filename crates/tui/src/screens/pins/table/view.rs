@@ -122,7 +122,11 @@ fn columns<'a>(model: &'a Model, table: &'a PinTable, text: &'a EditedPins, room
     let pins = Column::left("PIN", widths[2], move |pen, row: &PinRow, cells| {
         if let Some(cell) = typed(row) {
             let end = pen.room().saturating_sub(cells);
-            put_typed(pen, &cell.line, cells);
+            if cell.is_selected {
+                pen.put(StyleRole::Cursor, &middle(cell.line.text(), cells));
+            } else {
+                put_typed(pen, &cell.line, cells);
+            }
             pen.gap(pen.room().saturating_sub(end));
             return;
         }
