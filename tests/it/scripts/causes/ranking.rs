@@ -150,3 +150,18 @@ async fn without_a_suspect_a_neighbour_that_was_just_scaled_is_named() {
     let said = incident.swarm.at("node-1").run(&["why", "shop_files"]).await.exit(1);
     assert!(said.has("not known") && said.has("shop_api was scaled from 1 to 0"), "{said:?}");
 }
+
+#[tokio::test(start_paused = true)]
+async fn two_outages_whose_victims_share_a_node_are_not_blamed_on_it() {
+    let client = "[[service]]\nlike = 'shop'\nname = 'shop_reader'\nenv = ['DOCS=http://docs:80']";
+    let mut incident = Incident::of(&format!("{SHOP}\n{client}"));
+    incident.edit_task(WORKER, &json!({ "Placement": { "Constraints": ["node.hostname==node-3"] } }));
+    pass(7200).await;
+    incident.swarm.sim.with(|world| world.spoil("shop_files", "ERROR connect to docs:81: Connection refused")).unwrap();
+    Cause::RootImage.inject(&mut incident, WORKER).await;
+    pass(25).await;
+    for (victim, expected) in [(WORKER, ["service", REDIS]), ("shop_files", ["unknown", ""])] {
+        let found = diagnosis(&incident.swarm.at("node-1"), victim).await;
+        assert_eq!(first_suspect(&found), expected, "{found:#}");
+    }
+}

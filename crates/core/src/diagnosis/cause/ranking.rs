@@ -1,6 +1,7 @@
 //! Compares the services in trouble with each other: which nodes their failures share, and which services are their roots.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::convert::identity;
 use std::sync::Arc;
 
 use super::chain::{Chain, blames_deploy};
@@ -10,7 +11,7 @@ use crate::history::{TargetSearch, whole_way_back};
 use crate::image::registry::Facts;
 use crate::swarm::postmortem::Topic;
 use crate::swarm::reason::Fault;
-use crate::swarm::{GroupKey, NodeId, Service, ServiceId};
+use crate::swarm::{GroupKey, NodeId, Service, ServiceId, Task};
 use crate::world::{Causes, Root, RootRemedy, World};
 
 /// The most services that are compared.
@@ -140,22 +141,33 @@ fn is_about_machine(trouble: &Trouble<'_>) -> bool {
 
 /// In a small swarm, two services that are broken in their own ways often share a node by chance, and so do two clients of one host.
 fn fail_alike(one: &Trouble<'_>, other: &Trouble<'_>, node: &NodeId) -> bool {
-    let world = one.world;
-    let runs_elsewhere = |client: &Service| {
-        world.is_serving(&client.id)
-            && world.tasks(&client.id).iter().any(|task| task.is_up() && task.node.as_ref() != Some(node))
+    if one.service.id == other.service.id || one.world.nodes.len() < 2 {
+        return false;
+    }
+    if is_about_machine(one) && is_about_machine(other) {
+        return true;
+    }
+    let mut reached = [one, other].into_iter().map(|trouble| is_reached_elsewhere(trouble, node));
+    // Timeouts are about the node's routes, wherever they lead. Any other error is an answer, and says nothing about another host.
+    if one.topic() == Topic::Timeout && other.topic() == Topic::Timeout {
+        reached.any(identity)
+    } else {
+        reached.all(identity)
+    }
+}
+
+/// Returns whether a task on another node works with the host that a service cannot connect to.
+fn is_reached_elsewhere(trouble: &Trouble<'_>, node: &NodeId) -> bool {
+    let world = trouble.world;
+    let works = |client: &Service| {
+        let is_elsewhere = |task: &Task| task.node.as_ref() != Some(node);
+        // After its first crash, a client looks healthy until the second.
+        world.is_serving(&client.id) && world.timeline(client).survivors().any(is_elsewhere)
     };
-    let is_reached_elsewhere = |trouble: &Trouble<'_>| {
-        let named = trouble.named_services().into_iter().flat_map(|server| world.clients_of(server));
-        let hosts: BTreeSet<_> =
-            trouble.last_words().iter().flat_map(|words| &words.addresses).map(|(host, _)| *host).collect();
-        let naming = hosts.iter().flat_map(|host| world.naming(*host));
-        trouble.topic().is_about_peer() && (works_elsewhere(trouble) || named.chain(naming).any(runs_elsewhere))
-    };
-    one.service.id != other.service.id
-        && world.nodes.len() > 1
-        && ((is_about_machine(one) && is_about_machine(other))
-            || (one.topic().is_about_peer()
-                && other.topic().is_about_peer()
-                && (is_reached_elsewhere(one) || is_reached_elsewhere(other))))
+    let named = trouble.named_services().into_iter().flat_map(|server| world.clients_of(server));
+    let hosts: BTreeSet<_> =
+        trouble.last_words().iter().flat_map(|words| &words.addresses).map(|(host, _)| *host).collect();
+    let naming = hosts.iter().flat_map(|host| world.naming(*host));
+
+    trouble.topic().is_about_peer() && (works_elsewhere(trouble) || named.chain(naming).any(works))
 }
