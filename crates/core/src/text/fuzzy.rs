@@ -71,9 +71,15 @@ pub fn did_you_mean<'n>(wrong: &str, known: impl IntoIterator<Item = &'n str>) -
     nearest(wrong, known).map(|name| format!("did you mean `{name}`?"))
 }
 
-/// Removes differences of case and of `-` and `_`, the most frequent mistakes, before a comparison.
+/// Removes the most frequent mistakes before a comparison: case, and characters that look alike.
 fn fold(name: &str) -> String {
-    name.chars().map(|c| if c == '_' { '-' } else { c }).flat_map(char::to_lowercase).collect()
+    let plain = |c| match c {
+        '_' => '-',
+        '0' => 'o',
+        '1' => 'l',
+        c => c,
+    };
+    name.chars().flat_map(char::to_lowercase).map(plain).collect()
 }
 
 #[cfg(test)]
@@ -94,6 +100,13 @@ mod tests {
             ("", None),
         ] {
             assert_eq!(nearest(wrong, known), expected, "{wrong}");
+        }
+    }
+
+    #[test]
+    fn a_letter_stands_for_the_digit_that_it_looks_like() {
+        for (wrong, meant) in [("2.8.O", "2.8.0"), ("2.8.l", "2.8.1")] {
+            assert_eq!(nearest(wrong, ["2.8.2", "2.8.1", "2.8.0"]), Some(meant));
         }
     }
 

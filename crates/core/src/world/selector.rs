@@ -246,7 +246,7 @@ mod tests {
         assert!(
             matches!(group(&world, "sho"), Err(NameMatchError::Unknown { known, .. }) if known == ["database/shop", "stack/shop"])
         );
-        assert_eq!(target(&world, "shop_w").unwrap_err().hint(), "choose one of: shop_web");
+        assert_eq!(target(&world, "op_web").unwrap_err().hint(), "choose one of: shop_web");
         assert_eq!(target(&world, "shop_web").unwrap().1, Scope::Service("shop_web".into()));
         assert_eq!(target(&world, "stack/shop/web").unwrap().1, Scope::Member("web".into()));
         assert!(

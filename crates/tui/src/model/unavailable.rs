@@ -109,7 +109,7 @@ impl std::fmt::Display for Unavailable {
             Self::NotHere => "not on this screen",
             Self::Reading => "still loading",
             Self::NotEdited => "the text equals the pins in force",
-            Self::NothingNewer => "no newer version is known",
+            Self::NothingNewer => "no newer version is recommended",
             Self::NoOwnPin => "this row has no pin of its own",
             Self::NoSameRepository => "no other service runs from this repository",
             Self::NoPins => "no image is pinned here: nothing to make permanent",

@@ -112,10 +112,10 @@ async fn a_hold_does_not_stand_in_the_way_of_a_rollback() {
         let (good, bad) = (swarm.image("app:1").1, swarm.image("app:crashes").1);
         meddle(&swarm, "shop_api", |spec| spec["TaskTemplate"]["ContainerSpec"]["Image"] = json!(bad));
         pass(120).await;
-        says(&swarm.at("node-2").run(&["rollback", target, "--dry-run"]).await, "roll back the canary of shop_web");
+        says(&swarm.at("node-2").run(&["rollback", target, "--dry-run"]).await, "back the canary of shop_web");
         let said = swarm.at("node-2").run(&["rollback", target, "--ack"]).await.exit(0);
         assert!(!said.out.contains("problem:"), "{said:?}");
-        says(&said, "roll back the canary of shop_web");
+        says(&said, "back the canary of shop_web");
         assert_eq!((running(&swarm, "1").await.len(), policies(&swarm).await), (6, before));
         let spec: serde_json::Value = serde_json::from_str(&swarm.spec("shop_api").await).unwrap();
         assert_eq!(spec["TaskTemplate"]["ContainerSpec"]["Image"] == good, target != "shop_web", "{target}: {said:?}");

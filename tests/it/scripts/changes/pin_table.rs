@@ -190,3 +190,21 @@ async fn the_newest_version_keeps_the_major_of_a_database_that_only_its_labels_s
     desk.press("p");
     desk.wait("the newest version", 10, |text| text.contains("the newest is 17.10")).await;
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_reopened_typo_still_has_its_suggestion() {
+    let operator = stack().at("node-1");
+    let mut desk = open(&operator).await;
+    desk.press("enter 2 . 8 . O enter");
+    desk.wait("the check", 10, |text| text.contains("no such tag")).await;
+    desk.press("enter");
+    assert!(desk.text().contains("Did you mean 2.8.0? tab takes it."), "{}", desk.text());
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_table_says_why_a_newer_tag_is_not_offered() {
+    let operator = stack().at("node-1");
+    operator.run(&["apply", "s", &format!("--pin=api={HUB}/app:2.9.0")]).await.exit(0);
+    operator.run(&["rollback", "s_api"]).await.exit(0);
+    open(&operator).await.wait("the reason", 10, |text| text.contains("2.9.0 was rolled back")).await;
+}

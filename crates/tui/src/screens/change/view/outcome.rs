@@ -12,7 +12,7 @@ use pinnace_core::swarm::id::{NodeId, ServiceId};
 use pinnace_core::swarm::{HealthState, Service, ServiceMode, Task, TaskState};
 use pinnace_core::text::name_list::join_names;
 use pinnace_core::text::sanitize::clean;
-use pinnace_core::text::sentence::instruction;
+use pinnace_core::text::sentence::{instruction, statement};
 use ratatui::text::Line;
 
 use crate::action::{Action, KeyContext};
@@ -156,9 +156,9 @@ impl<'a> ChangeView<'a> {
             let is_managed = self.model.clusters[self.screen.cluster].world.managed(&self.screen.group).is_some();
             let key =
                 self.model.config.keymap.keys_for(KeyContext::Change, Action::MakePermanent).filter(|_| is_managed);
-            let way = key.map(|key| format!("; {key} makes it permanent")).unwrap_or_default();
+            let way = key.map(|key| format!("; {key} makes this change permanent")).unwrap_or_default();
             for message in self.overwritten() {
-                self.say(StyleRole::Text, &format!("Not permanent: {}{way}.", clean(message)), lines);
+                self.say(StyleRole::Text, &statement(&(clean(message) + &way)), lines);
             }
         }
         self.say(StyleRole::Hint, &instruction(&next), lines);

@@ -185,7 +185,14 @@ impl PinTable {
                     check::findings(model, self, text, row).iter().any(|found| found.severity == Severity::Error);
                 let pin = row.own_pin(&text.doc).filter(|_| is_wrong).unwrap_or_default();
                 let typed = clean(pin.strip_prefix(&format!("{repository}:")).unwrap_or(pin));
-                let list = CompletionState { whole: false, ..CompletionState::new(0, &typed) };
+                // The list suggests what a typo meant, and otherwise offers all tags.
+                let facts = &model.clusters[self.cluster].facts;
+                let mistyped = ImageRef::parse(pin).ok().filter(|image| facts.meant_tag(image).is_some());
+                let list = CompletionState {
+                    whole: false,
+                    typed: mistyped.and_then(|image| image.tag).unwrap_or_default(),
+                    ..CompletionState::new(0, &typed)
+                };
                 self.cell = Some(Cell {
                     line: LineInput::new(&typed),
                     list,

@@ -2,9 +2,11 @@
 
 use pinnace_core::finding::Severity;
 use pinnace_core::reference::ImageRef;
+use pinnace_core::report::updates::Outdated;
 use pinnace_core::swarm::Service;
 use pinnace_core::text::name_list::counted;
 use pinnace_core::text::sanitize::clean;
+use pinnace_core::text::sentence::statement;
 use ratatui::Frame;
 use ratatui::layout::Rect;
 use ratatui::text::Line;
@@ -231,5 +233,9 @@ fn details(frame: &mut Frame<'_>, area: Rect, model: &Model, table: &PinTable, t
     running.dedup();
     let newest = table.newest(row).map(|offer| format!("; the newest is {}", clean(&offer.tag))).unwrap_or_default();
     lines.extend(wrapped_lines(theme, room, 1, StyleRole::Dim, &format!("Runs {}{newest}.", running.join(", "))));
+    // They say why a newer tag is not offered.
+    for remark in table.newer.get(&row.key).map(Outdated::remarks).unwrap_or_default() {
+        lines.extend(wrapped_lines(theme, room, 1, StyleRole::Dim, &statement(&clean(&remark))));
+    }
     draw_lines(frame, area, 0, lines.iter().take(area.height.into()));
 }
