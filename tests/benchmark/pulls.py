@@ -55,7 +55,7 @@ def pulls() -> list[object]:
     with slow_registry():
         docker("service", "create", "-q", "--name", service, push(1))
         try:
-            for _ in range(min(OPTIONS.turns, 2)):
+            for _ in range(min(OPTIONS.turns, 3)):
                 rival.append(downtime(service, ["docker", "service", "update", "-q", "--image", push(BYTES), service]))
                 ours.append(downtime(service, [OPTIONS.program, "apply", service, "--pin", push(BYTES), "--pull-first", "--ack", "--settle", "0"]))
         finally:

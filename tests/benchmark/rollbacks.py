@@ -62,7 +62,7 @@ def rollbacks() -> list[object]:
         subprocess.run([os.path.join(ROOT, "tests/lab/images.py"), "push", image, "--behaviour", "sleep"], check=True, stdout=subprocess.DEVNULL)
     verb = [OPTIONS.program, "rollback", "--settle", "0"]
     commands = {"docker": ["docker", "service", "rollback", "-d"], "": verb, ", `--all-at-once`": [*verb, "--all-at-once"]}
-    turns = [turn(good, bad, commands) for _ in range(min(OPTIONS.turns, 2))]
+    turns = [turn(good, bad, commands) for _ in range(min(OPTIONS.turns, 3))]
     times = {name: [one[name] for one in turns] for name in commands}
     rival = times.pop("docker")
     return [row(f"Rollback of {REPLICAS} replicas with an update delay of {DELAY}{option}, until all run", duration(statistics.median(ours)),
