@@ -302,7 +302,7 @@ pub fn pins(size: TerminalSize, body: Rect) -> PinsLayout {
     let title = text.take_top(1);
     let mut images = text;
     if size.is_wide() {
-        text = images.take_left(size.width - (size.width / 3).clamp(40, 66));
+        text = images.take_left(size.width - (size.width / 3 + 2).clamp(42, 68));
     } else {
         images = text.take_bottom(if size.height >= TALL { text.height / 3 } else { 1 });
     }
