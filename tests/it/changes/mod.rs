@@ -6,6 +6,7 @@ mod custom_images;
 mod deploys;
 mod drains;
 mod failures;
+mod helper_jobs;
 mod node_labels;
 mod patroni;
 mod plan_options;

@@ -1,26 +1,14 @@
 //! Commands that run beside a service's tasks: by exec in a container of the connected engine, or as a job anywhere.
-//!
-//! A job is a service, so it has the label [`JOB`], by which lists leave it out.
 
-use std::time::Duration;
-
-use bytes::{Buf, Bytes};
-use http::Method;
+use bytes::Buf;
 use pinnace_core::swarm::id::{NodeId, ServiceId};
 use pinnace_core::text::sanitize::clean;
 use serde_json::{Value, json};
 
 use super::client::{encoded, filters, strs};
 use super::http_client::EngineCallLimits;
+use super::jobs::{COMMAND_TIMEOUT, EVICTED};
 use super::{Docker, DockerError, LogRange, LogTarget};
-
-/// The label of a job; its value is the id of its change, and empty for a single question.
-pub(super) const JOB: &str = "pinnace.job";
-/// The time that a command may take, with the start of its container.
-const PATIENCE: Duration = Duration::from_secs(60);
-const LOOK: Duration = Duration::from_millis(200);
-/// How often the removal of a job is tried.
-const REMOVALS: u32 = 5;
 
 /// The container of a task that should run.
 #[derive(Clone)]
@@ -105,10 +93,10 @@ impl Container {
         variables.find_map(|entry| entry.as_str()?.strip_prefix(name)?.strip_prefix('='))
     }
 
-    /// Returns the spec of a job with this container's image, user, networks and placement, on its node: there the image is
+    /// Returns the task of a job with this container's image, user, networks and placement, on its node: there the image is
     /// cached, which needs no credentials. It has no mounts, and its command replaces the entrypoint.
-    pub(super) fn job_spec(&self, job: &Job, secrets: &[Value]) -> Value {
-        let (own, labels) = (&self.template["ContainerSpec"], json!({ JOB: job.change }));
+    pub(super) fn job_template(&self, job: &Job, secrets: &[Value]) -> Value {
+        let own = &self.template["ContainerSpec"];
         let variables = job.variables.iter().filter_map(|name| Some(format!("{name}={}", self.setting(name)?)));
         let (image, user) = job
             .image
@@ -118,17 +106,13 @@ impl Container {
         constraints.push(format!("node.id=={}", self.node).into());
         let networks = entries(&self.template["Networks"]).iter().map(|network| json!({ "Target": network["Target"] }));
         json!({
-            "Name": job.name, "Labels": labels, "Mode": { "ReplicatedJob": {} }, "EndpointSpec": { "Mode": "dnsrr" },
-            "TaskTemplate": {
-                "ContainerSpec": {
-                    "Image": image, "User": user, "Command": job.command, "Labels": labels, "Secrets": secrets,
-                    "Env": variables.collect::<Vec<_>>(), "Healthcheck": { "Test": ["NONE"] }, "StopSignal": "SIGKILL",
-                },
-                "Networks": networks.collect::<Vec<_>>(),
-                "Placement": { "Constraints": constraints },
-                "RestartPolicy": { "Condition": "none" },
-                "LogDriver": { "Name": "json-file" },
+            "ContainerSpec": {
+                "Image": image, "User": user, "Command": job.command, "Secrets": secrets,
+                "Env": variables.collect::<Vec<_>>(), "Healthcheck": { "Test": ["NONE"] },
             },
+            "Networks": networks.collect::<Vec<_>>(),
+            "Placement": { "Constraints": constraints },
+            "LogDriver": { "Name": "json-file" },
         })
     }
 }
@@ -163,7 +147,7 @@ impl Docker {
         command: &[String],
         variables: &[String],
     ) -> Result<(String, String), DockerError> {
-        let (what, limits) = ("running a command in a container", EngineCallLimits::seconds(PATIENCE.as_secs()));
+        let (what, limits) = ("running a command in a container", EngineCallLimits::seconds(COMMAND_TIMEOUT.as_secs()));
         let order = json!({ "Cmd": command, "Env": variables, "AttachStdout": true, "AttachStderr": true });
         let made =
             self.post_to_engine(what, &format!("/containers/{}/exec", encoded(&container.id)), &order, limits).await?;
@@ -186,37 +170,6 @@ impl Docker {
         self.removing_job(name, async move { docker.follow_job(&beside, &job).await }).await
     }
 
-    /// Does the work of a job, and removes the job whatever happens, also if the caller stops waiting.
-    pub(super) async fn removing_job<T: Send + 'static>(
-        &self,
-        name: String,
-        work: impl Future<Output = Result<T, DockerError>> + Send + 'static,
-    ) -> Result<T, DockerError> {
-        let docker = self.clone();
-        let running = tokio::spawn(async move {
-            let output = tokio::time::timeout(PATIENCE, work).await;
-            let removed = docker.remove_job(&name).await;
-            output
-                .unwrap_or_else(|_| Err(DockerError::timeout("running a job", PATIENCE)))
-                .and_then(|output| removed.map(|()| output))
-        });
-        running.await.map_err(|error| DockerError::bad("running a job", error))?
-    }
-
-    /// Waits for the end of a job's task, and returns the task.
-    pub(super) async fn end_of_job(&self, job: &ServiceId) -> Result<Value, DockerError> {
-        let path = format!("/tasks?{}", filters(&[("service", &[job.as_str()])]));
-        loop {
-            let tasks: Value = self.get("running a job", &path).await?;
-            let has_ended =
-                |task: &&Value| matches!(task["Status"]["State"].as_str(), Some("complete" | "failed" | "rejected"));
-            match entries(&tasks).iter().find(has_ended) {
-                Some(task) => return Ok(task.clone()),
-                None => tokio::time::sleep(LOOK).await,
-            }
-        }
-    }
-
     async fn follow_job(&self, beside: &Container, job: &Job) -> Result<String, DockerError> {
         let mut secrets = Vec::new();
         if let Some(name) = &job.secret {
@@ -224,8 +177,12 @@ impl Docker {
             let file = json!({ "Name": name, "UID": "0", "GID": "0", "Mode": 0o444 });
             secrets.push(json!({ "SecretID": secret["ID"], "SecretName": name, "File": file }));
         }
-        let made = self.create_job(&beside.job_spec(job, &secrets), job.login.as_ref()).await?;
+        let made =
+            self.create_job(&job.name, &job.change, beside.job_template(job, &secrets), job.login.as_ref()).await?;
         let task = self.end_of_job(&made).await?;
+        if task["Status"]["State"] == "shutdown" {
+            return Ok(EVICTED.to_owned());
+        }
         if task["Status"]["State"] != "complete" {
             return Ok(clean(&text(&task["Status"]["Err"])));
         }
@@ -236,25 +193,5 @@ impl Docker {
             output.extend((!piece.is_partial).then_some(b'\n'));
         }
         Ok(String::from_utf8_lossy(&output).into_owned())
-    }
-
-    /// Lists the jobs of pinnace: their names, each with the id of its change.
-    pub async fn jobs(&self) -> Result<Vec<(String, String)>, DockerError> {
-        let all: Value = self.get("reading the jobs", &format!("/services?{}", filters(&[("label", &[JOB])]))).await?;
-        let job = |one: &Value| Some((text(&one["Spec"]["Name"]), one["Spec"]["Labels"][JOB].as_str()?.to_owned()));
-        Ok(entries(&all).iter().filter_map(job).filter(|(name, _)| name.starts_with("pinnace-")).collect())
-    }
-
-    /// Removes a job; succeeds if it does not exist.
-    pub async fn remove_job(&self, name: &str) -> Result<(), DockerError> {
-        let (path, mut left) = (format!("/services/{}", encoded(name)), REMOVALS);
-        loop {
-            match self.write("removing a job", Method::DELETE, &path, Bytes::new(), &[]).await {
-                Err(fault) if fault.is_not_found() => return Ok(()),
-                Err(fault) if left > 1 && !fault.is_final() => left -= 1,
-                done => return done.map(drop),
-            }
-            tokio::time::sleep(LOOK).await;
-        }
     }
 }

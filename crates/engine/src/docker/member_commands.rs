@@ -12,6 +12,7 @@ use serde::Deserialize as _;
 use serde_json::{Value, json};
 
 use super::client::encoded;
+use super::jobs::EVICTED;
 use super::{Container, Docker, DockerError, Job};
 
 /// The variable that has the address of the member.
@@ -111,20 +112,23 @@ impl Docker {
         job: Job,
         variable: String,
     ) -> Result<CommandAnswer, DockerError> {
-        let mut spec = beside.job_spec(&job, &[]);
-        let (own, template) = (&beside.template["ContainerSpec"], &mut spec["TaskTemplate"]);
+        let mut template = beside.job_template(&job, &[]);
+        let own = &beside.template["ContainerSpec"];
         for key in COPIED.into_iter().filter(|key| !own[key].is_null()) {
             template["ContainerSpec"][key] = own[key].clone();
         }
         template["ContainerSpec"]["Env"].as_array_mut().into_iter().for_each(|all| all.push(variable.as_str().into()));
         template["Placement"] = json!({ "Constraints": [format!("node.id=={host}")] });
         let docker = self.clone();
-        let task =
-            self.removing_job(job.name, async move { docker.end_of_job(&docker.create_job(&spec, None).await?).await });
+        let task = self.removing_job(job.name.clone(), async move {
+            let made = docker.create_job(&job.name, &job.change, template, None).await?;
+            docker.end_of_job(&made).await
+        });
         let status = task.await?["Status"].take();
         let error = status["Err"].as_str().unwrap_or_default();
         Ok(match status["ContainerStatus"]["ExitCode"].as_i64() {
             _ if status["State"] == "complete" => CommandAnswer::Exit(0),
+            _ if status["State"] == "shutdown" => CommandAnswer::NotAsked(EVICTED.to_owned()),
             Some(code) if reports_exit(error) => CommandAnswer::of_exit(code),
             // The engine's words about a container that did not start quote the command.
             _ if status["State"] == "failed" => CommandAnswer::NotAsked("its program cannot be started".to_owned()),

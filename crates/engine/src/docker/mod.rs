@@ -22,6 +22,7 @@ mod events;
 pub(crate) mod fake_engine;
 mod held_specs;
 mod http_client;
+mod jobs;
 mod json_decoder;
 mod json_list_splitter;
 mod logs;

@@ -1,11 +1,8 @@
-//! The job that makes one node pull an image. A global job would be tried again for ever where it fails.
+//! The job that makes one node pull an image.
 
-use bytes::Bytes;
-use http::Method;
 use pinnace_core::swarm::id::{NodeId, ServiceId};
-use serde_json::{Value, json};
+use serde_json::json;
 
-use super::containers::JOB;
 use super::{Docker, DockerError};
 use pinnace_core::text::redacted::Redacted;
 
@@ -13,15 +10,6 @@ use pinnace_core::text::redacted::Redacted;
 const NO_PROGRAM: &str = "/pinnace-only-pulls";
 
 impl Docker {
-    /// Creates a service, and returns its id.
-    pub(super) async fn create_job(&self, spec: &Value, login: Option<&Redacted>) -> Result<ServiceId, DockerError> {
-        let what = "running a job";
-        let headers: Vec<_> = login.map(|header| ("x-registry-auth", header.reveal().to_owned())).into_iter().collect();
-        let made = self.write(what, Method::POST, "/services/create", Bytes::from(spec.to_string()), &headers).await?;
-        let made: Value = serde_json::from_slice(&made).map_err(|error| DockerError::bad(what, error))?;
-        Ok(made["ID"].as_str().unwrap_or_default().into())
-    }
-
     /// Starts the job of a change. Its task is `ready` or has `failed` once the node has the image; otherwise it is `rejected`.
     pub(crate) async fn start_pull(
         &self,
@@ -30,15 +18,10 @@ impl Docker {
         node: &NodeId,
         login: Option<&Redacted>,
     ) -> Result<ServiceId, DockerError> {
-        let labels = json!({ JOB: change });
-        let spec = json!({
-            "Name": name, "Labels": labels, "Mode": { "ReplicatedJob": {} },
-            "TaskTemplate": {
-                "ContainerSpec": { "Image": image, "Command": [NO_PROGRAM], "Labels": labels, "StopSignal": "SIGKILL" },
-                "Placement": { "Constraints": [format!("node.id=={node}")] },
-                "RestartPolicy": { "Condition": "none" },
-            },
+        let template = json!({
+            "ContainerSpec": { "Image": image, "Command": [NO_PROGRAM] },
+            "Placement": { "Constraints": [format!("node.id=={node}")] },
         });
-        self.create_job(&spec, login).await
+        self.create_job(name, change, template, login).await
     }
 }

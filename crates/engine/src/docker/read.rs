@@ -107,9 +107,8 @@ impl Docker {
         let body = self.get_bytes(what, &format!("/tasks?{filters}")).await?;
         let mut decoder = TaskDecoder::new(matches!(which, TaskFilter::History(_)), self.clock_offset());
         let mut listed = entries(what, &body)?;
-        if matches!(which, TaskFilter::On(_)) {
-            let label = format!("\"{}\":", super::containers::JOB);
-            listed.retain(|raw| !raw.get().contains(&label));
+        if matches!(which, TaskFilter::Running | TaskFilter::On(_)) {
+            listed.retain(|raw| !super::jobs::is_job_task(raw));
         }
         let mut tasks = readable(what, listed, |raw| decoder.read(raw));
         keep_newest_of_slots(&mut tasks.items);

@@ -133,7 +133,7 @@ impl Docker {
 
 /// Returns whether a service is a job of pinnace or holds the key of the releases. No list shows those.
 fn is_own(service: &Service) -> bool {
-    (service.mode.is_job() && service.label(super::containers::JOB).is_some()) || is_key_service(service)
+    super::jobs::is_job(service) || is_key_service(service)
 }
 
 /// Converts entries in their order; a long list on two threads, because the first screen waits for it.

@@ -16,6 +16,14 @@ impl World {
         Some(iteration)
     }
 
+    /// A manager that loses the lead keeps its job orchestrator. Once it leads again it has two, and each makes the task (moby#53632).
+    fn make_job_task(&mut self, id: &Id, slot: &TaskSlot) {
+        self.make_task(id, slot, TaskState::Complete);
+        if self.nodes.values().any(|node| node.leader && self.former_leaders.contains(&node.id)) {
+            self.make_task(id, slot, TaskState::Complete);
+        }
+    }
+
     pub(super) fn reconcile_job(&mut self, id: &Id, at_once: u64, total: u64) {
         let Some(iteration) = self.run_of(id) else { return };
         let (mut done, mut open, mut used) = (0_u64, 0_u64, Vec::new());
@@ -40,7 +48,7 @@ impl World {
         let free: Vec<u64> =
             (0..).filter(|slot| !used.contains(slot)).take(usize::try_from(more).unwrap_or(0)).collect();
         for slot in free {
-            self.make_task(id, &TaskSlot::Nth(slot), TaskState::Complete);
+            self.make_job_task(id, &TaskSlot::Nth(slot));
         }
     }
 
@@ -60,7 +68,7 @@ impl World {
             }
         }
         for slot in missing {
-            self.make_task(id, &slot, TaskState::Complete);
+            self.make_job_task(id, &slot);
         }
     }
 

@@ -164,6 +164,8 @@ pub struct World {
     execs: BTreeMap<String, commands::Exec>,
     /// The services that were told to step down, in that order.
     pub stepped_down: Vec<String>,
+    /// The managers that have lost the lead at some time.
+    former_leaders: Vec<Id>,
     pub swarm: Id,
     now: Nanos,
     index: u64,

@@ -176,6 +176,8 @@ impl World {
     /// Makes another manager the leader. The versions of nodes and services move although no client changed them.
     pub fn elect(&mut self, name: &str) -> Result<(), ApiError> {
         let id = Id::clone(&self.find_node(name)?.id);
+        let deposed = self.nodes.values().find(|node| node.leader && node.id != id);
+        self.former_leaders.extend(deposed.map(|node| Id::clone(&node.id)));
         let nodes: Vec<Id> = self.nodes.keys().cloned().collect();
         for node in nodes {
             self.write_node(&node, |node| node.leader = node.id == id);

@@ -82,6 +82,70 @@ async fn a_good_update_needs_no_acknowledgement_and_stores_no_command() {
     assert_eq!(operator.run(&["redeploy", "kv", "--dry-run", "--json"]).await.json()["v"], 4);
 }
 
+/// Returns the spec of the first job that ran the step-down command.
+fn step_down_job(operator: &Operator) -> Value {
+    let is_it = |call: &Call| call.path.contains("/services/create") && call.body.contains("sim-step-down");
+    serde_json::from_str(&operator.writes().into_iter().find(is_it).unwrap().body).unwrap()
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_step_down_runs_once_under_a_manager_that_leads_again() {
+    let swarm = usual();
+    for node in ["node-2", "node-1"] {
+        swarm.sim.with(|world| world.elect(node)).unwrap();
+    }
+    let operator = swarm.at("node-1");
+    operator.run(&["redeploy", "kv_b"]).await.exit(0);
+    assert_eq!(stepped_down(&swarm), ["kv_b"]);
+
+    let mut control = step_down_job(&operator);
+    control["Mode"] = json!({ "ReplicatedJob": {} });
+    let id = swarm.sim.with(|world| world.create_service(&control, None)).unwrap();
+    pass(30).await;
+    assert_eq!(swarm.sim.with(|world| world.tasks_of(&id).count()), 2, "in a job mode it runs twice");
+}
+
+/// Earlier versions used a job mode.
+#[tokio::test(start_paused = true)]
+async fn a_job_that_is_left_running_is_hidden_and_repaired_in_either_mode() {
+    use pinnace_engine::docker::TaskFilter;
+    for mode in [json!({ "Replicated": { "Replicas": 1 } }), json!({ "ReplicatedJob": {} })] {
+        let swarm = usual();
+        let operator = swarm.at("node-1");
+        operator.run(&["redeploy", "kv_b"]).await.exit(0);
+        let mut left = step_down_job(&operator);
+        left["Mode"] = mode;
+        left["TaskTemplate"]["ContainerSpec"]["Command"] = json!([]);
+        let id = swarm.sim.with(|world| world.create_service(&left, None)).unwrap().to_string();
+        pass(30).await;
+
+        let name = left["Name"].as_str().unwrap();
+        for verb in [&["status"][..], &["tasks"], &["history"], &["node", "drain", "node-2", "--dry-run"]] {
+            let said = operator.run(verb).await;
+            assert!(said.has("kv") && !said.has(name) && !said.has(&id), "{said:?}");
+        }
+        assert_eq!(operator.given.cluster.docker.tasks(TaskFilter::Running).await.unwrap().len(), NAMES.len());
+        says(&operator.run(&["journal", "check"]).await, name);
+        operator.run(&["journal", "repair", "--yes"]).await.exit(0);
+        assert_eq!(jobs(&swarm).await, 0);
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_step_down_whose_node_is_drained_is_not_repeated() {
+    let swarm = usual();
+    let operator = swarm.at("node-1");
+    let drain = async {
+        while stepped_down(&swarm).is_empty() {
+            tokio::time::sleep(Duration::from_millis(1)).await;
+        }
+        swarm.fault(swarm_sim::Fault::Node { name: "node-2".into(), to: "drain".into() });
+    };
+    let (said, ()) = tokio::join!(operator.run(&["redeploy", "kv_b", "--stuck", "30"]), drain);
+    says(&said, "its node was drained");
+    assert_eq!((stepped_down(&swarm).len(), jobs(&swarm).await), (1, 0));
+}
+
 #[tokio::test(start_paused = true)]
 async fn a_label_that_evicts_a_member_has_the_gates_of_a_drain() {
     let swarm = usual();

@@ -142,7 +142,7 @@ pub(super) async fn jobs(swarm: &Swarm) -> usize {
     serde_json::from_str::<Vec<Value>>(&body)
         .unwrap()
         .iter()
-        .filter(|one| one["Spec"]["Mode"]["ReplicatedJob"].is_object())
+        .filter(|one| one["Spec"]["Labels"]["pinnace.job"].is_string())
         .count()
 }
 

@@ -171,7 +171,7 @@ impl NodePull {
     }
 
     async fn judge(&mut self, run: &ChangeRun, tasks: &[Task], nodes: &[Node]) -> Option<Problem> {
-        use TaskState::{Complete, Failed, Ready, Rejected, Running, Starting};
+        use TaskState::{Complete, Failed, Ready, Rejected, Running, Shutdown, Starting};
         let PullState::Running { job, since } = &self.state else { return None };
         let host = self.node.hostname.clone();
         let limit = run.options.stuck.saturating_mul(BY_ITSELF);
@@ -185,6 +185,8 @@ impl NodePull {
                 return Some(explain_pull(&run.cluster, &self.image, &node, problem).await);
             }
             Some(Task { state: Ready | Starting | Running | Complete | Failed, .. }) => self.state = PullState::Pulled,
+            // Its node was drained or down for a moment, and the task is not replaced.
+            Some(Task { state: Shutdown, .. }) => self.state = PullState::LeftOut,
             _ if nodes.iter().any(|node| node.id == self.node.id && !node.takes_tasks()) => {
                 self.state = PullState::LeftOut;
             }
