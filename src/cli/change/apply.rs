@@ -13,6 +13,7 @@ use pinnace_core::swarm::GroupKey;
 use pinnace_core::text::problem::Problem;
 use pinnace_core::text::sanitize::quoted;
 use pinnace_core::timeline::limits::RECENT;
+use pinnace_core::wire::without_spec_hashes;
 use pinnace_core::world::{World, selector};
 use pinnace_engine::docker::Rotate;
 use pinnace_engine::execute::{
@@ -111,7 +112,7 @@ pub async fn show_or_apply(
     match admitted.await {
         Ok(None) => {
             if json {
-                session.out.json(&json!({ "plan": plan, "outcome": "nothing-to-do" }));
+                session.out.json(&json!({ "plan": without_spec_hashes(plan), "outcome": "nothing-to-do" }));
             }
             Ok(done)
         }
@@ -121,7 +122,7 @@ pub async fn show_or_apply(
         Err(refusal) => {
             let exit = refusal.report(&session.out);
             if json {
-                session.out.json(&json!({ "plan": plan, "outcome": "not-started" }));
+                session.out.json(&json!({ "plan": without_spec_hashes(plan), "outcome": "not-started" }));
             }
             Ok(if exit == Exit::Choice && plan.has_dead_end() { Exit::Trouble } else { exit })
         }
@@ -341,8 +342,8 @@ fn to_json(
     let comparison = held.and_then(|at| progress.steps[at].comparison.as_ref());
     let units: Vec<_> = progress.letters().iter().map(|step| step.label()).collect();
     json!({
-        "plan": plan, "outcome": outcome, "checked": checked, "comparison": comparison, "units": units,
-        "failures": failures, "notes": notes, "steps": phases
+        "plan": without_spec_hashes(plan), "outcome": outcome, "checked": checked, "comparison": comparison,
+        "units": units, "failures": failures, "notes": notes, "steps": phases
     })
 }
 

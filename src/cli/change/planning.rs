@@ -9,6 +9,7 @@ use pinnace_core::plan::{CredentialPolicy, Goal, PlanOptions, SavedPlan, UpdateO
 use pinnace_core::planner::{PlanDraft, moved};
 use pinnace_core::swarm::GroupKey;
 use pinnace_core::text::sanitize::quoted_path;
+use pinnace_core::wire::without_spec_hashes;
 use pinnace_core::world::{World, selector};
 use pinnace_engine::private_files::replace;
 use pinnace_engine::text_files::{FileKind, is_standard_stream, name_of, read_text};
@@ -98,7 +99,7 @@ impl PlanWithInput {
             // The output is the saved plan alone.
             session.out.to_notes(print);
         } else if json {
-            session.out.json(&self.draft.plan);
+            session.out.json(&without_spec_hashes(&self.draft.plan));
         } else {
             print(&session.out);
         }

@@ -8,6 +8,7 @@ use pinnace_core::rollout;
 use pinnace_core::rollout::{CommandContext, contradicted, contradiction_note, edited_by_others};
 use pinnace_core::swarm::Service;
 use pinnace_core::text::sanitize::clean;
+use pinnace_core::wire::without_spec_hashes;
 use pinnace_core::world::{World, selector};
 use pinnace_engine::execute::{StartRefusal, TakeoverRefusal};
 use pinnace_engine::journal::is_given_up;
@@ -158,6 +159,7 @@ async fn offer(session: &Session, entry: &ChangeEntry, record: &ChangeRecord, wo
     .map(|(flag, order)| (flag, rollout::offer(order, offered)));
     if json {
         let choices = choices.map(|(option, effect)| json!({ "option": option, "effect": effect }));
+        let plan = without_spec_hashes(plan);
         return out.json(&json!({ "change": slot.change, "outcome": "not-started", "plan": plan, "choices": choices }));
     }
     list_steps(session, entry, record);

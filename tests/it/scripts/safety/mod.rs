@@ -6,3 +6,4 @@ mod labels;
 mod protected;
 mod read_only;
 mod slips;
+mod spec_hashes;

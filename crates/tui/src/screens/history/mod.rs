@@ -11,6 +11,7 @@ use pinnace_core::plan::{Plan, Scope, Step, StepState, Values};
 use pinnace_core::swarm::GroupKey;
 use pinnace_core::swarm::id::ChangeId;
 use pinnace_core::text::sanitize::clean;
+use pinnace_core::wire::without_spec_hashes;
 use pinnace_core::world::World;
 use ratatui::Frame;
 use ratatui::layout::Rect;
@@ -453,7 +454,7 @@ fn copy_record(model: &mut Model, screen: &HistoryState, effects: &mut Vec<Effec
         return copy(model, parts.join("  ").trim_end(), effects);
     };
     let change = entry.slot.change.clone();
-    match entry.record.as_ref().and_then(|record| serde_json::to_string_pretty(record).ok()) {
+    match entry.record.as_ref().and_then(|record| serde_json::to_string_pretty(&without_spec_hashes(record)).ok()) {
         Some(record) => copy_named(model, &record, &format!("the record of change {}", entry.slot.name()), "", effects),
         None => copy(model, &change, effects),
     }
