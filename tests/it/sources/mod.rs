@@ -121,3 +121,14 @@ fn core_and_engine_spell_no_key() {
         }
     }
 }
+
+/// A real engine cannot follow a paused clock. Such a test runs on the simulator, and the mark only takes it out of the default run.
+#[test]
+fn no_test_with_a_paused_clock_is_marked_for_the_lab() {
+    let marked =
+        regex::Regex::new(r#"start_paused = true\)\]\s*#\[ignore = "[^"]*\b(lab|patroni|crowd|incidents)\b"#).unwrap();
+    assert!(marked.is_match("#[tokio::test(start_paused = true)]\n#[ignore = \"needs the lab\"]"));
+    for file in project_files() {
+        assert!(!marked.is_match(&read(&file).unwrap_or_default()), "{file}");
+    }
+}

@@ -150,7 +150,6 @@ const N1: &str = "n1 on host-1, host-2, host-3";
 
 /// Case 1: no image is named. The manifest's image runs in three services on three hosts, without warnings.
 #[tokio::test(start_paused = true)]
-#[ignore = "belongs to `tests/run lab-more`"]
 async fn no_image_is_the_manifests() {
     let script = Script::start("").await;
     assert_eq!(script.listed().await, vec![(MANIFEST.to_owned(), "1/1".to_owned()); 3]);
@@ -186,7 +185,6 @@ async fn no_image_is_the_manifests() {
 /// Case 2: a missing image is named for the database. In the pull request it was deployed with one warning per host,
 /// and one of three services ended at 0/1. Here it is refused with one finding.
 #[tokio::test(start_paused = true)]
-#[ignore = "belongs to `tests/run lab-more`"]
 async fn an_image_that_is_not_there_is_refused_with_one_finding() {
     let script = Script::start("").await;
     let image = format!("{PG}:my-custom-image");
@@ -228,7 +226,6 @@ async fn an_image_that_is_not_there_is_refused_with_one_finding() {
 
 /// Case 2, deployed by another client: one service is at 0/1, its cause is shown, and a single step rolls back.
 #[tokio::test(start_paused = true)]
-#[ignore = "belongs to `tests/run lab-more`"]
 async fn an_image_that_is_not_there_and_was_deployed_is_told_and_undone() {
     let script = Script::start("").await;
     let (specs, ids) = (script.swarm.specs(&OURS).await, script.ids().await);
@@ -259,7 +256,6 @@ async fn an_image_that_is_not_there_and_was_deployed_is_told_and_undone() {
 /// Cases 2 and 5 as in the pull request: the service was created with a missing image. No rollback is possible,
 /// because no image ran, but an update to the manifest's image is.
 #[tokio::test(start_paused = true)]
-#[ignore = "belongs to `tests/run lab-more`"]
 async fn a_service_made_with_an_image_that_is_not_there_takes_the_manifests() {
     let image = format!("{PG}:my-custom-image");
     let name = "postgres-storefront-new-n1-689qacsi";
@@ -289,7 +285,6 @@ async fn a_service_made_with_an_image_that_is_not_there_takes_the_manifests() {
 
 /// Case 3: one image for the database and one for its db node. The latter counts, and only it is looked up.
 #[tokio::test(start_paused = true)]
-#[ignore = "belongs to `tests/run lab-more`"]
 async fn the_db_nodes_image_wins_and_only_that_is_looked_up() {
     let script = Script::start("").await;
     let (db, node) = (format!("{PG}:db-level-image"), format!("{PG}:node-level-image"));
@@ -321,7 +316,6 @@ async fn the_db_nodes_image_wins_and_only_that_is_looked_up() {
 
 /// Case 4: the manifest's image is named. It changes nothing today; an info says so, without a warning.
 #[tokio::test(start_paused = true)]
-#[ignore = "belongs to `tests/run lab-more`"]
 async fn naming_the_manifests_image_is_told_and_no_warning() {
     let script = Script::start("").await;
     let file = script.file(&body(Some(MANIFEST), None));
@@ -339,7 +333,6 @@ async fn naming_the_manifests_image_is_told_and_no_warning() {
 /// Case 5: an update drops a failing image. The plan shows the image that it falls back to and its source, and
 /// applying it repairs the services in place.
 #[tokio::test(start_paused = true)]
-#[ignore = "belongs to `tests/run lab-more`"]
 async fn dropping_a_failing_image_falls_back_to_the_manifests() {
     let custom = format!("{PG}:my-custom-image");
     for versions in ["postgres_version = '17.9'\nspock_version = '5'\n", ""] {
@@ -387,7 +380,6 @@ async fn dropping_a_failing_image_falls_back_to_the_manifests() {
 
 /// Checks that a cleared pin without a manifest image keeps the running image, and that the finding says so.
 #[tokio::test(start_paused = true)]
-#[ignore = "belongs to `tests/run lab-more`"]
 async fn a_cleared_pin_of_a_stack_keeps_what_runs() {
     let script = Script::start("").await;
     let pin = "web=ghcr.io/acme/web:1.1.0";
