@@ -220,3 +220,20 @@ fn no_screen_and_no_verb_claims_what_is_not_true() {
         panic!("{}\n\n{}", seeds.join("\n"), told(*seed, &plot, &came));
     }
 }
+
+/// Worlds with cases that the first ones lack.
+#[test]
+fn claims_hold_in_rare_worlds() {
+    let worlds = [
+        (46, "a screen after one crash, while the next task runs"),
+        (52, "`status` after one crash, while the next task runs"),
+        (55, "a one-shot that no node has ever accepted"),
+        (81, "one node cannot pull the image that another runs"),
+        (94, "a server that no node has ever accepted"),
+        (95, "the previous image ran for just under the settle time"),
+    ];
+    for (seed, case) in worlds {
+        let came = played(&Plot::of(seed));
+        assert!(came.wrong.is_empty(), "seed {seed}, {case}: {:#?}\n{}", came.wrong, came.story.join("\n"));
+    }
+}

@@ -36,9 +36,7 @@ pub(super) async fn look(stage: &mut Stage<'_>, desk: &mut Desk) {
             desk.press("j");
         }
         desk.idle(2).await;
-        let text = desk.text();
-        let wrong = footer(&stage.truth(), &service.name, &text);
-        report(stage, &text, wrong);
+        footer(stage, desk, &service.name).await;
         desk.press("enter");
         desk.idle(1).await;
         let text = desk.text();
@@ -130,17 +128,34 @@ fn cause(truth: &Truth, service: &str, since: u64, line: &str) -> Option<String>
     None
 }
 
-/// Checks the rollback target in the footer: it ran in the service.
-fn footer(truth: &Truth, service: &str, text: &str) -> Vec<String> {
+/// Checks the rollback target in the footer: it ran in the service. docs/rollbacks.md allows two others, whose plan has to say that
+/// they are unproven: one that likely ran, and the previous spec of a failing service.
+async fn footer(stage: &mut Stage<'_>, desk: &mut Desk, service: &str) {
+    let text = desk.text();
     let foot = text.lines().last().unwrap_or_default();
-    let Some((_, target)) = foot.split_once("roll back to ") else { return Vec::new() };
+    let Some((_, target)) = foot.split_once("roll back to ") else { return };
     let tag = target.split_whitespace().next().unwrap_or_default();
     let image = format!("{HUB}/app:{}", tag.trim_start_matches("app:").trim_end_matches('?'));
     let is_sibling = target.contains("another instance") || service.starts_with("postgres-");
-    if !truth.ran(service, &image) && !is_sibling {
-        return vec![format!("{service}: the footer offers {tag}, which never ran")];
+    if is_sibling || stage.truth().ran(service, &image) {
+        return;
     }
-    Vec::new()
+    if !may_be_tried(&stage.truth(), service, &image) {
+        return report(stage, &text, vec![format!("{service}: the footer offers {tag}, which never ran")]);
+    }
+    desk.press("R");
+    desk.idle(2).await;
+    let plan = desk.text();
+    if !plan.contains("not known to have run") && !plan.contains("not known whether this revision worked") {
+        report(stage, &plan, vec![format!("{service}: the plan does not say that {tag} is unproven")]);
+    }
+    desk.press("esc");
+}
+
+fn may_be_tried(truth: &Truth, service: &str, image: &str) -> bool {
+    let since = truth.now.saturating_sub(LAG * SECOND);
+    let is_failing = truth.was(service, since, Standing::is_failing);
+    truth.likely_ran(service, image) || (is_failing && truth.was_replaced_last(service, image))
 }
 
 /// Checks the screen of a service: its state, its error, and each task.

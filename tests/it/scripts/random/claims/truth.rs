@@ -21,6 +21,7 @@ pub(super) struct Life {
     slot: String,
     pub(super) node: String,
     pub(super) image: String,
+    created: Nanos,
     pub(super) since: Nanos,
     pub(super) state: &'static str,
     desired: &'static str,
@@ -46,6 +47,11 @@ impl Life {
     /// Returns how long its container ran by now.
     fn length(&self, now: Nanos) -> Nanos {
         self.ran.map_or(0, |(from, until)| until.unwrap_or(now) - from)
+    }
+
+    /// Returns the time from its creation to the end of its run. Docker keeps no more than that of an ended task.
+    fn lifetime(&self) -> Nanos {
+        self.ran.and_then(|(_, until)| until).map_or(0, |until| until - self.created)
     }
 
     fn is_over(&self) -> bool {
@@ -154,6 +160,21 @@ impl Standing {
         self.ended(now, 60).into_iter().any(|(slot, ends)| ends >= 2 && !lives(slot))
     }
 
+    /// Returns whether a task of a server's present template crashed, and none has lasted yet: rules 2 and 3 of docs/states.md.
+    fn has_only_crashed(&self, now: Nanos, crash_time: impl Fn(&Life) -> Nanos) -> bool {
+        let mut current = self.tasks.iter().filter(|task| task.current);
+        let crashes = current.clone().filter(|task| task.state == "failed");
+        let Some(longest) = crashes.map(crash_time).max() else { return false };
+        let needed = (2 * longest).clamp(10 * SECOND, 600 * SECOND);
+        self.endless && current.all(|task| task.length(now) < needed)
+    }
+
+    /// Returns whether the present template was replaced, and has come back since.
+    fn is_restored(&self) -> bool {
+        let first = self.tasks.iter().filter(|task| task.current).map(|task| task.created).min();
+        first.is_some_and(|first| self.tasks.iter().any(|task| !task.current && task.created > first))
+    }
+
     /// Returns whether a word describes the state.
     fn is(&self, word: &str, now: Nanos) -> bool {
         let (up, wanted) = (self.running(), self.wanted());
@@ -167,8 +188,10 @@ impl Standing {
         match word {
             "ok" => {
                 let job_failed = self.is_job() && self.ended_badly();
-                !lacks && !job_failed && self.phase.is_none() && !self.loops(now)
+                let has_crashed = self.has_only_crashed(now, |task| task.length(now)) && !self.is_restored();
+                !lacks && !job_failed && self.phase.is_none() && !self.loops(now) && !has_crashed
             }
+            "failing" if self.has_only_crashed(now, Life::lifetime) => true,
             "failing" => (lacks || self.is_job()) && self.tasks.iter().any(|task| task.current && task.has_failed()),
             "crash-loop" => self.ended(now, 620).values().any(|ends| *ends >= 2),
             // Once is enough while the next task starts.
@@ -184,6 +207,11 @@ impl Standing {
             "unknown" => true,
             _ => false,
         }
+    }
+
+    /// Returns whether tasks are missing or crash.
+    pub(super) fn is_failing(&self, now: Nanos) -> bool {
+        self.running() < self.wanted() || ["failing", "crash-loop"].iter().any(|word| self.is(word, now))
     }
 
     /// Returns whether the service needs nobody.
@@ -267,6 +295,7 @@ impl Truth {
                 slot: format!("{:?}", task.slot),
                 node: task.node.as_ref().and_then(|node| nodes.get(node)).cloned().unwrap_or_default(),
                 image: bare(&task.spec.image).to_owned(),
+                created: task.created,
                 since: task.since,
                 state: task.state.word(),
                 desired: task.desired.word(),
@@ -365,6 +394,21 @@ impl Truth {
     /// Returns whether a service ran with an image for a settle time, or to its end.
     pub(super) fn ran(&self, service: &str, image: &str) -> bool {
         self.longest(service, image) >= 10 * SECOND || self.completed(service, image)
+    }
+
+    /// Returns whether a task with an image was stopped after a life of a settle time, of which it may have run only a part.
+    pub(super) fn likely_ran(&self, service: &str, image: &str) -> bool {
+        self.lives(service, image).any(|life| life.state == "shutdown" && life.lifetime() >= 10 * SECOND)
+    }
+
+    /// Returns whether the engine knows a failure that counts against an image. A task that was rejected did not crash, and does not
+    /// count once another has outlived it: rules 1 and 6 of docs/states.md.
+    pub(super) fn is_known_to_fail(&self, service: &str, image: &str) -> bool {
+        let Some(standing) = self.newest(service) else { return false };
+        let runs = self.lives(service, image).filter_map(|life| life.ran);
+        let ran_until = runs.map(|(_, until)| until.unwrap_or(self.now)).max();
+        let mut failures = standing.tasks.iter().filter(|task| task.image == bare(image) && task.has_failed());
+        failures.any(|task| task.state == "failed" || ran_until < Some(task.since))
     }
 
     /// Returns the time from the first start of an image in a service to its last end.

@@ -74,14 +74,11 @@ async fn history(stage: &mut Stage<'_>, operator: &Operator, service: &str) {
         let (image, result) = (text(one, "image"), text(one, "result"));
         let longest = truth.longest(service, image);
         let failed = truth.lives(service, image).any(Life::has_failed);
-        let is_known_to_fail = truth
-            .newest(service)
-            .is_some_and(|standing| standing.tasks.iter().any(|task| task.image == bare(image) && task.has_failed()));
         let is_true = match result {
             "running" => one["now"] == true && truth.lives(service, image).any(|life| life.state == "running"),
             "ran" => {
                 let outweighs = longest >= LONG_RUN * SECOND || truth.completed(service, image);
-                truth.ran(service, image) && (outweighs || !is_known_to_fail)
+                truth.ran(service, image) && (outweighs || !truth.is_known_to_fail(service, image))
             }
             "ran-then-failed" => truth.ran(service, image) && failed,
             "failed" => failed,
