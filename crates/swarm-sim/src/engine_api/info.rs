@@ -1,4 +1,4 @@
-//! The endpoints `/_ping`, `/version`, `/info` and `/swarm`, and minimal ones for containers and networks.
+//! The endpoints `/_ping`, `/version`, `/info` and `/swarm`, and minimal ones for containers.
 
 use std::sync::Arc;
 
@@ -9,7 +9,7 @@ use super::{EngineCall, HandlerResult, array};
 use crate::Sim;
 use crate::faults::{Faults, SwarmMembership};
 use crate::http::{Body, full_body, respond};
-use crate::world::model::{Network, Node, NodeState, TaskState};
+use crate::world::model::{Node, NodeState, TaskState};
 use crate::world::time::rfc3339;
 use crate::world::{ApiError, World};
 
@@ -171,20 +171,4 @@ pub(super) fn named_image(world: &World, call: &EngineCall, name: &str) -> Handl
     };
     let digest = find().ok_or_else(|| ApiError::new(404, format!("No such image: {name}")))?;
     Ok((200, json!({ "Id": digest.as_ref() }).to_string()))
-}
-
-fn network_value(network: &Network) -> Value {
-    json!({ "Name": network.name, "Id": network.id.as_ref(), "Created": rfc3339(network.created), "Scope": "swarm",
-        "Driver": network.driver, "EnableIPv6": false, "IPAM": { "Driver": "default", "Options": null, "Config": [] },
-        "Internal": false, "Attachable": false, "Ingress": network.name == "ingress", "ConfigFrom": { "Network": "" },
-        "ConfigOnly": false, "Containers": null, "Options": null, "Labels": {} })
-}
-
-pub(super) fn networks(world: &World) -> String {
-    array(world.networks().map(|network| network_value(network).to_string()))
-}
-
-pub(super) fn network(world: &World, name: &str) -> HandlerResult {
-    let missing = || ApiError::new(404, format!("network {name} not found"));
-    Ok((200, network_value(world.find_network(name).ok_or_else(missing)?).to_string()))
 }

@@ -8,6 +8,7 @@ mod filters;
 mod info;
 mod local;
 mod logs;
+mod networks;
 mod nodes;
 mod services;
 mod tasks;
@@ -201,8 +202,8 @@ async fn route(sim: &Arc<Sim>, call: EngineCall) -> Result<Response<Body>, ApiEr
         ("POST", ["containers", _, "exec"]) => sim.with(|world| beside::create_exec(world, &call)),
         ("GET", ["exec", _, "json"]) => sim.with(|world| beside::inspect_exec(world, &call)),
         ("POST", ["exec", _, "start"]) => sim.with(|world| beside::start_exec(world, &call)),
-        ("GET", ["networks"]) => told(Ok((200, sim.with(|world| info::networks(world))))),
-        ("GET", ["networks", name]) => told(sim.with(|world| info::network(world, name))),
+        ("GET", ["networks"]) => told(sim.with(|world| networks::list(world, &call))),
+        ("GET", ["networks", name]) => told(sim.with(|world| networks::one(world, name))),
         _ => route_to_manager(sim, &call, &parts).await?,
     })
 }
@@ -212,7 +213,7 @@ async fn route_to_manager(sim: &Arc<Sim>, call: &EngineCall, parts: &[&str]) -> 
     match (call.asked.method.as_str(), parts) {
         ("GET", [what @ ("services" | "tasks"), _, "logs"]) => logs::logs(sim, call, what),
         ("GET", _) => Ok(told(sim.with(|world| read(world, call, parts)))),
-        (_, ["services" | "configs" | "secrets" | "nodes", ..]) => {
+        (_, ["services" | "configs" | "secrets" | "networks" | "nodes", ..]) => {
             hang(sim, call, parts).await?;
             Ok(told(sim.with_faults(|world, faults| {
                 if let ["services", name, "update"] = parts {
@@ -296,6 +297,8 @@ fn write(world: &mut World, call: &EngineCall, parts: &[&str]) -> HandlerResult 
         ("POST", ["services", "create"]) => services::create(world, call),
         ("POST", ["services", name, "update"]) => services::update(world, call, name),
         ("DELETE", ["services", name]) => world.remove_service(name).map(|()| (200, String::new())),
+        ("POST", ["networks", "create"]) => networks::create(world, call),
+        ("DELETE", ["networks", name]) => world.remove_network(name).map(|()| (204, String::new())),
         ("POST", ["nodes", name, "update"]) => nodes::update(world, call, name),
         ("DELETE", ["nodes", name]) => world.remove_node(name, call.asked.flag("force")).map(|()| (200, String::new())),
         ("POST", ["configs" | "secrets", "create"]) => configs::create(world, call, store),

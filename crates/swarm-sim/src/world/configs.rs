@@ -6,7 +6,7 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use serde_json::Value;
 
-use super::model::{Config, Id, Network};
+use super::model::{Config, Id};
 use super::{ApiError, World, validate};
 
 /// One of the two object stores.
@@ -139,23 +139,5 @@ impl World {
         self.store_mut(store).remove(&id);
         self.log.tell(self.now, word, "remove", &id, [("name", name)]);
         Ok(())
-    }
-
-    pub fn networks(&self) -> impl Iterator<Item = &Network> {
-        self.networks.values()
-    }
-
-    /// Finds a network by name or id.
-    pub fn find_network(&self, name: &str) -> Option<&Network> {
-        self.networks().find(|network| network.name == name || network.id.as_ref() == name)
-    }
-
-    pub fn add_network(&mut self, name: &str, driver: &str) -> Id {
-        let id = self.dice.id();
-        let (name, driver) = (name.to_owned(), driver.to_owned());
-        let network = Network { id: Id::clone(&id), name, driver, created: self.now };
-        self.networks.insert(Id::clone(&id), network);
-        self.bump();
-        id
     }
 }

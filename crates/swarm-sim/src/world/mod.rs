@@ -20,6 +20,7 @@ mod jobs;
 mod logs;
 pub mod model;
 mod mounts;
+mod networks;
 mod nodes;
 mod patroni;
 mod probes;

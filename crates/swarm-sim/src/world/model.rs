@@ -338,6 +338,8 @@ pub struct Network {
     /// Driver: `overlay`, `host` or `bridge`.
     pub driver: String,
     pub created: Nanos,
+    /// The other members of the request that created it, such as `Internal` and `Labels`.
+    pub settings: serde_json::Map<String, Value>,
 }
 
 /// A file that a host serves.
