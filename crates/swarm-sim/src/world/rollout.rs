@@ -73,7 +73,9 @@ impl World {
         {
             return;
         }
-        self.rollouts.remove(id);
+        if self.cancel_rollout(id) {
+            return;
+        }
         if matches!(phase, Some(RolloutPhase::Paused | RolloutPhase::RollbackPaused)) {
             return;
         }
@@ -113,6 +115,19 @@ impl World {
         };
         self.rollouts.insert(Id::clone(id), rollout);
         self.with_rollout(id, Self::advance);
+    }
+
+    /// Ends the rollout that a write has replaced; returns whether that has rolled the service back.
+    ///
+    /// The engine may still act on a failure in the last batch then, and here it always does. After a plain update that has no effect,
+    /// because the update's status is gone. After a requested rollback it swaps the specs once more.
+    fn cancel_rollout(&mut self, id: &Id) -> bool {
+        let Some(mut rollout) = self.rollouts.remove(id) else { return false };
+        let has_status = self.services.get(id).is_some_and(|service| service.update.is_some());
+        if !has_status || rollout.stopped || rollout.back || rollout.policy.on_failure != OnFailure::Rollback {
+            return false;
+        }
+        std::mem::take(&mut rollout.unseen).iter().any(|task| self.is_fatal(id, &mut rollout, task))
     }
 
     /// Begins the rollouts anew that wait between two batches, as a new leader does: each replaces one more batch at once.

@@ -1,8 +1,6 @@
-//! Random stacks, deployed by pinnace and on a twin by plain Docker. `PINNACE_SEQUENCES=300` plays more, `PINNACE_SEED=17` a single one.
+//! A deploy leaves the specs that Docker leaves, and its exit code says whether the stack works.
 
 use super::*;
-use crate::scripts::random::number;
-use crate::scripts::random::sequence::Dice;
 
 const STUCK: u64 = 120;
 
@@ -161,12 +159,11 @@ async fn play(story: &Story) -> (bool, Vec<String>) {
 #[test]
 #[ignore = "needs docker"]
 fn a_deploy_brings_up_what_docker_does_and_exits_with_0_only_then() {
-    let seeds = number("PINNACE_SEED").map_or(0..number("PINNACE_SEQUENCES").unwrap_or(20), |seed| seed..seed + 1);
+    let seeds = seeds(number("PINNACE_SEQUENCES").unwrap_or(20));
     let mut faults = Vec::new();
     let mut good = 0;
     for seed in seeds.clone() {
-        let runtime = tokio::runtime::Builder::new_current_thread().enable_all().start_paused(true).build().unwrap();
-        let (comes_up, found) = runtime.block_on(play(&Story::draw(seed)));
+        let (comes_up, found) = on_paused_clock(play(&Story::draw(seed)));
         good += usize::from(comes_up);
         faults.extend(found.iter().map(|fault| format!("seed {seed}: {fault}")));
     }

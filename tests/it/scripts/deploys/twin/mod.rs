@@ -1,0 +1,16 @@
+//! Random stacks, changed by pinnace and on a twin by plain Docker. `PINNACE_SEQUENCES=300` plays more, `PINNACE_SEED=17` a single one.
+
+mod serving;
+mod specs;
+
+use super::*;
+use crate::scripts::random::number;
+use crate::scripts::random::sequence::Dice;
+
+fn seeds(count: u64) -> std::ops::Range<u64> {
+    number("PINNACE_SEED").map_or(0..count, |seed| seed..seed + 1)
+}
+
+fn on_paused_clock<T>(story: impl Future<Output = T>) -> T {
+    tokio::runtime::Builder::new_current_thread().enable_all().start_paused(true).build().unwrap().block_on(story)
+}
