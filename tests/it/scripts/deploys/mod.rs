@@ -3,10 +3,13 @@
 mod files;
 mod hotfixes;
 mod kills;
+mod last_deploy;
 mod migrations;
 mod pace;
+mod periodic;
 mod releases;
 mod rotation;
+mod start_first;
 mod traps;
 mod twin;
 mod unattended;
@@ -173,4 +176,17 @@ fn says(said: &Said, texts: &[&str]) {
     for text in texts {
         assert!(said.has(text) || said.err.contains(text), "no `{text}` in:\n{}{}", said.out, said.err);
     }
+}
+
+/// Another client gives a service this tag.
+fn set_tag(swarm: &Swarm, name: &str, tag: &str) {
+    let image = swarm.image(&format!("app:{tag}")).1;
+    meddle(swarm, name, |spec| spec["TaskTemplate"]["ContainerSpec"]["Image"] = json!(image));
+}
+
+/// Returns the codes of the warnings that a command's plan has.
+async fn warnings(operator: &Operator, args: &[&str]) -> Vec<String> {
+    let plan = run(operator, &[args, &["--dry-run", "--json"]].concat()).await.exit(0).json();
+    let found = plan["findings"].as_array().unwrap().iter().filter(|finding| finding["severity"] == "warning");
+    found.map(|finding| finding["code"].as_str().unwrap().to_owned()).collect()
 }

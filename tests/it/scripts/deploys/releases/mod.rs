@@ -1,8 +1,12 @@
 //! Releases: what is stored, what comes back, and what survives kills, other operators and forgers.
 
+mod guards;
+mod losses;
+mod networks;
 mod restores;
 mod safety;
 mod storing;
+mod targets;
 
 use super::*;
 use crate::scripts::keys::Desk;

@@ -1,0 +1,113 @@
+//! What speaks against a release as the target of a rollback.
+
+use super::*;
+
+async fn fail_twice(swarm: &Swarm) {
+    for attempt in ["TRY=1", "TRY=2"] {
+        meddle(swarm, "shop_api", |spec| {
+            let variables = spec["TaskTemplate"]["ContainerSpec"]["Env"].as_array_mut().unwrap();
+            variables.truncate(1);
+            variables.extend([json!("SIM_BEHAVIOUR=exit:1"), json!(attempt)]);
+        });
+        pass(90).await;
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_release_that_crashes_later_is_marked_and_passed_over() {
+    for witness in [&["record"][..], &["wait", "shop"], &[]] {
+        let (swarm, operator) = enabled().await;
+        let good = specs(&swarm).await;
+        run(&operator, &["set", "shop_api", "--env-add=SIM_BEHAVIOUR=exit-after:25:1"]).await.exit(0);
+        pass(100).await;
+        if witness.is_empty() {
+            Desk::open(&operator, (80, 24)).idle(130).await;
+        } else {
+            run(&operator, witness).await;
+        }
+        assert_eq!(listed(&swarm).await["releases"][0]["services"][0]["crashed_later"], true, "{witness:?}");
+        fail_twice(&swarm).await;
+        let operator = swarm.at("node-2");
+        assert_eq!(warnings(&operator, &["rollback", "shop", "--release=2"]).await, ["failed-here"]);
+        if witness == ["record"] {
+            let list = run(&operator, &["releases", "shop"]).await.out;
+            insta::assert_snapshot!(list + &run(&operator, &["rollback", "shop", "--dry-run"]).await.out);
+        }
+        run(&operator, &["rollback", "shop"]).await.exit(0);
+        assert_eq!(specs(&swarm).await, good);
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_crash_loop_for_want_of_another_service_marks_nothing() {
+    let (swarm, operator) = enabled().await;
+    run(&operator, &["set", "shop_api", "--env-add=SIM_USES=web:1"]).await.exit(0);
+    meddle(&swarm, "shop_web", |spec| spec["Mode"]["Replicated"]["Replicas"] = json!(0));
+    pass(120).await;
+    says(&run(&operator, &["status"]).await, &["crash-loop"]);
+    run(&operator, &["record"]).await.exit(0);
+    assert_eq!(listed(&swarm).await["releases"][0]["services"][0]["crashed_later"], false);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_deploy_that_may_have_worked_is_not_skipped_unasked() {
+    let deploys: [fn(&Swarm); 2] =
+        [|swarm| set_tag(swarm, "shop_api", "2"), |swarm| set_variables(swarm, "shop_api", &["PASSWORD=new"])];
+    for unseen_deploy in deploys {
+        let (swarm, operator) = enabled().await;
+        pass(60).await;
+        unseen_deploy(&swarm);
+        pass(60).await;
+        set_tag(&swarm, "shop_api", "crash");
+        pass(90).await;
+        assert_eq!(warnings(&operator, &["rollback", "shop"]).await, ["skips-deploy"]);
+        fail_twice(&swarm).await;
+        assert_eq!(warnings(&operator, &["rollback", "shop"]).await, ["skips-deploy"]);
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_replaced_password_returns_only_with_an_acknowledgement() {
+    let (swarm, operator) = enabled().await;
+    run(&operator, &["set", "shop_api", "--env-add=PASSWORD=current", "--env-add=MODE=1"]).await.exit(0);
+    assert_eq!(warnings(&operator, &["rollback", "shop_api"]).await, ["old-password"]);
+    let restore = ["rollback", "shop", "--release=1"];
+    insta::assert_snapshot!(run(&operator, &restore).await.exit(3).out);
+    says(&run(&operator, &[&restore[..], &["--without=PASWORD", "--ack"]].concat()).await.exit(3), &["no such part"]);
+
+    for is_removed in [false, true] {
+        if is_removed {
+            remove(&swarm, "/services/shop_api").await;
+            assert_eq!(warnings(&operator, &restore).await, ["old-password"]);
+        }
+        run(&operator, &[&restore[..], &["--without=api:PASSWORD"]].concat()).await.exit(0);
+        assert_eq!(
+            specs(&swarm).await["shop_api"]["TaskTemplate"]["ContainerSpec"]["Env"],
+            json!(["PASSWORD=current"])
+        );
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_replaced_secret_counts_as_a_password() {
+    let (swarm, operator) = enabled().await;
+    for name in ["key_v1", "key_v2"] {
+        let secrets = crate::scripts::revisions::secret(&swarm, name);
+        meddle(&swarm, "shop_web", |spec| spec["TaskTemplate"]["ContainerSpec"]["Secrets"] = secrets);
+        run(&operator, &["wait", "shop"]).await.exit(0);
+    }
+    assert_eq!(warnings(&operator, &["rollback", "shop", "--release=2"]).await, ["old-password"]);
+    assert_eq!(warnings(&operator, &["rollback", "shop", "--release=2", "--without=secrets"]).await, [""; 0]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn another_manager_resumes_a_restore_without_a_part() {
+    let (swarm, operator) = enabled().await;
+    for name in ["shop_api", "shop_web"] {
+        run(&operator, &["set", name, "--env-add=PASSWORD=current", "--env-add=MODE=1"]).await.exit(0);
+    }
+    run(&killed_at(&swarm, "api"), &["rollback", "shop", "--release=1", "--without=environment.PASSWORD"]).await;
+    pass(60).await;
+    run(&swarm.at("node-2"), &["resume", "shop#3", "--continue"]).await.exit(0);
+    assert_eq!(specs(&swarm).await["shop_web"]["TaskTemplate"]["ContainerSpec"]["Env"], json!(["PASSWORD=current"]));
+}
