@@ -65,6 +65,7 @@ pub fn service(name: &str, image: &str) -> Service {
         previous_template: None,
         compared: None,
         previous_placement: None,
+        previous_orders: None,
         mode: ServiceMode::Replicated(1),
         replicas: Some(1.into()),
         constraints: Vec::new(),

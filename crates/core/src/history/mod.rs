@@ -6,6 +6,7 @@ mod deploy_origin;
 mod deploys;
 mod docker_rollback;
 pub mod drift;
+mod earlier_orders;
 mod edit_description;
 mod episodes;
 mod evidence;
@@ -37,6 +38,7 @@ pub use candidates::{
 pub(crate) use deploy_origin::deploy_origin;
 pub(crate) use deploys::{NewestDeploy, Together, Write};
 pub use docker_rollback::DockerRollback;
+pub(crate) use earlier_orders::earlier_orders;
 pub(crate) use edit_description::{changed_amounts, part_words};
 pub use edit_description::{describe_edits, field_word};
 pub use episodes::{Episode, episodes};

@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use crate::plan::PartChange;
-use crate::swarm::{EditableFields, Fingerprint, SpecContent};
+use crate::swarm::{EditableFields, Fingerprint, SpecContent, StartFirst};
 use crate::time::Time;
 use crate::timeline::Workload;
 
@@ -31,6 +31,7 @@ pub struct SpecOutline {
     /// The image as its stack file names it.
     pub stack_image: Option<String>,
     pub content: SpecContent,
+    pub orders: StartFirst,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]

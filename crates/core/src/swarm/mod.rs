@@ -217,7 +217,18 @@ impl Default for RollbackPolicy {
     }
 }
 
+/// Which policies of a spec have the order start-first.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct StartFirst {
+    pub on_update: bool,
+    pub on_rollback: bool,
+}
+
 impl UpdatePolicy {
+    pub fn orders(&self) -> StartFirst {
+        StartFirst { on_update: self.start_first, on_rollback: self.rollback.start_first }
+    }
+
     /// Returns the policy by which the engine replaces tasks during a rollback.
     pub(crate) fn in_rollback(&self) -> Self {
         let RollbackPolicy { parallelism, delay, on_failure, monitor, start_first } = self.rollback.clone();
@@ -315,6 +326,7 @@ pub struct Service {
     pub compared: Option<Box<ComparedSpecs>>,
     /// The placement rules of the previous spec, if they differ.
     pub previous_placement: Option<Box<PlacementRules>>,
+    pub previous_orders: Option<StartFirst>,
     pub mode: ServiceMode,
     /// The number of replicas exactly as in the spec, to edit it; `None` if it is absent, which the engine takes as 1.
     pub replicas: Option<serde_json::Value>,

@@ -186,6 +186,7 @@ impl ServiceJson<'_> {
             previous_template,
             compared,
             previous_placement,
+            previous_orders: previous.as_ref().map(|previous| policy(previous).orders()),
             mode: mode(&spec),
             replicas: member(&spec, REPLICAS).cloned(),
             rollback_config: spec.get("RollbackConfig").cloned().map(Box::new),

@@ -1,7 +1,7 @@
 //! The posts that go at another pace than the service's own: a rollback, and a canary with its release.
 
 use pinnace_core::journal::TemporaryPolicy;
-use pinnace_core::plan::{Direction, ImageStep, Pace, PaceMeans, SpecEdit};
+use pinnace_core::plan::{Direction, ImageStep, Pace, PaceChoice, PaceMeans, SpecEdit};
 use pinnace_core::swarm::{FailureAction, HOLD_DELAY, Service, UPDATE_POLICY};
 use serde_json::{Value, json};
 
@@ -59,13 +59,18 @@ impl ServiceRevision {
         })
     }
 
-    /// Returns the service with the policies by which a step goes back: its own, without those that a failed deploy brought.
-    pub(crate) fn before_step(&self, step: &ImageStep) -> Service {
+    /// Returns the pace at which a step goes back: by the service's own rollback policy, not by one that a failed deploy brought.
+    pub(crate) fn pace_back(&self, step: &ImageStep) -> Option<Pace> {
         let mut spec = self.spec.clone();
         for edit in step.rewrite.iter().flat_map(|rewrite| &rewrite.settings) {
             super::spec_parts::set(&mut spec, &edit.path, edit.before.clone());
         }
-        Service { policy: json_decoder::policy(&spec), ..self.service.clone() }
+        let target = json_decoder::policy(&spec);
+        let mut service = Service { policy: json_decoder::policy(&self.spec), ..self.service.clone() };
+        service.policy.rollback = target.rollback.clone();
+        let pace = Pace::toward(&service, target.orders(), PaceChoice::default())?;
+        // The previous spec has the credentials from before the step.
+        Some(Pace { by: PaceMeans::EngineRollback, ..pace })
     }
 
     /// Builds the update that gives a step's image to so many tasks, and holds the others. A failure pauses it however late it comes.

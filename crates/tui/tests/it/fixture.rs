@@ -99,6 +99,7 @@ impl One {
             previous_template: None,
             compared: None,
             previous_placement: None,
+            previous_orders: None,
             mode: ServiceMode::Replicated(replicas),
             replicas: Some(replicas.into()),
             constraints: Vec::new(),

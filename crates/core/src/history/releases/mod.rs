@@ -22,6 +22,7 @@ mod sample {
             state: Fingerprint::of(&word[..2]),
             places: crate::sample::places(&format!("r.io/app:{}", &word[1..2])),
             stack_image: None,
+            orders: crate::swarm::StartFirst::default(),
             content: SpecContent {
                 template: std::sync::Arc::default(),
                 text: UntouchedHash::default(),

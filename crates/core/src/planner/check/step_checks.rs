@@ -80,7 +80,12 @@ fn rollout(input: &Inputs<'_>, step: &Step, service: &Service) -> Option<Finding
         let mends = step.expects.workload != Workload::Server
             || (is_left
                 && step.rewrite().is_some_and(|rewrite| rewrite.replaces == crate::plan::Replaced::ForTemplate));
-        planned_update::rollout(service, tasks, mends || input.is_rollback(), world.heard.unwrap_or_default())?
+        planned_update::rollout(
+            service,
+            tasks,
+            mends || input.is_rollback() || input.restores_release(),
+            world.heard.unwrap_or_default(),
+        )?
     };
     Some(found.about(&[service], world))
 }

@@ -119,6 +119,16 @@ fn note_rollout(input: &Inputs<'_>, draft: &Draft<'_>, step: &mut Step, image: &
     } else if stops_all && serves_alone {
         step.remarks.push(Remark::risk("the service is down until a new task runs"));
     }
+    let way_back = Pace::toward(subject, service.policy.orders(), PaceChoice::default());
+    if let Some(pace) = way_back
+        && !pace.start_first
+        && subject.policy.start_first
+        && starts_first
+        && serves_alone
+        && batches(&pace.policy(&service.policy), effect.restarts) == 1
+    {
+        step.remark(Remark::risk("a rollback would be stop-first, so the service would be down meanwhile"));
+    }
     let is_temporary = image.pace.is_some_and(|pace| pace.by == PaceMeans::TemporaryPolicy);
     match image.pace.and_then(|pace| pace.note(&service.policy)) {
         Some(note) if is_temporary || !service.policy.delay.is_zero() => step.remark(Remark::fact(note)),

@@ -10,6 +10,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use super::{ReleaseKey, ReleasePlace};
+use crate::docker::json_decoder;
 use crate::docker::proposed::{canonical, changes};
 use crate::docker::restore::content;
 use crate::docker::spec_fields::places_of;
@@ -88,5 +89,6 @@ pub(super) fn outline(spec: &Value) -> SpecOutline {
         places: places_of(image, spec["TaskTemplate"].get("Placement").cloned(), spec.pointer(FORCE).cloned()),
         stack_image: text(STACK_IMAGE_LABEL).map(str::to_owned),
         content: content(spec),
+        orders: json_decoder::policy(spec).orders(),
     }
 }

@@ -7,7 +7,7 @@ use pinnace_core::change::{ChangeEventKind, StepPhase};
 use pinnace_core::finding::Severity;
 use pinnace_core::image::refusal;
 use pinnace_core::image::registry::LookupError;
-use pinnace_core::plan::{CredentialOrigin, Direction, ImageStep, Pace, PaceChoice, PaceMeans, StepAction, StepState};
+use pinnace_core::plan::{CredentialOrigin, Direction, ImageStep, StepAction, StepState};
 use pinnace_core::planner::check::planned_update;
 use pinnace_core::reference::ImageRef;
 use pinnace_core::rollout::{
@@ -131,12 +131,7 @@ impl SpecEditor for ImageStep {
         let update = match (turn.direction, turn.step.canary()) {
             (Direction::Forward, Some(canary)) => now.held(self, source, canary.tasks),
             (Direction::Forward, None) => now.update(self, turn.direction, source, self.pace, &run.policies),
-            (Direction::Back, _) => {
-                // The previous spec has the credentials from before the step.
-                let pace = Pace::of(&now.before_step(self), PaceChoice::default());
-                let pace = pace.map(|pace| Pace { by: PaceMeans::EngineRollback, ..pace });
-                now.update(self, turn.direction, source, pace, &run.policies)
-            }
+            (Direction::Back, _) => now.update(self, turn.direction, source, now.pace_back(self), &run.policies),
         };
         update.map(Some).map_err(|why| Problem::new(format!("not started: {why}"), "plan again"))
     }

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use crate::swarm::{Database, Service, ServiceMode, UpdatePolicy};
+use crate::swarm::{Database, PublishMode, Service, ServiceMode, StartFirst, UpdatePolicy, UpdateState};
 use crate::time::span;
 
 /// How fast a rollback replaces the tasks of a service.
@@ -48,9 +48,14 @@ pub struct PaceChoice {
 }
 
 impl Pace {
-    /// Returns the pace of a rollback; `None` for a service whose tasks are not replaced by a rollout. A database goes one task
-    /// at a time and stop-first, whatever its policy and the operator say.
+    /// Returns the pace of a rollback to a spec with the same policies.
     pub fn of(service: &Service, choice: PaceChoice) -> Option<Self> {
+        Self::toward(service, service.policy.orders(), choice)
+    }
+
+    /// Returns the pace of a rollback to a spec with these orders; `None` for a service whose tasks are not replaced by a rollout. A
+    /// database goes one task at a time and stop-first, whatever its policy and the operator say.
+    pub fn toward(service: &Service, target: StartFirst, choice: PaceChoice) -> Option<Self> {
         if service.mode.is_job() || service.mode == ServiceMode::Replicated(0) {
             return None;
         }
@@ -62,9 +67,7 @@ impl Pace {
             (false, true) => 0,
             (false, false) => policy.parallelism,
         };
-        // Docker's own rollback stops first unless it is told otherwise, also where updates leave no gap.
-        let has_no_gap = service.policy.start_first && crate::plan::forbids_start_first(service).is_none();
-        let start_first = !is_database && choice.start_first.unwrap_or(policy.start_first || has_no_gap);
+        let start_first = !is_database && choice.start_first.unwrap_or_else(|| goes_back_start_first(service, target));
         let pace = Self { parallelism, delay, start_first, by: PaceMeans::UpdatePolicy, all_at_once, together: false };
         Some(pace.with_means(service, || false))
     }
@@ -75,7 +78,10 @@ impl Pace {
     pub fn with_means(self, service: &Service, is_previous: impl FnOnce() -> bool) -> Self {
         let by = if self.is_kept_by(&service.policy, service) {
             PaceMeans::UpdatePolicy
-        } else if self.is_kept_by(&service.policy.in_rollback(), service) && is_previous() {
+        } else if self.is_kept_by(&service.policy.in_rollback(), service)
+            && !may_act_on_failure(service)
+            && is_previous()
+        {
             PaceMeans::EngineRollback
         } else {
             PaceMeans::TemporaryPolicy
@@ -117,6 +123,72 @@ impl Pace {
             PaceMeans::TemporaryPolicy => {
                 Some(format!("its update policy is replaced meanwhile, and then restored{skipped}"))
             }
+        }
+    }
+}
+
+/// Docker's own rollback stops first unless it is told otherwise, also where updates leave no gap.
+fn goes_back_start_first(service: &Service, target: StartFirst) -> bool {
+    if service.policy.rollback.start_first || target.on_rollback {
+        return true;
+    }
+    if !service.policy.start_first || service.names.ports.iter().any(|port| port.mode == PublishMode::Host) {
+        return false;
+    }
+    // Two versions may write to one mount if both were deployed to run side by side.
+    !service.exclusive || target.on_update
+}
+
+/// Returns whether the engine may still have a failed task to act on: it looks at the last batch only after the update delay. A plain
+/// update cancels that. A requested rollback does not, and would be paused, or rolled back to the bad spec.
+fn may_act_on_failure(service: &Service) -> bool {
+    service.update.as_ref().is_some_and(|update| update.state == UpdateState::Updating)
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+    use crate::sample;
+    use crate::swarm::{PublishedPort, UpdateStatus};
+
+    #[test]
+    fn a_rollback_starts_first_where_updates_do() {
+        for (kind, is_start_first, was_start_first, expected) in [
+            ("plain", true, true, true),
+            ("plain", true, false, true),
+            ("plain", false, true, false),
+            ("mount", true, true, true),
+            ("mount", true, false, false),
+            ("mount", false, true, false),
+            ("host port", true, true, false),
+            ("database", true, true, false),
+        ] {
+            let mut service = sample::service("web", if kind == "database" { "postgres:17" } else { "r.io/web:2" });
+            service.policy.start_first = is_start_first;
+            service.exclusive = kind != "plain";
+            if kind == "host port" {
+                service.names.ports =
+                    PublishedPort::of_endpoint(&json!({ "Ports": [{ "TargetPort": 80, "PublishMode": "host" }] }));
+            }
+            let target = StartFirst { on_update: was_start_first, on_rollback: false };
+            let pace = Pace::toward(&service, target, PaceChoice::default()).unwrap();
+            assert_eq!(pace.start_first, expected, "{kind} {is_start_first} {was_start_first}");
+        }
+    }
+
+    #[test]
+    fn the_engine_is_not_asked_to_roll_back_an_update_that_it_still_watches() {
+        for (state, expected) in [
+            (UpdateState::Updating, PaceMeans::TemporaryPolicy),
+            (UpdateState::Paused, PaceMeans::EngineRollback),
+            (UpdateState::Completed, PaceMeans::EngineRollback),
+        ] {
+            let mut service = sample::service("web", "r.io/web:2");
+            service.policy.delay = Duration::from_secs(20);
+            service.update = Some(UpdateStatus { state, message: String::new(), started: None, completed: None });
+            assert_eq!(Pace::of(&service, PaceChoice::default()).unwrap().with_means(&service, || true).by, expected);
         }
     }
 }

@@ -201,7 +201,15 @@ fn push_rewrite(
         let hint = "check where the newest data is";
         draft.findings.push(about(service, Severity::Warning, Code::DatabaseMounts, message).hint(hint));
     }
-    draft.projected.insert(service.id.clone(), after.clone());
+    let mut result = after.clone();
+    if input.restores_release() && workload == Workload::Server {
+        image.pace = release::pace(input, service, after, effect);
+    }
+    if let Some(pace) = image.pace {
+        result.policy = pace.policy(&after.policy);
+        image.engine_rolls_back = false;
+    }
+    draft.projected.insert(service.id.clone(), result);
     draft.targets.insert(service.id.clone(), after.places.clone());
     let mut step = Step { effect, ..service_step(world, service, StepAction::Update, StepKind::Image(image)) };
     step.expects.was_failing = input.deploys_file() && workload == Workload::Server && has_own_trouble(world, service);

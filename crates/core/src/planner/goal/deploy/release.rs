@@ -2,7 +2,7 @@
 
 use crate::finding::{Code, Finding, Severity};
 use crate::journal::{Release, SpecOutline};
-use crate::plan::{LostResource, Proposal, ProposedRelease, Resource, Rotation};
+use crate::plan::{LostResource, Pace, PaceChoice, Proposal, ProposedRelease, Resource, Rotation, TaskImpact};
 use crate::planner::check::data_step;
 use crate::planner::check::image_check_input::ImageCheckReason;
 use crate::planner::{Draft, Inputs, about};
@@ -67,6 +67,15 @@ pub(super) fn explain(
         draft.findings.push(input.finding(Severity::Info, Code::MigratedSince, clean(&message)).hint(hint));
     }
     left_out
+}
+
+/// Returns the pace of a server, which is that of any rollback. A canary's hold and release have policies of their own.
+pub(super) fn pace(input: &Inputs<'_>, service: &Service, after: &Service, effect: TaskImpact) -> Option<Pace> {
+    let care = &input.options.care;
+    if effect.restarts == 0 || care.canary.or(care.canary_for).is_some() {
+        return None;
+    }
+    Some(Pace::toward(service, after.policy.orders(), PaceChoice::default())?.with_means(after, || false))
 }
 
 /// Holds a database that comes back against the last version that ran: its volume has outlived the service.

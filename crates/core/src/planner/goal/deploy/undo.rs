@@ -146,6 +146,7 @@ fn can_restore(service: &Service, step: &Step, setting: &SpecEdit) -> bool {
             let update = Some(SpecField { path: setting.path.clone(), value: setting.before.clone(), alone: false });
             // An earlier policy does not come back if it would let two tasks clash.
             if has_start_first(&EditableFields { update, ..service.places.clone() }) == Some(true)
+                && !service.policy.start_first
                 && forbids_start_first(service).is_some()
             {
                 return false;

@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use crate::history::external_deploy_detection::workload_queries;
-use crate::history::landings;
+use crate::history::{earlier_orders, landings};
 use crate::image::registry::FactQuery;
 use crate::plan::{
     CandidateNode, CredentialOrigin, CredentialPolicy, ImageStep, Pace, PaceChoice, PlanKind, Step, StepAction,
@@ -115,7 +115,7 @@ fn pace(
     if input.world.timeline(service).has_finished() {
         return None;
     }
-    let pace = Pace::of(service, choice)?;
+    let pace = Pace::toward(service, earlier_orders(input.world, input.group, service, &target.image), choice)?;
     // See `Task::AWAITED_STOP`.
     let is_slow =
         input.world.tasks(&service.id).iter().any(|task| task.desired <= TaskState::Running && task.is_unplaced());

@@ -1,0 +1,35 @@
+//! Whether a service was start-first when it had an earlier image. Tasks keep no copy of policies.
+
+use super::service_steps::unit_of;
+use crate::reference::same;
+use crate::swarm::{GroupKey, Service, StartFirst, UPDATE_POLICY};
+use crate::world::World;
+
+/// Returns the orders of the last earlier spec with an image. Without a copy of that, the oldest known ones since then stand for them.
+pub(crate) fn earlier_orders(world: &World, group: &GroupKey, service: &Service, image: &str) -> StartFirst {
+    let mut orders = service.previous_orders.unwrap_or_else(|| service.policy.orders());
+    if service.has_new_revision() && service.previous.as_ref().is_some_and(|previous| same(&previous.image, image)) {
+        return orders;
+    }
+
+    let releases = world.releases(group);
+    let present = releases.present(&service.name).map(|spec| spec.state);
+    for (_, spec) in releases.worked(&service.name) {
+        if same(&spec.places.image, image) && Some(spec.state) != present {
+            return spec.orders;
+        }
+    }
+
+    let nearest = orders;
+    for entry in world.history(group).newest_first() {
+        let Ok(Some((step, _))) = unit_of(world, group, entry, service) else { continue };
+        let mut edits = step.rewrite.iter().flat_map(|rewrite| &rewrite.settings).chain(&step.edits);
+        if let Some(edit) = edits.find(|edit| edit.path == UPDATE_POLICY) {
+            orders.on_update = edit.before.as_ref().is_some_and(|policy| policy["Order"] == "start-first");
+        }
+        if same(&step.from.image, image) {
+            return orders;
+        }
+    }
+    nearest
+}
