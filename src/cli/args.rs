@@ -216,6 +216,7 @@ pub enum ViaArg {
 /// The options of a rollback: what goes back, and how fast.
 #[derive(Clone, Debug, clap::Args)]
 #[command(next_help_heading = "Rollback")]
+#[expect(clippy::struct_excessive_bools, reason = "one for each flag")]
 pub struct RollbackArgs {
     /// Restore only the image, even for a failing service; the plan says what stays
     #[arg(long, conflicts_with_all = ["with", "without"])]
@@ -232,6 +233,9 @@ pub struct RollbackArgs {
     /// Also roll back the healthy services of the group that were deployed with the failing ones
     #[arg(long, conflicts_with = "to")]
     pub whole_deploy: bool,
+    /// Undo all of the last deploy of a healthy service or stack, as the console does: also variables, ports and labels
+    #[arg(long, conflicts_with_all = ["to", "image_only", "release", "prune"])]
+    pub last_deploy: bool,
 }
 
 impl RollbackArgs {
@@ -239,8 +243,8 @@ impl RollbackArgs {
     pub fn options(&self) -> RollbackOptions {
         let choice = |is_taken| move |name: &String| PartChoice { name: name.trim().to_owned(), is_taken };
         let parts = self.with.iter().map(choice(true)).chain(self.without.iter().map(choice(false))).collect();
-        let Self { image_only, all_at_once, whole_deploy, .. } = *self;
-        RollbackOptions { image_only, all_at_once, whole_deploy, parts, failed: Vec::new() }
+        let Self { image_only, all_at_once, whole_deploy, last_deploy, .. } = *self;
+        RollbackOptions { image_only, all_at_once, whole_deploy, last_deploy, parts, failed: Vec::new() }
     }
 }
 

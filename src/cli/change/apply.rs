@@ -28,7 +28,7 @@ use crate::cli::args::{OnFailureArg, PlanApplyArgs, PlanArgs, SharedApplyArgs};
 use crate::cli::connect::cluster_guard::{admit_change, admit_journal_write, consent};
 use crate::cli::connect::session::{CliContext, Session};
 use crate::cli::live::diagnoses;
-use crate::cli::{Exit, Failure, trouble, usage};
+use crate::cli::{Exit, Failure, releases, trouble, usage};
 use crate::out::Out;
 
 /// Plans an edit of the pins, or the resolution of drift, and applies it; or applies the plan of a file.
@@ -76,7 +76,12 @@ pub async fn towards(
 ) -> Result<Exit, Failure> {
     let session = Session::open(cli)?;
     let mut world = session.world().await?;
-    let (group, scope) = selector::target(&world, target)?;
+    let (group, scope) = match selector::target(&world, target) {
+        Ok(found) => found,
+        Err(unknown) => {
+            return Err(Box::pin(releases::removed(&session, &world, target)).await.unwrap_or(unknown.into()));
+        }
+    };
     let goal = goal(&world, group, scope);
     let options = PlanOptions { rollback, ..planning::options(&world, goal.group(), &how.plan)? };
     let drawn = PlanWithInput::with_options(&session, &mut world, goal, options).await?;

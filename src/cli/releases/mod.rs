@@ -7,6 +7,7 @@ mod switch;
 pub use keeping::{keep, probe_and_keep};
 use pinnace_core::plan::Scope;
 use pinnace_core::swarm::GroupKey;
+use pinnace_core::text::sanitize::quoted;
 use pinnace_core::world::World;
 use pinnace_core::world::selector::{self, NameMatchError};
 pub use switch::{enable_hint, lost_key_warning};
@@ -62,7 +63,18 @@ pub async fn target(session: &Session, world: &World, name: &str) -> Result<(Gro
     Ok(found.pop().ok_or(unknown)?)
 }
 
+/// Says how to bring back a group or a service that only releases still have.
+pub async fn removed(session: &Session, world: &World, name: &str) -> Option<Failure> {
+    if !world.keeps_releases() {
+        return None;
+    }
+    let (group, scope) = target(session, world, name).await.ok()?;
+    let number = session.cluster.docker.releases(&group).await.ok()?.last_with(&scope)?.number;
+    let hint = format!("`pinnace rollback {} --release {number}{}` brings it back", quoted(name), session.option());
+    Some(usage(format!("{name} was removed"), hint))
+}
+
 pub fn list_hint(session: &Session, group: &GroupKey) -> String {
-    let group = pinnace_core::text::sanitize::quoted(&group.to_string());
+    let group = quoted(&group.to_string());
     format!("`pinnace releases {group}{}` lists them", session.option())
 }

@@ -405,6 +405,16 @@ codes! {
         "1.6 is not known to have run here";
         "Choose an image that ran with `--to`, or check this one in the history and the logs.";
         "observed on Docker Engine 28.5.2: a task that was replaced before it started looks like one that ran and was stopped";
+    NoEarlierImage = "no-earlier-image", "warning":
+        "A healthy service has no earlier image, so its rollback undoes the variables, ports or labels of its last deploy.";
+        "there is no earlier image to return to, so this undoes the last deploy";
+        "Add `--last-deploy`, or name the parts with `--with`.";
+        "the engine's previous spec";
+    NewerEdit = "newer-edit", "info":
+        "A rollback restores the previous image, and leaves ports or labels that changed after it.";
+        "a newer edit stays, and Docker can no longer undo it after this rollback: labels (proxy.port)";
+        "Add `--last-deploy` to undo only that edit.";
+        "the engine keeps one previous spec";
     OnlyInJournal = "only-in-journal", "warning":
         "A rollback leads to an image of which only the journal says that the service had it. Whoever may create configs in the swarm can write that.";
         "only the journal says that r.io/web:1.6 was here: change shop#3 by root";

@@ -113,6 +113,8 @@ pub(crate) struct NewestDeploy<'a> {
     pub change: Option<&'a ChangeId>,
     /// Set if that change was a stack file or a hotfix, and stands: it says all that it did.
     pub is_proposed: bool,
+    /// Set if that change restored a release, and stands.
+    pub is_restore: bool,
     /// The services that still have an image from it.
     pub updated: Vec<&'a Service>,
     /// Those that it created, or of which it left the image.
@@ -121,7 +123,7 @@ pub(crate) struct NewestDeploy<'a> {
     pub taken_back: Vec<&'a Service>,
 }
 
-/// The last update that gave a service another revision.
+/// The last update that gave a service another revision, or other labels.
 struct Update<'a> {
     service: &'a Service,
     at: Option<Time>,
@@ -190,17 +192,20 @@ impl<'a> NewestDeploy<'a> {
             }
         }
         let plan = &entry.record.as_ref()?.plan;
-        deploy.is_proposed = plan.deploy.is_some() && !entry.left_nothing() && plan.changes_services();
-        (deploy.is_proposed || deploy.updated.len() + deploy.taken_back.len() > 0).then_some(deploy)
+        let is_standing_deploy = plan.deploy.is_some() && !entry.left_nothing() && plan.changes_services();
+        deploy.is_restore = is_standing_deploy && plan.goes_back();
+        deploy.is_proposed = is_standing_deploy && !plan.goes_back();
+        (is_standing_deploy || deploy.updated.len() + deploy.taken_back.len() > 0).then_some(deploy)
     }
 }
 
 impl<'a> Update<'a> {
     fn of(world: &World, group: &GroupKey, service: &'a Service) -> Self {
-        let is_taken_back = DockerRollback::of(world, group, service).is_some();
+        let is_taken_back = DockerRollback::of(world, group, service).is_some()
+            || (service.is_relabelled() && service.rollback().is_some());
         let has_new_image = service.previous.as_ref().is_some_and(|previous| previous.image != service.image());
         let last = Self { service, at: service.last_update(), has_new_image, is_taken_back };
-        if is_taken_back || (service.has_new_revision() && service.update.is_some()) {
+        if is_taken_back || service.is_relabelled() || (service.has_new_revision() && service.update.is_some()) {
             return last;
         }
         let tasks = world.tasks(&service.id);

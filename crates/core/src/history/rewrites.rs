@@ -2,8 +2,9 @@
 
 use std::time::Duration;
 
+use super::last_deploy::before_relabelling;
 use super::service_steps::{undone, unit_of};
-use crate::history::{CandidateSource, Revision, RollbackTarget, revisions};
+use crate::history::{CandidateSource, RollbackTarget, revisions};
 use crate::journal::{ChangeEntry, GroupHistory};
 use crate::plan::{DEPLOY_VERSION, ImageStep, ObjectStep, PartChange, Plan, Step, StepState};
 use crate::swarm::{GroupKey, Service, SpecCopy};
@@ -22,14 +23,7 @@ pub(crate) fn before_rewrite(
     step: &ImageStep,
 ) -> RollbackTarget {
     let mut all = revisions(world, group, service);
-    // Labels alone make no revision.
-    if let Some((present, specs)) = all.first().zip(service.compared.as_ref()).filter(|_| !service.has_new_revision()) {
-        all.push(Revision {
-            outer: Some(specs.previous.outer.clone()),
-            source: CandidateSource::EnginePrevious,
-            ..present.clone()
-        });
-    }
+    all.extend(all.first().and_then(|present| before_relabelling(service, present)));
     let find = |copy: &SpecCopy| all.iter().find(|revision| revision.is(&step.from.image, copy));
     let copy = step.rewrite.as_ref().map(|rewrite| &rewrite.from.revision);
     let revision = copy.and_then(|copy| find(copy).or_else(|| find(&SpecCopy { outer: None, ..copy.clone() })));

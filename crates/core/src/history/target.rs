@@ -20,7 +20,7 @@ use crate::history::service_steps::{CandidateSource, undone, unit_of};
 use crate::history::{RolledBack, Write, evidence};
 use crate::image::registry::{FactQuery, Facts};
 use crate::journal::{ChangeEntry, GroupHistory};
-use crate::plan::{PlanKind, Restore, Step, StepState};
+use crate::plan::{Step, StepState};
 use crate::reference::{ImageRef, digest_of, is_named, same};
 use crate::swarm::{ChangeId, EditableFields, GroupKey, Service};
 use crate::time::Time;
@@ -165,8 +165,8 @@ pub(crate) fn whole_way_back(
 
 fn took_out(world: &World, group: &GroupKey, service: &Service, change: &ChangeId, revision: &Revision) -> bool {
     let step = world.history(group).find(change).and_then(|entry| unit_of(world, group, entry, service).ok()?);
-    step.is_some_and(|(step, _)| match step.restore() {
-        Some(restore) => revision.is(&step.from.image, &restore.from.copy),
+    step.is_some_and(|(step, _)| match step.revisions() {
+        Some([out, _]) => revision.is(&step.from.image, out),
         None => same(&revision.places.image, &step.from.image),
     })
 }
@@ -218,8 +218,8 @@ pub(crate) fn image_way_back(world: &World, facts: &Facts, group: &GroupKey, ser
     let taken_out = DockerRollback::of(world, group, service).and_then(|rollback| rollback.image);
     let is_mended = is_mended_by_docker(world, group, service);
     let is_other = |image: &str| {
-        // Only for a service that works does the way back mean to undo a rollback.
-        (is_mended || !taken_out.is_some_and(|out| same(out, image)))
+        !taken_out.is_some_and(|out| same(out, image))
+            && (has_own_trouble(world, service) || !was_taken_back(world, group, service, image))
             && !is_same_build(world, facts, group, image, service.image())
     };
     if let Some(previous) = &service.previous
@@ -266,6 +266,20 @@ pub(crate) fn image_way_back(world: &World, facts: &Facts, group: &GroupKey, ser
     nearer.map_or(TargetSearch::NoneKnown, |target| TargetSearch::Found(Box::new(target)))
 }
 
+/// Returns whether the last change that brought an image took it back, to the one that the service has.
+pub(super) fn was_taken_back(world: &World, group: &GroupKey, service: &Service, image: &str) -> bool {
+    for entry in world.history(group).newest_first() {
+        let Ok(Some((step, state))) = unit_of(world, group, entry, service) else { continue };
+        if same(&step.from.image, image) || entry.record.as_ref().is_some_and(|record| record.plan.goes_back()) {
+            return false;
+        }
+        if same(&step.to.image, image) && state != StepState::Untouched {
+            return state == StepState::RolledBack && same(&step.from.image, service.image());
+        }
+    }
+    false
+}
+
 /// Returns when a service last had an image, as the list of its earlier images shows it.
 fn last_use(world: &World, group: &GroupKey, service: &Service, image: &str) -> Option<Time> {
     replaced_targets(world, group, service).into_iter().find(|target| same(&target.places.image, image))?.at
@@ -296,11 +310,13 @@ pub(crate) fn journal_way(
         if step.to.image != now.image || deployed > began(entry) {
             return Ok(None);
         }
-        let is_restored = |restore: &Restore| !step.undoes_rollback && world.has_parts(service, &restore.to.copy);
-        if state == StepState::Done && step.restore().is_some_and(is_restored) {
+        let is_rollback = entry.record.as_ref().is_some_and(|record| record.plan.goes_back()) && !step.undoes_rollback;
+        let is_restored = step.revisions().is_some_and(|[_, restored]| world.has_parts(service, restored));
+        if state == StepState::Done && is_rollback && is_restored {
             return Ok(Some(TargetSearch::AlreadyRolledBack(entry.slot.change.clone())));
         }
         if let Some(rewrite) = step.rewrite.as_ref().filter(|rewrite| rewrite.has_other_parts() || !step.keeps_image())
+            && !is_rollback
         {
             if !world.knows_history(&service.id) {
                 return Ok(Some(TargetSearch::Needs([FactQuery::Tasks(service.id.clone())].into())));
@@ -320,8 +336,7 @@ pub(crate) fn journal_way(
         if redeployed.is_some_and(|tag| had_build_since(world, group, service, tag, began(entry))) {
             return Ok(None);
         }
-        let record = entry.record.as_ref();
-        let is_rollback = record.is_some_and(|record| record.plan.kind == PlanKind::Rollback) && !step.undoes_rollback;
+
         if state == StepState::Done && is_rollback {
             return Ok(Some(TargetSearch::AlreadyRolledBack(entry.slot.change.clone())));
         }
@@ -366,7 +381,7 @@ pub fn undoes_rollback(world: &World, group: &GroupKey, service: &Service, image
         if !same(&step.to.image, now) || deployed > began(entry) {
             break;
         }
-        let is_rollback = entry.record.as_ref().is_some_and(|record| record.plan.kind == PlanKind::Rollback);
+        let is_rollback = entry.record.as_ref().is_some_and(|record| record.plan.goes_back());
         if !is_rollback || step.undoes_rollback {
             return false;
         }
@@ -500,7 +515,7 @@ mod tests {
     fn only_a_rollback_that_is_still_in_force_can_be_undone() {
         let (one, two) = (pinned("1"), pinned("2"));
         let mut tale = service(&two);
-        tale.kind = PlanKind::Rollback;
+        tale.kind = crate::plan::PlanKind::Rollback;
         tale.change(50, &one, StepState::Done, None);
         let undoes = |tale: &HistorySample| undoes_rollback(&tale.world, &tale.group, &tale.service, &two);
         assert!(undoes(&tale));

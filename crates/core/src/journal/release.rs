@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::plan::PartChange;
+use crate::plan::{PartChange, Scope};
 use crate::swarm::{EditableFields, Fingerprint, SpecContent, StartFirst};
 use crate::time::Time;
 use crate::timeline::Workload;
@@ -106,6 +106,15 @@ pub struct GroupReleases {
 impl GroupReleases {
     pub fn find(&self, number: u64) -> Option<&Release> {
         self.kept.iter().find(|release| release.number == number)
+    }
+
+    /// Returns the last release that would restore some services of a scope, none of which has crashed since.
+    pub fn last_with(&self, scope: &Scope) -> Option<&Release> {
+        self.kept.iter().find(|release| {
+            let mut named =
+                release.services.iter().filter(|service| scope.names(&service.spec.short_name, &service.spec.name));
+            named.clone().any(ReleasedService::is_restored) && !named.any(|service| service.crashed_later)
+        })
     }
 
     /// Iterates over the specs of a service that worked, the last one first.

@@ -253,6 +253,11 @@ impl Plan {
         self.kind == PlanKind::Rollback || (self.kind == PlanKind::Scale && goes_back())
     }
 
+    /// Returns whether it is a rollback, or the restore of a release, which is carried out as a deploy.
+    pub(crate) fn goes_back(&self) -> bool {
+        self.is_rollback() || self.restored_release().is_some()
+    }
+
     /// Returns the steps about images, also those that change nothing.
     pub fn image_steps(&self) -> impl Iterator<Item = PlacedImageStep<'_>> {
         self.steps.iter().enumerate().filter_map(|(at, step)| Some(PlacedImageStep { at, step, image: step.image()? }))

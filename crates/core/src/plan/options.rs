@@ -8,6 +8,7 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
+use super::Goal;
 use crate::swarm::{EditableFields, Service, ServiceId, SpecField, TaskPair, shared_database};
 
 /// The operator's options for a plan. They are part of its input: other options give another plan.
@@ -47,6 +48,14 @@ pub struct PlanOptions {
     pub follows_unfinished: bool,
 }
 
+impl PlanOptions {
+    /// Returns the options with which the console opens a plan.
+    pub fn offered_for(goal: &Goal) -> Self {
+        let last_deploy = matches!(goal, Goal::Back { to: None, .. });
+        Self { rollback: RollbackOptions { last_deploy, ..RollbackOptions::default() }, ..Self::default() }
+    }
+}
+
 /// The operator's choice of precautions; `None` leaves one to the service.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
@@ -75,6 +84,7 @@ pub enum Via {
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
+#[expect(clippy::struct_excessive_bools, reason = "one for each flag")]
 pub struct RollbackOptions {
     /// Set to restore only the image, also of a failing service.
     pub image_only: bool,
@@ -82,6 +92,9 @@ pub struct RollbackOptions {
     pub all_at_once: bool,
     /// Set to add the healthy services that changed in the same deploy as the failing ones.
     pub whole_deploy: bool,
+    /// Set to undo all of the last deploy of a healthy service or stack, and not only its images.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub last_deploy: bool,
     /// The parts that are taken or left out against the default; a later one wins.
     pub parts: Vec<PartChoice>,
     /// The services that were seen to fail, by name. If there are any, the others only go along.

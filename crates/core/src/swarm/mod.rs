@@ -427,6 +427,12 @@ impl Service {
             || self.previous_differs.iter().any(SpecDifference::replaces_tasks)
     }
 
+    /// Returns whether the last write changed its labels, and nothing that replaces a task.
+    pub(crate) fn is_relabelled(&self) -> bool {
+        !self.has_new_revision()
+            && self.compared.as_ref().is_some_and(|specs| specs.present.outer != specs.previous.outer)
+    }
+
     /// Returns whether its rollout, or the engine's rollback, is paused: it stays half-way until another update.
     pub fn is_rollout_paused(&self) -> bool {
         let state = self.update.as_ref().map(|update| &update.state);

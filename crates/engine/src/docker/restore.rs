@@ -156,8 +156,16 @@ impl Docker {
         copy: &SpecCopy,
         image: &str,
     ) -> Result<Option<SourceSpec>, DockerError> {
-        // Tasks have no ports or labels of the service.
-        let of_tasks = if copy.outer.is_none() { self.task_specs(&now.service.id).await? } else { Vec::new() };
+        let mut of_tasks = self.task_specs(&now.service.id).await?;
+        if copy.outer.is_some() {
+            // Tasks have no ports or labels of the service, so the previous spec has to give them.
+            let with_outer = |mut task: Value| {
+                let mut spec = now.previous_spec()?;
+                spec_parts::set(&mut spec, TEMPLATE, task.pointer_mut(TEMPLATE).map(Value::take));
+                Some(spec)
+            };
+            of_tasks = of_tasks.into_iter().filter_map(with_outer).collect();
+        }
         let rank = |spec: Value| {
             let content = content(&spec);
             let rank = (copy.text.as_ref() == Some(&content.text), spec.pointer(IMAGE).is_some_and(|own| own == image));

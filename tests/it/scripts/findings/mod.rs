@@ -326,6 +326,8 @@ fn no_finding_is_left_out() {
         Code::Rotation,
         Code::MigratedSince,
         Code::ReleaseSkipped,
+        Code::NoEarlierImage,
+        Code::NewerEdit,
         Code::LoginSent,
         Code::DatabaseMounts,
         Code::SameDeploy,

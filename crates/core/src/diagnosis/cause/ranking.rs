@@ -7,11 +7,11 @@ use std::sync::Arc;
 use super::chain::{Chain, blames_deploy};
 use super::suspect::{Cause, Event, Link, Suspect, decide};
 use super::trouble::Trouble;
-use crate::history::{TargetSearch, whole_way_back};
+use crate::history::{TargetSearch, has_own_trouble, whole_way_back, widen_to_last_deploy};
 use crate::image::registry::Facts;
 use crate::swarm::postmortem::Topic;
 use crate::swarm::reason::Fault;
-use crate::swarm::{GroupKey, NodeId, Service, ServiceId, Task};
+use crate::swarm::{GroupKey, GroupKind, NodeId, Service, ServiceId, Task};
 use crate::world::{Causes, Root, RootRemedy, World};
 
 /// The most services that are compared.
@@ -75,6 +75,19 @@ pub fn root_to_mend<'a>(world: &'a World, victim: &'a Service) -> Option<(&'a Se
 /// Finds the default rollback target of a service.
 pub fn way_back(world: &World, facts: &Facts, group: &GroupKey, service: &Service) -> TargetSearch {
     whole_way_back(world, facts, group, service, breaks_others(world, service))
+}
+
+/// Finds the target that the console offers: for a healthy service, all that its last deploy replaced.
+pub fn way_before_last_deploy(world: &World, facts: &Facts, group: &GroupKey, service: &Service) -> TargetSearch {
+    let search = way_back(world, facts, group, service);
+    if may_undo_last_deploy(world, service) { widen_to_last_deploy(world, group, service, search) } else { search }
+}
+
+/// A failing service goes to what worked, whatever changed last. The other parts of a pgEdge database belong to its control plane.
+pub(crate) fn may_undo_last_deploy(world: &World, service: &Service) -> bool {
+    !has_own_trouble(world, service)
+        && !breaks_others(world, service)
+        && GroupKey::of(service).kind != GroupKind::Database
 }
 
 /// Returns whether the cause of a service's trouble is elsewhere, and not in its revision too.

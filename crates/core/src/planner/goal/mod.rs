@@ -29,6 +29,7 @@ pub(super) fn draft_steps<'a>(input: &Inputs<'a>) -> Draft<'a> {
     journal::require_journal(input, &mut draft);
     releases::require_releases(input, &mut draft);
     add_steps(input, &mut draft);
+    releases::require_service(input, &mut draft);
     if let Err(problem) = control_plane::ask_control_plane(input, &mut draft) {
         draft.findings.push(input.finding(Severity::Error, Code::ControlPlaneRefuses, problem.why).hint(problem.hint));
     }

@@ -1,9 +1,10 @@
 //! The releases that a plan has to know, and those that it has to do without.
 
 use crate::finding::{Code, Severity};
-use crate::plan::Goal;
+use crate::plan::{Goal, PlanKind, Scope, Step};
+use crate::planner::check::other_causes::keep_copies;
 use crate::planner::{Draft, Inputs};
-use crate::text::quoted;
+use crate::text::{clean, quoted};
 
 /// A way back may lead to a release. Any other plan of a group in trouble has to say whether one is left.
 pub(super) fn require_releases(input: &Inputs<'_>, draft: &mut Draft<'_>) {
@@ -20,4 +21,24 @@ pub(super) fn require_releases(input: &Inputs<'_>, draft: &mut Draft<'_>) {
         let hint = format!("`pinnace releases {}` lists all of them", quoted(&input.group.to_string()));
         draft.findings.push(input.finding(Severity::Info, Code::ReleaseSkipped, message).hint(hint));
     }
+}
+
+/// Refuses a rollback after which none of its services would exist, and names the release that has them.
+pub(super) fn require_service(input: &Inputs<'_>, draft: &mut Draft<'_>) {
+    let scope = match (input.goal, input.proposal.and_then(|proposal| proposal.release.as_ref())) {
+        (Goal::Back { scope, .. }, _) if input.kind != PlanKind::Nodes => scope,
+        (_, Some(release)) => &release.choice.scope,
+        _ => return,
+    };
+    if input.members_in(scope).next().is_some() || draft.steps.iter().any(Step::creates_service) {
+        return;
+    }
+    let name = if let Scope::Service(name) = scope { name.clone() } else { input.group.to_string() };
+    let hint = match input.world.releases(input.group).last_with(scope) {
+        Some(release) => format!("`pinnace rollback {} --release {}` brings it back", quoted(&name), release.number),
+        None => format!("deploy it again{}", keep_copies(input.world)),
+    };
+    draft.findings.retain(|finding| !finding.is(Code::NoWayBack) && !finding.is(Code::NothingToDo));
+    let message = clean(&format!("{name} was removed, so there is nothing to roll back"));
+    draft.findings.push(input.finding(Severity::Error, Code::NoWayBack, message).hint(hint).on([name]));
 }

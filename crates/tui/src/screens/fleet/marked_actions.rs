@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use pinnace_core::diagnosis::cause::way_back;
+use pinnace_core::diagnosis::cause::way_before_last_deploy;
 use pinnace_core::finding::Severity;
 use pinnace_core::history::TargetSearch;
 use pinnace_core::image::registry::FactQuery;
@@ -112,7 +112,7 @@ pub(crate) fn target_queries(model: &Model, fleet: &FleetState, cluster: Cluster
     let one = &model.clusters[cluster];
     let groups = marks::by_group(model, fleet).into_iter().filter(|((of, _), _)| *of == cluster);
     let searches = groups.flat_map(|((_, group), services)| {
-        services.into_values().map(move |service| way_back(&one.world, &one.facts, &group, service))
+        services.into_values().map(move |service| way_before_last_deploy(&one.world, &one.facts, &group, service))
     });
     searches
         .filter_map(|search| if let TargetSearch::Needs(wants) = search { Some(wants) } else { None })
@@ -127,7 +127,7 @@ fn roll_back(model: &mut Model, fleet: &FleetState) -> Vec<(ClusterId, Goal)> {
     for ((cluster, group), services) in marks::by_group(model, fleet) {
         let one = &model.clusters[cluster];
         for service in services.into_values() {
-            match way_back(&one.world, &one.facts, &group, service) {
+            match way_before_last_deploy(&one.world, &one.facts, &group, service) {
                 TargetSearch::Found(_) | TargetSearch::Needs(_) => continue,
                 TargetSearch::NoneKnown => unknown.push(clean(&service.name)),
                 TargetSearch::AlreadyRolledBack(_) => rolled_back.push(clean(&service.name)),

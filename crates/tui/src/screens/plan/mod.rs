@@ -104,7 +104,7 @@ impl AcknowledgementState {
 impl PlanState {
     /// Makes a plan from what is known now; it may be incomplete.
     pub fn new(cluster: ClusterId, goal: Goal, one: &ClusterState, now: Time) -> Self {
-        let options = PlanOptions::default();
+        let options = PlanOptions::offered_for(&goal);
         let shown = plan(&goal, &options, &one.world, &one.facts, now);
         let mut state = Self {
             cluster,
@@ -313,7 +313,7 @@ pub(crate) fn forget_old(goal: &Goal, one: &mut ClusterState, now: Time) {
         one.facts.forget_secrets();
     }
     one.facts.forget_databases(goal.group());
-    let draft = plan(goal, &PlanOptions::default(), &one.world, &one.facts, now);
+    let draft = plan(goal, &PlanOptions::offered_for(goal), &one.world, &one.facts, now);
     let mut images: BTreeSet<String> =
         draft.plan.steps.iter().filter_map(Step::service).map(|of| of.to.image.clone()).collect();
     // The present image only says whether another one is the same build: what is known of it is good enough.

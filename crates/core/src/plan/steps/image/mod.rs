@@ -12,8 +12,8 @@ use crate::plan::{
 };
 use crate::reference::digest_of;
 use crate::swarm::{
-    ComparisonQuery, HOLD_DELAY, MODE, ROLLBACK_POLICY, STACK_IMAGE_LABEL, ServiceId, TEMPLATE, UPDATE_POLICY,
-    UntouchedHash,
+    ComparisonQuery, HOLD_DELAY, MODE, ROLLBACK_POLICY, STACK_IMAGE_LABEL, ServiceId, SpecCopy, TEMPLATE,
+    UPDATE_POLICY, UntouchedHash,
 };
 use crate::text::{clean, quoted};
 
@@ -91,6 +91,14 @@ impl ImageStep {
     /// Returns the two ends of a step that restores a template.
     pub fn restore(&self) -> Option<&Restore> {
         self.parts.as_ref()?.restore.as_ref()
+    }
+
+    /// Returns the revisions before and after a step that restores or rewrites parts.
+    pub(crate) fn revisions(&self) -> Option<[&SpecCopy; 2]> {
+        match &self.rewrite {
+            Some(rewrite) => Some([&rewrite.from.revision, &rewrite.to.revision]),
+            None => self.restore().map(|restore| [&restore.from.copy, &restore.to.copy]),
+        }
     }
 
     /// Returns whether the step gives its service other parts than the image, earlier ones or new ones.

@@ -156,6 +156,9 @@ pub(crate) fn rollout(service: &Service, tasks: &[Task], back: bool, now: Time) 
 }
 
 fn reruns(service: &Service, tasks: &[Task]) -> Option<FindingWithoutSubject> {
+    if service.mode == ServiceMode::Replicated(0) {
+        return None;
+    }
     let message = if service.mode.is_job() {
         "it is a job: the change runs it again from the start"
     } else if service.restart == RestartCondition::None {

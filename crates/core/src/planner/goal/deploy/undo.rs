@@ -17,6 +17,7 @@ use crate::swarm::{
     ServiceMode, SpecField, UPDATE_POLICY,
 };
 use crate::text::sanitize::quoted;
+use crate::timeline::Workload;
 
 /// Takes back the scaling of a deploy, and names the services that it created or removed.
 pub(crate) fn undo_beside_specs(input: &Inputs<'_>, draft: &mut Draft<'_>, scope: &Scope, entry: &ChangeEntry) {
@@ -51,7 +52,7 @@ pub(crate) fn undo_beside_specs(input: &Inputs<'_>, draft: &mut Draft<'_>, scope
             }
             (_, Some(service)) => {
                 let stands = step.replicas().is_some_and(|count| service.mode == ServiceMode::Replicated(count.to));
-                if stands && !input.options.rollback.image_only {
+                if stands && !input.options.rollback.image_only && step.expects.workload != Workload::Periodic {
                     unscale(input, draft, &Scope::Service(service.name.clone()), &entry.slot.change);
                 }
                 continue;
@@ -68,7 +69,9 @@ pub(crate) fn restore_settings(input: &Inputs<'_>, draft: &mut Draft<'_>, servic
     let rewrite = undone.and_then(|plan| plan.image_update(&service.id)?.step.rewrite());
     let Some(rewrite) = rewrite.filter(|_| !input.options.rollback.image_only) else { return };
     let Some(step) = draft.steps.last_mut() else { return };
-    for setting in &rewrite.settings {
+    // Its earlier replicas were those of a run, and would start another.
+    let is_left_to_scheduler = |path: &str| rewrite.is_scheduled && path == MODE;
+    for setting in rewrite.settings.iter().filter(|setting| !is_left_to_scheduler(&setting.path)) {
         if setting.path == PORTS {
             let ports = setting.before.as_ref().map(PublishedPort::of_endpoint).unwrap_or_default();
             draft.claimed_ports.insert(service.name.clone(), PublishedPort::claims(&ports));
@@ -105,7 +108,7 @@ pub(crate) fn restore_settings(input: &Inputs<'_>, draft: &mut Draft<'_>, servic
         let has_copy = way.revision.is_some() && change.key.is_in_template();
         let is_listed =
             step.parts().iter().any(|part| part.key == change.key || (path == PORTS && part.key.path == PORTS));
-        !has_copy && !is_listed && step.edits().iter().all(|edit| edit.path != path)
+        !has_copy && !is_listed && !is_left_to_scheduler(path) && step.edits().iter().all(|edit| edit.path != path)
     };
     let lost: Vec<&PartChange> = rewrite.beside_image().filter(is_lost).collect();
     if !lost.is_empty() {

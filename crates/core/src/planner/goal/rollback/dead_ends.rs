@@ -8,7 +8,7 @@ use crate::planner::check::other_causes::{copy_is_gone, keep_copies};
 use crate::planner::goal::rollback::root_causes::other_cause;
 use crate::swarm::{ChangeId, HealthState, Service};
 use crate::text::{Hint, quoted};
-use crate::timeline::RunVerdict;
+use crate::timeline::{RunVerdict, Workload};
 
 /// A part of a rollback's scope that does not go back.
 pub(super) struct DeadEnd {
@@ -92,7 +92,14 @@ pub(crate) fn dead_end_findings(
             DeadEndCause::ImageStayed => Some(format!("the newest deploy replaced no image in {names}")),
             DeadEndCause::OneShot => {
                 hint = format!("if that does no harm, ask for it: `pinnace rollback {}`", quoted(&names)).into();
-                Some(format!("{names} runs once, and would run again"))
+                let is_periodic = world
+                    .service_named(&names)
+                    .is_some_and(|service| world.timeline(service).workload == Workload::Periodic);
+                Some(if is_periodic {
+                    format!("a rollback of {names} would start a run")
+                } else {
+                    format!("{names} runs once, and would run again")
+                })
             }
             DeadEndCause::NoneKnown | DeadEndCause::Victim => world
                 .service_named(&names)

@@ -1,8 +1,10 @@
 //! The steps of a rollback, and what is in doubt about their targets.
 
 mod dead_ends;
+mod edits;
 pub(super) mod named_targets;
 pub(super) mod parts;
+mod periodic;
 mod pins;
 mod root_causes;
 mod targets;
@@ -12,8 +14,8 @@ use std::collections::BTreeSet;
 use crate::diagnosis::cause::is_innocent;
 use crate::finding::{Code, Finding, Severity};
 use crate::history::{
-    CandidateSource, DockerRollback, Revision, RollbackTarget, claimed_by, describe_edits, evidence,
-    is_known_beside_journal, queries, revisions, undoes_rollback,
+    CandidateSource, DockerRollback, Revision, RollbackTarget, claimed_by, describe_edits, evidence, has_gone_back,
+    has_own_trouble, is_known_beside_journal, queries, revisions, undoes_rollback,
 };
 use crate::image::registry::FactQuery;
 use crate::plan::{RollbackChoice, Scope, Step, StepAction, StepParts};
@@ -101,7 +103,14 @@ pub(crate) fn back(input: &Inputs<'_>, draft: &mut Draft<'_>, scope: &Scope, to:
             draft.findings.extend(skipped_revision(input, service, way));
             check_cause(input, draft, scope, service, passed_previous(input, service, way).is_some());
         }
-        roll_back(input, draft, service, way);
+        if targets::is_whole_stack(input, scope) && periodic::is_idle(input, service) {
+            periodic::roll_back(input, draft, service, way);
+        } else {
+            roll_back(input, draft, service, way);
+        }
+        if to.is_none() {
+            draft.findings.extend(draft.steps.last().and_then(|step| edits::left_by(input, service, step)));
+        }
     }
     if to.is_none() {
         explain_left_out(input, draft, scope, &ways, dead_ends);
@@ -178,7 +187,10 @@ fn explain_left_out(input: &Inputs<'_>, draft: &mut Draft<'_>, scope: &Scope, wa
     left.retain(|service| ways.iter().all(|(going, _)| going.id != service.id));
     let failing = left.iter().copied().filter(|service| world.state(&service.id).is_trouble());
     draft.findings.extend(failing.filter_map(built_again));
-    let mut offer = None;
+    let mut offer = match left[..] {
+        [only] if !world.state(&only.id).is_trouble() => edits::settings_hint(input, only),
+        _ => None,
+    };
     let edited = dead_ends.iter().filter(|end| end.cause == DeadEndCause::ImageStayed).flat_map(|end| &end.services);
     let offered: Vec<&Service> = match (&left[..], &ways[..]) {
         ([only], []) => vec![only],
@@ -189,6 +201,9 @@ fn explain_left_out(input: &Inputs<'_>, draft: &mut Draft<'_>, scope: &Scope, wa
     };
     let mut restores = false;
     for service in offered {
+        if has_gone_back(world, input.group, service) && !has_own_trouble(world, service) {
+            continue;
+        }
         draft.want_history(input, service);
         let places = service.places.clone();
         let way = RollbackTarget { places, source: CandidateSource::Now, undoes: None, at: None, revision: None };
@@ -355,12 +370,19 @@ fn check_image(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service, way
 
 /// Returns whether going to the previous spec without proof risks nothing: no task runs well, and there is no data.
 fn has_nothing_to_lose(input: &Inputs<'_>, service: &Service, way: &RollbackTarget) -> bool {
-    is_last_resort(way) && input.world.runs_well_in(service) == 0 && Database::of(service).is_none()
+    let is_unproven_turn = periodic::is_idle(input, service)
+        && way.revision.as_ref().is_none_or(|revision| revision.verdict == RunVerdict::NotKnown);
+    (is_last_resort(way) || is_unproven_turn)
+        && input.world.runs_well_in(service) == 0
+        && Database::of(service).is_none()
 }
 
 /// Says that a revision is not known to have run, or failed. `is_unsaid` is unset if a warning about its image says so.
 fn check_revision(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service, way: &RollbackTarget, is_unsaid: bool) {
     if has_nothing_to_lose(input, service, way) {
+        if !is_last_resort(way) {
+            return;
+        }
         let message = "it is not known whether this revision worked";
         let hint =
             if input.world.keeps_releases() { "" } else { "`pinnace releases enable` keeps what worked from now on" };

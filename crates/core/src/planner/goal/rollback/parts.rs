@@ -4,7 +4,8 @@ use std::collections::BTreeSet;
 
 use crate::finding::{Code, Finding, Severity};
 use crate::history::{
-    CandidateSource, Revision, RollbackTarget, changed_amounts, field_word, is_failing, offered, part_words, revisions,
+    CandidateSource, Revision, RollbackTarget, before_last_edit, changed_amounts, field_word, is_failing, offered,
+    part_words, revisions,
 };
 use crate::image::registry::FactQuery;
 use crate::plan::{PlannedPart, Restore, RestoreEnd, StepParts};
@@ -35,7 +36,10 @@ pub(crate) fn choose_parts(
 ) -> Option<ChosenParts> {
     let all = revisions(input.world, input.group, service);
     let present = all.first()?;
-    let source = way.revision.as_deref().or_else(|| offered(&all, &way.places.image))?;
+    let source = &match &way.revision {
+        Some(revision) => (**revision).clone(),
+        None => offered_with_last_edit(input, service, &all, &way.places.image)?,
+    };
     let is_whole = way.revision.is_some() && !input.options.rollback.image_only;
     let differences = present.differences(source);
     // The same parts in another order are another template for the engine, which would replace the tasks that have it.
@@ -95,6 +99,18 @@ pub(crate) fn choose_parts(
     check_parts(input, draft, service, &parts, &lost, is_source || has_run);
     let result = if restores { projected(service, source, &taken, to.text) } else { service.clone() };
     Some(ChosenParts { parts, places, result })
+}
+
+/// Returns the revision whose parts a rollback to an image offers. One from a task gets the ports and labels from before the last edit.
+fn offered_with_last_edit(input: &Inputs<'_>, service: &Service, all: &[Revision], image: &str) -> Option<Revision> {
+    let before_edit = before_last_edit(input.world, input.group, service);
+    match (offered(all, image).cloned(), before_edit) {
+        (Some(mut older), Some(before_edit)) if image != service.image() => {
+            older.outer = older.outer.or(before_edit.outer);
+            Some(older)
+        }
+        (older, before_edit) => before_edit.or(older),
+    }
 }
 
 /// Returns whether the operator took a part or left it out; the last word counts. `referred` are further names for it.

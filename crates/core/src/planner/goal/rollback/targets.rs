@@ -3,12 +3,12 @@
 use std::collections::BTreeMap;
 
 use super::dead_ends::{DeadEnd, DeadEndCause};
-use super::{Targets, in_scope};
+use super::{Targets, edits, in_scope, periodic};
 use crate::diagnosis::cause::{breaks_others, is_innocent, root_to_mend, way_back};
 use crate::finding::{Code, Severity};
 use crate::history::{
-    NewestDeploy, RollbackTarget, TargetSearch, Together, has_own_trouble, image_way_back, is_mended_by_docker,
-    journal_way, last_resort, revisions,
+    NewestDeploy, RollbackTarget, TargetSearch, Together, before_last_deploy, has_own_trouble, image_way_back,
+    is_mended_by_docker, journal_way, last_resort, revisions,
 };
 use crate::image::registry::FactQuery;
 use crate::plan::Scope;
@@ -40,12 +40,26 @@ pub(crate) fn default_targets(
     }
     let first = dead_ends.len();
     let mut ways = of_failing_or_newest(input, draft, scope, dead_ends);
+    let is_last_deploy = input.options.rollback.last_deploy;
+    if is_last_deploy {
+        edits::widen(input, draft, &mut ways);
+    }
+    let has_no_image = ways.is_empty() && draft.wants.is_empty();
+    if has_no_image && let [dead_end] = &dead_ends[first..] {
+        ways = edits::instead_of_images(input, draft, dead_end);
+        if !ways.is_empty() {
+            dead_ends.pop();
+        }
+    }
     for (service, way) in std::mem::take(&mut ways) {
         if is_spared(input, draft, scope, &service) {
             dead_ends.push(DeadEnd::new(scope, DeadEndCause::OneShot, &[&service]));
-        } else {
-            ways.push((service, way));
+            continue;
         }
+        if has_no_image && !is_last_deploy {
+            draft.findings.push(edits::unasked(&service));
+        }
+        ways.push((service, way));
     }
     // Beside a good way back, its warning would hold that up.
     if ways.is_empty() && draft.wants.is_empty() && !input.options.rollback.image_only {
@@ -67,11 +81,11 @@ pub(crate) fn default_targets(
     ways
 }
 
-fn is_whole_stack(input: &Inputs<'_>, scope: &Scope) -> bool {
+pub(super) fn is_whole_stack(input: &Inputs<'_>, scope: &Scope) -> bool {
     *scope == Scope::Group && input.group.kind == GroupKind::Stack
 }
 
-/// Returns whether a service is a one-shot that nobody asked for by its name.
+/// Returns whether a rollback would start a run of a service that nobody asked for by its name.
 pub(crate) fn is_spared(input: &Inputs<'_>, draft: &mut Draft<'_>, scope: &Scope, service: &Service) -> bool {
     if !is_whole_stack(input, scope) {
         return false;
@@ -79,7 +93,7 @@ pub(crate) fn is_spared(input: &Inputs<'_>, draft: &mut Draft<'_>, scope: &Scope
     if one_shot::may_end(service) {
         draft.want_history(input, service);
     }
-    input.world.timeline(service).may_be_job()
+    input.world.timeline(service).may_be_job() && !periodic::is_idle(input, service)
 }
 
 fn try_previous_spec(
@@ -197,7 +211,7 @@ fn add_same_deploy(input: &Inputs<'_>, draft: &mut Draft<'_>, healthy: &[&Servic
     let history = input.history;
     let mut undone = ways.iter().filter_map(|(_, way)| history.find(way.undoes.as_ref()?));
     let deploy = undone.find(|entry| entry.record.as_ref().is_some_and(|record| record.plan.deploy.is_some()));
-    let others: Targets = match deploy {
+    let mut others: Targets = match deploy {
         Some(entry) if input.options.rollback.whole_deploy => {
             let mut all = before_change(input, draft, &Scope::Group, &entry.slot.change);
             all.retain(|(service, _)| healthy.iter().any(|other| other.id == service.id));
@@ -208,6 +222,13 @@ fn add_same_deploy(input: &Inputs<'_>, draft: &mut Draft<'_>, healthy: &[&Servic
             .filter_map(|service| Some(((*service).clone(), same_deploy(input, draft, service, ways)?)))
             .collect(),
     };
+    if !input.options.rollback.whole_deploy {
+        for (service, way) in others.extract_if(.., |(service, _)| periodic::is_idle(input, service)) {
+            let message = "it is periodic, and goes back with the rest of its deploy; no run starts now";
+            draft.findings.push(about(&service, Severity::Info, Code::SameDeploy, message));
+            ways.push((service, way));
+        }
+    }
     if others.is_empty() {
         if input.options.rollback.whole_deploy && !healthy.is_empty() && deploy.is_none() && !ways.is_empty() {
             let message = "no other service is known to have changed in the same deploy";
@@ -243,6 +264,12 @@ fn before_newest_deploy(input: &Inputs<'_>, draft: &mut Draft<'_>, dead_ends: &m
     if let Some(change) = deploy.change.filter(|_| deploy.is_proposed) {
         return before_change(input, draft, scope, change);
     }
+    if let Some(change) = deploy.change
+        && deploy.is_restore
+    {
+        dead_ends.push(DeadEnd::new(scope, DeadEndCause::RolledBackBy(change.clone()), &deploy.updated));
+        return Targets::new();
+    }
     if deploy.updated.is_empty() {
         dead_ends.push(if !deploy.taken_back.is_empty() {
             DeadEnd::new(scope, DeadEndCause::TakenBack(deploy.change.cloned()), &deploy.taken_back)
@@ -255,6 +282,9 @@ fn before_newest_deploy(input: &Inputs<'_>, draft: &mut Draft<'_>, dead_ends: &m
     }
     let mut ways =
         immediately_before(input, draft, scope, deploy.updated.iter().copied().cloned().collect(), dead_ends);
+    if input.options.rollback.last_deploy {
+        ways.extend(deploy.edited.iter().filter_map(|service| edits::undo(input, draft, service)));
+    }
     if deploy.change.is_none() {
         let others: Vec<&Service> =
             input.members().filter(|one| ways.iter().all(|(going, _)| going.id != one.id)).collect();
@@ -313,7 +343,12 @@ pub(super) fn has_way_back(input: &Inputs<'_>, service: &Service) -> bool {
 }
 
 fn search(input: &Inputs<'_>, service: &Service) -> TargetSearch {
-    let whole = || way_back(input.world, input.facts, input.group, service);
+    let whole = || match way_back(input.world, input.facts, input.group, service) {
+        TargetSearch::NoneKnown if let Some(way) = periodic::previous_image(input, service) => {
+            TargetSearch::Found(Box::new(way))
+        }
+        search => search,
+    };
     if !input.options.rollback.image_only {
         return whole();
     }
@@ -338,7 +373,9 @@ fn same_deploy(
             return Some(*way);
         }
         // It has what a change gave it, and the others do not fail for that change.
-        Ok(Some(TargetSearch::AlreadyRolledBack(_) | TargetSearch::Found(_))) => return None,
+        Ok(Some(TargetSearch::AlreadyRolledBack(_) | TargetSearch::Found(_))) if !service.is_relabelled() => {
+            return None;
+        }
         Ok(Some(TargetSearch::Needs(wants))) => draft.wants.extend(wants),
         Ok(_) => {}
         Err(change) => draft.want(input, FactQuery::Record(change)),
@@ -352,8 +389,8 @@ fn same_deploy(
     others.clone().find(|other| service.last_update() >= other.last_update().map(|at| at.before(RECENT)))?;
     draft.want_history(input, service);
     others.find(|other| Together::of_services(input.world, input.group, service, other) >= needed)?;
-    let all = revisions(input.world, input.group, service);
-    all.get(1).filter(|previous| previous.verdict != RunVerdict::FailedHere).map(RollbackTarget::from)
+    let before = before_last_deploy(input.world, input.group, service);
+    before.as_ref().map(RollbackTarget::from).or_else(|| periodic::previous_image(input, service))
 }
 
 /// Returns the targets that ran immediately before what runs now.

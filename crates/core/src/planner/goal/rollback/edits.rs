@@ -1,0 +1,108 @@
+//! What the rollback of healthy services does about a last deploy that changed more than an image, or no image at all.
+
+use super::Targets;
+use super::dead_ends::{DeadEnd, DeadEndCause};
+use crate::diagnosis::cause::may_undo_last_deploy;
+use crate::finding::{Code, Finding, Severity};
+use crate::history::{
+    RollbackTarget, TargetSearch, before_last_edit, describe_edits, has_gone_back, widen_to_last_deploy,
+};
+use crate::plan::Step;
+use crate::planner::about;
+use crate::planner::draft::Draft;
+use crate::planner::inputs::Inputs;
+use crate::swarm::{Service, SpecDifference, is_bookkeeping};
+use crate::text::{Hint, quoted};
+
+/// Lets the targets of healthy services undo their last deploys whole.
+pub(super) fn widen(input: &Inputs<'_>, draft: &mut Draft<'_>, ways: &mut Targets) {
+    for (service, way) in ways.iter_mut().filter(|(service, _)| may_undo_last_deploy(input.world, service)) {
+        draft.want_history(input, service);
+        let search = TargetSearch::Found(Box::new(way.clone()));
+        if let TargetSearch::Found(whole) = widen_to_last_deploy(input.world, input.group, service, search) {
+            *way = *whole;
+        }
+    }
+}
+
+/// Returns the target that undoes the last deploy of a healthy service, if that kept its image.
+pub(super) fn undo(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service) -> Option<(Service, RollbackTarget)> {
+    if service.compared.is_none() || !may_undo_last_deploy(input.world, service) {
+        return None;
+    }
+    draft.want_history(input, service);
+    let before = before_last_edit(input.world, input.group, service)?;
+    Some((service.clone(), RollbackTarget::from(&before)))
+}
+
+/// Returns the targets for services without an earlier image. If the operator has named parts, only those go back instead.
+pub(super) fn instead_of_images(input: &Inputs<'_>, draft: &mut Draft<'_>, dead_end: &DeadEnd) -> Targets {
+    let options = &input.options.rollback;
+    let names_parts = !options.last_deploy && options.parts.iter().any(|part| part.is_taken);
+    // Of several services, only those of the newest deploy are meant.
+    let is_meant = dead_end.cause == DeadEndCause::ImageStayed || input.members_in(&dead_end.scope).nth(1).is_none();
+    if options.image_only || names_parts || !is_meant {
+        return Targets::new();
+    }
+    let services = dead_end.services.iter().filter_map(|name| input.world.service_named(name));
+    services.filter_map(|service| undo(input, draft, service)).collect()
+}
+
+/// Asks for consent to undo other parts than the image, which is all that the verb otherwise takes from a healthy service.
+pub(super) fn unasked(service: &Service) -> Finding {
+    let message = "there is no earlier image to return to, so this undoes the last deploy";
+    about(service, Severity::Warning, Code::NoEarlierImage, message)
+        .hint("if that is what you want, add `--last-deploy`")
+}
+
+/// Names the ports and labels that were edited after the image that a step replaces, and stay.
+pub(super) fn left_by(input: &Inputs<'_>, service: &Service, step: &Step) -> Option<Finding> {
+    before_last_edit(input.world, input.group, service)?;
+    let specs = service.compared.as_ref()?;
+    let mut left = Vec::new();
+    for edit in &service.previous_differs {
+        let is_outer = [&specs.present, &specs.previous]
+            .iter()
+            .flat_map(|spec| &spec.outer.parts)
+            .any(|part| part.key.path == edit.path);
+        let is_restored = step.parts().iter().any(|part| part.is_taken && part.key.path == edit.path);
+        if is_outer && !is_restored {
+            let names = edit.names.iter().filter(|name| !is_bookkeeping(name)).cloned().collect();
+            left.push(SpecDifference { names, ..edit.clone() });
+        }
+    }
+    if left.is_empty() || input.options.rollback.last_deploy || !may_undo_last_deploy(input.world, service) {
+        return None;
+    }
+    let message =
+        format!("a newer edit stays, and Docker can no longer undo it after this rollback: {}", describe_edits(&left));
+    let finding = about(service, Severity::Info, Code::NewerEdit, message);
+    Some(
+        finding.service_hint(|name| {
+            format!("to undo only that edit instead, run `pinnace rollback {name} --last-deploy`")
+        }),
+    )
+}
+
+/// Says how to undo a last write that changed only what no rollback restores, such as the replicas or a policy.
+pub(super) fn settings_hint(input: &Inputs<'_>, service: &Service) -> Option<Hint> {
+    let is_by_others = service.last_update() > input.history.newest().and_then(|entry| entry.slot.written);
+    if !is_by_others
+        || service.has_new_revision()
+        || service.is_relabelled()
+        || has_gone_back(input.world, input.group, service)
+    {
+        return None;
+    }
+    let command = match &service.previous_differs[..] {
+        [] => return None,
+        [SpecDifference { before: Some(replicas), .. }] => {
+            format!("pinnace scale {}={replicas}", quoted(&service.name))
+        }
+        _ => format!("docker service rollback {}", quoted(&service.name)),
+    };
+    Some(
+        format!("its last update changed only {}; `{command}` undoes that", describe_edits(&service.previous_differs))
+            .into(),
+    )
+}
