@@ -158,8 +158,8 @@ async fn verb(cli: &CliContext, verb: Verb) -> Result<Exit, Failure> {
             Box::pin(apply::apply(cli, &group, &pin_args, &options, &how, (dry_run, json))).await
         }
         Verb::Releases(args) => Box::pin(releases::run(cli, &args)).await,
-        Verb::Rollback { target, release: Some(number), prune, args, .. } => {
-            Box::pin(change::deploy::restore(cli, &target, number, prune, &args)).await
+        Verb::Rollback { target, release: Some(number), prune, choice, args, .. } => {
+            Box::pin(change::deploy::restore(cli, &target, number, prune, &choice.without, &args)).await
         }
         Verb::Rollback { target, to, choice, args, .. } => {
             // To roll back `shop#3` is to undo that change.

@@ -84,6 +84,7 @@ pub async fn run(cli: &CliContext, args: &WaitArgs) -> Result<Exit, Failure> {
     if rows.is_empty() {
         return Err(usage(format!("{group} has no service to wait for"), "deploy it first"));
     }
+    releases::report_loss(&session, &world, Some(&group)).await;
     read_timelines(&session, &mut world, &rows).await?;
     let services: Vec<&Service> = rows.keys().filter_map(|id| world.services.get(id)).collect();
     let mut deploy = AwaitedDeploy::new(&world, &services, settle, clock.now());
@@ -124,6 +125,10 @@ pub async fn run(cli: &CliContext, args: &WaitArgs) -> Result<Exit, Failure> {
     let ids: Vec<ServiceId> = rows.keys().cloned().collect();
     let mut report =
         json!({ "group": group, "outcome": outcome.label(), "failures": [], "recorded": [], "rollback": null });
+    if outcome == Outcome::Failed && stores_releases(&session).await {
+        // What crashes may be a release already.
+        releases::mark_crashes(&session, &world, &group).await;
+    }
     if outcome == Outcome::Done {
         let watched = rows.values().map(|row| row.name.clone()).collect();
         if stores_releases(&session).await

@@ -6,6 +6,7 @@ use pinnace_core::diagnosis::SuspectKind;
 use pinnace_core::diagnosis::cause::{blame, diagnose_node};
 use pinnace_core::history::returned::Returned;
 use pinnace_core::history::{DockerRollback, changed_since_good};
+use pinnace_core::journal::ReleaseLoss;
 use pinnace_core::reference::digest_of;
 use pinnace_core::swarm::databases::Effort;
 use pinnace_core::swarm::{GroupKey, HealthState, Node, RollbackOrigin, Service, member_of};
@@ -20,6 +21,7 @@ use pinnace_core::world::{World, selector};
 
 use super::{databases, diagnoses, drift, node_conditions, returned};
 use crate::cli::connect::session::{CliContext, Session, offset};
+use crate::cli::releases::loss_warning;
 use crate::cli::{Exit, Failure};
 use crate::out::{self, Out};
 
@@ -117,7 +119,7 @@ pub async fn run(cli: &CliContext, group: Option<&str>, asks: bool, json: bool) 
 fn hints(session: &Session, status: &StatusOutput, world: &World, only: Option<&GroupKey>) {
     let cluster = session.option();
     if status.release_key_lost {
-        session.out.note(&crate::cli::releases::lost_key_warning(session));
+        session.out.note(&loss_warning(&ReleaseLoss::Key, &session.option()));
     }
     for service in status.services.iter().filter(|service| service.returned.is_some()) {
         let (name, group) = (quoted(&service.name), quoted(&service.group));

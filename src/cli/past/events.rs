@@ -16,6 +16,7 @@ use super::history::read_timeline;
 use crate::cli::args::EventsArgs;
 use crate::cli::connect::cluster_guard::{admit_journal_write, guarded};
 use crate::cli::connect::session::{CliContext, Session, offset};
+use crate::cli::releases::loss_warning;
 use crate::cli::{Exit, Failure, usage};
 use crate::out::Out;
 use crate::recorder::record_while;
@@ -77,7 +78,15 @@ async fn follow(
         printer.out.note(&clean(&format!("warning: nothing is recorded, {folder} cannot be written: {cause}")));
     }
     let mut link = ConnectionState::Connecting;
+    let mut loss = None;
+    let cluster = session.option();
     let look = |world: &World| {
+        if loss.as_ref() != world.release_loss() {
+            loss = world.release_loss().cloned();
+            if let Some(loss) = &loss {
+                printer.out.note(&loss_warning(loss, &cluster));
+            }
+        }
         if link != world.link {
             link.clone_from(&world.link);
             if let ConnectionState::Lost { why, hint } = &link {

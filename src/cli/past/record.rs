@@ -30,6 +30,7 @@ pub async fn run(cli: &CliContext, group: Option<&str>, named: Option<&str>, jso
         Some(name) => vec![selector::target(&world, name)?],
         None => world.groups().map(|(group, _)| (group.clone(), Scope::Group)).collect(),
     };
+    releases::report_loss(&session, &world, group.and(groups.first()).map(|(group, _)| group)).await;
     let settled = session.config.settings.settle();
 
     let mut report = ExternalDeployReport { recorded: Vec::new(), unstable: Vec::new() };

@@ -46,3 +46,12 @@ pub async fn probe_and_keep(session: &Session, world: &World, group: &GroupKey) 
     }
     keep(session, world, group, &passed).await
 }
+
+/// Marks the releases whose specs are in a crash loop, and stores none.
+pub async fn mark_crashes(session: &Session, world: &World, group: &GroupKey) {
+    if let Some(capture) = Capture::of_crashes(world, group)
+        && let Err(error) = Box::pin(session.cluster.docker.keep_release(&capture)).await
+    {
+        session.out.note(&clean(&format!("warning: {group}: {error}")));
+    }
+}

@@ -1,11 +1,13 @@
 //! Lists releases by what changed.
 
+use pinnace_core::journal::ReleaseLoss;
 use pinnace_core::text::sanitize::clean;
 use pinnace_core::time::age;
 use pinnace_core::wire::v1::ReleasesOutput;
 use pinnace_core::world::World;
 
-use super::switch::{enable_hint, lost_key_warning};
+use super::switch::enable_hint;
+use super::{loss_warning, warn_of_loss};
 use crate::cli::connect::session::Session;
 use crate::cli::failure::{Exit, Failure};
 
@@ -19,6 +21,9 @@ pub(super) async fn run(session: &Session, world: &World, name: Option<&str>, js
         for (group, releases) in docker.all_releases().await? {
             output.add(&group, &releases);
         }
+    }
+    if output.enabled {
+        warn_of_loss(session, None).await;
     }
     if json {
         session.out.json(&output);
@@ -50,7 +55,7 @@ pub(super) async fn run(session: &Session, world: &World, name: Option<&str>, js
     }
     match (output.enabled, output.skipped.is_empty()) {
         (false, true) => session.out.line(&format!("this swarm keeps no releases; {}", enable_hint(session))),
-        (false, false) => session.out.note(&lost_key_warning(session)),
+        (false, false) => session.out.note(&loss_warning(&ReleaseLoss::Key, &session.option())),
         (true, _) if output.releases.is_empty() => {
             session.out.line(&format!("no release yet; `pinnace record{}` stores what works now", session.option()));
         }

@@ -2,15 +2,17 @@
 
 mod keeping;
 mod list;
+mod losses;
 mod switch;
 
-pub use keeping::{keep, probe_and_keep};
+pub use keeping::{keep, mark_crashes, probe_and_keep};
+pub use losses::{loss_warning, report_loss, warn_of_loss};
 use pinnace_core::plan::Scope;
 use pinnace_core::swarm::GroupKey;
 use pinnace_core::text::sanitize::quoted;
 use pinnace_core::world::World;
 use pinnace_core::world::selector::{self, NameMatchError};
-pub use switch::{enable_hint, lost_key_warning};
+pub use switch::enable_hint;
 
 use super::args::{ReleasesArgs, ReleasesVerb};
 use super::connect::session::{CliContext, Session};

@@ -16,14 +16,6 @@ pub fn enable_hint(session: &Session) -> String {
     format!("`pinnace releases enable{}` starts keeping them", session.option())
 }
 
-pub fn lost_key_warning(session: &Session) -> String {
-    let cluster = session.option();
-    format!(
-        "warning: the key of the releases is lost, so none can be read or stored; it was in the service {KEY_SERVICE}; \
-         hint: `pinnace releases disable --ack{cluster}` removes them, and `pinnace releases enable{cluster}` starts again"
-    )
-}
-
 pub(super) async fn enable(
     session: &Session,
     keep: Option<usize>,
@@ -40,6 +32,7 @@ pub(super) async fn enable(
         format!("What is stored: the full specs that worked, with the values of their variables, as encrypted configs; {keep} for each group."),
         "Who can read them: anyone who can inspect services and read configs. That includes passwords that you replace later.".to_owned(),
         format!("The key is a label of the service {KEY_SERVICE}, which runs no task. If you remove that service, all releases are lost."),
+        "A deploy by another tool is kept only if `pinnace wait`, `pinnace record` or an open console sees it work.".to_owned(),
     ];
     for line in &terms {
         if json { session.out.note(line) } else { session.out.entry(2, line) }

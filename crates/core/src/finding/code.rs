@@ -415,6 +415,16 @@ codes! {
         "a newer edit stays, and Docker can no longer undo it after this rollback: labels (proxy.port)";
         "Add `--last-deploy` to undo only that edit.";
         "the engine keeps one previous spec";
+    SkipsDeploy = "skips-deploy", "warning; info for a release that crashed":
+        "A rollback goes back past a deploy that is not known to have failed: the previous spec, an image that ran, or a rollout that Docker completed.";
+        "this goes back past 1.1, which may have worked";
+        "Choose that deploy with `--to`, or acknowledge the older target. Run `pinnace wait` after other tools' deploys, so that they are kept.";
+        "the engine's events and previous spec, and pinnace's history";
+    OldPassword = "old-password", "warning":
+        "A rollback or a restore brings back a password or a secret that a working release had replaced.";
+        "this brings back a password or secret that a working release replaced: DB_PASSWORD";
+        "Keep the current one with `--without`.";
+        "the names of variables, and passwords in addresses";
     OnlyInJournal = "only-in-journal", "warning":
         "A rollback leads to an image of which only the journal says that the service had it. Whoever may create configs in the swarm can write that.";
         "only the journal says that r.io/web:1.6 was here: change shop#3 by root";

@@ -11,7 +11,7 @@ use super::edit_description::describe_edits;
 use crate::change::ChangeState;
 use crate::image::registry::FactQuery;
 use crate::journal::ChangeEntry;
-use crate::plan::StepState;
+use crate::plan::{Step, StepState};
 use crate::reference::{apart, same};
 use crate::swarm::{ChangeId, GroupKey, STACK_IMAGE, Service, SpecDifference, Task};
 use crate::time::Time;
@@ -193,8 +193,8 @@ impl<'a> NewestDeploy<'a> {
         }
         let plan = &entry.record.as_ref()?.plan;
         let is_standing_deploy = plan.deploy.is_some() && !entry.left_nothing() && plan.changes_services();
-        deploy.is_restore = is_standing_deploy && plan.goes_back();
-        deploy.is_proposed = is_standing_deploy && !plan.goes_back();
+        deploy.is_restore = is_standing_deploy && plan.goes_back() && !plan.steps.iter().any(Step::undoes_rollback);
+        deploy.is_proposed = is_standing_deploy && !deploy.is_restore;
         (is_standing_deploy || deploy.updated.len() + deploy.taken_back.len() > 0).then_some(deploy)
     }
 }
@@ -214,7 +214,12 @@ impl<'a> Update<'a> {
             let at = own.clone().filter(|task| task.created > old.created).filter_map(|task| task.created).min();
             // It has again what it had before a revision that failed.
             let is_taken_back = old.failed() && own.into_iter().any(|task| task.created < old.created);
-            let at = if is_taken_back { old.created } else { at.or(last.at) };
+            let mut at = if is_taken_back { old.created } else { at.or(last.at) };
+            if service.has_scheduler() && !service.has_new_revision() {
+                // Its first task came only at its next turn. A deploy between the two runs wrote the other services too.
+                let writes = world.members(group).filter(|other| !other.has_scheduler()).map(Service::last_update);
+                at = writes.filter(|written| (old.created..at).contains(written)).max().unwrap_or(at);
+            }
             return Self { service, at, has_new_image: old.image != service.image(), is_taken_back };
         }
         match replaced_targets(world, group, service).first() {

@@ -11,10 +11,10 @@ use crate::history::{revisions, unread};
 use crate::image::registry::FactQuery;
 use crate::journal::{ChangeEntry, GroupHistory, operator_name};
 use crate::pins::{self, means};
-use crate::plan::{Acceptance, ImageStep, PlacedImageStep, Plan, PlanKind, Restore, StepAction, StepState};
+use crate::plan::{Acceptance, ImageStep, PlacedImageStep, Plan, PlanKind, PlannedPart, StepAction, StepState};
 use crate::reference::tag::constancy;
 use crate::reference::{ImageRef, apart, same};
-use crate::swarm::{ChangeId, GroupKey, PartsHash, Service, ServiceId, SpecContent, SpecCopy};
+use crate::swarm::{ChangeId, GroupKey, PartsHash, Service, ServiceId, SpecContent, SpecCopy, SpecPart};
 use crate::text::{clean, join_names};
 use crate::time::Time;
 use crate::world::World;
@@ -92,7 +92,7 @@ pub(crate) struct Restored {
     pub parts: Vec<String>,
 }
 
-/// A step that took something out of a service: that of a rollback, or one that an operator ordered back.
+/// A step that took something out of a service: that of a rollback or a restore, or one that an operator ordered back.
 #[derive(Clone, Copy)]
 struct RollbackStep<'a> {
     history: &'a GroupHistory,
@@ -115,12 +115,13 @@ fn is_told_as_rollback(entry: &ChangeEntry) -> bool {
 fn rollback_steps(history: &GroupHistory) -> impl Iterator<Item = RollbackStep<'_>> {
     let read = history.newest_first().filter_map(|entry| Some((entry, &entry.record.as_ref()?.plan)));
     read.filter(|(entry, _)| is_told_as_rollback(entry)).flat_map(move |(entry, plan)| {
-        let is_rollback = plan.kind == PlanKind::Rollback;
+        let is_rollback = plan.goes_back();
         let took_out = move |placed: &PlacedImageStep<'_>| match entry.step_state(placed.at) {
             // To call a rollback off says nothing against what it would have restored.
             StepState::RolledBack => is_ordered_back(entry) && !is_rollback,
             StepState::Done if is_rollback && !is_ordered_back(entry) => {
-                placed.step.action == StepAction::Rollback && !placed.image.undoes_rollback
+                (placed.step.action == StepAction::Rollback || placed.image.rewrite.is_some())
+                    && !placed.image.undoes_rollback
             }
             _ => false,
         };
@@ -151,6 +152,16 @@ impl<'a> RollbackStep<'a> {
     fn images(self) -> Option<(&'a str, &'a str)> {
         let (from, to) = (self.step.from.image.as_str(), self.step.to.image.as_str());
         (!is_same_build(from, to)).then(|| if is_ordered_back(self.entry) { (to, from) } else { (from, to) })
+    }
+
+    /// Lists the parts beside the image that it restored.
+    fn parts(self) -> Vec<PlannedPart> {
+        if is_ordered_back(self.entry) { Vec::new() } else { self.step.other_parts() }
+    }
+
+    /// Returns the revision that was taken out and the one that took its place; `None` if only the image went back.
+    fn revisions(self) -> Option<[&'a SpecCopy; 2]> {
+        if self.parts().is_empty() { None } else { self.step.revisions() }
     }
 
     fn decision(self) -> RollbackDecision {
@@ -204,10 +215,7 @@ impl<'a> RollbackStep<'a> {
     fn is_revision_wanted(self, revision: &SpecCopy) -> bool {
         let is_it = |other: &SpecCopy| is_same_revision(other, revision);
         let accepts = |one: &Acceptance| one.service == self.step.service && one.revision.as_ref().is_some_and(is_it);
-        let brings = |step: &ImageStep| {
-            step.restore().is_some_and(|restore| is_it(&restore.to.copy))
-                || step.rewrite.as_ref().is_some_and(|rewrite| is_it(&rewrite.to.revision))
-        };
+        let brings = |step: &ImageStep| step.revisions().is_some_and(|[_, to]| is_it(to));
         self.is_revoked(brings, |plan| plan.accepts.iter().any(accepts))
     }
 
@@ -218,17 +226,14 @@ impl<'a> RollbackStep<'a> {
                 && !same(service.image(), restored)
                 && !self.is_image_wanted(service, out)
         });
-        let is_back = |restore: &&Restore| {
-            world.has_parts(service, &restore.from.copy)
-                && !world.has_parts(service, &restore.to.copy)
-                && !self.is_revision_wanted(&restore.from.copy)
+        let is_back = |[out, restored]: &[&SpecCopy; 2]| {
+            world.has_parts(service, out) && !world.has_parts(service, restored) && !self.is_revision_wanted(out)
         };
-        let revision = self.step.restore().filter(is_back).map(|restore| restore.from.copy.clone());
+        let revision = self.revisions().filter(is_back).map(|[out, _]| out.clone());
         if (image.is_none() && revision.is_none()) || !self.is_against(service) {
             return None;
         }
-        let parts = self.step.parts.iter().filter(|_| revision.is_some()).flat_map(|parts| parts.others(true));
-        let parts: Vec<_> = parts.collect();
+        let parts = if revision.is_some() { self.parts() } else { Vec::new() };
         let words: Vec<&str> =
             parts.iter().map(|part| if part.key.name.is_empty() { &*part.word } else { &*part.key.name }).collect();
         let edit = revision.as_ref().map(|_| format!("the change of {}", join_names(&words, NAMED)));
@@ -236,7 +241,7 @@ impl<'a> RollbackStep<'a> {
         Some(Returned {
             decision: self.decision(),
             image: image.map(|_| service.image().to_owned()),
-            parts: parts.iter().map(|part| part.name()).collect(),
+            parts: parts.iter().map(PlannedPart::name).collect(),
             revision,
             what: clean(&what.join(" with ")),
         })
@@ -248,10 +253,10 @@ impl<'a> RollbackStep<'a> {
         let image = self.images().map(|(_, restored)| restored).filter(|restored| {
             is_same_build(service.image(), restored) || returned.as_ref().is_some_and(|back| back.image.is_some())
         });
-        let stands = |restore: &Restore| {
-            world.has_parts(service, &restore.to.copy) || returned.as_ref().is_some_and(|back| back.revision.is_some())
+        let stands = |[_, restored]: [&SpecCopy; 2]| {
+            world.has_parts(service, restored) || returned.as_ref().is_some_and(|back| back.revision.is_some())
         };
-        let parts = self.step.restored_parts().filter(|_| self.step.restore().is_none_or(stands));
+        let parts = self.revisions().is_some_and(stands).then(|| PlannedPart::join(&self.parts()));
         (image.is_some() || parts.is_some())
             .then(|| Restored { image: image.map(str::to_owned), parts: parts.into_iter().collect() })
     }
@@ -331,20 +336,22 @@ pub(crate) fn brought_back(
     spec: &SpecContent,
 ) -> Option<String> {
     of_service(world.history(group), service).filter(|one| one.is_against(service)).find_map(|one| {
-        let restore = one.step.restore().filter(|restore| world.has_parts(service, &restore.to.copy))?;
+        let [out, _] = one.revisions().filter(|[_, restored]| world.has_parts(service, restored))?;
         // The parts went back with a build, which a third one may fix.
         if !one.step.keeps_image() && !same(image, &one.step.from.image) && !same(image, &one.step.to.image) {
             return None;
         }
-        let out = &restore.from.copy;
+
         let is_whole = PartsHash::of(&spec.template.parts) == out.template
             && out.outer.as_ref().is_none_or(|outer| PartsHash::of(&spec.outer.parts) == *outer);
         // Beside other edits, only the engine's copy tells whether a part has the same value.
         let copy = revisions(world, group, service).into_iter().find(|revision| revision.is(&one.step.from.image, out));
-        let parts = one.step.parts.as_ref()?.others(true).filter(|part| {
+        let parts = one.parts();
+        let parts = parts.iter().filter(|part| {
             let Some(copy) = copy.as_ref().filter(|_| part.key.is_in_template()) else { return is_whole };
-            let [had, gets] =
-                [&copy.template, &spec.template].map(|template| template.parts.iter().find(|own| own.key == part.key));
+            // A restore names single limits, where a revision has one part for all.
+            let is_it = |own: &&SpecPart| own.key.name == part.key.name && part.key.path.starts_with(&own.key.path);
+            let [had, gets] = [&copy.template, &spec.template].map(|template| template.parts.iter().find(is_it));
             had == gets
         });
         let words = crate::text::name_list::join_parts(parts.map(|part| (part.word.as_str(), part.key.name.as_str())));

@@ -20,6 +20,11 @@ pub struct RollbackTarget {
 }
 
 impl RollbackTarget {
+    /// Returns when the service is last known to have had it. Its image may have stayed for longer than its other parts.
+    pub(crate) fn last_use(&self) -> Option<Time> {
+        self.revision.as_ref().and_then(|revision| revision.last).or(self.at)
+    }
+
     /// Creates a target that restores an image alone, and undoes no change.
     pub(crate) fn of_image(places: EditableFields, source: CandidateSource, at: Option<Time>) -> Self {
         Self { places, source, undoes: None, at, revision: None }

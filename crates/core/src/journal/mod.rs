@@ -27,7 +27,10 @@ pub(crate) use external_event::{EventAspect, EventTime, KnownEvents, add_events,
 pub use external_event::{EventService, ExternalEvent, ExternalEventKind, ServiceAction, unknown_events};
 pub use group_history::{AmbiguousId, ChangeEntry, GroupHistory, OwnerState, UnreadableRecord, find_change};
 pub use prune::{JournalEntryContent, StoredConfig, doomed};
-pub use release::{GroupReleases, Release, ReleaseFault, ReleasedService, SkippedRelease, SpecOutline, SpecStanding};
+pub use release::{
+    CrashMark, GroupReleases, Release, ReleaseFault, ReleaseLoss, ReleasedService, SkippedRelease, SpecOutline,
+    SpecStanding,
+};
 pub use slot::{
     ChangeSlot, OperatorCommandEntry, STILL, SlotContent, SlotIdleTimer, TAKEOVER, operator_name, slot_name,
 };

@@ -1,9 +1,12 @@
 //! A release: the specs of a group at a moment when it worked. Core knows it without its values, which stay in the engine's client.
 
+use std::collections::BTreeSet;
+
 use serde::{Deserialize, Serialize};
 
 use crate::plan::{PartChange, Scope};
-use crate::swarm::{EditableFields, Fingerprint, SpecContent, StartFirst};
+use crate::swarm::{EditableFields, Fingerprint, GroupKey, SpecContent, StartFirst};
+use crate::text::{clean, join_names};
 use crate::time::Time;
 use crate::timeline::Workload;
 
@@ -39,6 +42,8 @@ pub struct ReleasedService {
     pub spec: SpecOutline,
     pub workload: Workload,
     pub standing: SpecStanding,
+    /// Set if it was seen in a crash loop of its own after it had worked, and not seen working again.
+    pub crashed_later: bool,
     /// Its difference from the kept release with the next lower number.
     pub changes: Vec<PartChange>,
 }
@@ -92,6 +97,33 @@ pub struct SkippedRelease {
     pub fault: ReleaseFault,
 }
 
+/// A service of a release that crashed later. Releases cannot be edited, so this is stored beside them.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct CrashMark {
+    pub release: u64,
+    pub service: String,
+}
+
+/// What something other than pinnace has removed.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum ReleaseLoss {
+    Key,
+    /// The newest releases of these groups, at least.
+    Releases(Vec<GroupKey>),
+}
+
+impl ReleaseLoss {
+    pub fn describe(&self) -> String {
+        match self {
+            Self::Key => "the key of the releases is lost, so none can be read or stored".to_owned(),
+            Self::Releases(groups) => {
+                let names: Vec<String> = groups.iter().map(ToString::to_string).collect();
+                clean(&format!("releases of {} were deleted outside pinnace", join_names(&names, 3)))
+            }
+        }
+    }
+}
+
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct GroupReleases {
     /// The one that was reached last comes first. After a rollback, that is not the highest number.
@@ -108,6 +140,16 @@ impl GroupReleases {
         self.kept.iter().find(|release| release.number == number)
     }
 
+    /// Gives the releases these marks, and no others.
+    pub fn mark(&mut self, marks: &BTreeSet<CrashMark>) {
+        for release in &mut self.kept {
+            for service in &mut release.services {
+                service.crashed_later =
+                    marks.iter().any(|mark| mark.release == release.number && mark.service == service.spec.name);
+            }
+        }
+    }
+
     /// Returns the last release that would restore some services of a scope, none of which has crashed since.
     pub fn last_with(&self, scope: &Scope) -> Option<&Release> {
         self.kept.iter().find(|release| {
@@ -117,12 +159,22 @@ impl GroupReleases {
         })
     }
 
-    /// Iterates over the specs of a service that worked, the last one first.
-    pub(crate) fn worked(&self, name: &str) -> impl Iterator<Item = (&Release, &SpecOutline)> {
+    /// Iterates over the specs of a service that worked when they were stored, the last one first.
+    pub(crate) fn passed(&self, name: &str) -> impl Iterator<Item = (&Release, &ReleasedService)> {
         self.kept.iter().filter_map(move |release| {
-            let service = release.service(name).filter(|service| service.standing == SpecStanding::Worked)?;
-            Some((release, &service.spec))
+            Some((release, release.service(name).filter(|service| service.standing == SpecStanding::Worked)?))
         })
+    }
+
+    /// Iterates over those of them that have not crashed since.
+    pub(crate) fn worked(&self, name: &str) -> impl Iterator<Item = (&Release, &SpecOutline)> {
+        self.passed(name)
+            .filter(|(_, service)| !service.crashed_later)
+            .map(|(release, service)| (release, &service.spec))
+    }
+
+    pub(crate) fn crashed(&self, name: &str) -> impl Iterator<Item = &SpecOutline> {
+        self.passed(name).filter(|(_, service)| service.crashed_later).map(|(_, service)| &service.spec)
     }
 
     pub(crate) fn present(&self, name: &str) -> Option<&SpecOutline> {

@@ -56,7 +56,8 @@ impl ChangeSlot {
     }
 
     pub(crate) fn may_be_rollback(&self) -> bool {
-        self.may_be("rollback")
+        // Earlier programs labelled a restore as a deploy.
+        self.may_be("rollback") || self.labels.summary.starts_with("restore release ")
     }
 
     pub(crate) fn may_be_drain(&self) -> bool {

@@ -8,7 +8,9 @@ use serde::de::DeserializeOwned;
 
 use super::{LABEL_GROUP, LABEL_V, SLOT, TemporaryPolicy, UpdateIntent};
 use crate::change::{ChangeRecord, ChangeState, PolicyChoice, Progress};
-use crate::plan::{Direction, FIRST_VERSION, GATED_VERSION, NodeAction, Plan, StepState, TAGGED_VERSION, VERSION};
+use crate::plan::{
+    Direction, FIRST_VERSION, GATED_VERSION, NodeAction, Plan, PlanKind, StepState, TAGGED_VERSION, VERSION,
+};
 use crate::swarm::GroupKey;
 use crate::swarm::id::ChangeId;
 use crate::text::sanitize::{clean, without_middle};
@@ -151,7 +153,8 @@ impl SlotContent {
     /// Says what the change does, for those who have not read its record.
     pub fn set_kind(&mut self, plan: &Plan) {
         let drains = plan.active().any(|(_, step)| step.node_action() == Some(NodeAction::Drain));
-        self.set(KIND, Some(if drains { "drain" } else { plan.kind.as_str() }.to_owned()));
+        let kind = if plan.restored_release().is_some() { PlanKind::Rollback } else { plan.kind };
+        self.set(KIND, Some(if drains { "drain" } else { kind.as_str() }.to_owned()));
     }
 
     pub fn set_execution(&mut self, choice: Option<PolicyChoice>) {

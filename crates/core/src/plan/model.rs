@@ -221,7 +221,11 @@ impl Plan {
 
     /// Returns whether it rolls a service back only because that was deployed with one that fails.
     pub(crate) fn takes_along(&self, service: &Service) -> bool {
-        self.finds(Code::SameDeploy, &service.name)
+        let mut failing = self.active().map(|(_, step)| step).filter(|step| step.expects.was_failing).peekable();
+        let is_for_others = self.restored_release().is_some()
+            && failing.peek().is_some()
+            && failing.all(|step| step.name != service.name);
+        is_for_others || self.finds(Code::SameDeploy, &service.name)
     }
 
     /// Returns whether it is a rollback that has no good way back for a service which is down.

@@ -32,11 +32,13 @@ pub struct ReleaseChoice {
     pub number: u64,
     /// Set to remove the services that the release does not have.
     pub prune: bool,
+    /// The names of the parts that stay as they are, as in a [`PartChoice`](super::PartChoice).
+    pub without: Vec<String>,
 }
 
 impl ReleaseChoice {
     pub fn whole(group: GroupKey, number: u64) -> Self {
-        Self { group, scope: Scope::Group, number, prune: false }
+        Self { group, scope: Scope::Group, number, prune: false, without: Vec::new() }
     }
 }
 
@@ -44,6 +46,10 @@ impl ReleaseChoice {
 pub struct ProposedRelease {
     pub choice: ReleaseChoice,
     pub lost: Vec<LostResource>,
+    /// The names in `without` that mean no part which differs.
+    pub unknown_parts: Vec<String>,
+    /// The networks that come back with another subnet, because theirs is taken.
+    pub moved_networks: Vec<String>,
     /// The services that need a login for their image, which the operator does not have.
     pub without_login: Vec<String>,
 }
@@ -56,6 +62,8 @@ pub struct LostResource {
     pub name: String,
     /// Set if another one has its name now.
     pub is_replaced: bool,
+    /// What a network was, and the one with its name is not: `internal`, `encrypted`.
+    pub lost_protection: Vec<&'static str>,
 }
 
 /// What a deploy does about the versions of its configs and secrets.
@@ -132,6 +140,9 @@ pub struct DeploySource {
     /// The number of the release that is restored.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub release: Option<u64>,
+    /// The parts that its restore leaves as they are. Whoever resumes it has to arrive at the same specs.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub without: Vec<String>,
     /// The services of the files that keep their specs.
     pub unchanged: Vec<String>,
     /// Those of them whose spec never worked, if the deploy changes nothing. To repeat a failed deploy is no success.

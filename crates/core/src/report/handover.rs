@@ -319,7 +319,7 @@ fn went_back(entry: &TimelineEntry<'_>) -> bool {
     match entry {
         TimelineEntry::Change(change) => {
             let labels = &change.slot.labels;
-            let is_rollback = change.record.as_ref().map_or(change.slot.may_be_rollback(), |it| it.plan.is_rollback());
+            let is_rollback = change.record.as_ref().map_or(change.slot.may_be_rollback(), |it| it.plan.goes_back());
             is_rollback
                 || labels.state == ChangeState::RolledBackByUser
                 || (0..labels.units.len()).any(|at| change.went_back(at))

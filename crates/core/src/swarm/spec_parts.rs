@@ -11,6 +11,7 @@ use sha2::{Digest as _, Sha256};
 use super::{PlacementRules, Port, SpecDifference, UntouchedHash, WritableMount};
 use crate::swarm::secret_reference::SecretKind;
 use crate::text::hash::hex;
+use crate::text::passwords::{may_be_secret, password_of_connection, suggests_secret};
 
 /// The JSON pointer of the task template in a service spec.
 pub const TEMPLATE: &str = "/TaskTemplate";
@@ -60,6 +61,27 @@ pub struct SpecPart {
     pub fingerprint: Fingerprint,
     /// What it refers to. These names are no secret.
     pub references: Vec<PartReference>,
+    pub secrecy: Secrecy,
+}
+
+/// What the value of a variable says about a password in it. Its name is judged only when needed, because that takes longer.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Secrecy {
+    None,
+    /// It is a password if its name suggests one.
+    ByName,
+    /// It is an address or a connection string with this password.
+    Login(Fingerprint),
+}
+
+impl Secrecy {
+    pub fn of(value: &str) -> Self {
+        match password_of_connection(value) {
+            Some(password) => Self::Login(Fingerprint::of(password)),
+            None if may_be_secret(value) => Self::ByName,
+            None => Self::None,
+        }
+    }
 }
 
 /// Something that a part names.
@@ -76,6 +98,16 @@ pub enum PartReference {
 }
 
 impl SpecPart {
+    /// Returns what tells its password or its secret from others, if it has one.
+    pub(crate) fn password(&self) -> Option<Fingerprint> {
+        match (self.secrecy, self.references.first()) {
+            (Secrecy::Login(password), _) => Some(password),
+            (Secrecy::ByName, _) if suggests_secret(&self.key.name) => Some(self.fingerprint),
+            (_, Some(PartReference::File { kind: SecretKind::Secret, name, .. })) => Some(Fingerprint::of(name)),
+            _ => None,
+        }
+    }
+
     /// Returns the name of the secret, config or volume; `None` for other parts.
     pub(crate) fn referred_name(&self) -> Option<&str> {
         match self.references.first()? {

@@ -4,7 +4,9 @@ mod in_text;
 
 use std::sync::LazyLock;
 
-pub(crate) use in_text::{is_plain, is_secret_name, keys_in, passwords_in_line};
+pub(crate) use in_text::{
+    is_plain, is_secret_name, keys_in, may_be_secret, password_of_connection, passwords_in_line, suggests_secret,
+};
 use regex::{Captures, Regex};
 
 /// What is shown instead of a password.

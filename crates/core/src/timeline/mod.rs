@@ -26,7 +26,7 @@ pub use repair::RepairWatch;
 pub use run::{Run, RunState};
 pub(crate) use standing::{Clue, Sign};
 pub use standing::{Evidence, RunVerdict};
-pub use workload::Workload;
+pub use workload::{SCHEDULER_LABEL, Workload};
 
 use crate::swarm::{Node, NodeId, RestartCondition, Service, Task, TaskState, share_slot, tasks_by_slot};
 use crate::time::Time;

@@ -61,10 +61,13 @@ impl Workload {
     }
 }
 
+/// The label by which swarm-cronjob finds its services.
+pub const SCHEDULER_LABEL: &str = "swarm.cronjob.enable";
+
 impl Service {
     /// Returns whether its labels ask a scheduler to start it.
     pub fn has_scheduler(&self) -> bool {
-        self.label("swarm.cronjob.enable") == Some("true")
+        self.label(SCHEDULER_LABEL) == Some("true")
     }
 }
 

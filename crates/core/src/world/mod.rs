@@ -127,7 +127,9 @@ impl World {
                 self.releases.outdate_all();
             }
             Observation::KeepsReleases(is_enabled) => self.releases.switch(is_enabled),
+            Observation::ReleaseLoss(loss) => self.releases.loss = loss,
             Observation::ReleasesChanged(hash) => {
+                self.releases.config_events += 1;
                 if let Some((group, _)) = self.hashes.iter().find(|(_, own)| **own == hash) {
                     self.releases.outdate(group.clone());
                 }

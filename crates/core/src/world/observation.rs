@@ -79,6 +79,7 @@ pub enum Observation {
     KeepsReleases(bool),
     /// The releases of the group with this hash may have changed.
     ReleasesChanged(String),
+    ReleaseLoss(Option<crate::journal::ReleaseLoss>),
     /// The answer to the query with this epoch.
     Releases {
         group: GroupKey,
@@ -152,6 +153,7 @@ impl World {
             Observation::Unreadable(list, count) => self.unreadable.get(list).is_some_and(|known| known == count),
             Observation::Calls(health) => self.calls == *health,
             Observation::Link(link) => self.link == *link,
+            Observation::ReleaseLoss(loss) => self.release_loss() == loss.as_ref(),
             Observation::KeepsReleases(is_enabled) => self.keeps_releases() == *is_enabled,
             Observation::Engine(engine) => self.engine == *engine,
             _ => false,

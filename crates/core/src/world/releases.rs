@@ -5,12 +5,15 @@ use std::sync::{Arc, LazyLock};
 
 use super::World;
 use crate::image::registry::FactQuery;
-use crate::journal::GroupReleases;
+use crate::journal::{GroupReleases, ReleaseLoss};
 use crate::swarm::GroupKey;
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct ReleaseTable {
     pub is_enabled: bool,
+    pub loss: Option<ReleaseLoss>,
+    /// How often a release was written or removed.
+    pub config_events: u64,
     /// How often all groups were outdated, and each one by itself. The sum is a group's epoch.
     outdated: u64,
     groups: BTreeMap<GroupKey, u64>,
@@ -22,6 +25,7 @@ impl ReleaseTable {
         if std::mem::replace(&mut self.is_enabled, is_enabled) != is_enabled {
             self.outdate_all();
             self.read.clear();
+            self.loss = None;
         }
     }
 
@@ -49,6 +53,15 @@ impl ReleaseTable {
 impl World {
     pub fn keeps_releases(&self) -> bool {
         self.releases.is_enabled
+    }
+
+    pub fn release_loss(&self) -> Option<&ReleaseLoss> {
+        self.releases.loss.as_ref()
+    }
+
+    /// Returns a number that grows whenever the key or a release may have been removed.
+    pub(crate) fn loss_epoch(&self) -> u64 {
+        self.releases.outdated + self.releases.config_events
     }
 
     /// Returns the releases of a group as they were last read; none until then.

@@ -1,7 +1,7 @@
 //! What happened to services and nodes lately: as the engine remembers it, and as it was seen since.
 
 use super::World;
-use crate::swarm::{Node, NodeState, Service, ServiceId, ServiceMode};
+use crate::swarm::{Node, NodeState, Service, ServiceId, ServiceMode, UpdateState};
 use crate::time::Time;
 use crate::timeline::NodeReturn;
 use crate::timeline::limits::SLACK;
@@ -19,8 +19,16 @@ pub struct ServiceEvent {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum ServiceEventKind {
     Removed,
-    Scaled { from: u64, to: u64 },
-    Image { from: String, to: String },
+    Scaled {
+        from: u64,
+        to: u64,
+    },
+    Image {
+        from: String,
+        to: String,
+    },
+    /// Only the engine's own memory has these.
+    Rollout(UpdateState),
 }
 
 impl ServiceEvent {
@@ -44,7 +52,7 @@ pub(super) struct ServiceEvents {
 impl ServiceEvents {
     pub(super) fn learn(&mut self, events: Vec<ServiceEvent>) {
         self.all.retain(|known| !events.iter().any(|event| event.repeats(known)));
-        for event in &events {
+        for event in events.iter().filter(|event| !matches!(event.kind, ServiceEventKind::Rollout(_))) {
             self.insert(event.clone());
         }
         self.remembered = Some(events);

@@ -67,6 +67,7 @@ fn kinds(event: &Event) -> Vec<ServiceEventKind> {
     if let Some((from, to)) = number("replicas.old").zip(number("replicas.new")) {
         kinds.push(ServiceEventKind::Scaled { from, to });
     }
+    kinds.extend(text("updatestate.new").map(|state| ServiceEventKind::Rollout(state.as_str().into())));
     kinds
 }
 

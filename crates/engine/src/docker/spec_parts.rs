@@ -3,7 +3,9 @@
 use std::collections::BTreeMap;
 
 use pinnace_core::swarm::secret_reference::SecretKind;
-use pinnace_core::swarm::{Fingerprint, MOUNTS, PORTS, PartKey, PartReference, SpecPart, TEMPLATE, is_bookkeeping};
+use pinnace_core::swarm::{
+    Fingerprint, MOUNTS, PORTS, PartKey, PartReference, Secrecy, SpecPart, TEMPLATE, is_bookkeeping,
+};
 use pinnace_core::text::sanitize::clean;
 use serde_json::{Map, Value};
 
@@ -42,7 +44,11 @@ fn add_parts(value: &Value, path: &str, parts: &mut Vec<SpecPart>) {
     let mut add = |name: String, values: &[&Value]| {
         let fingerprint = Fingerprint::of(&values.iter().map(|value| meaning(value)).collect::<Value>().to_string());
         let references = values.iter().flat_map(|value| references(path, value)).collect();
-        parts.push(SpecPart { key: PartKey { path: path.to_owned(), name }, fingerprint, references });
+        let secrecy = match values.last().and_then(|entry| entry.as_str()?.split_once('=')) {
+            Some((_, value)) if path == ENVIRONMENT => Secrecy::of(value),
+            _ => Secrecy::None,
+        };
+        parts.push(SpecPart { key: PartKey { path: path.to_owned(), name }, fingerprint, references, secrecy });
     };
     if let Some(named) = named_entries(path, value) {
         for (name, values) in named {

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use pinnace_core::change::OperatorCommand;
 use pinnace_core::history::releases::Capture;
-use pinnace_core::plan::{Plan, PlanKind, ReleaseChoice, StepState};
+use pinnace_core::plan::{DeploySource, Plan, PlanKind, ReleaseChoice, StepState};
 use pinnace_core::timeline::limits::SETTLED;
 
 use super::run::ChangeRun;
@@ -49,9 +49,9 @@ async fn in_time(
 
 /// Reads the values of a restore that is taken over. Without them, it stops before its next write.
 pub(super) async fn recall_values(cluster: &Cluster, plan: &Plan) {
-    if let Some(number) = plan.restored_release()
-        && let Err(error) = cluster.propose_release(&ReleaseChoice::whole(plan.group.clone(), number)).await
-    {
+    let Some(DeploySource { release: Some(number), without, .. }) = &plan.deploy else { return };
+    let choice = ReleaseChoice { without: without.clone(), ..ReleaseChoice::whole(plan.group.clone(), *number) };
+    if let Err(error) = cluster.propose_release(&choice).await {
         tracing::warn!(%error, "cannot read release {number}");
     }
 }

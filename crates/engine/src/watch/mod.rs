@@ -169,6 +169,10 @@ impl ClusterWatch {
                         }
                     }
                 }
+                Recording::LossCheck => match Box::pin(cluster.docker.release_loss(None)).await {
+                    Ok(loss) => tell(News::Observed(vec![Observation::ReleaseLoss(loss)])),
+                    Err(error) => tracing::warn!(%error, "cannot check the releases"),
+                },
                 Recording::Deploys(records) => {
                     if let Err(error) = log_deploys(&cluster, records).await {
                         tracing::warn!(%error, "cannot record external deploys");

@@ -1,6 +1,6 @@
 //! The networks of the swarm.
 
-use serde_json::{Map, Value};
+use serde_json::{Map, Value, json};
 
 use super::model::{Id, Network};
 use super::{ApiError, World};
@@ -18,8 +18,10 @@ impl World {
         self.networks().find(|network| network.name == name || network.id.as_ref() == name)
     }
 
+    /// Adds a network of a scenario. One named `shop_default` belongs to the stack `shop`.
     pub fn add_network(&mut self, name: &str, driver: &str) -> Id {
-        self.insert_network(name, driver, Map::new())
+        let labels = name.rsplit_once('_').map(|(stack, _)| json!({ "com.docker.stack.namespace": stack }));
+        self.insert_network(name, driver, labels.map(|labels| ("Labels".to_owned(), labels)).into_iter().collect())
     }
 
     /// Answers `POST /networks/create`.

@@ -1,5 +1,6 @@
 //! The banner: one line under the header for a problem that concerns everything on the screen.
 
+use pinnace_core::journal::ReleaseLoss;
 use pinnace_core::swarm::NodeState;
 use pinnace_core::text::sanitize::clean;
 use pinnace_core::time::age;
@@ -41,7 +42,7 @@ pub fn banner(model: &Model) -> Option<Banner> {
 }
 
 /// Returns the most important problem of a cluster: a lost connection, else managers that accept no changes, else an unreadable
-/// journal, else an unreachable registry that services run from, else slow answers.
+/// journal, else an unreachable registry that services run from, else slow answers, else lost releases.
 pub(crate) fn problem(model: &Model, cluster: ClusterId) -> Option<Banner> {
     let cluster = &model.clusters[cluster];
     if let ConnectionState::Lost { why, hint } = &cluster.world.link {
@@ -74,7 +75,9 @@ pub(crate) fn problem(model: &Model, cluster: ClusterId) -> Option<Banner> {
         let hint = "compare with `docker service ls` and `docker node ls`; a newer pinnace may understand them";
         return Some(Banner { cause: text.clone(), text, hint: hint.to_owned() });
     }
-    let Some((host, outage)) = cluster.recorder.registries.outage() else { return limit };
+    let Some((host, outage)) = cluster.recorder.registries.outage() else {
+        return limit.or_else(|| lost_releases(&cluster.world));
+    };
     let earlier = if outage.is_least { " or earlier" } else { "" };
     let since = outage.since.clock(model.offset);
     Some(Banner {
@@ -82,4 +85,13 @@ pub(crate) fn problem(model: &Model, cluster: ClusterId) -> Option<Banner> {
         hint: "restarts and deploys may hang; images pinned by digest start where they are cached".to_owned(),
         cause: clean(&outage.why),
     })
+}
+
+fn lost_releases(world: &World) -> Option<Banner> {
+    let loss = world.release_loss()?;
+    let hint = match loss {
+        ReleaseLoss::Key => "`pinnace releases` says what to do",
+        ReleaseLoss::Releases(_) => "`pinnace record` stores what works now",
+    };
+    Some(Banner { text: loss.describe(), hint: hint.to_owned(), cause: loss.describe() })
 }

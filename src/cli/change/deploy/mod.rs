@@ -55,6 +55,11 @@ pub async fn deploy(cli: &CliContext, args: &DeployArgs) -> Result<Exit, Failure
         // Secrets are compared by a write, and the plan depends on the result.
         admit_journal_write(&session, args.how.apply.ack.cluster.as_deref()).await?;
     }
+    if args.how.dry_run {
+        releases::warn_of_loss(&session, Some(&group)).await;
+    } else {
+        releases::report_loss(&session, &world, Some(&group)).await;
+    }
     let rested = if args.how.dry_run { None } else { unfinished::wait_for_turn(&session, &world, &group).await? };
     // After an earlier change has ended, the file is read again.
     let warned = std::sync::Once::new();
@@ -78,12 +83,14 @@ pub async fn restore(
     target: &str,
     number: u64,
     prune: bool,
+    without: &[String],
     args: &PlanApplyArgs,
 ) -> Result<Exit, Failure> {
     let session = Session::open(cli)?;
     let world = session.world().await?;
     let (group, scope) = releases::target(&session, &world, target).await?;
-    let choice = ReleaseChoice { group: group.clone(), scope, number, prune };
+    let without = without.iter().map(|name| name.trim().to_owned()).collect();
+    let choice = ReleaseChoice { group: group.clone(), scope, number, prune, without };
     let propose = || async {
         session.cluster.propose_release(&choice).await.map_err(|error| {
             let message = format!("cannot restore release {number} of {group}: {error}");

@@ -78,7 +78,14 @@ fn each_of_five_releases_comes_back_after_docker_has_forgotten_them() {
     for (number, specs) in (1..).zip(&releases) {
         let release = format!("--release={number}");
         lab.program(3)
-            .run(&["rollback", &stack.name, &release, "--prune", "--ack=service-removal", "--settle=2"])
+            .run(&[
+                "rollback",
+                &stack.name,
+                &release,
+                "--prune",
+                "--ack=service-removal,old-password,brings-back,failed-here",
+                "--settle=2",
+            ])
             .exit(0);
         assert_eq!(services(), *specs, "{release}");
     }
@@ -88,7 +95,7 @@ fn each_of_five_releases_comes_back_after_docker_has_forgotten_them() {
 
 #[test]
 #[ignore = "needs the spare lab"]
-fn a_private_service_comes_back_only_with_its_network_and_a_login() {
+fn a_private_service_comes_back_only_with_a_login() {
     let spare = SpareLab::take();
     let lab = &spare.lab;
     let stack = Stack::new(lab);
@@ -105,8 +112,50 @@ fn a_private_service_comes_back_only_with_its_network_and_a_login() {
     let restore = ["rollback", &stack.name, "--release=1", "--settle=2"];
     let refused = lab.program(2).run(&restore).exit(1);
     assert!(refused.has("docker login") && stack.list("services").is_empty(), "{refused:?}");
-    let hint = refused.out.split('`').find(|text| text.contains("network create")).unwrap();
-    let host = format!("unix://{}", lab.socket(1).display());
-    assert!(Command::new("sh").args(["-c", hint]).env("DOCKER_HOST", host).output().unwrap().status.success());
+
     assert!(stack.program.run(&restore).exit(0).has("it gets yours"));
+}
+
+#[test]
+#[ignore = "needs the spare lab"]
+fn a_removed_stack_comes_back_with_its_networks_and_a_key_that_was_saved_by_the_manual() {
+    let spare = SpareLab::take();
+    let lab = &spare.lab;
+    let stack = Stack::new(lab);
+    let _enabled = Enabled::on(lab);
+    let mut file = shop();
+    file["networks"] = json!({
+        "back": { "internal": true, "attachable": true, "ipam": { "config": [{ "subnet": "192.168.77.0/24" }] } },
+        "sealed": { "driver_opts": { "encrypted": "" } },
+    });
+    file["services"]["api"]["networks"] = json!(["back"]);
+    // Not every kernel can run a task in an encrypted network.
+    file["services"]["parked"] = json!({ "image": "$IMAGE:1", "networks": ["sealed"], "deploy": { "replicas": 0 } });
+    stack.deploy(&file, &[]).exit(0);
+    let networks = || -> BTreeMap<String, Value> {
+        let settings = |network: Value| {
+            let members = ["/Driver", "/Internal", "/Attachable", "/IPAM/Config", "/Labels", "/Options/encrypted"];
+            (network["Name"].to_string(), json!(members.map(|member| network.pointer(member))))
+        };
+        stack.list("networks").into_iter().map(settings).collect()
+    };
+    let before = networks();
+
+    let shell = |script: &str| {
+        let mut shell = Command::new("sh");
+        shell.args(["-ec", script]).current_dir(stack.program.home());
+        let output = shell.env("DOCKER_HOST", format!("unix://{}", lab.socket(1).display())).output().unwrap();
+        assert!(output.status.success(), "{script}: {output:?}");
+    };
+    let manual = crate::sources::read("docs/releases.md").unwrap();
+    let blocks = manual.split_once("## Save the key").unwrap().1.split("```sh").skip(1);
+    let scripts: Vec<&str> = blocks.map(|block| block.split_once("```").unwrap().0).collect();
+    shell(scripts[0]);
+    shell("docker service rm pinnace-releases");
+    assert!(stack.program.run(&["record"]).exit(0).err.contains("key of the releases is lost"));
+    stack.docker(&["rm"]);
+    wait_for("the end of the networks", 60, || stack.list("networks").is_empty().then_some(()));
+    shell(scripts[1]);
+    stack.program.run(&["rollback", &stack.name, "--release=1", "--settle=2"]).exit(0);
+    assert_eq!(networks(), before);
 }

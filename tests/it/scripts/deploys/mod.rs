@@ -165,9 +165,13 @@ async fn deployed(services: &Value) -> (Swarm, Operator) {
     (swarm.clone(), swarm.at("node-1"))
 }
 
+/// Returns the specs of the services, without what that of the key notes about releases.
 async fn specs(swarm: &Swarm) -> BTreeMap<String, Value> {
-    let services: Vec<Value> =
+    let mut services: Vec<Value> =
         serde_json::from_str(&swarm.ask("node-2", http::Method::GET, "/services", &[]).await.1).unwrap();
+    for labels in services.iter_mut().filter_map(|service| service.pointer_mut("/Spec/Labels")?.as_object_mut()) {
+        labels.retain(|label, _| !label.starts_with("pinnace.releases.group."));
+    }
     services.into_iter().map(|mut one| (one["Spec"]["Name"].as_str().unwrap().to_owned(), one["Spec"].take())).collect()
 }
 

@@ -26,6 +26,7 @@ async fn a_scheduled_service_goes_back_without_a_run() {
         ("pinnace", "2", true, "--to=shop#2"),
         ("docker", "1", false, "--settle=1"),
         ("docker", "2", false, "--settle=1"),
+        ("docker", "2", true, "--settle=1"),
         ("docker", "crash", false, "--settle=1"),
     ] {
         let (swarm, operator) = deployed(&stack("1", "1")).await;

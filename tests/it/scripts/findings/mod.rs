@@ -328,6 +328,8 @@ fn no_finding_is_left_out() {
         Code::ReleaseSkipped,
         Code::NoEarlierImage,
         Code::NewerEdit,
+        Code::SkipsDeploy,
+        Code::OldPassword,
         Code::LoginSent,
         Code::DatabaseMounts,
         Code::SameDeploy,

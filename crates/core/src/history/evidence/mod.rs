@@ -58,6 +58,11 @@ pub fn evidence(world: &World, group: &GroupKey, service: &Service, image: &str)
     clues.add_journal_of_image(&timeline);
     let released = world.releases(group).worked(&service.name).find(|(_, spec)| same(image, &spec.places.image));
     clues.found.extend(released.map(|(release, _)| Clue::seen(release.reached)));
+    let has_crashed = world.releases(group).crashed(&service.name).any(|spec| same(image, &spec.places.image));
+    if has_crashed && released.is_none() && !same(image, service.image()) {
+        // A mark is the last word: it goes when its spec is seen working again.
+        clues.found.push(Clue::failed_change(world.heard));
+    }
     let in_sibling = clues.found.is_empty() && runs_in_sibling(world, group, service, image);
     clues.found.extend(in_sibling.then_some(Clue::seen(None)));
     Evidence { in_sibling, ..Evidence::weigh(&clues.found) }
@@ -71,6 +76,11 @@ pub(super) fn of_revision(
     revision: &Revision,
     found: Vec<Clue>,
 ) -> Evidence {
+    if revision.source != CandidateSource::Now
+        && world.releases(group).crashed(&service.name).any(|spec| revision.is_in(spec))
+    {
+        return Evidence::weigh(&[Clue::failed_change(None)]);
+    }
     let image = &revision.places.image;
     let mut clues = Clues { world, group, service, image, found };
     let remembered = world.task_log(&service.id).remembered.iter();

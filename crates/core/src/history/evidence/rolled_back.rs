@@ -63,15 +63,14 @@ impl RolledBack {
             let (from, to) = (placed.image.from.image.as_str(), placed.image.to.image.as_str());
             match entry.step_state(placed.at) {
                 StepState::Done => {
-                    let is_against_it =
-                        plan.is_rollback() && !placed.image.undoes_rollback && !plan.takes_along(service);
+                    let is_against_it = plan.goes_back() && !placed.image.undoes_rollback && !plan.takes_along(service);
                     words.entry(to).or_insert(None);
                     if is_against_it {
                         words.entry(from).or_insert(Some(Reversal::Ordered));
                     }
                 }
                 StepState::RolledBack
-                    if from != to && !plan.is_rollback() && !entry.slot.labels.is_refused(placed.at) =>
+                    if from != to && !plan.goes_back() && !entry.slot.labels.is_refused(placed.at) =>
                 {
                     // Unasked, the steps before the one that failed went back only because of it.
                     let failed =

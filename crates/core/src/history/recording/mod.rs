@@ -52,6 +52,8 @@ pub enum Recording {
     Deploys(Vec<ChangeRecord>),
     /// Groups that may have come to a new release.
     Releases(Vec<Capture>),
+    /// Whether the key or releases are gone, which writes nothing; answered by [`Observation::ReleaseLoss`].
+    LossCheck,
 }
 
 /// How far the recording of one cluster has got.
@@ -73,6 +75,8 @@ pub struct Recorder {
     health: HealthWatch,
     /// What was last passed on of each group, with its epoch.
     captures: BTreeMap<GroupKey, (u64, Capture)>,
+    /// The epoch of the last check for lost releases.
+    loss_epoch: Option<u64>,
 }
 
 impl Recorder {
@@ -95,8 +99,19 @@ impl Recorder {
             due.push(Recording::Watched(world.engine.swarm.clone()));
         }
         let looked = *self.looked.get_or_insert(now);
-        if may_write && is_live && now.since(looked) >= MINUTE {
+        let is_due = is_live && now.since(looked) >= MINUTE;
+        if is_due {
             self.looked = Some(now);
+        }
+        // With a key the check reads releases, which a console that has just opened does not.
+        if is_due || (is_live && world.knows_journal() && !world.is_checking && !world.keeps_releases()) {
+            let has_changed = self.loss_epoch.replace(world.loss_epoch()) != Some(world.loss_epoch());
+            // No event shows that a verb has reported deleted releases.
+            if has_changed || (is_due && world.release_loss().is_some()) {
+                due.push(Recording::LossCheck);
+            }
+        }
+        if may_write && is_due {
             let mut records = Vec::new();
             for (group, _) in world.groups() {
                 let (mut found, _) = fresh(world, group, now, MINUTE, "");

@@ -2,16 +2,19 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use crate::history::revisions;
 use crate::journal::SpecStanding;
 use crate::swarm::{GroupKey, HealthState, Probe, Service};
 use crate::time::Time;
-use crate::timeline::Workload;
+use crate::timeline::{RunVerdict, Workload};
 use crate::world::World;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Capture {
     pub group: GroupKey,
     pub services: BTreeMap<String, CapturedService>,
+    /// Unset if it must not become a release.
+    pub(super) is_at_rest: bool,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -20,12 +23,43 @@ pub struct CapturedService {
     pub workload: Workload,
     /// `None` while it is too early to tell.
     pub(super) standing: Option<SpecStanding>,
+    /// Set if it is in a crash loop that no node and no other service explains.
+    pub(super) crashes: bool,
+}
+
+impl CapturedService {
+    fn of(world: &World, group: &GroupKey, service: &Service, standing: Option<SpecStanding>) -> Option<Self> {
+        let health = world.health(&service.id)?;
+        let is_loop = health.state.is_trouble() && health.crashes.as_ref().is_some_and(|crashes| crashes.count >= 2);
+        let crashes = is_loop
+            && revisions(world, group, service)
+                .first()
+                .is_some_and(|present| present.verdict == RunVerdict::FailedHere);
+        Some(Self { revision: service.revision(), workload: health.workload, standing, crashes })
+    }
 }
 
 impl Capture {
-    /// Judges a group; `None` during a change, a rollout or a hold. A server has to be up since `since`, unless the caller has
-    /// `watched` it work and pass its probe.
+    /// Judges a group. A server has to be up since `since`, unless the caller has `watched` it work and pass its probe. During a change,
+    /// a rollout or a hold, only crash loops count.
     pub fn of(world: &World, group: &GroupKey, since: Time, watched: &BTreeSet<String>) -> Option<Self> {
+        Self::at_rest(world, group, since, watched).or_else(|| Self::of_crashes(world, group))
+    }
+
+    /// Judges only which services crash, which makes no release; `None` if none does.
+    pub fn of_crashes(world: &World, group: &GroupKey) -> Option<Self> {
+        let mut services = BTreeMap::new();
+        for service in world.members(group) {
+            services.insert(service.name.clone(), CapturedService::of(world, group, service, None)?);
+        }
+        services.values().any(|service| service.crashes).then(|| Self {
+            group: group.clone(),
+            services,
+            is_at_rest: false,
+        })
+    }
+
+    fn at_rest(world: &World, group: &GroupKey, since: Time, watched: &BTreeSet<String>) -> Option<Self> {
         if world.is_checking || !world.knows_journal() || world.history(group).unfinished().is_some() {
             return None;
         }
@@ -45,10 +79,9 @@ impl Capture {
             } else {
                 (!is_server || health.state == HealthState::Stopped).then_some(SpecStanding::Idle)
             };
-            let captured = CapturedService { revision: service.revision(), workload: health.workload, standing };
-            services.insert(service.name.clone(), captured);
+            services.insert(service.name.clone(), CapturedService::of(world, group, service, standing)?);
         }
-        Some(Self { group: group.clone(), services })
+        Some(Self { group: group.clone(), services, is_at_rest: true })
     }
 
     /// Returns whether these are the specs that were judged.

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::Capture;
-use crate::journal::{GroupReleases, Release, ReleaseFault, SpecStanding};
+use crate::journal::{CrashMark, GroupReleases, Release, ReleaseFault, SpecStanding};
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Keeping {
@@ -27,7 +27,7 @@ impl Keeping {
             let Some(standing) = has_worked.then_some(SpecStanding::Worked).or(now) else { return Self::Nothing };
             standings.push(standing);
         }
-        if !standings.contains(&SpecStanding::Worked) {
+        if !capture.is_at_rest || !standings.contains(&SpecStanding::Worked) {
             return Self::Nothing;
         }
         let covers = |release: &Release| {
@@ -44,6 +44,26 @@ impl Keeping {
     }
 }
 
+/// Returns the marks that the releases have after a capture. A spec that works again loses its mark.
+pub fn crash_marks(capture: &Capture, releases: &GroupReleases) -> BTreeSet<CrashMark> {
+    let mut marks = BTreeSet::new();
+    for release in &releases.kept {
+        for service in release.services.iter().filter(|service| service.standing == SpecStanding::Worked) {
+            let name = &service.spec.name;
+            let is_present = releases.present(name).is_some_and(|present| present.state == service.spec.state);
+            let has_crashed = match capture.services.get(name) {
+                Some(now) if is_present && now.crashes => true,
+                Some(now) if is_present && now.standing == Some(SpecStanding::Worked) => false,
+                _ => service.crashed_later,
+            };
+            if has_crashed {
+                marks.insert(CrashMark { release: release.number, service: name.clone() });
+            }
+        }
+    }
+    marks
+}
+
 /// Returns the first free number above those of the readable releases and the highest `dropped` one, so that a forged one cannot use the numbers up.
 pub fn next_number(releases: &GroupReleases, dropped: u64) -> u64 {
     let highest = releases.kept.iter().map(|release| release.number).fold(dropped, u64::max);
@@ -54,12 +74,16 @@ pub fn next_number(releases: &GroupReleases, dropped: u64) -> u64 {
 /// Returns the numbers of the releases beyond the last `count` states, except those with the last good spec of a present service.
 pub fn surplus(releases: &GroupReleases, count: usize) -> Vec<u64> {
     let mut states: Vec<&Release> = Vec::new();
+    // These take no place, and go with the release that repeats them: somebody may have noted their numbers.
+    let mut repeated = Vec::new();
     for release in &releases.kept {
         let repeats_it = |later: &&Release| {
             later.services.len() == release.services.len()
                 && release.services.iter().all(|service| later.standing_of(&service.spec) >= Some(service.standing))
         };
-        if states.len() < count && !states.iter().any(repeats_it) {
+        if states.iter().any(repeats_it) {
+            repeated.push(release);
+        } else if states.len() < count {
             states.push(release);
         }
     }
@@ -69,6 +93,7 @@ pub fn surplus(releases: &GroupReleases, count: usize) -> Vec<u64> {
     let needed: BTreeSet<u64> = last_good
         .map(|(release, _)| release)
         .chain(highest)
+        .chain(repeated)
         .chain(states.iter().copied())
         .map(|release| release.number)
         .collect();
@@ -91,9 +116,38 @@ mod tests {
     use crate::journal::SpecStanding::{Idle, Unproven, Worked};
     use crate::swarm::GroupKey;
 
+    /// `?` is too young to tell, and `x` crashes.
+    fn capture(present: &str) -> Capture {
+        let captured = |word: &str| {
+            let service = service(&word.replace('x', "!"));
+            let standing = (!word.ends_with('?')).then_some(service.standing);
+            (
+                service.spec.name,
+                CapturedService { revision: 0, workload: service.workload, standing, crashes: word.ends_with('x') },
+            )
+        };
+        Capture { group: GroupKey::nodes(), services: present.split(' ').map(captured).collect(), is_at_rest: true }
+    }
+
+    #[test]
+    fn a_spec_is_marked_from_its_crash_loop_until_it_works_again() {
+        for (kept, present, expected) in [
+            ("a1, a2", "a2x", "2a"),
+            ("a1 b1, a1 b2", "a1x b2", "1a 2a"),
+            ("a1, a2", "a2!", ""),
+            ("a1, a2", "a3x", ""),
+            ("a1, a2x", "a3", "2a"),
+            ("a1, a2x", "a2?", "2a"),
+            ("a1, a2x", "a2", ""),
+        ] {
+            let marks = crash_marks(&capture(present), &releases(kept, present));
+            let marks: Vec<String> = marks.iter().map(|mark| format!("{}{}", mark.release, mark.service)).collect();
+            assert_eq!(marks.join(" "), expected, "{kept} | {present}");
+        }
+    }
+
     #[test]
     fn only_something_new_that_works_makes_a_release() {
-        // `?` is too young to tell.
         for (kept, present, expected) in [
             ("", "a1 b1", Keeping::New(vec![Worked, Worked])),
             ("", "a1 b1!", Keeping::New(vec![Worked, Unproven])),
@@ -111,13 +165,7 @@ mod tests {
             ("a1 b1, a2 b2", "a1 b1", Keeping::Returned(1)),
             ("a1 b1, a2 b2", "a1 b3!", Keeping::New(vec![Worked, Unproven])),
         ] {
-            let captured = |word: &str| {
-                let service = service(word);
-                let standing = (!word.ends_with('?')).then_some(service.standing);
-                (service.spec.name, CapturedService { revision: 0, workload: service.workload, standing })
-            };
-            let capture = Capture { group: GroupKey::nodes(), services: present.split(' ').map(captured).collect() };
-            assert_eq!(Keeping::decide(&capture, &releases(kept, present)), expected, "{kept} | {present}");
+            assert_eq!(Keeping::decide(&capture(present), &releases(kept, present)), expected, "{kept} | {present}");
         }
     }
 
@@ -128,7 +176,9 @@ mod tests {
             ("a1, a2, a3, a4", "a4", &[2, 1]),
             ("a1 b1, a2 b2!, a3 b2!, a4 b2!", "a4 b2", &[2]),
             ("a1 b1, a2, a3", "a3", &[1]),
-            ("a1 b1, a2 b2!, a2 b2", "a2 b2", &[2]),
+            ("a1 b1, a2 b2!, a2 b2", "a2 b2", &[]),
+            ("a1 b1!, a1 b1, a2 b1, a3 b1", "a3 b1", &[2, 1]),
+            ("a1, a2x, a3x, a4x", "a4", &[2]),
         ] {
             assert_eq!(surplus(&releases(kept, present), 2), expected, "{kept}");
         }

@@ -36,6 +36,9 @@ impl<'a> ReleaseRow<'a> {
         for service in services.iter().filter(|service| service.standing == SpecStanding::Unproven) {
             found.push(("not seen working".to_owned(), &service.spec.short_name));
         }
+        for service in services.iter().filter(|service| service.crashed_later) {
+            found.push(("crashed later".to_owned(), &service.spec.short_name));
+        }
         for service in services {
             let name = service.spec.short_name.as_str();
             if self.before.is_some_and(|before| before.service(&service.spec.name).is_none()) {

@@ -5,7 +5,7 @@ mod keeping;
 mod list;
 
 pub use capture::{Capture, CapturedService};
-pub use keeping::{Keeping, next_number, surplus};
+pub use keeping::{Keeping, crash_marks, next_number, surplus};
 pub use list::ReleaseRow;
 
 #[cfg(test)]
@@ -14,7 +14,7 @@ mod sample {
     use crate::swarm::{Fingerprint, OuterParts, SpecContent, UntouchedHash};
     use crate::timeline::Workload;
 
-    /// `a1` is the first spec of service `a`, which worked; `a1!` is unproven, and `a1-` idle.
+    /// `a1` is the first spec of service `a`, which worked; `a1!` is unproven, `a1-` idle, and `a1x` crashed later.
     pub fn service(word: &str) -> ReleasedService {
         let spec = SpecOutline {
             name: word[..1].to_owned(),
@@ -34,7 +34,13 @@ mod sample {
             "-" => SpecStanding::Idle,
             _ => SpecStanding::Worked,
         };
-        ReleasedService { spec, workload: Workload::Server, standing, changes: Vec::new() }
+        ReleasedService {
+            spec,
+            workload: Workload::Server,
+            standing,
+            crashed_later: &word[2..] == "x",
+            changes: Vec::new(),
+        }
     }
 
     /// Numbers the releases from 1, in the order of the text.

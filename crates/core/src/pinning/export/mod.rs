@@ -18,7 +18,7 @@ use crate::history::standing_hotfixes;
 use crate::image::registry::Facts;
 use crate::pinning::{EffectiveImage, ImageOrigin, effective};
 use crate::pins::{self, PinDoc};
-use crate::plan::{PartChange, Plan, PlanKind, Scope, Step, StepAction};
+use crate::plan::{PartChange, Plan, PlanKind, PlannedPart, Scope, Step, StepAction};
 use crate::reference::ImageRef;
 use crate::swarm::{GroupKey, GroupKind, STACK_IMAGE, Service, ServiceId, member_of};
 use crate::text::{clean, grouped_as_met, quoted};
@@ -138,9 +138,11 @@ pub fn of_plan(plan: &Plan, world: &World, facts: &Facts) -> Option<PermanentFix
     }
     let read = |text: &Option<String>| text.as_deref().map(pins::read).unwrap_or_default();
     let (doc, before) = (read(&plan.pins_after), read(&plan.pins_before));
-    let parts = plan.image_updates().filter(|placed| !placed.image.undoes_rollback).filter_map(|placed| {
-        Some((placed.image.service.clone(), Restored { image: None, parts: vec![placed.image.restored_parts()?] }))
-    });
+    let parts =
+        plan.image_updates().filter(|placed| plan.goes_back() && !placed.image.undoes_rollback).filter_map(|placed| {
+            let words = PlannedPart::join(&placed.image.other_parts());
+            (!words.is_empty()).then(|| (placed.image.service.clone(), Restored { image: None, parts: vec![words] }))
+        });
     let (group, units) = (&plan.group, &plan.steps);
     FixInput { group, scope: &Scope::Group, doc: &doc, before: &before, units, restored: parts.collect(), world, facts }
         .fix()

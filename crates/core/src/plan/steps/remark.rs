@@ -21,6 +21,12 @@ impl Remark {
 }
 
 impl Step {
+    /// Says how old the target of a rollback is, which is one of its reasons too.
+    pub(crate) fn tell_age(&mut self, text: String) {
+        self.reasons.push(text.clone());
+        self.remarks.push(Remark::fact(text));
+    }
+
     /// Adds a remark, also to the notes.
     pub(crate) fn remark(&mut self, remark: Remark) {
         self.notes.push(remark.text.clone());

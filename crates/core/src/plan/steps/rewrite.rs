@@ -4,8 +4,8 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::plan::{Direction, Replicas, SpecEdit, Step, StepKind};
-use crate::swarm::{IMAGE, MODE, PLATFORMS, PORTS, PartKey, SpecCopy};
+use crate::plan::{Direction, PlannedPart, Replicas, SpecEdit, Step, StepKind};
+use crate::swarm::{FORCE, IMAGE, MODE, PLATFORMS, PORTS, PartKey, SpecCopy, is_bookkeeping};
 use crate::text::name_list::join_parts;
 use crate::text::sanitize::clean;
 use crate::timeline::Workload;
@@ -105,6 +105,24 @@ impl Rewrite {
     /// Returns whether the revision changes in more than its image.
     pub(crate) fn has_other_parts(&self) -> bool {
         self.beside_image().any(|change| change.key.is_in_template() || change.key.path == PORTS)
+    }
+
+    /// Lists the parts of the revision that change beside the image, as a rollback does.
+    pub(crate) fn parts(&self) -> Vec<PlannedPart> {
+        let is_part = |change: &&PartChange| match change.key.path.as_str() {
+            FORCE => false,
+            PORTS => true,
+            path if path.ends_with("/Labels") => !is_bookkeeping(&change.key.name),
+            _ => change.key.is_in_template() && change.how != PartEdit::Reordered,
+        };
+        let planned = |change: &PartChange| PlannedPart {
+            key: change.key.clone(),
+            word: change.word.clone(),
+            detail: if change.values.is_some() { change.detail() } else { change.key.name.clone() },
+            is_taken: true,
+            obstacle: None,
+        };
+        self.beside_image().filter(is_part).map(planned).collect()
     }
 
     pub(crate) fn replicas(&self) -> Option<Replicas> {

@@ -14,6 +14,7 @@ mod images_by_pin;
 pub(crate) mod local_images;
 mod newer_release;
 pub(super) mod nodes;
+pub(crate) mod old_passwords;
 pub(crate) mod other_causes;
 pub(super) mod other_changes;
 mod pin_text;

@@ -58,11 +58,11 @@ fn fit_to_release(input: &Inputs<'_>, findings: &mut Vec<Finding>) {
         && input.proposal.is_some_and(|proposal| proposal.services.iter().any(has_difference))
     {
         findings.retain(|finding| !finding.is(Code::WillBeOverwritten));
-        findings.push(input.finding(
-            Severity::Info,
-            Code::WillBeOverwritten,
-            "the next deploy of the stack file undoes this",
-        ));
+        findings.push(
+            input
+                .finding(Severity::Info, Code::WillBeOverwritten, "the next `docker stack deploy` undoes this")
+                .hint(Hint::permanent_fix(&quoted(&input.group.name)) + " what to change in the stack file"),
+        );
     }
 }
 

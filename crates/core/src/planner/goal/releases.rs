@@ -5,6 +5,7 @@ use crate::plan::{Goal, PlanKind, Scope, Step};
 use crate::planner::check::other_causes::keep_copies;
 use crate::planner::{Draft, Inputs};
 use crate::text::{clean, quoted};
+use crate::time::age;
 
 /// A way back may lead to a release. Any other plan of a group in trouble has to say whether one is left.
 pub(super) fn require_releases(input: &Inputs<'_>, draft: &mut Draft<'_>) {
@@ -41,4 +42,9 @@ pub(super) fn require_service(input: &Inputs<'_>, draft: &mut Draft<'_>) {
     draft.findings.retain(|finding| !finding.is(Code::NoWayBack) && !finding.is(Code::NothingToDo));
     let message = clean(&format!("{name} was removed, so there is nothing to roll back"));
     draft.findings.push(input.finding(Severity::Error, Code::NoWayBack, message).hint(hint).on([name]));
+}
+
+pub(super) fn release_age(input: &Inputs<'_>, number: u64) -> Option<String> {
+    let stored = input.world.releases(input.group).find(number)?.stored?;
+    Some(format!("release {number} was stored {} ago", age(input.now.since(stored))))
 }

@@ -88,9 +88,28 @@ fn is_no_secret(value: &str) -> bool {
 
 /// Returns whether the name of a variable suggests that its value is a secret.
 pub(crate) fn is_secret_name(name: &str, value: &str) -> bool {
-    let Some(patterns) = PATTERNS.as_ref() else { return true };
+    suggests_secret(name) && may_be_secret(value)
+}
+
+pub(crate) fn suggests_secret(name: &str) -> bool {
+    PATTERNS
+        .as_ref()
+        .is_none_or(|patterns| patterns.secret_name.is_match(name) && !patterns.about_secret.is_match(name))
+}
+
+pub(crate) fn may_be_secret(value: &str) -> bool {
     let is_number = value.len() <= 5 && value.parse::<u32>().is_ok();
-    patterns.secret_name.is_match(name) && !patterns.about_secret.is_match(name) && !is_no_secret(value) && !is_number
+    !is_no_secret(value) && !is_number
+}
+
+/// Returns the password in `scheme://user:password@host` or `host=db password=…`. The first list needs this, so it uses no pattern.
+pub(crate) fn password_of_connection(value: &str) -> Option<&str> {
+    const FIELD: &str = "password=";
+    if let Some(at) = value.to_ascii_lowercase().find(FIELD) {
+        return value[at + FIELD.len()..].split([';', '&', ' ']).next();
+    }
+    let (login, _) = value.split_once("://")?.1.split('/').next()?.rsplit_once('@')?;
+    Some(login.split_once(':')?.1)
 }
 
 /// Iterates over the words that look like keys: digits and both cases change as often as they do in random text.

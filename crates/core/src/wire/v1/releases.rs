@@ -34,6 +34,8 @@ pub struct ReleaseEntryService {
     pub image: String,
     pub workload: Workload,
     pub standing: SpecStanding,
+    #[serde(default)]
+    pub crashed_later: bool,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -50,6 +52,7 @@ impl ReleasesOutput {
             image: service.spec.places.image.clone(),
             workload: service.workload,
             standing: service.standing,
+            crashed_later: service.crashed_later,
         };
         self.releases.extend(ReleaseRow::list(releases).iter().map(|row| ReleaseEntry {
             group: group.clone(),

@@ -9,12 +9,12 @@ use super::set;
 use super::stored_form::canonical;
 use crate::docker::{Docker, DockerError, ServiceRevision};
 
-fn copy(spec: &mut Value, now: &Value, path: &str) {
+pub(super) fn copy(spec: &mut Value, now: &Value, path: &str) {
     set(spec, path, now.pointer(path).cloned());
 }
 
 /// Keeps a field if nothing else differs.
-fn keep_if_alone(spec: &mut Value, now: &Value, path: &str) {
+pub(super) fn keep_if_alone(spec: &mut Value, now: &Value, path: &str) {
     let mut kept = spec.clone();
     copy(&mut kept, now, path);
     if canonical(&kept) == canonical(now) {

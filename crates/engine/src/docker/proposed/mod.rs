@@ -6,6 +6,7 @@ mod difference;
 mod objects;
 mod refusals;
 mod release;
+mod renewal;
 mod rewrite;
 mod rotation;
 mod stack_client;

@@ -1,19 +1,19 @@
 //! The proposal that restores a release.
 
-use std::collections::BTreeMap;
-
-use pinnace_core::journal::ReleaseFault;
-use pinnace_core::plan::{LostResource, Proposal, ProposedRelease, ReleaseChoice, Resource};
-use pinnace_core::swarm::{FORCE, REPLICAS};
+use pinnace_core::history::NamedPart;
+use pinnace_core::journal::{ReleaseFault, SpecStanding};
+use pinnace_core::plan::{Proposal, ProposedRelease, ReleaseChoice};
+use pinnace_core::swarm::{FORCE, IMAGE, PLATFORMS, REPLICAS, STACK_IMAGE_LABEL};
 use pinnace_core::text::redacted::Redacted;
+use pinnace_core::timeline::SCHEDULER_LABEL;
 use serde_json::Value;
 
-use super::objects::if_found;
-use super::refusals;
-use super::stored_form::{REFERENCES, objects};
-use crate::docker::client::encoded;
-use crate::docker::spec_parts::set;
-use crate::docker::{Docker, DockerError};
+use super::corrections::{copy, keep_if_alone};
+use super::renewal::Renewal;
+use super::{canonical, changes, refusals};
+use crate::docker::restore::content;
+use crate::docker::spec_parts::{copy_part, set};
+use crate::docker::{Docker, DockerError, ServiceRevision};
 
 #[derive(Debug, thiserror::Error)]
 pub enum NotRestorable {
@@ -28,11 +28,12 @@ pub enum NotRestorable {
 impl Docker {
     /// Compares a release with the swarm as it is now.
     pub(crate) async fn propose_release(&self, choice: &ReleaseChoice) -> Result<Proposal, NotRestorable> {
-        let stored =
-            self.stored_releases(&choice.group).await?.0.remove(&choice.number).ok_or(NotRestorable::Unknown)?;
-        let content = stored.content.map_err(NotRestorable::Unreadable)?;
+        let releases = self.stored_releases(&choice.group).await?;
+        let stored = releases.0.get(&choice.number).ok_or(NotRestorable::Unknown)?;
+        let content = stored.content.as_ref().map_err(|fault| NotRestorable::Unreadable(*fault))?;
         let mut proposal = Proposal { files: vec![format!("release {}", choice.number)], ..Proposal::default() };
-        let mut lost = Vec::new();
+        let mut renewal = Renewal::new(self, &releases);
+        let mut unknown_parts = choice.without.clone();
         let has_ingress =
             content.services.iter().any(|service| refusals::uses_mesh(&service.spec)) && self.has_ingress().await?;
         for (stored, outline) in content.services.iter().zip(content.outline(None)) {
@@ -45,15 +46,15 @@ impl Docker {
                 continue;
             }
             let mut spec = stored.spec.clone();
-            let in_use = now.as_ref().map(|now| super::stored_form::ids(&now.spec)).unwrap_or_default();
-            lost.extend(self.renew_ids(&mut spec, &content.networks, &in_use).await?);
-            if let Some(now) = &now {
-                set(&mut spec, FORCE, now.spec.pointer(FORCE).cloned());
-                if spec.pointer(REPLICAS).is_some() {
-                    set(&mut spec, REPLICAS, now.spec.pointer(REPLICAS).cloned());
-                }
-                self.force_if_needed(&mut spec, now).await?;
-            }
+            // A service that was removed keeps the parts that it had last.
+            let mut released = releases.contents().flat_map(|content| &content.services);
+            let last =
+                released.find(|last| last.name() == name && last.standing == SpecStanding::Worked).unwrap_or(stored);
+            let present = now.as_ref().map_or(&last.spec, |now| &now.spec);
+            let used = leave_parts(&mut spec, present, [name, &outline.spec.short_name], &choice.without);
+            unknown_parts.retain(|part| !used.contains(&part));
+            renewal.renew_ids(&mut spec, now.as_ref()).await?;
+            self.fit_to_tasks(&mut spec, now.as_ref()).await?;
             proposal
                 .refusals
                 .extend(refusals::of_service(&spec, has_ingress).map(|refusal| (name.to_owned(), refusal)));
@@ -67,55 +68,65 @@ impl Docker {
                 }
             }
         }
-        proposal.release = Some(ProposedRelease { choice: choice.clone(), lost, without_login: Vec::new() });
+        let moved_networks = renewal.propose_networks(&mut proposal).await?;
+        proposal.release = Some(ProposedRelease {
+            choice: choice.clone(),
+            lost: renewal.lost,
+            unknown_parts,
+            moved_networks,
+            without_login: Vec::new(),
+        });
         Ok(proposal)
     }
 
-    /// Finds the networks, secrets and configs of a spec that were removed, and puts those of the same names in their places. That is
-    /// no news if the service has such a one `in_use` already.
-    async fn renew_ids(
-        &self,
-        spec: &mut Value,
-        networks: &BTreeMap<String, String>,
-        in_use: &[String],
-    ) -> Result<Vec<LostResource>, DockerError> {
-        let service = spec["Name"].as_str().unwrap_or_default().to_owned();
-        let mut lost = Vec::new();
-        for ((path, member), resource) in
-            REFERENCES.into_iter().zip([Resource::Network, Resource::Secret, Resource::Config])
-        {
-            for entry in objects(spec, path) {
-                let id = entry[member].as_str().unwrap_or_default().to_owned();
-                let word = resource.word();
-                if in_use.contains(&id)
-                    || if_found(
-                        self.get_bytes(&format!("reading a {word}"), &format!("/{word}s/{}", encoded(&id))).await,
-                    )?
-                    .is_some()
-                {
-                    continue;
-                }
-                let name = entry["SecretName"].as_str().or(entry["ConfigName"].as_str());
-                let name = name.unwrap_or(networks.get(&id).unwrap_or(&id)).to_owned();
-                let successor = self.resource(resource, &name).await?;
-                if let Some(found) = &successor {
-                    entry[member] = found.get("Id").unwrap_or(&found["ID"]).clone();
-                }
-                if in_use.iter().all(|id| entry[member] != **id) {
-                    lost.push(LostResource {
-                        service: service.clone(),
-                        resource,
-                        name,
-                        is_replaced: successor.is_some(),
-                    });
-                }
-            }
+    /// Keeps the replicas of a service and the tasks that run the release already, and starts no run of a scheduled one.
+    async fn fit_to_tasks(&self, spec: &mut Value, now: Option<&ServiceRevision>) -> Result<(), DockerError> {
+        let is_replicated = spec.pointer(REPLICAS).is_some();
+        let is_scheduled = is_replicated && spec["Labels"][SCHEDULER_LABEL] == "true";
+        if is_scheduled {
+            set(spec, REPLICAS, Some(0.into()));
         }
-        Ok(lost)
+        let Some(now) = now else { return Ok(()) };
+        copy(spec, &now.spec, FORCE);
+        if is_scheduled {
+            keep_if_alone(spec, &now.spec, REPLICAS);
+        } else if is_replicated {
+            copy(spec, &now.spec, REPLICAS);
+        }
+
+        let template = content(spec).text;
+        let tasks = self.tasks_of(&now.service.id).await?;
+        let survivor = tasks.iter().filter(|task| task.is_up() && !now.service.is_revision_of(task)).find(|task| {
+            task.rest.as_deref() == Some(&template)
+                && spec.pointer(IMAGE).is_some_and(|image| image == task.image.as_str())
+        });
+        if let Some(task) = survivor {
+            set(spec, FORCE, task.places.force.value.clone());
+        }
+        self.force_if_needed(spec, now).await
     }
 
     /// Lets the step of a proposed service send this login.
     pub(crate) fn propose_login(&self, service: &str, login: Redacted) {
         self.held().logins.insert(service.to_owned(), login);
     }
+}
+
+/// Gives a spec of a release the present values of the parts that some of these names mean, and returns those names.
+fn leave_parts<'a>(spec: &mut Value, present: &Value, service: [&str; 2], names: &'a [String]) -> Vec<&'a String> {
+    let mut used = Vec::new();
+    for change in changes(&canonical(present), &canonical(spec)) {
+        let sources = change.values.iter().flatten().map(String::as_str);
+        let referred: Vec<&str> = if change.key.name.is_empty() { Vec::new() } else { sources.collect() };
+        let part = NamedPart { service, key: &change.key, word: &change.word, referred: &referred };
+        for name in names.iter().filter(|name| part.is_meant_by(name)) {
+            used.push(name);
+            copy_part(spec, present, &change.key);
+            if change.key.path == IMAGE {
+                copy(spec, present, PLATFORMS);
+                copy(spec, present, STACK_IMAGE_LABEL);
+            }
+        }
+    }
+    used
 }

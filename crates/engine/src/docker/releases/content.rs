@@ -22,6 +22,9 @@ pub struct ReleaseContent {
     pub(in crate::docker) services: Vec<StoredService>,
     /// The names of the networks by their ids, which are all that a spec has.
     pub(in crate::docker) networks: BTreeMap<String, String>,
+    /// The requests that create the networks of the stack again, by their ids. Earlier programs stored none.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub(in crate::docker) own_networks: BTreeMap<String, Value>,
 }
 
 #[derive(Serialize, Deserialize)]
@@ -61,6 +64,7 @@ impl ReleaseContent {
                 spec: outline(&stored.spec),
                 workload: stored.workload,
                 standing: stored.standing,
+                crashed_later: false,
                 changes: earlier.map(|earlier| changes(&state(earlier), &state(&stored.spec))).unwrap_or_default(),
             }
         };

@@ -2,15 +2,17 @@
 //! question are asked for.
 
 mod content;
+mod ledger;
+pub(super) mod networks;
 mod seal;
 mod store;
 mod switch;
 
 use std::cmp::Reverse;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 pub use content::ReleaseContent;
-use pinnace_core::journal::{GroupReleases, Release, ReleaseFault, SkippedRelease};
+use pinnace_core::journal::{CrashMark, GroupReleases, Release, ReleaseFault, SkippedRelease};
 use pinnace_core::swarm::{GroupKey, Service};
 use pinnace_core::text::sanitize::clean;
 pub use seal::{ReleaseKey, ReleasePlace};
@@ -25,6 +27,9 @@ use super::{ConfigObject, Docker, DockerError, ServiceRevision};
 const PREFIX: &str = "pinnace.release.";
 /// The label that names the group, of which a config's name has only the hash.
 const GROUP: &str = "pinnace.release.group";
+
+/// How often another operator may get in first.
+const ATTEMPTS: usize = 3;
 
 fn prefix_of(group: &GroupKey) -> String {
     format!("{PREFIX}{}.", group.hash())
@@ -44,6 +49,7 @@ pub(super) struct StoredRelease {
     /// Without its data.
     config: ConfigObject,
     pub content: Result<ReleaseContent, ReleaseFault>,
+    marks: BTreeSet<CrashMark>,
 }
 
 /// The releases of a group by their numbers, with their values.
@@ -51,11 +57,18 @@ pub(super) struct StoredRelease {
 pub(super) struct StoredReleases(pub BTreeMap<u64, StoredRelease>);
 
 impl StoredReleases {
+    /// Iterates over the readable releases, from the one that was reached last.
+    pub fn contents(&self) -> impl Iterator<Item = &ReleaseContent> {
+        let mut all: Vec<&StoredRelease> = self.0.values().collect();
+        all.sort_by_key(|release| Reverse(release.config.index));
+        all.into_iter().filter_map(|release| release.content.as_ref().ok())
+    }
+
     fn outline(&self, present: &[ServiceRevision]) -> GroupReleases {
         let mut releases = GroupReleases::default();
         releases.present.extend(present.iter().map(|now| content::outline(&now.spec)));
         let mut before = None;
-        for (&number, StoredRelease { config, content }) in &self.0 {
+        for (&number, StoredRelease { config, content, .. }) in &self.0 {
             match content {
                 Err(fault) => releases.skipped.push(SkippedRelease { number, fault: *fault }),
                 Ok(content) => releases.kept.push(Release {
@@ -67,6 +80,7 @@ impl StoredReleases {
                 }),
             }
         }
+        releases.mark(&self.0.values().flat_map(|release| &release.marks).cloned().collect());
         // A return to a release writes its config again, and version indexes are those of one log.
         releases.kept.sort_by_key(|release| Reverse(self.0[&release.number].config.index));
         releases
@@ -86,7 +100,9 @@ impl Access {
         let place = ReleasePlace { swarm: &self.swarm, group, number };
         let switch = self.switch.as_ref().ok_or(ReleaseFault::KeyLost);
         let content = switch.and_then(|switch| ReleaseContent::open(&switch.key, place, &sealed));
-        Some((number, StoredRelease { config, content }))
+        let mut marks = self.switch.as_ref().map(|switch| switch.ledger(group).crashed).unwrap_or_default();
+        marks.retain(|mark| mark.release == number);
+        Some((number, StoredRelease { config, content, marks }))
     }
 }
 
@@ -146,11 +162,7 @@ impl Docker {
             return Ok(Vec::new());
         }
         let stored = self.stored_releases(&GroupKey::of(service)).await?;
-        Ok(stored
-            .0
-            .values()
-            .filter_map(|release| release.content.as_ref().ok()?.spec(&service.name).cloned())
-            .collect())
+        Ok(stored.contents().filter_map(|content| content.spec(&service.name).cloned()).collect())
     }
 
     pub async fn drop_release(&self, group: &GroupKey, number: u64) -> Result<(), DockerError> {

@@ -2,19 +2,17 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use pinnace_core::history::releases::{Capture, Keeping, next_number, surplus};
+use pinnace_core::history::releases::{Capture, Keeping, crash_marks, next_number, surplus};
 use pinnace_core::journal::{ReleaseFault, SpecStanding};
-use pinnace_core::swarm::GroupKey;
-use pinnace_core::world::Observation;
-use serde_json::json;
+use pinnace_core::swarm::{GroupKey, GroupKind, STACK};
+use serde_json::{Value, json};
 
 use super::content::StoredService;
-use super::{GROUP, ReleaseContent, ReleasePlace, prefix_of};
+use super::networks::creation_request;
+use super::{ATTEMPTS, GROUP, ReleaseContent, ReleasePlace, prefix_of};
+use crate::docker::client::encoded;
 use crate::docker::spec_parts::NETWORKS;
 use crate::docker::{Docker, DockerError, ServiceRevision};
-
-/// How often another operator may get in first.
-const ATTEMPTS: usize = 3;
 
 /// The release that has what works in a group.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -65,8 +63,11 @@ impl Docker {
         if !capture.is_about(present.iter().map(|now| &now.service)) {
             return Ok(None);
         }
-        let releases = stored.outline(&present);
-        Ok(match Keeping::decide(capture, &releases) {
+        let mut releases = stored.outline(&present);
+        let mut ledger = switch.ledger(group);
+        ledger.crashed = crash_marks(capture, &releases);
+        releases.mark(&ledger.crashed);
+        let kept = match Keeping::decide(capture, &releases) {
             Keeping::Nothing => None,
             Keeping::Unchanged(number) => Some(KeptRelease { number, is_new: false }),
             Keeping::Returned(number) => {
@@ -75,7 +76,7 @@ impl Docker {
                 Some(KeptRelease { number, is_new: false })
             }
             Keeping::New(standings) => {
-                let number = next_number(&releases, switch.dropped(group));
+                let number = next_number(&releases, switch.dropped(group).max(ledger.last));
                 let content = json!(self.release_content(capture, present, standings).await?).to_string();
                 let place = ReleasePlace { swarm: &access.swarm, group, number };
                 let sealed = switch.key.seal(place, content.as_bytes()).map_err(NotKept::Unfit)?;
@@ -83,7 +84,17 @@ impl Docker {
                 self.create_config(&format!("{}{number}", prefix_of(group)), &labels, &sealed).await?;
                 Some(KeptRelease { number, is_new: true })
             }
-        })
+        };
+
+        if !switch.misses_last(&ledger, &stored.0.keys().copied().collect::<Vec<_>>()) {
+            let numbers = releases.kept.iter().map(|release| release.number).chain(kept.map(|kept| kept.number));
+            ledger.last = numbers.max().unwrap_or(ledger.last);
+        }
+        // The release counts without it, and the next capture writes it again.
+        if let Err(fault) = self.write_ledger(switch, &ledger).await {
+            tracing::warn!(%fault, "cannot note the releases of {group}");
+        }
+        Ok(kept)
     }
 
     async fn release_content(
@@ -95,7 +106,7 @@ impl Docker {
         let mut ids = BTreeSet::new();
         let mut services = Vec::new();
         for (now, standing) in present.into_iter().zip(standings) {
-            let attachments = now.spec.pointer(NETWORKS).and_then(serde_json::Value::as_array).into_iter().flatten();
+            let attachments = now.spec.pointer(NETWORKS).and_then(Value::as_array).into_iter().flatten();
             ids.extend(attachments.filter_map(|attachment| attachment["Target"].as_str().map(str::to_owned)));
             services.push(StoredService {
                 workload: capture.services[&now.service.name].workload,
@@ -104,15 +115,20 @@ impl Docker {
             });
         }
         let mut networks = BTreeMap::new();
+        let mut own_networks = BTreeMap::new();
         for id in ids {
-            // The name only helps once the network is removed, and is no reason to go without a release.
-            match self.observe_network(&id).await {
-                Ok(Observation::Network { name: Some(name), .. }) => drop(networks.insert(id, name)),
-                Err(fault) if !fault.is_final() => return Err(fault),
-                _ => {}
+            // It only helps once the network is removed, and is no reason to go without a release.
+            let network: Value = match self.get("reading a network", &format!("/networks/{}", encoded(&id))).await {
+                Ok(network) => network,
+                Err(fault) if fault.is_final() => continue,
+                Err(fault) => return Err(fault),
+            };
+            if capture.group.kind == GroupKind::Stack && network["Labels"][STACK] == *capture.group.name {
+                own_networks.insert(id.clone(), creation_request(&network));
             }
+            networks.extend(network["Name"].as_str().map(|name| (id, name.to_owned())));
         }
-        Ok(ReleaseContent { by: self.process().operator(), services, networks })
+        Ok(ReleaseContent { by: self.process().operator(), services, networks, own_networks })
     }
 
     async fn prune_releases(&self, group: &GroupKey) -> Result<(), DockerError> {

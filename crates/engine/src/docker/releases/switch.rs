@@ -1,5 +1,7 @@
 //! The service whose label is the key of all releases. That it exists is what enables them, for every manager and pipeline.
 
+use std::collections::BTreeMap;
+
 use bytes::Bytes;
 use http::Method;
 use pinnace_core::plan::ObjectStep;
@@ -20,19 +22,24 @@ pub(super) struct Switch {
     pub key: ReleaseKey,
     /// The number of releases for each group.
     pub keep: usize,
-    service: Service,
+    revision: ServiceRevision,
 }
 
 impl Switch {
-    fn of(service: &Service) -> Option<Self> {
+    fn of(revision: ServiceRevision) -> Option<Self> {
+        let service = &revision.service;
         let key = ReleaseKey::parse(service.label(KEY)?)?;
         let keep = service.label(KEEP).and_then(|text| text.parse().ok()).filter(|keep| *keep > 0);
-        Some(Self { key, keep: keep.unwrap_or(KEPT_BY_DEFAULT), service: service.clone() })
+        Some(Self { key, keep: keep.unwrap_or(KEPT_BY_DEFAULT), revision })
+    }
+
+    pub fn labels(&self) -> &BTreeMap<String, String> {
+        &self.revision.service.labels
     }
 
     /// Returns the highest number of a release that an operator dropped.
     pub fn dropped(&self, group: &GroupKey) -> u64 {
-        self.service.label(&format!("{DROPPED}{}", group.hash())).and_then(|text| text.parse().ok()).unwrap_or(0)
+        self.labels().get(&format!("{DROPPED}{}", group.hash())).and_then(|text| text.parse().ok()).unwrap_or(0)
     }
 }
 
@@ -42,7 +49,7 @@ pub(in crate::docker) fn is_key_service(service: &Service) -> bool {
 }
 
 pub(in crate::docker) fn holds_key(service: &Service) -> bool {
-    is_key_service(service) && Switch::of(service).is_some()
+    is_key_service(service) && service.label(KEY).and_then(ReleaseKey::parse).is_some()
 }
 
 impl Docker {
@@ -51,7 +58,15 @@ impl Docker {
     }
 
     pub(super) async fn release_switch(&self) -> Result<Option<Switch>, DockerError> {
-        Ok(self.key_service().await?.and_then(|found| Switch::of(&found.service)))
+        Ok(self.key_service().await?.and_then(Switch::of))
+    }
+
+    /// Writes a label of the key's service, at the version that was read.
+    pub(super) async fn set_key_label(&self, switch: &Switch, label: &str, value: String) -> Result<(), DockerError> {
+        let mut spec = switch.revision.spec.clone();
+        spec["Labels"][label] = value.into();
+        let what = format!("updating service {KEY_SERVICE}");
+        self.post_body(&what, &switch.revision, spec.to_string(), &UpdateCredentials::Stored, "").await.map(drop)
     }
 
     /// Creates the key unless there is one, and returns how many releases a group keeps; `None` if a service without a key has the
@@ -76,24 +91,19 @@ impl Docker {
                 _ => {}
             }
         }
-        let Some(found) = self.key_service().await? else { return Ok(None) };
-        let Some(switch) = Switch::of(&found.service) else { return Ok(None) };
+        let Some(switch) = self.release_switch().await? else { return Ok(None) };
         if let Some(keep) = keep.filter(|keep| *keep != switch.keep) {
-            let mut spec = found.spec.clone();
-            spec["Labels"][KEEP] = keep.to_string().into();
-            self.post_body(what, &found, spec.to_string(), &UpdateCredentials::Stored, "").await?;
+            self.set_key_label(&switch, KEEP, keep.to_string()).await?;
         }
         Ok(Some(keep.unwrap_or(switch.keep)))
     }
 
     /// Keeps later releases from taking a number again, which somebody may have noted.
     pub async fn retire_release_number(&self, group: &GroupKey, number: u64) -> Result<(), DockerError> {
-        let is_lower =
-            |found: &ServiceRevision| Switch::of(&found.service).is_some_and(|switch| switch.dropped(group) < number);
-        if let Some(found) = self.key_service().await?.filter(is_lower) {
-            let mut spec = found.spec.clone();
-            spec["Labels"][format!("{DROPPED}{}", group.hash())] = number.to_string().into();
-            self.post_body("dropping a release", &found, spec.to_string(), &UpdateCredentials::Stored, "").await?;
+        if let Some(switch) = self.release_switch().await?
+            && switch.dropped(group) < number
+        {
+            self.set_key_label(&switch, &format!("{DROPPED}{}", group.hash()), number.to_string()).await?;
         }
         Ok(())
     }

@@ -1,6 +1,7 @@
 //! The list of a group's releases, with all changes of the chosen one below it.
 
 use pinnace_core::history::releases::ReleaseRow;
+use pinnace_core::journal::ReleaseLoss;
 use pinnace_core::text::name_list::counted;
 use pinnace_core::text::sanitize::clean;
 use pinnace_core::time::age;
@@ -40,7 +41,9 @@ pub fn view(frame: &mut Frame<'_>, area: Rect, model: &Model, screen: &ReleasesS
 fn summary(model: &Model, screen: &ReleasesState) -> (StyleRole, String) {
     let world = &model.clusters[screen.cluster].world;
     let releases = world.releases(&screen.group);
-    if !world.keeps_releases() {
+    if let Some(loss @ ReleaseLoss::Key) = world.release_loss() {
+        (StyleRole::Warning, loss.describe())
+    } else if !world.keeps_releases() {
         (StyleRole::Text, "This swarm keeps no releases. To start, run `pinnace releases enable`.".to_owned())
     } else if screen.is_proposing || world.release_query(&screen.group).is_some() {
         (StyleRole::Waiting, "reading the releases …".to_owned())

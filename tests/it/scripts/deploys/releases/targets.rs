@@ -44,7 +44,7 @@ async fn a_crash_loop_for_want_of_another_service_marks_nothing() {
     run(&operator, &["set", "shop_api", "--env-add=SIM_USES=web:1"]).await.exit(0);
     meddle(&swarm, "shop_web", |spec| spec["Mode"]["Replicated"]["Replicas"] = json!(0));
     pass(120).await;
-    says(&run(&operator, &["status"]).await, &["crash-loop"]);
+    says(&run(&operator, &["status"]).await, &["crashes in"]);
     run(&operator, &["record"]).await.exit(0);
     assert_eq!(listed(&swarm).await["releases"][0]["services"][0]["crashed_later"], false);
 }
@@ -73,7 +73,7 @@ async fn a_replaced_password_returns_only_with_an_acknowledgement() {
     assert_eq!(warnings(&operator, &["rollback", "shop_api"]).await, ["old-password"]);
     let restore = ["rollback", "shop", "--release=1"];
     insta::assert_snapshot!(run(&operator, &restore).await.exit(3).out);
-    says(&run(&operator, &[&restore[..], &["--without=PASWORD", "--ack"]].concat()).await.exit(3), &["no such part"]);
+    says(&run(&operator, &[&restore[..], &["--without=PASWORD", "--ack"]].concat()).await.exit(1), &["no such part"]);
 
     for is_removed in [false, true] {
         if is_removed {

@@ -7,8 +7,8 @@ use serde::{Deserialize, Serialize};
 use super::Describe;
 use crate::plan::{
     CandidateNode, DelegatedStep, Direction, EditedObject, HeldValues, ImageRecord, Inverse, Pace, PaceMeans,
-    PartChange, Restore, Rewrite, SpecChange, SpecEdit, SpecImage, Step, StepAction, StepKind, StepParts, StepService,
-    Target, Values,
+    PartChange, PlannedPart, Restore, Rewrite, SpecChange, SpecEdit, SpecImage, Step, StepAction, StepKind, StepParts,
+    StepService, Target, Values,
 };
 use crate::reference::digest_of;
 use crate::swarm::{
@@ -98,6 +98,14 @@ impl ImageStep {
         match &self.rewrite {
             Some(rewrite) => Some([&rewrite.from.revision, &rewrite.to.revision]),
             None => self.restore().map(|restore| [&restore.from.copy, &restore.to.copy]),
+        }
+    }
+
+    /// Lists the parts beside the image that it restores or rewrites.
+    pub(crate) fn other_parts(&self) -> Vec<PlannedPart> {
+        match &self.rewrite {
+            Some(rewrite) => rewrite.parts(),
+            None => self.parts.iter().flat_map(|parts| parts.others(true)).cloned().collect(),
         }
     }
 

@@ -71,6 +71,11 @@ impl Restore {
 }
 
 impl PlannedPart {
+    /// Names some parts: `environment DB_URL · secret db_pw_v3 → v2`.
+    pub(crate) fn join<'a>(parts: impl IntoIterator<Item = &'a Self>) -> String {
+        join_parts(parts.into_iter().map(|part| (part.word.as_str(), part.detail.as_str())))
+    }
+
     pub fn is_image(&self) -> bool {
         self.key.path == IMAGE
     }
@@ -90,7 +95,7 @@ impl StepParts {
 
     /// Describes the parts besides the image that are restored, or those that stay; empty if there are none.
     pub fn describe(&self, is_taken: bool) -> String {
-        join_parts(self.others(is_taken).map(|part| (part.word.as_str(), part.detail.as_str())))
+        PlannedPart::join(self.others(is_taken))
     }
 
     /// Returns the copy that a step needs in a direction; `None` if it restores no template.

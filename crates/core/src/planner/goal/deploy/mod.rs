@@ -40,6 +40,7 @@ pub(crate) fn deploy(input: &Inputs<'_>, draft: &mut Draft<'_>, proposal: &Propo
     }
     if let Some(restored) = &proposal.release {
         source.release = Some(restored.choice.number);
+        source.without.clone_from(&restored.choice.without);
         source.skipped = release::explain(input, draft, proposal, restored);
     }
     for proposed in &proposal.services {
@@ -87,6 +88,9 @@ pub(crate) fn deploy(input: &Inputs<'_>, draft: &mut Draft<'_>, proposal: &Propo
         step.remarks.extend(jobs::remark(input, step));
     }
     draft.steps.sort_by_cached_key(|step| (step.stage(), step.name.clone()));
+    if let Some(restored) = &proposal.release {
+        release::finish_steps(input, draft, restored);
+    }
     for name in &input.options.left_out {
         draft.findings.push(Finding::new(Severity::Info, Code::LeftOut, clean(name), "left out by `--skip`"));
         source.skipped.push(name.clone());
@@ -202,6 +206,7 @@ fn push_rewrite(
         draft.findings.push(about(service, Severity::Warning, Code::DatabaseMounts, message).hint(hint));
     }
     let mut result = after.clone();
+    image.undoes_rollback = input.restores_release() && release::undoes_rollback(input, service, proposed);
     if input.restores_release() && workload == Workload::Server {
         image.pace = release::pace(input, service, after, effect);
     }

@@ -1,10 +1,15 @@
 //! What the restore of a release leaves as it is, and what it lacks. Its steps are those of any deploy.
 
 use crate::finding::{Code, Finding, Severity};
+use crate::history::{self, returned};
 use crate::journal::{Release, SpecOutline};
-use crate::plan::{LostResource, Pace, PaceChoice, Proposal, ProposedRelease, Resource, Rotation, TaskImpact};
-use crate::planner::check::data_step;
+use crate::plan::{
+    LostResource, Pace, PaceChoice, Proposal, ProposedRelease, ProposedService, Resource, Rotation, ServiceFate,
+    TaskImpact,
+};
 use crate::planner::check::image_check_input::ImageCheckReason;
+use crate::planner::check::{data_step, old_passwords};
+use crate::planner::goal::releases::release_age;
 use crate::planner::{Draft, Inputs, about};
 use crate::reference::{ImageRef, short};
 use crate::swarm::{GroupKind, STACK, Service};
@@ -22,8 +27,19 @@ pub(super) fn explain(
     restored: &ProposedRelease,
 ) -> Vec<String> {
     draft.findings.extend(restored.lost.iter().filter_map(|lost| lost_resource(input, lost)));
+    for name in &restored.unknown_parts {
+        let finding = Finding::new(Severity::Error, Code::PartMissing, clean(name), "this plan has no such part");
+        draft.findings.push(finding.hint("use a name from the plan, such as that of a variable"));
+    }
+    for name in &restored.moved_networks {
+        let message = "it gets another subnet, because another network has its addresses now";
+        draft.findings.push(Finding::new(Severity::Info, Code::PartMissing, clean(name), message));
+    }
     for proposed in &proposal.services {
         let service = &proposed.after;
+        if proposed.fate != ServiceFate::Unchanged {
+            draft.findings.extend(doubts(input, proposed, restored.choice.number));
+        }
         draft.findings.extend(newer_data(input, service));
         let host = ImageRef::parse(service.image()).map(|image| image.host).unwrap_or_default();
         if restored.without_login.contains(&service.name) {
@@ -69,6 +85,44 @@ pub(super) fn explain(
     left_out
 }
 
+/// Warns of what has become known against a spec since its release.
+fn doubts(input: &Inputs<'_>, proposed: &ProposedService, number: u64) -> Vec<Finding> {
+    let service = &proposed.after;
+    let releases = input.world.releases(input.group);
+    let present = releases.present(&service.name).map_or(&[][..], |spec| &spec.content.template.parts);
+    let mut found = Vec::from_iter(old_passwords::check(input, service, present, &proposed.content.template.parts));
+    if releases
+        .find(number)
+        .and_then(|release| release.service(&service.name))
+        .is_some_and(|stored| stored.crashed_later)
+    {
+        let message = format!("it was seen in a crash loop with release {number}");
+        let hint = format!("`pinnace releases {}` lists the others", quoted(&input.group.to_string()));
+        found.push(about(service, Severity::Warning, Code::FailedHere, message).hint(hint));
+    }
+    found
+}
+
+/// Gives the steps the age of their release. Networks that get any free subnet come last, so that they take none of the others'.
+pub(super) fn finish_steps(input: &Inputs<'_>, draft: &mut Draft<'_>, restored: &ProposedRelease) {
+    draft
+        .steps
+        .sort_by_key(|step| (step.stage(), step.object().is_some() && restored.moved_networks.contains(&step.name)));
+    if let Some(age) = release_age(input, restored.choice.number) {
+        for step in draft.steps.iter_mut().filter(|step| step.changes_service()) {
+            step.tell_age(age.clone());
+        }
+    }
+}
+
+/// Returns whether a release has what a rollback took out of a service.
+pub(super) fn undoes_rollback(input: &Inputs<'_>, service: &Service, proposed: &ProposedService) -> bool {
+    let Inputs { world, group, .. } = *input;
+    let image = proposed.after.image();
+    (image != service.image() && history::undoes_rollback(world, group, service, image))
+        || returned::brought_back(world, group, service, image, &proposed.content).is_some()
+}
+
 /// Returns the pace of a server, which is that of any rollback. A canary's hold and release have policies of their own.
 pub(super) fn pace(input: &Inputs<'_>, service: &Service, after: &Service, effect: TaskImpact) -> Option<Pace> {
     let care = &input.options.care;
@@ -81,8 +135,8 @@ pub(super) fn pace(input: &Inputs<'_>, service: &Service, after: &Service, effec
 /// Holds a database that comes back against the last version that ran: its volume has outlived the service.
 fn newer_data(input: &Inputs<'_>, service: &Service) -> Option<Finding> {
     let is_removed = !input.world.services.contains_key(&service.id);
-    let (_, last) = input.world.releases(input.group).worked(&service.name).next().filter(|_| is_removed)?;
-    let removed = Service { places: last.places.clone(), ..service.clone() };
+    let (_, last) = input.world.releases(input.group).passed(&service.name).next().filter(|_| is_removed)?;
+    let removed = Service { places: last.spec.places.clone(), ..service.clone() };
     let image = ImageRef::parse(service.image()).ok()?;
     let case = input.image_case(&removed, &image, ImageCheckReason::Back);
     Some(data_step::check(&case, &removed)?.about(&[service], input.world))
@@ -124,14 +178,21 @@ fn lost_resource(input: &Inputs<'_>, lost: &LostResource) -> Option<Finding> {
         label = format!("{label} --label {}", quoted(&format!("{}={base}", Rotation::VERSION_OF)));
     }
     let (severity, what, hint) = match (lost.resource, lost.is_replaced) {
-        (Resource::Network, true) => return None,
+        (Resource::Network, true) if lost.lost_protection.is_empty() => return None,
+        (Resource::Network, true) => (
+            Severity::Warning,
+            &*format!("is no longer {}", lost.lost_protection.join(" or ")),
+            format!("after `docker network rm {name}`, the restore creates it as it was"),
+        ),
         (_, true) => {
             (Severity::Warning, "was created again since", "make sure that its content fits this release".to_owned())
         }
         (Resource::Network, false) => (
             Severity::Error,
             "was removed",
-            format!("create it again: `docker network create --driver overlay{label} {name}`"),
+            format!(
+                "create it again with the options that it had, such as `--internal`: `docker network create --driver overlay{label} {name}`"
+            ),
         ),
         (_, false) => {
             (Severity::Error, "was removed", format!("create it again: `docker {word} create{label} {name} FILE`"))

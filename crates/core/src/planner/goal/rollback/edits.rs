@@ -8,9 +8,7 @@ use crate::history::{
     RollbackTarget, TargetSearch, before_last_edit, describe_edits, has_gone_back, widen_to_last_deploy,
 };
 use crate::plan::Step;
-use crate::planner::about;
-use crate::planner::draft::Draft;
-use crate::planner::inputs::Inputs;
+use crate::planner::{Draft, Inputs, about};
 use crate::swarm::{Service, SpecDifference, is_bookkeeping};
 use crate::text::{Hint, quoted};
 

@@ -1,6 +1,7 @@
 //! The steps of a rollback, and what is in doubt about their targets.
 
 mod dead_ends;
+mod distance;
 mod edits;
 pub(super) mod named_targets;
 pub(super) mod parts;
@@ -33,7 +34,7 @@ use crate::planner::goal::rollback::root_causes::{check_cause, want_causes};
 use crate::planner::goal::rollback::targets::{default_targets, is_spared};
 use crate::planner::order::patroni::survey;
 use crate::planner::{Draft, Inputs, about, check};
-use crate::reference::{ImageRef, is_named, same, short};
+use crate::reference::{ImageRef, same};
 use crate::swarm::{Database, STACK_IMAGE, Service, member_of};
 use crate::text::hint::{Control, Hint};
 use crate::timeline::{RunVerdict, Workload};
@@ -97,10 +98,9 @@ pub(crate) fn back(input: &Inputs<'_>, draft: &mut Draft<'_>, scope: &Scope, to:
         }
         if to.is_none() && way.places.image != service.image() {
             draft.wants.extend(way.digest_queries(input.world, input.facts, input.group, service));
-            draft.findings.extend(skipped_image(input, service, way));
         }
         if to.is_none() {
-            draft.findings.extend(skipped_revision(input, service, way));
+            distance::check(input, draft, service, way);
             check_cause(input, draft, scope, service, passed_previous(input, service, way).is_some());
         }
         if targets::is_whole_stack(input, scope) && periodic::is_idle(input, service) {
@@ -142,32 +142,6 @@ pub(super) fn spare_job(input: &Inputs<'_>, draft: &mut Draft<'_>, scope: &Scope
             .push(finding.service_hint(|name| format!("if that does no harm, ask for it: `pinnace rollback {name}`")));
     }
     stays
-}
-
-/// Names the previous spec's image if a target is older, and nothing is known against it: a crash loop may have pushed its proof out.
-fn skipped_image(input: &Inputs<'_>, service: &Service, way: &RollbackTarget) -> Option<Finding> {
-    let image = &service.previous.as_ref()?.image;
-    let is_skipped =
-        service.rollback().is_none() && !is_named(image, &way.places.image) && !is_named(image, service.image());
-    (is_skipped && evidence(input.world, input.group, service, image).verdict == RunVerdict::NotKnown).then(|| {
-        let message = format!("this goes back past {}, which is not known to have run", short(image));
-        about(service, Severity::Info, Code::NotKnownToRun, message)
-            .hint("if that one worked, choose it with " + Control::Candidates.or("--to"))
-    })
-}
-
-/// Names the previous spec if a release is preferred to it for want of proof, and its image does not tell it apart.
-fn skipped_revision(input: &Inputs<'_>, service: &Service, way: &RollbackTarget) -> Option<Finding> {
-    let target = way.revision.as_ref().filter(|target| matches!(target.source, CandidateSource::Release(_)))?;
-    let previous = &passed_previous(input, service, way)?;
-    (previous.verdict == RunVerdict::NotKnown && skipped_image(input, service, way).is_none()).then(|| {
-        let message = format!(
-            "this goes back past the previous spec, which is not known to have run: {}",
-            target.describe_change(previous)
-        );
-        about(service, Severity::Info, Code::NotKnownToRun, message)
-            .hint("if that one worked, choose it with " + Control::Candidates.or(format!("--to {}", previous.id())))
-    })
 }
 
 /// Returns the previous spec, if a rollback goes to another revision.
@@ -303,6 +277,9 @@ pub(crate) fn roll_back(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Ser
     push_step(input, draft, service, &places, action, reasons, chosen);
     restore_settings(input, draft, service, way);
     restore_stack_image(input, draft, service, way);
+    if let Some((step, age)) = draft.steps.last_mut().zip(distance::describe_age(input, way)) {
+        step.tell_age(age);
+    }
     if let Some(step) = draft.steps.last_mut().filter(|step| step.action != StepAction::None).and_then(Step::image_mut)
     {
         let undoes_image = !keeps_image && undoes_rollback(input.world, input.group, service, &places.image);

@@ -4,11 +4,12 @@ use std::collections::BTreeSet;
 
 use crate::finding::{Code, Finding, Severity};
 use crate::history::{
-    CandidateSource, Revision, RollbackTarget, before_last_edit, changed_amounts, field_word, is_failing, offered,
+    CandidateSource, NamedPart, Revision, RollbackTarget, before_last_edit, changed_amounts, is_failing, offered,
     part_words, revisions,
 };
 use crate::image::registry::FactQuery;
 use crate::plan::{PlannedPart, Restore, RestoreEnd, StepParts};
+use crate::planner::check::old_passwords;
 use crate::planner::{Draft, Inputs, about};
 use crate::reference::{apart, same};
 use crate::swarm::{
@@ -93,10 +94,16 @@ pub(crate) fn choose_parts(
     });
     let is_source = taken.len() == differences.len() && same(image, &source.places.image);
     let keeps_ports = differences.iter().any(|one| one.key.path == PORTS && !is_taken(one.key));
-    let has_run = !keeps_ports && all.iter().any(|one| one.verdict == RunVerdict::Ran && one.is(image, &to));
+    // A task does not show which ports and labels it ran with.
+    let template_only = SpecCopy { outer: None, ..to.clone() };
+    let is_result =
+        |revision: &Revision| revision.is(image, if revision.outer.is_some() { &to } else { &template_only });
+    let has_run = !keeps_ports && all.iter().any(|one| one.verdict == RunVerdict::Ran && is_result(one));
     let found_in = source.source.label().to_owned();
     let parts = StepParts { list, source: source.copy(with_outer), found_in, restore };
     check_parts(input, draft, service, &parts, &lost, is_source || has_run);
+    let template = mixed_parts(&present.template.parts, &taken, true);
+    draft.findings.extend(old_passwords::check(input, service, &present.template.parts, &template));
     let result = if restores { projected(service, source, &taken, to.text) } else { service.clone() };
     Some(ChosenParts { parts, places, result })
 }
@@ -121,14 +128,11 @@ fn chosen_for(
     part: &PlannedPart,
     referred: &[&str],
 ) -> Option<bool> {
-    let words = [part.word.replace(' ', "-"), field_word(&part.key.path).replace(' ', "-")];
-    let name = part.name();
-    let names = || [name.as_str(), "all", &part.key.name].into_iter().chain(words.iter().map(String::as_str));
+    let member = member_of(service);
+    let part = NamedPart { service: [&service.name, &member], key: &part.key, word: &part.word, referred };
     let mut chosen = None;
     for choice in &input.options.rollback.parts {
-        let of_service = |prefix: String| choice.name.strip_prefix(&format!("{prefix}:"));
-        let own = of_service(service.name.clone()).or_else(|| of_service(member_of(service)));
-        if names().chain(referred.iter().copied()).any(|name| name == own.unwrap_or(&choice.name)) {
+        if part.is_meant_by(&choice.name) {
             draft.used_choices.insert(choice.name.clone());
             chosen = Some(choice.is_taken);
         }
@@ -219,15 +223,18 @@ fn end(copy: SpecCopy, places: &EditableFields) -> RestoreEnd {
     RestoreEnd { copy, platforms, force: places.force.value.clone() }
 }
 
+/// Returns the parts of a template, or those beside it, with some replaced.
+fn mixed_parts(own: &[SpecPart], taken: &[PartDifference<'_>], in_template: bool) -> Vec<SpecPart> {
+    let kept = own.iter().filter(|part| taken.iter().all(|one| *one.key != part.key));
+    let restored = taken.iter().filter_map(|one| one.to).filter(|part| part.key.is_in_template() == in_template);
+    let mut parts: Vec<SpecPart> = kept.chain(restored).cloned().collect();
+    parts.sort_by(|part, other| part.key.cmp(&other.key));
+    parts
+}
+
 /// Returns the hashes of a revision with some parts replaced. `text` is that of the result's template, if a copy has it.
 fn mixed(present: &Revision, taken: &[PartDifference<'_>], text: Option<&UntouchedHash>, with_outer: bool) -> SpecCopy {
-    let hash = |own: &[SpecPart], in_template: bool| {
-        let kept = own.iter().filter(|part| taken.iter().all(|one| *one.key != part.key));
-        let restored = taken.iter().filter_map(|one| one.to).filter(|part| part.key.is_in_template() == in_template);
-        let mut parts: Vec<&SpecPart> = kept.chain(restored).collect();
-        parts.sort_by_key(|part| &part.key);
-        PartsHash::of(parts)
-    };
+    let hash = |own: &[SpecPart], in_template: bool| PartsHash::of(&mixed_parts(own, taken, in_template));
     let outer = if with_outer { present.outer.as_ref().map(|outer| hash(&outer.parts, false)) } else { None };
     SpecCopy { template: hash(&present.template.parts, true), outer, text: text.cloned() }
 }

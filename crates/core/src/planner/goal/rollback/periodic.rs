@@ -4,8 +4,7 @@ use serde_json::json;
 
 use crate::history::{CandidateSource, RollbackTarget, failed_here, has_gone_back};
 use crate::plan::{Remark, SpecEdit};
-use crate::planner::draft::Draft;
-use crate::planner::inputs::Inputs;
+use crate::planner::{Draft, Inputs};
 use crate::swarm::{MODE, Service, ServiceMode};
 use crate::timeline::Workload;
 

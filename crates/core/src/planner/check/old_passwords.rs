@@ -1,0 +1,116 @@
+//! A password that was replaced may have leaked, and has likely stopped working. No rollback brings one back unasked.
+
+use crate::diagnosis::cause::breaks_others;
+use crate::finding::{Code, Finding, Severity};
+use crate::planner::{Inputs, about};
+use crate::swarm::{Service, SpecPart, part_differences};
+use crate::text::{Control, Hint, clean, quoted};
+
+/// Warns if a service that has the `present` parts would get a password which a spec that worked had replaced.
+pub(crate) fn check(
+    input: &Inputs<'_>,
+    service: &Service,
+    present: &[SpecPart],
+    target: &[SpecPart],
+) -> Option<Finding> {
+    let world = input.world;
+    let released: Vec<&[SpecPart]> = world
+        .releases(input.group)
+        .passed(&service.name)
+        .map(|(_, stored)| &stored.spec.content.template.parts[..])
+        .collect();
+    let mut old = released.first().map(|last| replaced(last, target)).unwrap_or_default();
+    // One that no release has is newer than they are.
+    old.retain(|part| released.iter().any(|parts| parts.contains(part)));
+
+    let is_failed_deploy = !input.options.rollback.failed.is_empty()
+        || input.members().any(|member| world.is_unsettled(member))
+        || breaks_others(world, service);
+    if !is_failed_deploy {
+        old.extend(replaced(present, target));
+    }
+    old.retain(|part| present.iter().all(|now| now.key != part.key || now.password() != part.password()));
+    old.sort_by_key(|part| &part.key);
+    old.dedup();
+    if old.is_empty() {
+        return None;
+    }
+
+    let names: Vec<&str> = old.iter().map(|part| part.referred_name().unwrap_or(&part.key.name)).collect();
+    let message =
+        format!("this brings back a password or secret that a working release replaced: {}", names.join(", "));
+    // The successor of a secret may be another part.
+    let mut choices: Vec<&str> =
+        old.iter().map(|part| if is_secret(part) { "secrets" } else { &part.key.name }).collect();
+    choices.dedup();
+    let option = format!("--without {}", quoted(&choices.join(",")));
+    let how = match input.proposal.and_then(|proposal| proposal.release.as_ref()) {
+        Some(release) => {
+            let command = format!(
+                "`pinnace rollback {} --release {} {option}`",
+                quoted(&input.group.to_string()),
+                release.choice.number
+            );
+            Hint::from(format!("`{option}`")).in_console(command)
+        }
+        None => Control::ToggleFold.or(option),
+    };
+    Some(about(service, Severity::Warning, Code::OldPassword, clean(&message)).hint("keep the current one with " + how))
+}
+
+fn is_secret(part: &SpecPart) -> bool {
+    part.referred_name().is_some() && part.password().is_some()
+}
+
+/// Returns the parts of an earlier spec in whose place a later one has another password. A new secret may have any name.
+fn replaced<'a>(later: &'a [SpecPart], earlier: &'a [SpecPart]) -> Vec<&'a SpecPart> {
+    let differences = part_differences(earlier, later);
+    let has_new_secret = differences.iter().any(|part| part.from.is_none() && part.to.is_some_and(is_secret));
+    let mut found = Vec::new();
+    for difference in differences {
+        let Some(old) = difference.from.filter(|old| old.password().is_some()) else { continue };
+        let is_replaced = match difference.to.and_then(SpecPart::password) {
+            Some(new) => Some(new) != old.password(),
+            None => has_new_secret && is_secret(old),
+        };
+        if is_replaced {
+            found.push(old);
+        }
+    }
+    found
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::swarm::{Fingerprint, PartKey, Secrecy};
+
+    #[test]
+    fn only_another_password_replaces_one() {
+        for (name, earlier, later, expected) in [
+            ("DB_PASSWORD", "winter", "summer", true),
+            ("STRIPE_API_KEY", "a1b2c3", "d4e5f6", true),
+            ("DATABASE_URL", "postgres://app:winter@db/shop", "postgres://app:summer@db/shop", true),
+            ("REDIS_URL", "redis://:winter@cache", "redis://:summer@cache", true),
+            ("DSN", "Host=db;Password=winter;Pool=5", "Host=db;Password=summer;Pool=5", true),
+            ("DSN", "Host=db;Password=winter;Pool=5", "Host=db;Password=winter;Pool=9", false),
+            ("DATABASE_URL", "postgres://app:winter@db/shop", "postgres://app:winter@other/shop", false),
+            ("PROFILE", "http://web:80/users/a@b", "http://web:81/users/a@b", false),
+            ("DB_PASSWORD", "winter", "", false),
+            ("DB_PASSWORD_FILE", "/run/a", "/run/b", false),
+            ("TOKEN_TTL", "60", "3600", false),
+            ("GIT_SHA", "1360f43", "7056e5c", false),
+        ] {
+            let [earlier, later] = [earlier, later].map(|value| {
+                let key = PartKey { path: String::new(), name: name.to_owned() };
+                [SpecPart {
+                    key,
+                    fingerprint: Fingerprint::of(value),
+                    references: Vec::new(),
+                    secrecy: Secrecy::of(value),
+                }]
+            });
+            assert_eq!(replaced(&later, &earlier).len(), usize::from(expected), "{name}");
+        }
+    }
+}

@@ -1,0 +1,60 @@
+//! How far back a target lies: its age, and the deploys and releases that a rollback to it passes over.
+
+use crate::finding::{Code, Severity};
+use crate::history::{CandidateSource, RollbackTarget, SkippedDeploy, is_previous};
+use crate::image::registry::FactQuery;
+use crate::planner::goal::releases::release_age;
+use crate::planner::{Draft, Inputs, about};
+use crate::reference::{apart, digest_of, same};
+use crate::swarm::Service;
+use crate::text::{Control, Hint, clean, quoted};
+use crate::time::age;
+
+pub(super) fn describe_age(input: &Inputs<'_>, way: &RollbackTarget) -> Option<String> {
+    match way.revision.as_ref().map_or(&way.source, |revision| &revision.source) {
+        CandidateSource::Release(number) => release_age(input, *number),
+        CandidateSource::Registry => None,
+        _ => Some(format!("the target was last in use {} ago", age(input.now.since(way.last_use()?)))),
+    }
+}
+
+/// Checks a target that the operator did not choose.
+pub(super) fn check(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service, way: &RollbackTarget) {
+    let Inputs { world, group, .. } = *input;
+    if is_previous(service, way) {
+        return;
+    }
+    let releases = world.releases(group);
+    if let Some((release, last)) = releases.passed(&service.name).next()
+        && last.crashed_later
+        && releases.present(&service.name).is_some_and(|present| present.state != last.spec.state)
+    {
+        let message = format!("release {} is passed over: it was later seen in a crash loop", release.number);
+        draft.findings.push(about(service, Severity::Info, Code::SkipsDeploy, message));
+    }
+
+    if !world.knows_service_events() {
+        draft.wants.insert(FactQuery::EngineEvents);
+        return;
+    }
+    let name = |image: &str| clean(&apart(image, &way.places.image).0);
+    let choose =
+        |target: &str| "if it did, choose it with " + Control::Candidates.or(format!("--to {}", quoted(target)));
+    let (what, hint) = match SkippedDeploy::find(world, group, service, way) {
+        None => return,
+        Some(SkippedDeploy::Previous(previous)) if same(&previous.places.image, &way.places.image) => {
+            ("the previous spec".to_owned(), choose(&previous.id()))
+        }
+        Some(SkippedDeploy::Previous(previous)) => (name(&previous.places.image), choose(&previous.id())),
+        Some(SkippedDeploy::Image(image)) => (
+            name(&image),
+            choose(&digest_of(&image).map_or_else(|| image.clone(), |digest| format!("@{}", digest.short()))),
+        ),
+        Some(SkippedDeploy::Edit(at)) => (
+            format!("an update from {} ago", age(input.now.since(at))),
+            Hint::from("no copy of it is left: if you need it, deploy that stack file again"),
+        ),
+    };
+    let message = format!("this goes back past {what}, which may have worked");
+    draft.findings.push(about(service, Severity::Warning, Code::SkipsDeploy, message).hint(hint));
+}

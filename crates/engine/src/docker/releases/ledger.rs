@@ -1,0 +1,106 @@
+//! What the key's service notes about the releases of each group. It outlives them, so that their loss shows, and it can be edited.
+
+use std::collections::BTreeSet;
+
+use pinnace_core::journal::{CrashMark, ReleaseLoss};
+use pinnace_core::swarm::GroupKey;
+use serde::{Deserialize, Serialize};
+use serde_json::{Map, Value, json};
+
+use super::switch::Switch;
+use super::{ATTEMPTS, number_of, prefix_of};
+use crate::docker::{Docker, DockerError};
+
+/// Followed by the hash of a group.
+const LEDGER: &str = "pinnace.releases.group.";
+/// Keeps the address of a request short enough for a proxy.
+const NAMES_PER_REQUEST: usize = 50;
+
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct Ledger {
+    group: GroupKey,
+    /// The highest number of a release. If that release is lost, this stays until a verb has reported the loss.
+    pub last: u64,
+    pub crashed: BTreeSet<CrashMark>,
+    #[serde(flatten)]
+    extra: Map<String, Value>,
+}
+
+impl Switch {
+    pub(super) fn ledger(&self, group: &GroupKey) -> Ledger {
+        let stored = self.labels().get(&label_of(group)).and_then(|text| serde_json::from_str(text).ok());
+        stored.unwrap_or_else(|| Ledger { group: group.clone(), last: 0, crashed: BTreeSet::new(), extra: Map::new() })
+    }
+
+    /// Returns whether a group with these releases lacks the last one. A program without ledgers may have let that expire, but only
+    /// after it had stored a full set of others.
+    pub(super) fn misses_last(&self, ledger: &Ledger, numbers: &[u64]) -> bool {
+        let later = numbers.iter().filter(|number| **number > ledger.last).count();
+        ledger.last > self.dropped(&ledger.group) && !numbers.contains(&ledger.last) && later < self.keep
+    }
+}
+
+fn label_of(group: &GroupKey) -> String {
+    format!("{LEDGER}{}", group.hash())
+}
+
+impl Docker {
+    pub(super) async fn write_ledger(&self, switch: &Switch, ledger: &Ledger) -> Result<(), DockerError> {
+        if *ledger == switch.ledger(&ledger.group) {
+            return Ok(());
+        }
+        let label = label_of(&ledger.group);
+        let mut result = self.set_key_label(switch, &label, json!(ledger).to_string()).await;
+        // All groups share the service, so the pipeline of another one may have got in first.
+        for _ in 1..ATTEMPTS {
+            if !result.as_ref().is_err_and(DockerError::is_out_of_sequence) {
+                break;
+            }
+            let Some(now) = self.release_switch().await? else { break };
+            if now.labels().get(&label) == switch.labels().get(&label) {
+                result = self.set_key_label(&now, &label, json!(ledger).to_string()).await;
+            }
+        }
+        result
+    }
+
+    /// Finds out whether the key is gone, or releases of one group or of any.
+    pub async fn release_loss(&self, group: Option<&GroupKey>) -> Result<Option<ReleaseLoss>, DockerError> {
+        // One request is enough for a swarm that never had releases.
+        if !self.keeps_releases() && self.release_configs().await?.is_empty() {
+            return Ok(None);
+        }
+        let Some(switch) = self.release_switch().await? else {
+            return Ok((!self.release_configs().await?.is_empty()).then_some(ReleaseLoss::Key));
+        };
+        let labels = switch.labels().iter().filter(|(label, _)| label.starts_with(LEDGER));
+        let mut ledgers: Vec<Ledger> = labels.filter_map(|(_, text)| serde_json::from_str(text).ok()).collect();
+        ledgers.retain(|ledger| group.is_none_or(|group| *group == ledger.group) && switch.misses_last(ledger, &[]));
+
+        // The engine lists configs with their content, so only the last one of each group is asked for at first.
+        let names: Vec<String> =
+            ledgers.iter().map(|ledger| format!("{}{}", prefix_of(&ledger.group), ledger.last)).collect();
+        let mut found = BTreeSet::new();
+        for names in names.chunks(NAMES_PER_REQUEST) {
+            let names: Vec<&str> = names.iter().map(String::as_str).collect();
+            found.extend(self.configs_named(&names, |config| Some(config.name)).await?);
+        }
+        let mut groups = Vec::new();
+        for (ledger, _) in ledgers.into_iter().zip(&names).filter(|(_, name)| !found.contains(*name)) {
+            let numbers = self.configs_named(&[&prefix_of(&ledger.group)], |config| number_of(&config.name)).await?;
+            if switch.misses_last(&ledger, &numbers) {
+                groups.push(ledger.group);
+            }
+        }
+        groups.sort();
+        Ok((!groups.is_empty()).then_some(ReleaseLoss::Releases(groups)))
+    }
+
+    /// Counts the lost releases of a group as dropped, once an operator was told of them.
+    pub async fn accept_release_loss(&self, group: &GroupKey) -> Result<(), DockerError> {
+        match self.release_switch().await? {
+            Some(switch) => self.retire_release_number(group, switch.ledger(group).last).await,
+            None => Ok(()),
+        }
+    }
+}

@@ -1,0 +1,42 @@
+//! What a release keeps of a network, and how that compares with the networks of today.
+
+use ipnet::IpNet;
+use serde_json::{Value, json};
+
+use crate::docker::spec_parts::set;
+
+const KEPT: [&str; 8] = ["Name", "Driver", "Internal", "Attachable", "EnableIPv6", "IPAM", "Options", "Labels"];
+/// The managers choose it, and may have given it to another network since.
+const VXLAN_IDS: &str = "/Options/com.docker.network.driver.overlay.vxlanid_list";
+
+/// Returns the request that creates a network again.
+pub(super) fn creation_request(network: &Value) -> Value {
+    let mut request = json!({ "Scope": "swarm" });
+    for member in KEPT {
+        request[member] = network[member].clone();
+    }
+    set(&mut request, VXLAN_IDS, None);
+    request
+}
+
+fn subnets(network: &Value) -> impl Iterator<Item = IpNet> {
+    network["IPAM"]["Config"].as_array().into_iter().flatten().filter_map(|pool| pool["Subnet"].as_str()?.parse().ok())
+}
+
+/// Returns whether another network of the swarm has addresses of this one. The engine would accept it, and never start its tasks.
+pub(in crate::docker) fn is_subnet_taken(request: &Value, networks: &[Value]) -> bool {
+    let mut taken = networks.iter().filter(|network| network["Scope"] == "swarm").flat_map(subnets);
+    taken.any(|other| subnets(request).any(|own| own.contains(&other) || other.contains(&own)))
+}
+
+/// Names what a stored network was, and its successor is not.
+pub(in crate::docker) fn lost_protection(stored: &Value, successor: &Value) -> Vec<&'static str> {
+    let mut lost = Vec::new();
+    if stored["Internal"] == true && successor["Internal"] != true {
+        lost.push("internal");
+    }
+    if stored["Options"].get("encrypted").is_some() && successor["Options"].get("encrypted").is_none() {
+        lost.push("encrypted");
+    }
+    lost
+}

@@ -1,0 +1,48 @@
+//! Tells the operator when the key or releases are gone. That changes no exit code.
+
+use std::collections::BTreeSet;
+
+use pinnace_core::journal::ReleaseLoss;
+use pinnace_core::swarm::GroupKey;
+use pinnace_core::text::sanitize::clean;
+use pinnace_core::world::World;
+use pinnace_engine::docker::KEY_SERVICE;
+
+use crate::cli::connect::cluster_guard::stores_releases;
+use crate::cli::connect::session::Session;
+
+/// `cluster` is the option that names the cluster in a command.
+pub fn loss_warning(loss: &ReleaseLoss, cluster: &str) -> String {
+    let hint = match loss {
+        ReleaseLoss::Key => format!(
+            "create the service {KEY_SERVICE} again with your copy of the key; without one, \
+             `pinnace releases disable --ack{cluster}` removes them, and `pinnace releases enable{cluster}` starts again"
+        ),
+        ReleaseLoss::Releases(_) => {
+            "keep configs named `pinnace.*` out of your clean-ups: they hold the releases and the journal".to_owned()
+        }
+    };
+    format!("warning: {}; hint: {hint}", loss.describe())
+}
+
+/// Warns of a loss that concerns a group, or any.
+pub async fn warn_of_loss(session: &Session, group: Option<&GroupKey>) -> Option<ReleaseLoss> {
+    let loss = Box::pin(session.cluster.docker.release_loss(group)).await.ok()??;
+    session.out.note(&loss_warning(&loss, &session.option()));
+    Some(loss)
+}
+
+/// Warns for a verb that may write. Deleted releases cannot come back, so it stores what works now, and they are not reported again.
+pub async fn report_loss(session: &Session, world: &World, group: Option<&GroupKey>) {
+    if let Some(ReleaseLoss::Releases(groups)) = warn_of_loss(session, group).await
+        && stores_releases(session).await
+    {
+        for group in groups {
+            // If this fails, the next verb warns again.
+            let _ = Box::pin(session.cluster.docker.accept_release_loss(&group)).await;
+            if let Some(kept) = super::keep(session, world, &group, &BTreeSet::new()).await {
+                session.out.note(&clean(&format!("{group}: what works now is kept as release {}", kept.number)));
+            }
+        }
+    }
+}
