@@ -1,7 +1,8 @@
 //! What a service had before its last deploy, which is what `docker service rollback` restores. A rollback is no deploy.
 
+use super::revisions::before_relabelling;
 use super::service_steps::unit_of;
-use super::{CandidateSource, Revision, RollbackTarget, TargetSearch, revisions};
+use super::{Revision, RollbackTarget, TargetSearch, revisions};
 use crate::image::registry::FactQuery;
 use crate::plan::StepState;
 use crate::reference::same;
@@ -24,17 +25,6 @@ pub(crate) fn has_gone_back(world: &World, group: &GroupKey, service: &Service) 
         return is_last_write && is_rollback != (state == StepState::RolledBack);
     }
     false
-}
-
-/// Returns the previous spec if only its labels differ. It has no tasks of its own, so the revisions of the service do not list it.
-pub(super) fn before_relabelling(service: &Service, present: &Revision) -> Option<Revision> {
-    let specs = service.compared.as_ref()?;
-    service.is_relabelled().then(|| Revision {
-        outer: Some(specs.previous.outer.clone()),
-        source: CandidateSource::EnginePrevious,
-        last: service.last_update(),
-        ..present.clone()
-    })
 }
 
 /// Returns what the last deploy replaced, unless that had failed.

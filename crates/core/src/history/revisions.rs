@@ -118,6 +118,17 @@ fn of_specs(service: &Service, template: &Arc<TemplateParts>) -> Vec<Revision> {
     std::iter::once(present).chain(is_other.then_some(previous)).collect()
 }
 
+/// Returns the previous spec if only its labels differ. It has no tasks of its own, so the revisions of the service do not list it.
+pub(super) fn before_relabelling(service: &Service, present: &Revision) -> Option<Revision> {
+    let specs = service.compared.as_ref()?;
+    service.is_relabelled().then(|| Revision {
+        outer: Some(specs.previous.outer.clone()),
+        source: CandidateSource::EnginePrevious,
+        last: service.last_update(),
+        ..present.clone()
+    })
+}
+
 /// Chooses the copy with which the most tasks of a revision stay.
 fn choose_copy(revision: &mut Revision, tasks: &[&Task]) {
     let runs = |task: &&&Task| task.is_up();

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use super::last_deploy::before_relabelling;
+use super::revisions::before_relabelling;
 use super::service_steps::{undone, unit_of};
 use crate::history::{CandidateSource, RollbackTarget, revisions};
 use crate::journal::{ChangeEntry, GroupHistory};

@@ -121,6 +121,7 @@ impl ServiceRevision {
         let service = Service { policy: json_decoder::policy(&planned), ..self.service.clone() };
         let is_previous = || {
             pace.by == PaceMeans::EngineRollback
+                && !self.service.may_act_on_failure()
                 && self.previous_spec().is_some_and(|previous| is_same(previous, planned.clone()))
         };
         let by = pace.with_means(&service, is_previous).by;

@@ -168,12 +168,14 @@ async fn the_footer_names_the_image_too() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_healthy_service_is_offered_its_parts_unselected() {
+async fn a_healthy_service_is_offered_its_last_deploy_by_parts() {
     let (swarm, operator) = site();
     deploy(&swarm, "site_web", "1.0.0", &["MODE=second-value"], 400).await;
     let mut desk = desk_on(&operator, SIZES[0], "site_web").await;
-    row(&mut desk, "R choose what to undo").await;
+    row(&mut desk, "R undo MODE").await;
     desk.press("R");
+    row(&mut desk, "[x] environment MODE restored").await;
+    desk.press("j space");
     row(&mut desk, "[ ] environment MODE stays").await;
     desk.press("v");
     row(&mut desk, "earlier (shown on the screen only)").await;

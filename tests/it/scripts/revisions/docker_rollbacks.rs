@@ -62,14 +62,14 @@ async fn a_service_that_docker_mended_goes_no_further_back() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn undoing_it_needs_an_acknowledgement() {
+async fn undoing_it_needs_a_named_target_and_an_acknowledgement() {
     let swarm = rolled_back("client", |_| ()).await;
     let operator = swarm.at("node-1");
-    for args in [&["shop_web"][..], &["shop_web", "--to", "1.1.0"]] {
-        says(&roll_back(&operator, args).await.exit(3), "and this plan brings that back");
+    for target in ["shop", "shop_web"] {
+        says(&roll_back(&operator, &[target, "--ack"]).await.exit(0), "nothing to do");
     }
-    says(&roll_back(&operator, &["shop", "--ack"]).await.exit(0), "nothing to do");
-    roll_back(&operator, &["shop_web", "--ack"]).await.exit(0);
+    says(&roll_back(&operator, &["shop_web", "--to", "1.1.0"]).await.exit(3), "and this plan brings that back");
+    roll_back(&operator, &["shop_web", "--to", "1.1.0", "--ack"]).await.exit(0);
     assert_eq!(tag(&swarm, "shop_web"), "1.1.0");
 }
 

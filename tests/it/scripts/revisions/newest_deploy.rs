@@ -53,7 +53,7 @@ async fn a_release_without_a_new_image_offers_its_edits() {
     meddle(&swarm, "shop_api", |spec| set_variable(spec, "B", "2"));
     pass(30).await;
     let operator = swarm.at("node-1");
-    says(&roll_back(&operator, &["shop"]).await.exit(0), "--with all");
+    says(&roll_back(&operator, &["shop"]).await.exit(3), "--last-deploy");
     assert!(operator.writes().is_empty());
     roll_back(&operator, &["shop", "--with", "all"]).await.exit(0);
     assert_eq!(swarm.specs(&["shop_api", "shop_web"]).await, before);
@@ -123,6 +123,6 @@ async fn a_forgotten_release_that_is_skipped_is_named() {
         release(&swarm, &[("web", tag)]).await;
     }
     pass(200).await;
-    says(&roll_back(&operator, &["shop", "--dry-run"]).await.exit(0), "1.1.0, which is not known to have run");
+    says(&roll_back(&operator, &["shop"]).await.exit(3), "1.1.0, which may have worked");
     roll_back(&operator, &["shop_web", "--to", "1.1.0", "--ack"]).await.exit(0);
 }

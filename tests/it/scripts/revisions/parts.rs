@@ -139,8 +139,8 @@ async fn a_rollout_whose_tasks_run_is_not_undone_by_default() {
     meddle(&swarm, "web", |spec| set_variable(spec, "PASSWORD", "rotated"));
     pass(9).await;
     let operator = swarm.at("node-1");
-    let said = roll_back(&operator, &["web"]).await.exit(0);
-    assert!(operator.writes().is_empty() && said.out.contains("--with all"), "{}", said.out);
+    let said = roll_back(&operator, &["web"]).await.exit(3);
+    assert!(operator.writes().is_empty() && said.out.contains("--last-deploy"), "{}", said.out);
     let said = roll_back(&operator, &["web", "--with", "all"]).await.exit(0);
     assert!(
         !said.out.contains("nothing to do") && spec(&swarm, "web").await.to_string().contains(MARKER),
@@ -228,8 +228,8 @@ async fn parts_of_a_healthy_service_are_offered_and_taken_only_when_named() {
     meddle(&swarm, "web", |spec| set_variable(spec, "A", "2"));
     pass(60).await;
     let (operator, edited) = (swarm.at("node-1"), spec(&swarm, "web").await);
-    let said = roll_back(&operator, &["web"]).await.exit(0);
-    assert!(said.out.contains("`--with all`") && operator.writes().is_empty(), "{}", said.out);
+    let said = roll_back(&operator, &["web"]).await.exit(3);
+    assert!(said.out.contains("`--last-deploy`") && operator.writes().is_empty(), "{}", said.out);
     let said = roll_back(&operator, &["web", "--with", "B"]).await;
     assert!(said.out.contains("choose among: environment.A") && said.code != Some(0), "{said:?}");
     roll_back(&operator, &["web", "--with", "all"]).await.exit(0);

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use crate::swarm::{Database, PublishMode, Service, ServiceMode, StartFirst, UpdatePolicy, UpdateState};
+use crate::swarm::{Database, FailureAction, PublishMode, Service, ServiceMode, StartFirst, UpdatePolicy, UpdateState};
 use crate::time::span;
 
 /// How fast a rollback replaces the tasks of a service.
@@ -78,10 +78,7 @@ impl Pace {
     pub fn with_means(self, service: &Service, is_previous: impl FnOnce() -> bool) -> Self {
         let by = if self.is_kept_by(&service.policy, service) {
             PaceMeans::UpdatePolicy
-        } else if self.is_kept_by(&service.policy.in_rollback(), service)
-            && !may_act_on_failure(service)
-            && is_previous()
-        {
+        } else if self.is_kept_by(&service.policy.in_rollback(), service) && is_previous() {
             PaceMeans::EngineRollback
         } else {
             PaceMeans::TemporaryPolicy
@@ -139,10 +136,13 @@ fn goes_back_start_first(service: &Service, target: StartFirst) -> bool {
     !service.exclusive || target.on_update
 }
 
-/// Returns whether the engine may still have a failed task to act on: it looks at the last batch only after the update delay. A plain
-/// update cancels that. A requested rollback does not, and would be paused, or rolled back to the bad spec.
-fn may_act_on_failure(service: &Service) -> bool {
-    service.update.as_ref().is_some_and(|update| update.state == UpdateState::Updating)
+impl Service {
+    /// Returns whether the engine may still have a failed task to act on: it looks at the last batch only after the update delay. A plain
+    /// update cancels that. A requested rollback does not, and would be paused, or rolled back to the bad spec.
+    pub fn may_act_on_failure(&self) -> bool {
+        self.policy.on_failure != FailureAction::Continue
+            && self.update.as_ref().is_some_and(|update| update.state == UpdateState::Updating)
+    }
 }
 
 #[cfg(test)]
@@ -179,16 +179,19 @@ mod tests {
     }
 
     #[test]
-    fn the_engine_is_not_asked_to_roll_back_an_update_that_it_still_watches() {
-        for (state, expected) in [
-            (UpdateState::Updating, PaceMeans::TemporaryPolicy),
-            (UpdateState::Paused, PaceMeans::EngineRollback),
-            (UpdateState::Completed, PaceMeans::EngineRollback),
+    fn the_engine_may_act_on_a_failure_until_its_update_ends() {
+        for (state, action, expected) in [
+            ("updating", "rollback", true),
+            ("updating", "pause", true),
+            ("updating", "continue", false),
+            ("paused", "pause", false),
+            ("completed", "rollback", false),
         ] {
             let mut service = sample::service("web", "r.io/web:2");
-            service.policy.delay = Duration::from_secs(20);
-            service.update = Some(UpdateStatus { state, message: String::new(), started: None, completed: None });
-            assert_eq!(Pace::of(&service, PaceChoice::default()).unwrap().with_means(&service, || true).by, expected);
+            service.policy.on_failure = action.into();
+            service.update =
+                Some(UpdateStatus { state: state.into(), message: String::new(), started: None, completed: None });
+            assert_eq!(service.may_act_on_failure(), expected, "{state} {action}");
         }
     }
 }

@@ -128,7 +128,9 @@ fn pace(
         }
         _ => false,
     };
-    Some(pace.with_means(service, || !is_slow && is_previous_spec(service, target, step) && keeps_login()))
+    Some(pace.with_means(service, || {
+        !is_slow && !service.may_act_on_failure() && is_previous_spec(service, target, step) && keeps_login()
+    }))
 }
 
 /// Returns the nodes that the step's tasks may run on; empty before the service's task history is
