@@ -14,7 +14,7 @@ use pinnace_core::text::problem::Problem;
 use pinnace_core::text::sanitize::quoted;
 use pinnace_core::timeline::limits::RECENT;
 use pinnace_core::wire::without_spec_hashes;
-use pinnace_core::world::{World, selector};
+use pinnace_core::world::{Observation, World, selector};
 use pinnace_engine::docker::Rotate;
 use pinnace_engine::execute::{
     ChangeChannels, ExecuteOptions, ExecutionStart, RunOutcome, TakeoverRefusal, change_id, execute,
@@ -83,6 +83,10 @@ pub async fn towards(
         }
     };
     let goal = goal(&world, group, scope);
+    if matches!(goal, Goal::Back { .. }) {
+        let loss = releases::warn_of_loss(&session, Some(goal.group())).await;
+        world.apply(Observation::ReleaseLoss(loss), session.cluster.docker.clock().now());
+    }
     let options = PlanOptions { rollback, ..planning::options(&world, goal.group(), &how.plan)? };
     let drawn = PlanWithInput::with_options(&session, &mut world, goal, options).await?;
     show_or_apply(&session, drawn, &how.apply, how.dry_run, how.out.as_deref(), how.json).await

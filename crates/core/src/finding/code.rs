@@ -406,14 +406,14 @@ codes! {
         "Choose an image that ran with `--to`, or check this one in the history and the logs.";
         "observed on Docker Engine 28.5.2: a task that was replaced before it started looks like one that ran and was stopped";
     NoEarlierImage = "no-earlier-image", "warning":
-        "A healthy service has no earlier image, so its rollback undoes the variables, ports or labels of its last deploy.";
-        "there is no earlier image to return to, so this undoes the last deploy";
+        "A healthy service has no earlier image, or a stack's newest deploy changed none. The rollback undoes that deploy's variables, ports or labels.";
+        "the last deploy changed no image, so this undoes its other edits";
         "Add `--last-deploy`, or name the parts with `--with`.";
         "the engine's previous spec";
     NewerEdit = "newer-edit", "info":
         "A rollback restores the previous image, and leaves ports or labels that changed after it.";
         "a newer edit stays, and Docker can no longer undo it after this rollback: labels (proxy.port)";
-        "Add `--last-deploy` to undo only that edit.";
+        "Add `--last-deploy` to undo the deploy that changed them instead.";
         "the engine keeps one previous spec";
     SkipsDeploy = "skips-deploy", "warning; info for a release that crashed":
         "A rollback goes back past a deploy that is not known to have failed: the previous spec, an image that ran, or a rollout that Docker completed.";

@@ -115,12 +115,10 @@ pub fn queries(world: &World, group: &GroupKey, service: &Service, facts: &Facts
     wants
 }
 
-/// Returns whether Docker's unread events may excuse failures, or know the image of a previous spec that was overwritten.
+/// Returns whether Docker's unread events may excuse failures, or know an image that crashes or a scheduler have pushed out.
 pub(super) fn needs_events(world: &World, service: &Service) -> bool {
-    let is_overwritten = service.previous.is_some() && !service.has_new_revision();
     !world.knows_service_events()
-        && (is_overwritten || world.used_by(service).next().is_some())
-        && world.timeline(service).runs.iter().any(Run::has_failed)
+        && (service.has_scheduler() || world.timeline(service).runs.iter().any(Run::has_failed))
 }
 
 /// Returns the queries for one candidate: the image's availability, and the build time of a tag that never ran here.
@@ -154,7 +152,7 @@ pub fn had_others(world: &World, group: &GroupKey, service: &Service, now: Time)
 }
 
 /// Returns the images that the service had before the present one, the last first. Nothing is weighed for it.
-pub(super) fn replaced_targets(world: &World, group: &GroupKey, service: &Service) -> Vec<RollbackTarget> {
+pub(crate) fn replaced_targets(world: &World, group: &GroupKey, service: &Service) -> Vec<RollbackTarget> {
     let mut traces = traces(world, group, service, world.heard.unwrap_or_default());
     traces.retain(|trace| !same(&trace.places.image, service.image()));
     traces.sort_by_key(|trace| std::cmp::Reverse(trace.until));

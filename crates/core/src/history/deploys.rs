@@ -162,7 +162,9 @@ impl<'a> NewestDeploy<'a> {
             return Err(wants);
         }
         let mut updates: Vec<_> = written.into_iter().map(|service| Update::of(world, group, service)).collect();
-        updates.retain(|update| update.at >= ended);
+        // A step that starts no task can end its change within the same millisecond.
+        let is_own = |service: &Service| deploy.updated.iter().any(|own| own.id == service.id);
+        updates.retain(|update| update.at > ended || (update.at == ended && !is_own(update.service)));
         let Some(newest) = updates.iter().max_by_key(|update| update.at) else { return Ok(deploy) };
         deploy = Self::default();
         for update in
@@ -208,18 +210,16 @@ impl<'a> Update<'a> {
         if is_taken_back || service.is_relabelled() || (service.has_new_revision() && service.update.is_some()) {
             return last;
         }
+        if service.has_scheduler() && !service.has_new_revision() {
+            return Self::of_scheduled(world, group, service).unwrap_or(Self { at: service.created, ..last });
+        }
         let tasks = world.tasks(&service.id);
         let own = tasks.iter().filter(|task| service.is_revision_of(task));
         if let Some(old) = tasks.iter().filter(|task| !service.is_revision_of(task)).max_by_key(|task| task.created) {
             let at = own.clone().filter(|task| task.created > old.created).filter_map(|task| task.created).min();
             // It has again what it had before a revision that failed.
             let is_taken_back = old.failed() && own.into_iter().any(|task| task.created < old.created);
-            let mut at = if is_taken_back { old.created } else { at.or(last.at) };
-            if service.has_scheduler() && !service.has_new_revision() {
-                // Its first task came only at its next turn. A deploy between the two runs wrote the other services too.
-                let writes = world.members(group).filter(|other| !other.has_scheduler()).map(Service::last_update);
-                at = writes.filter(|written| (old.created..at).contains(written)).max().unwrap_or(at);
-            }
+            let at = if is_taken_back { old.created } else { at.or(last.at) };
             return Self { service, at, has_new_image: old.image != service.image(), is_taken_back };
         }
         match replaced_targets(world, group, service).first() {
@@ -227,6 +227,31 @@ impl<'a> Update<'a> {
             Some(before) => Self { at: before.at, has_new_image: true, ..last },
             None => Self { at: service.created, ..last },
         }
+    }
+
+    /// A scheduler overwrites the previous spec, and starts the first task only at the service's next turn. Unless an event dates the
+    /// deploy, it lies between the last sign of another spec and the first of the present one, where the other services were written.
+    fn of_scheduled(world: &World, group: &GroupKey, service: &'a Service) -> Option<Self> {
+        if let Some((_, at)) = world.replaced_images(&service.id).last() {
+            return Some(Self { service, at: Some(at), has_new_image: true, is_taken_back: false });
+        }
+        let mut own = Vec::new();
+        let mut others = Vec::new();
+        for task in world.tasks(&service.id) {
+            let signs = if service.is_revision_of(task) { &mut own } else { &mut others };
+            signs.push((task.created, task.image.as_str()));
+        }
+        let releases = world.releases(group);
+        let present = releases.present(&service.name).map(|spec| spec.state);
+        for (release, spec) in releases.targets(&service.name) {
+            let signs = if Some(spec.state) == present { &mut own } else { &mut others };
+            signs.push((release.reached, &spec.places.image));
+        }
+        let (after, image) = others.into_iter().max()?;
+        let before = own.into_iter().map(|(at, _)| at).filter(|at| *at > after).min().unwrap_or(service.last_update());
+        let writes = world.members(group).filter(|other| !other.has_scheduler()).map(Service::last_update);
+        let at = writes.filter(|written| (after..=before).contains(written)).max().unwrap_or(before);
+        Some(Self { service, at, has_new_image: image != service.image(), is_taken_back: false })
     }
 
     fn is_by_stack_deploy(&self) -> bool {

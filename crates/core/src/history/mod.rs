@@ -34,6 +34,7 @@ mod skipped_deploys;
 mod target;
 mod timeline;
 
+pub(crate) use candidates::replaced_targets;
 pub use candidates::{
     CHANGES, EngineCopy, ImageRunOutcome, ListedRevision, Pullable, RollbackCandidate, earlier, had_others, known,
     queries, wants_of,

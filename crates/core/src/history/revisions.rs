@@ -84,7 +84,7 @@ fn add_released(world: &World, group: &GroupKey, service: &Service, all: &mut Ve
     for revision in all.iter_mut().filter(|revision| revision.source != CandidateSource::OldTask) {
         revision.outer.get_or_insert_with(|| present.content.outer.clone());
     }
-    for (release, spec) in releases.worked(&service.name) {
+    for (release, spec) in releases.targets(&service.name) {
         let source = CandidateSource::Release(release.number);
         let outer = Some(spec.content.outer.clone());
         all.retain(|revision| revision.is_recent || !revision.is_in(spec));

@@ -173,6 +173,19 @@ impl GroupReleases {
             .map(|(release, service)| (release, &service.spec))
     }
 
+    /// Iterates over the specs that a service can go back to: those that worked, and those of a periodic one that waited for its turn.
+    pub(crate) fn targets(&self, name: &str) -> impl Iterator<Item = (&Release, &SpecOutline)> {
+        self.kept.iter().filter_map(move |release| {
+            let service = release.service(name)?;
+            let is_target = match service.standing {
+                SpecStanding::Worked => !service.crashed_later,
+                SpecStanding::Idle => service.workload == Workload::Periodic,
+                SpecStanding::Unproven => false,
+            };
+            is_target.then_some((release, &service.spec))
+        })
+    }
+
     pub(crate) fn crashed(&self, name: &str) -> impl Iterator<Item = &SpecOutline> {
         self.passed(name).filter(|(_, service)| service.crashed_later).map(|(_, service)| &service.spec)
     }

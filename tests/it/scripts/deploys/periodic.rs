@@ -68,3 +68,30 @@ async fn a_run_is_not_stopped() {
     pass(30).await;
     assert_eq!(runs(&swarm, "bill").await, "2 complete");
 }
+
+#[tokio::test(start_paused = true)]
+#[ignore = "needs docker"]
+async fn after_its_first_run_events_or_a_release_show_what_it_had() {
+    for (has_events, has_releases) in [(true, false), (false, true), (false, false)] {
+        let swarm = swarm(&[], "");
+        let operator =
+            swarm.filtered("node-1", move |call| (!has_events && call.path.contains("/events")).then_some((200, "")));
+        docker_deploy(&swarm, &stack("1", "1")).await;
+        pass(400).await;
+        if has_releases {
+            run(&operator, &["releases", "enable"]).await.exit(0);
+        }
+        docker_deploy(&swarm, &stack("2", "2")).await;
+        pass(3600).await;
+        start_run(&swarm);
+        pass(60).await;
+        let said = run(&operator, &["rollback", "shop"]).await.exit(0);
+        let is_known = has_events || has_releases;
+        assert_eq!(
+            [tag(&swarm, "web").await, tag(&swarm, "bill").await],
+            ["1", if is_known { "1" } else { "2" }],
+            "{said:?}"
+        );
+        assert_eq!(said.has("bill: it stays on 2"), !is_known, "{said:?}");
+    }
+}

@@ -31,7 +31,7 @@ pub(crate) fn is_known_beside_journal(
         || world.tasks(&service.id).iter().any(|task| is(&task.image))
         || world.task_log(&service.id).remembered.iter().any(|known| is(&known.image))
         || world.replaced_images(&service.id).any(|(image, _)| is(image))
-        || world.releases(group).worked(&service.name).any(|(_, spec)| is(&spec.places.image))
+        || world.releases(group).targets(&service.name).any(|(_, spec)| is(&spec.places.image))
         || history.known_here().any(|(id, image)| *id == service.id && is(image))
     {
         return Ok(true);

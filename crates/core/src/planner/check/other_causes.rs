@@ -19,7 +19,12 @@ pub(crate) fn copy_is_gone(world: &World) -> Hint {
 
 /// Ends the hint of a rollback that lacks a copy.
 pub(crate) fn keep_copies(world: &World) -> &'static str {
-    if world.keeps_releases() { "" } else { "; `pinnace releases enable` keeps such copies from now on" }
+    // A new key would stand in the way of a saved one.
+    if world.keeps_releases() || world.release_loss().is_some() {
+        ""
+    } else {
+        "; `pinnace releases enable` keeps such copies from now on"
+    }
 }
 
 /// Returns the hint for a rollout that an edit of more than the image has paused: only a rollback of that edit ends it.

@@ -64,3 +64,14 @@ async fn a_dropped_release_is_no_loss() {
     run(&operator, &["releases", "drop", "shop", "1", "--ack"]).await.exit(0);
     assert_eq!(run(&operator, &["record"]).await.exit(0).err, "");
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_rollback_without_the_key_says_so_and_advises_no_new_one() {
+    let (swarm, operator) = enabled().await;
+    clean_up(&swarm, true).await;
+    lose_every_copy(&swarm).await;
+    let said = run(&operator, &["rollback", "shop_api", "--dry-run"]).await;
+    assert!(said.err.contains(LOSSES[0].1) && !said.out.contains("releases enable"), "{said:?}");
+    run(&operator, &["releases", "disable", "--ack"]).await.exit(0);
+    assert!(run(&operator, &["rollback", "shop_api", "--dry-run"]).await.has("releases enable"));
+}

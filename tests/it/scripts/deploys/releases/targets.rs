@@ -67,6 +67,20 @@ async fn a_deploy_that_may_have_worked_is_not_skipped_unasked() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn an_image_that_only_events_know_can_be_chosen() {
+    let (swarm, operator) = enabled().await;
+    for tag in ["2", "crash", "late"] {
+        set_tag(&swarm, "shop_api", tag);
+        pass(120).await;
+    }
+    let said = run(&operator, &["rollback", "shop"]).await.exit(3);
+    run(&operator, &["rollback", "shop", "--to=2", "--dry-run"]).await.exit(0);
+    let hint = said.out.split('`').find_map(|text| text.strip_prefix("pinnace ")).unwrap();
+    run(&operator, &hint.split_whitespace().collect::<Vec<_>>()).await.exit(0);
+    assert_eq!(tag(&swarm, "api").await, "2");
+}
+
+#[tokio::test(start_paused = true)]
 async fn a_replaced_password_returns_only_with_an_acknowledgement() {
     let (swarm, operator) = enabled().await;
     run(&operator, &["set", "shop_api", "--env-add=PASSWORD=current", "--env-add=MODE=1"]).await.exit(0);

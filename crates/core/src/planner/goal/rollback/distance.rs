@@ -5,12 +5,19 @@ use crate::history::{CandidateSource, RollbackTarget, SkippedDeploy, is_previous
 use crate::image::registry::FactQuery;
 use crate::planner::goal::releases::release_age;
 use crate::planner::{Draft, Inputs, about};
-use crate::reference::{apart, digest_of, same};
+use crate::reference::{apart, same};
 use crate::swarm::Service;
 use crate::text::{Control, Hint, clean, quoted};
 use crate::time::age;
 
-pub(super) fn describe_age(input: &Inputs<'_>, way: &RollbackTarget) -> Option<String> {
+/// Gives the last step the age of its target.
+pub(super) fn tell_age(input: &Inputs<'_>, draft: &mut Draft<'_>, way: &RollbackTarget) {
+    if let Some((step, age)) = draft.steps.last_mut().zip(describe_age(input, way)) {
+        step.tell_age(age);
+    }
+}
+
+fn describe_age(input: &Inputs<'_>, way: &RollbackTarget) -> Option<String> {
     match way.revision.as_ref().map_or(&way.source, |revision| &revision.source) {
         CandidateSource::Release(number) => release_age(input, *number),
         CandidateSource::Registry => None,
@@ -38,18 +45,19 @@ pub(super) fn check(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service
         return;
     }
     let name = |image: &str| clean(&apart(image, &way.places.image).0);
-    let choose =
-        |target: &str| "if it did, choose it with " + Control::Candidates.or(format!("--to {}", quoted(target)));
+    let choose = |how: String| "if it did, choose it with " + Control::Candidates.or(how);
     let (what, hint) = match SkippedDeploy::find(world, group, service, way) {
         None => return,
         Some(SkippedDeploy::Previous(previous)) if same(&previous.places.image, &way.places.image) => {
-            ("the previous spec".to_owned(), choose(&previous.id()))
+            ("the previous spec".to_owned(), choose(format!("--to {}", previous.id())))
         }
-        Some(SkippedDeploy::Previous(previous)) => (name(&previous.places.image), choose(&previous.id())),
-        Some(SkippedDeploy::Image(image)) => (
-            name(&image),
-            choose(&digest_of(&image).map_or_else(|| image.clone(), |digest| format!("@{}", digest.short()))),
-        ),
+        Some(SkippedDeploy::Previous(previous)) => {
+            (name(&previous.places.image), choose(format!("--to {}", previous.id())))
+        }
+        // Unlike `--to`, a pin still works once the engine has forgotten its events.
+        Some(SkippedDeploy::Image(image)) => {
+            (name(&image), choose(format!("pinnace apply {} --pin {}", quoted(&service.name), quoted(&image))))
+        }
         Some(SkippedDeploy::Edit(at)) => (
             format!("an update from {} ago", age(input.now.since(at))),
             Hint::from("no copy of it is left: if you need it, deploy that stack file again"),

@@ -48,7 +48,7 @@ pub(super) fn instead_of_images(input: &Inputs<'_>, draft: &mut Draft<'_>, dead_
 
 /// Asks for consent to undo other parts than the image, which is all that the verb otherwise takes from a healthy service.
 pub(super) fn unasked(service: &Service) -> Finding {
-    let message = "there is no earlier image to return to, so this undoes the last deploy";
+    let message = "the last deploy changed no image, so this undoes its other edits";
     about(service, Severity::Warning, Code::NoEarlierImage, message)
         .hint("if that is what you want, add `--last-deploy`")
 }
@@ -77,7 +77,7 @@ pub(super) fn left_by(input: &Inputs<'_>, service: &Service, step: &Step) -> Opt
     let finding = about(service, Severity::Info, Code::NewerEdit, message);
     Some(
         finding.service_hint(|name| {
-            format!("to undo only that edit instead, run `pinnace rollback {name} --last-deploy`")
+            format!("to undo the last deploy instead, run `pinnace rollback {name} --last-deploy`")
         }),
     )
 }
@@ -86,6 +86,7 @@ pub(super) fn left_by(input: &Inputs<'_>, service: &Service, step: &Step) -> Opt
 pub(super) fn settings_hint(input: &Inputs<'_>, service: &Service) -> Option<Hint> {
     let is_by_others = service.last_update() > input.history.newest().and_then(|entry| entry.slot.written);
     if !is_by_others
+        || service.has_scheduler()
         || service.has_new_revision()
         || service.is_relabelled()
         || has_gone_back(input.world, input.group, service)

@@ -15,8 +15,8 @@ use std::collections::BTreeSet;
 use crate::diagnosis::cause::is_innocent;
 use crate::finding::{Code, Finding, Severity};
 use crate::history::{
-    CandidateSource, DockerRollback, Revision, RollbackTarget, claimed_by, describe_edits, evidence, has_gone_back,
-    has_own_trouble, is_known_beside_journal, queries, revisions, undoes_rollback,
+    CandidateSource, DockerRollback, RollbackTarget, before_last_edit, claimed_by, describe_edits, evidence,
+    has_gone_back, has_own_trouble, is_known_beside_journal, is_previous, queries, undoes_rollback,
 };
 use crate::image::registry::FactQuery;
 use crate::plan::{RollbackChoice, Scope, Step, StepAction, StepParts};
@@ -82,6 +82,9 @@ pub(crate) fn back(input: &Inputs<'_>, draft: &mut Draft<'_>, scope: &Scope, to:
     if to.is_none() {
         want_causes(input, draft, scope);
     }
+    for service in input.members_in(scope).filter(|service| service.has_scheduler()) {
+        draft.wants.extend(unread_history(input, service));
+    }
     let mut dead_ends = Vec::new();
     let mut ways = match to {
         Some(RollbackChoice::Change(change)) => before_change(input, draft, scope, change),
@@ -101,9 +104,9 @@ pub(crate) fn back(input: &Inputs<'_>, draft: &mut Draft<'_>, scope: &Scope, to:
         }
         if to.is_none() {
             distance::check(input, draft, service, way);
-            check_cause(input, draft, scope, service, passed_previous(input, service, way).is_some());
+            check_cause(input, draft, scope, service, service.has_new_revision() && !is_previous(service, way));
         }
-        if targets::is_whole_stack(input, scope) && periodic::is_idle(input, service) {
+        if periodic::is_idle(input, service) {
             periodic::roll_back(input, draft, service, way);
         } else {
             roll_back(input, draft, service, way);
@@ -114,6 +117,9 @@ pub(crate) fn back(input: &Inputs<'_>, draft: &mut Draft<'_>, scope: &Scope, to:
     }
     if to.is_none() {
         explain_left_out(input, draft, scope, &ways, dead_ends);
+        if targets::is_whole_stack(input, scope) {
+            periodic::name_unknown(input, draft, &ways);
+        }
         join_failing(input, draft);
     }
     check_choices(input, draft);
@@ -142,15 +148,6 @@ pub(super) fn spare_job(input: &Inputs<'_>, draft: &mut Draft<'_>, scope: &Scope
             .push(finding.service_hint(|name| format!("if that does no harm, ask for it: `pinnace rollback {name}`")));
     }
     stays
-}
-
-/// Returns the previous spec, if a rollback goes to another revision.
-fn passed_previous(input: &Inputs<'_>, service: &Service, way: &RollbackTarget) -> Option<Revision> {
-    let target = way.revision.as_ref()?;
-    let all = revisions(input.world, input.group, service);
-    all.iter()
-        .find(|revision| revision.source == CandidateSource::EnginePrevious && revision.id() != target.id())
-        .cloned()
 }
 
 /// Says why services stay as they are. An edit of something else than the image may be what the operator wants undone, so
@@ -192,6 +189,9 @@ fn explain_left_out(input: &Inputs<'_>, draft: &mut Draft<'_>, scope: &Scope, wa
             restores |= chosen.parts.restore.is_some();
             let reasons = stays(&chosen.parts).into_iter().collect();
             push_step(input, draft, service, &chosen.places.clone(), StepAction::Rollback, reasons, Some(chosen));
+            if let Some(before) = before_last_edit(world, input.group, service) {
+                distance::tell_age(input, draft, &(&before).into());
+            }
         }
     }
     if restores {
@@ -277,9 +277,7 @@ pub(crate) fn roll_back(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Ser
     push_step(input, draft, service, &places, action, reasons, chosen);
     restore_settings(input, draft, service, way);
     restore_stack_image(input, draft, service, way);
-    if let Some((step, age)) = draft.steps.last_mut().zip(distance::describe_age(input, way)) {
-        step.tell_age(age);
-    }
+    distance::tell_age(input, draft, way);
     if let Some(step) = draft.steps.last_mut().filter(|step| step.action != StepAction::None).and_then(Step::image_mut)
     {
         let undoes_image = !keeps_image && undoes_rollback(input.world, input.group, service, &places.image);
@@ -361,8 +359,8 @@ fn check_revision(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service, 
             return;
         }
         let message = "it is not known whether this revision worked";
-        let hint =
-            if input.world.keeps_releases() { "" } else { "`pinnace releases enable` keeps what worked from now on" };
+        let is_enabled = input.world.keeps_releases() || input.world.release_loss().is_some();
+        let hint = if is_enabled { "" } else { "`pinnace releases enable` keeps what worked from now on" };
         return draft.findings.push(about(service, Severity::Info, Code::NotKnownToRun, message).hint(hint));
     }
     let (code, message) = match way.revision.as_ref().map(|revision| revision.verdict) {

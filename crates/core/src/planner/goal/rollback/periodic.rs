@@ -2,9 +2,13 @@
 
 use serde_json::json;
 
-use crate::history::{CandidateSource, RollbackTarget, failed_here, has_gone_back};
+use super::Targets;
+use crate::finding::{Code, Severity};
+use crate::history::{RollbackTarget, before_last_deploy, failed_here, has_gone_back, replaced_targets};
 use crate::plan::{Remark, SpecEdit};
-use crate::planner::{Draft, Inputs};
+use crate::planner::check::other_causes::keep_copies;
+use crate::planner::{Draft, Inputs, about};
+use crate::reference::short;
 use crate::swarm::{MODE, Service, ServiceMode};
 use crate::timeline::Workload;
 
@@ -22,17 +26,42 @@ pub(super) fn is_idle(input: &Inputs<'_>, service: &Service) -> bool {
     }
 }
 
-/// Returns the previous image of an idle service. It needs no proof: a deploy removes the tasks that would give one.
-pub(super) fn previous_image(input: &Inputs<'_>, service: &Service) -> Option<RollbackTarget> {
+/// Returns what an idle service had before its last deploy. That needs no proof: a deploy removes the tasks that would give one.
+pub(super) fn earlier_target(input: &Inputs<'_>, service: &Service) -> Option<RollbackTarget> {
     let Inputs { world, group, .. } = *input;
-    let previous = service.previous.as_ref().filter(|previous| previous.image != service.image())?;
-    if !is_idle(input, service)
-        || has_gone_back(world, group, service)
-        || failed_here(world, group, service, &previous.image)
-    {
+    if !is_idle(input, service) || has_gone_back(world, group, service) {
         return None;
     }
-    Some(RollbackTarget::of_image(previous.clone(), CandidateSource::EnginePrevious, service.last_update()))
+    let image = replaced_targets(world, group, service).into_iter().next();
+    let revision =
+        before_last_deploy(world, group, service).filter(|revision| revision.places.image != service.image());
+    let target = match (revision.as_ref().map(RollbackTarget::from), image) {
+        (Some(revision), Some(image)) if image.places.image != revision.places.image && image.at > revision.at => image,
+        (revision, image) => revision.or(image)?,
+    };
+    (!failed_here(world, group, service, &target.places.image)).then_some(target)
+}
+
+/// Names the scheduled services of which nothing shows whether another client's deploy, which these targets undo, changed them too.
+pub(super) fn name_unknown(input: &Inputs<'_>, draft: &mut Draft<'_>, ways: &Targets) {
+    let world = input.world;
+    let deployed =
+        ways.iter().filter(|(_, way)| way.undoes.is_none()).filter_map(|(service, _)| service.last_update()).max();
+    for service in input.members().filter(|service| deployed.is_some() && service.has_scheduler()) {
+        let tasks = world.tasks(&service.id);
+        let is_known = tasks.is_empty()
+            || tasks.iter().any(|task| task.created < deployed)
+            || world.releases(input.group).targets(&service.name).next().is_some()
+            || ways.iter().any(|(going, _)| going.id == service.id);
+        if !is_known {
+            let message = format!(
+                "it stays on {}: it has run since that deploy, so Docker no longer shows what it had before",
+                short(service.image())
+            );
+            let hint = format!("if the deploy changed it, deploy the earlier stack file{}", keep_copies(world));
+            draft.findings.push(about(service, Severity::Info, Code::LeftOut, message).hint(hint));
+        }
+    }
 }
 
 /// Rolls an idle service back with 0 replicas, as its stack file has it. A scheduler leaves them raised after a run, and raises

@@ -344,7 +344,7 @@ pub(super) fn has_way_back(input: &Inputs<'_>, service: &Service) -> bool {
 
 fn search(input: &Inputs<'_>, service: &Service) -> TargetSearch {
     let whole = || match way_back(input.world, input.facts, input.group, service) {
-        TargetSearch::NoneKnown if let Some(way) = periodic::previous_image(input, service) => {
+        TargetSearch::NoneKnown if let Some(way) = periodic::earlier_target(input, service) => {
             TargetSearch::Found(Box::new(way))
         }
         search => search,
@@ -390,7 +390,7 @@ fn same_deploy(
     draft.want_history(input, service);
     others.find(|other| Together::of_services(input.world, input.group, service, other) >= needed)?;
     let before = before_last_deploy(input.world, input.group, service);
-    before.as_ref().map(RollbackTarget::from).or_else(|| periodic::previous_image(input, service))
+    before.as_ref().map(RollbackTarget::from).or_else(|| periodic::earlier_target(input, service))
 }
 
 /// Returns the targets that ran immediately before what runs now.
