@@ -115,10 +115,14 @@ pub fn queries(world: &World, group: &GroupKey, service: &Service, facts: &Facts
     wants
 }
 
-/// Returns whether Docker's unread events may excuse failures, or know an image that crashes or a scheduler have pushed out.
+/// Returns whether Docker's unread events may excuse failures, or know the image of a previous spec that was overwritten.
 pub(super) fn needs_events(world: &World, service: &Service) -> bool {
-    !world.knows_service_events()
-        && (service.has_scheduler() || world.timeline(service).runs.iter().any(Run::has_failed))
+    if world.knows_service_events() {
+        return false;
+    }
+    let is_overwritten = service.previous.is_some() && !service.has_new_revision();
+    let may_explain_failures = is_overwritten || world.used_by(service).next().is_some();
+    service.has_scheduler() || (may_explain_failures && world.timeline(service).runs.iter().any(Run::has_failed))
 }
 
 /// Returns the queries for one candidate: the image's availability, and the build time of a tag that never ran here.

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use super::{Targets, in_scope, unread_history};
 use crate::finding::{Code, Finding, Severity};
+use crate::history::has_own_trouble;
 use crate::history::{
     CandidateSource, RollbackCandidate, RollbackTarget, before_rewrite, earlier, queries, revisions, steps,
 };
@@ -117,7 +118,13 @@ pub(crate) fn named_image(input: &Inputs<'_>, draft: &mut Draft<'_>, scope: &Sco
             Some(RollbackCandidate { places, source, last: at, .. }) => {
                 ways.push((service, RollbackTarget::of_image(places, source, at)));
             }
-            None => draft.wants.extend(tags_to_read(input, &service, text)),
+            None => {
+                draft.wants.extend(tags_to_read(input, &service, text));
+                // Only they still know an image whose tasks a crash loop has pushed out.
+                if has_own_trouble(input.world, &service) && !input.world.knows_service_events() {
+                    draft.wants.insert(FactQuery::EngineEvents);
+                }
+            }
         }
     }
     if ways.is_empty() && draft.wants.is_empty() && !refuses_as_ambiguous(input, draft, text) {
