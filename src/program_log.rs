@@ -88,7 +88,7 @@ pub fn report_to(send: impl Fn(Msg) -> bool + Send + 'static) {
 fn report(text: String) {
     let mut trouble = TROUBLE.lock().unwrap_or_else(PoisonError::into_inner);
     if !trouble.console.as_ref().is_some_and(|send| send(notice(&text))) {
-        Out::Standard.note(&clean(&format!("warning: {text}")));
+        Out::Standard.warn(&text, "");
     }
     trouble.text = Some(text);
 }

@@ -213,6 +213,26 @@ pub enum ViaArg {
     ControlPlane,
 }
 
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, clap::ValueEnum)]
+pub enum ColorArg {
+    #[default]
+    Auto,
+    Always,
+    Never,
+}
+
+impl ColorArg {
+    /// Applies it to all that this process prints.
+    pub fn write_global(self) {
+        let choice = match self {
+            Self::Auto => colorchoice::ColorChoice::Auto,
+            Self::Always => colorchoice::ColorChoice::Always,
+            Self::Never => colorchoice::ColorChoice::Never,
+        };
+        choice.write_global();
+    }
+}
+
 /// The options of a rollback: what goes back, and how fast.
 #[derive(Clone, Debug, clap::Args)]
 #[command(next_help_heading = "Rollback")]
@@ -614,9 +634,12 @@ pub struct CommonArgs {
     /// Change nothing in the swarm, and write no files but those you ask for
     #[arg(long, global = true)]
     pub read_only: bool,
-    /// Print the full plan, and the time of each phase of a change
+    /// Print all details: the full plan, the time of each phase of a change, all nodes and earlier images
     #[arg(long, global = true)]
     pub verbose: bool,
+    /// When to use colours; default: on a terminal, unless `NO_COLOR` is set
+    #[arg(long, global = true, value_enum, value_name = "WHEN", default_value = "auto", hide_default_value = true)]
+    pub color: ColorArg,
     /// Where to store the journal; use `disk` if you may not create configs in the swarm: other managers then do not see it
     #[arg(long, global = true, value_enum, value_name = "WHERE")]
     pub journal: Option<JournalStoreArg>,

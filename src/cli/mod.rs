@@ -18,6 +18,7 @@ mod docker_spellings;
 mod failure;
 mod help;
 mod merged_lines;
+mod service_table;
 mod several_clusters;
 
 use std::path::PathBuf;
@@ -39,8 +40,8 @@ use pinnace_core::world::World;
 use tools::{completion, config, demo, replay, sim};
 
 use crate::console::ConsoleSetup;
-pub use crate::out::Out;
 use crate::out::standard_output;
+pub use crate::out::{Out, Transcript};
 use crate::program_log::ProgramLog;
 
 /// Parses the command line and runs a verb or the console.
@@ -61,6 +62,7 @@ pub fn run() -> ExitCode {
             return with_output(Exit::Done, &Out::Standard).into();
         }
     };
+    args.common.color.write_global();
     pinnace_engine::install_crypto();
     let log = args.common.log.clone().and_then(|file| ProgramLog::start(file, args.common.log_level.into()));
     let runtime = match tokio::runtime::Builder::new_multi_thread().worker_threads(2).enable_all().build() {
@@ -95,6 +97,14 @@ pub async fn run_on_several(args: &[&str], out: Out, given: Vec<(String, TestCon
             out.note(&error.to_string());
             Exit::Usage
         }
+    }
+}
+
+/// Checks a command line without running it; the first of `args` is the program's name.
+pub fn check_arguments(args: &[&str]) -> Result<(), String> {
+    match Args::read(args.iter().map(Into::into)) {
+        Err(error) if error.use_stderr() => Err(error.to_string()),
+        _ => Ok(()),
     }
 }
 

@@ -1,8 +1,6 @@
 //! A reading verb on several clusters at the same time. Each answer is printed when it comes, so that a cluster that hangs
 //! delays no other; a cluster without an answer is named.
 
-use std::sync::{Arc, Mutex, PoisonError};
-
 use futures_util::stream::{FuturesUnordered, StreamExt as _};
 use pinnace_core::text::sanitize::clean;
 use pinnace_core::wire::v1::{ClusterOutput, SeveralClustersOutput};
@@ -12,6 +10,7 @@ use super::args::{JournalVerb, Verb};
 use super::connect::clusters::{self, ClusterChoice};
 use super::connect::session::{CliContext, Session};
 use super::{Exit, Failure, Out, usage, verb};
+use crate::out::{Document, Medium, Stream, Tone, Transcript};
 
 /// Returns whether a verb can answer for several clusters, one after another: it only reads, and ends.
 pub fn reads_each(verb: &Verb) -> bool {
@@ -66,15 +65,18 @@ impl ClusterAnswer {
 
     fn print(&self, out: &Out) {
         let name = clean(&self.cluster);
+        let mut document = Document::default();
+        let title = Tone::Strong.of(format!("cluster {name}"));
         match &self.done {
-            Ok(_) => out.line(&format!("cluster {name}")),
+            Ok(_) => document.paragraph("", title),
             Err(failure) => {
-                out.line(&format!("cluster {name}: {}", clean(&failure.message)));
-                if self.is_hole() && !failure.hint.is_empty() {
-                    out.line(&format!("  hint: {}", clean(&failure.hint)));
+                document.paragraph("", title + ": " + Tone::Bad.prose(&failure.message));
+                if self.is_hole() {
+                    document.hint(2, &failure.hint);
                 }
             }
         }
+        out.print(&document);
         for line in self.text.lines() {
             out.line(format!("  {line}").trim_end());
         }
@@ -116,7 +118,7 @@ pub async fn run(cli: &CliContext, verb: &Verb) -> Result<Exit, Failure> {
         let clusters = answers.into_iter().map(|(_, answer)| answer.into_wire()).collect();
         cli.out.json(&SeveralClustersOutput { clusters });
     } else if !holes.is_empty() {
-        cli.out.line(&format!("no answer from {} of {count} clusters: {}", holes.len(), holes.join(", ")));
+        cli.out.say(&format!("no answer from {} of {count} clusters: {}", holes.len(), holes.join(", ")));
     }
     Ok(exit)
 }
@@ -133,9 +135,16 @@ pub fn choose(cli: &CliContext) -> Result<Vec<ClusterChoice>, Failure> {
 
 /// Returns the answer of one cluster; `None` if [`run_on_one`] has none.
 async fn answer(cli: &CliContext, choice: ClusterChoice, verb: &Verb) -> Option<ClusterAnswer> {
-    let (cluster, kept) = (choice.name.clone(), Arc::new(Mutex::default()));
-    let done = run_on_one(cli, choice, Out::Kept(Arc::clone(&kept)), verb).await?;
-    let (text, notes) = std::mem::take(&mut *kept.lock().unwrap_or_else(PoisonError::into_inner));
+    let cluster = choice.name.clone();
+    let medium = cli.out.medium(Stream::Output);
+    let transcript =
+        Transcript::new(Medium { columns: medium.columns.map(|columns| columns.saturating_sub(2)), ..medium });
+    let done = run_on_one(cli, choice, Out::Transcript(transcript.clone()), verb).await?;
+    let text = transcript.text_of(&[Stream::Output]);
+    let mut notes = transcript.text_of(&[Stream::Error]);
+    if !cli.out.medium(Stream::Error).has_colour {
+        notes = anstream::adapter::strip_str(&notes).to_string();
+    }
     Some(ClusterAnswer { cluster, done, text, notes })
 }
 

@@ -4,6 +4,7 @@ use std::env;
 use std::io::{self, IsTerminal as _};
 use std::path::{Path, PathBuf};
 
+use colorchoice::ColorChoice;
 use pinnace_core::finding::Severity;
 use pinnace_core::world::World;
 use pinnace_engine::clock;
@@ -93,7 +94,11 @@ fn listed(one: &ConsoleCluster) -> ClusterState {
 
 /// Returns the colour depth of the terminal.
 pub(super) fn color_depth() -> ColorDepth {
-    ColorDepth::detect(|name| env::var_os(name).map(|value| value.to_string_lossy().into_owned()))
+    ColorDepth::detect(|name| match (name, ColorChoice::global()) {
+        ("NO_COLOR", ColorChoice::Never) => Some("1".to_owned()),
+        ("NO_COLOR", ColorChoice::Always) => None,
+        _ => env::var_os(name).map(|value| value.to_string_lossy().into_owned()),
+    })
 }
 
 fn screen_recorder(path: &Path, inbox: &MsgSender) -> io::Result<ScreenRecorder> {

@@ -1,20 +1,31 @@
 //! The output of verbs: text for people, JSON for programs. All of it reaches the standard streams through here.
 
+mod document;
+mod medium;
 pub(crate) mod standard_output;
+mod table;
+mod text;
 
-use std::io::{IsTerminal as _, Write as _};
+use std::io::Write as _;
 use std::sync::{Arc, Mutex, PoisonError};
 
-use pinnace_core::finding::{Finding, Severity};
-use pinnace_core::plan::{Step, Values};
+pub(crate) use document::Document;
+pub use medium::Transcript;
+pub(crate) use medium::{Medium, Stream};
+use pinnace_core::finding::Finding;
 use pinnace_core::reference::digest_of;
-use pinnace_core::report::inspect::{LabelledLine, LineTone, Section};
-use pinnace_core::text::name_list::plural;
+use pinnace_core::report::inspect::Section;
+use pinnace_core::swarm::Naming;
 use pinnace_core::text::sanitize::{self, clean};
 use pinnace_core::time::Time;
 use pinnace_core::wire::v1::ClusterLine;
 use serde::Serialize;
+pub(crate) use table::{Fit, Table};
+pub(crate) use text::{Text, Tone};
 use tokio::sync::mpsc::UnboundedSender;
+
+/// Clears the line from the cursor on.
+const CLEAR: &str = "\x1b[K";
 
 /// The destination of a verb's output.
 #[derive(Clone, Debug, Default)]
@@ -26,6 +37,8 @@ pub enum Out {
     Kept(Arc<Mutex<(String, String)>>),
     /// A command on one of several clusters, which merges the lines of all.
     Merged(ClusterLines),
+    /// Like `Kept`, but laid out for a terminal if it stands for one.
+    Transcript(Transcript),
 }
 
 /// The lines of one of several clusters, on their way to be merged.
@@ -44,23 +57,44 @@ pub enum MergedLine {
 }
 
 impl Out {
-    /// Prints a line; if that fails, the verb goes on without its output, and a change is not left half done.
-    pub fn line(&self, text: &str) {
-        match self {
-            Self::Standard => standard_output::write(&format!("{text}\n")),
-            Self::Kept(kept) => kept.lock().unwrap_or_else(PoisonError::into_inner).0.extend([text, "\n"]),
-            Self::Merged(_) => self.note(text),
+    fn write(&self, stream: Stream, text: &str) {
+        match (self, stream) {
+            (Self::Standard, Stream::Output) => standard_output::write(text),
+            (Self::Standard, Stream::Error) => drop(std::io::stderr().lock().write_all(text.as_bytes())),
+            (Self::Kept(kept), Stream::Output) => kept.lock().unwrap_or_else(PoisonError::into_inner).0.push_str(text),
+            (Self::Kept(kept), Stream::Error) => kept.lock().unwrap_or_else(PoisonError::into_inner).1.push_str(text),
+            (Self::Transcript(transcript), _) => transcript.write(stream, text),
+            (Self::Merged(to), _) => {
+                for line in text.lines() {
+                    let _ = to.lines.send(MergedLine::Note(format!("{}: {line}", clean(&to.cluster))));
+                }
+            }
         }
+    }
+
+    pub(crate) fn medium(&self, stream: Stream) -> Medium {
+        match self {
+            Self::Standard => Medium::of_process(stream),
+            Self::Transcript(transcript) => transcript.medium,
+            Self::Kept(_) | Self::Merged(_) => Medium::default(),
+        }
+    }
+
+    /// A terminal has little room, and a log is searched by full names.
+    pub(crate) fn naming(&self) -> Naming {
+        if self.medium(Stream::Output).columns.is_some() { Naming::Short } else { Naming::Full }
+    }
+
+    /// Prints a line as it is; if that fails, the verb goes on without its output, and a change is not left half done.
+    pub fn line(&self, text: &str) {
+        self.write(Stream::Output, &format!("{text}\n"));
     }
 
     /// Prints the content of a file as it is.
     pub(crate) fn bytes(&self, bytes: &[u8]) {
         match self {
             Self::Standard => standard_output::write_bytes(bytes),
-            Self::Kept(kept) => {
-                kept.lock().unwrap_or_else(PoisonError::into_inner).0.push_str(&String::from_utf8_lossy(bytes));
-            }
-            Self::Merged(_) => self.note(&String::from_utf8_lossy(bytes)),
+            _ => self.write(Stream::Output, &String::from_utf8_lossy(bytes)),
         }
     }
 
@@ -71,6 +105,15 @@ impl Out {
         }
         self.line(text);
         !matches!(self, Self::Standard) || standard_output::is_open()
+    }
+
+    /// Like [`Out::stream_line`], but a terminal gets a paragraph in place of the line.
+    pub(crate) fn stream_entry(&self, at: Option<Time>, line: &str, lead: Text, text: Text) -> bool {
+        if self.medium(Stream::Output).columns.is_none() {
+            return self.stream_line(at, line);
+        }
+        self.compose(Stream::Output, |document| document.paragraph(lead, text));
+        standard_output::is_open()
     }
 
     /// Prints a value as JSON on one line of a stream, like [`Out::stream_line`].
@@ -91,28 +134,73 @@ impl Out {
         matches!(self, Self::Standard) && standard_output::has_failed()
     }
 
-    /// Prints a line to the error stream.
+    /// Prints a line to the error stream as it is.
     pub fn note(&self, text: &str) {
-        match self {
-            Self::Standard => drop(writeln!(std::io::stderr().lock(), "{text}")),
-            Self::Kept(kept) => kept.lock().unwrap_or_else(PoisonError::into_inner).1.extend([text, "\n"]),
-            Self::Merged(to) => drop(to.lines.send(MergedLine::Note(format!("{}: {text}", clean(&to.cluster))))),
+        self.write(Stream::Error, &format!("{text}\n"));
+    }
+
+    pub(crate) fn print_to(&self, stream: Stream, document: &Document) {
+        let medium = self.medium(stream);
+        let lines = document.lines(medium.columns);
+        let text: String = lines.iter().map(|line| line.render(medium.has_colour) + "\n").collect();
+        if !text.is_empty() {
+            self.write(stream, &text);
         }
     }
 
-    /// Sends what `print` prints to the error stream.
-    pub(crate) fn to_notes(&self, print: impl FnOnce(&Self)) {
-        let kept = Arc::<Mutex<(String, String)>>::default();
-        print(&Self::Kept(kept.clone()));
-        self.note(kept.lock().unwrap_or_else(PoisonError::into_inner).0.trim_end());
+    pub(crate) fn print(&self, document: &Document) {
+        self.print_to(Stream::Output, document);
+    }
+
+    fn compose(&self, stream: Stream, add: impl FnOnce(&mut Document)) {
+        let mut document = Document::default();
+        add(&mut document);
+        self.print_to(stream, &document);
+    }
+
+    pub(crate) fn say(&self, text: &str) {
+        self.compose(Stream::Output, |document| document.say(text));
+    }
+
+    /// Says that all is well, or that something was done.
+    pub(crate) fn success(&self, text: &str) {
+        self.compose(Stream::Output, |document| document.paragraph(Tone::Good.of("✓ "), Tone::Plain.prose(text)));
+    }
+
+    /// Says something beside the result, on the error stream.
+    pub(crate) fn remark(&self, text: &str) {
+        self.compose(Stream::Error, |document| document.say(text));
+    }
+
+    /// The hint may be empty.
+    pub(crate) fn warn(&self, message: &str, hint: &str) {
+        self.compose(Stream::Error, |document| document.warning(message));
+        self.hint(hint);
+    }
+
+    pub(crate) fn hint(&self, text: &str) {
+        self.compose(Stream::Error, |document| document.hint(0, text));
     }
 
     /// Prints an error message and its hint to the error stream, and logs them.
     pub fn failure(&self, message: &str, hint: &str) {
         tracing::error!("{message}; hint: {hint}");
-        self.note(&format!("pinnace: {}", clean(message)));
-        if !hint.is_empty() {
-            self.note(&format!("hint: {}", clean(hint)));
+        self.compose(Stream::Error, |document| document.error(message));
+        self.hint(hint);
+    }
+
+    /// Sets what follows apart on a terminal.
+    pub(crate) fn gap(&self) {
+        if self.medium(Stream::Output).columns.is_some() {
+            self.line("");
+        }
+    }
+
+    /// Draws the last line of a terminal again, and leaves the cursor at its beginning. An empty text clears it.
+    pub(crate) fn redraw(&self, text: &Text) {
+        let medium = self.medium(Stream::Output);
+        if let Some(columns) = medium.columns.filter(|_| medium.is_live) {
+            self.write(Stream::Output, &format!("{CLEAR}{}\r", text.cut(columns - 1).render(medium.has_colour)));
         }
     }
 
@@ -124,137 +212,35 @@ impl Out {
         }
     }
 
-    /// Prints a table with columns as wide as their widest cell; the last column is not padded.
+    /// Prints rows in columns, without headings.
     pub fn table(&self, rows: &[Vec<String>]) {
-        for line in aligned(rows) {
-            self.line(&line);
+        let mut columns = vec![("", Fit::Cut); rows.iter().map(Vec::len).max().unwrap_or(1).saturating_sub(1)];
+        columns.push(("", Fit::Wrap));
+        let mut table = Table::new(0, &columns);
+        for row in rows {
+            table.row(row);
         }
+        self.print_table(table);
     }
 
-    /// Returns the width of the terminal that shows the output; `None` if there is none.
-    pub(crate) fn columns(&self) -> Option<usize> {
-        let is_terminal = matches!(self, Self::Standard) && std::io::stdout().is_terminal();
-        is_terminal.then(crossterm::terminal::size)?.ok().map(|(columns, _)| usize::from(columns)).filter(|it| *it > 0)
-    }
-
-    /// Prints a line that programs may search: only on a terminal is it broken, and continued with this indentation.
-    pub(crate) fn entry(&self, indent: usize, text: &str) {
-        self.line(&broken(text, self.columns().unwrap_or(usize::MAX), indent));
-    }
-
-    /// Prints a sentence of a plan, which people read in a CI log too. Callers within the process lay their lines out themselves.
-    pub(crate) fn paragraph(&self, indent: usize, text: &str) {
-        let room = if matches!(self, Self::Standard) { self.columns().unwrap_or(PROSE).min(PROSE) } else { usize::MAX };
-        self.line(&broken(text, room, indent));
-    }
-
-    /// Returns a text in the colour of an SGR code, if the output may have colours.
-    fn painted(&self, code: &str, text: &str) -> String {
-        let has_colour = matches!(self, Self::Standard)
-            && std::io::stdout().is_terminal()
-            && std::env::var_os("NO_COLOR").is_none_or(|value| value.is_empty());
-        if has_colour { format!("\x1b[{code}m{text}\x1b[0m") } else { text.to_owned() }
+    pub(crate) fn print_table(&self, table: Table) {
+        self.compose(Stream::Output, |document| document.table(table));
     }
 
     /// Prints findings in their order, each with its hint.
     pub fn findings(&self, findings: &[Finding]) {
-        self.findings_by(Self::entry, findings.iter());
-    }
-
-    /// Prints findings like [`Self::findings`], each sentence by `print`.
-    pub(crate) fn findings_by<'a>(&self, print: fn(&Self, usize, &str), findings: impl Iterator<Item = &'a Finding>) {
-        for Finding { severity, code, subject, message, hint, .. } in findings {
-            let severity = match severity {
-                Severity::Error => self.painted("31;1", "error"),
-                Severity::Warning => self.painted("33", "warning"),
-                Severity::Info => self.painted("2", "info"),
-            };
-            print(self, 2, &format!("{severity} {}: {}: {}", clean(code), clean(subject), clean(message)));
-            if !hint.is_empty() {
-                print(self, 4, &format!("  hint: {}", clean(hint)));
-            }
-        }
+        self.compose(Stream::Output, |document| findings.iter().for_each(|finding| document.finding(0, finding)));
     }
 
     /// Prints sections, each with a title and two columns.
     pub fn sections(&self, sections: &[Section]) {
-        for section in sections {
-            self.line(&section.title.to_uppercase());
-            let keys: Vec<String> = section.lines.iter().map(|line| cut(&clean(&line.key))).collect();
-            let wide = keys.iter().map(|key| key.chars().count()).max().unwrap_or(0);
-            for (key, LabelledLine { text, tone, .. }) in keys.iter().zip(&section.lines) {
-                let text = clean(text);
-                let text = match tone {
-                    LineTone::Bad => self.painted("31;1", &text),
-                    LineTone::Warn => self.painted("33", &text),
-                    LineTone::Good => self.painted("32", &text),
-                    LineTone::Quiet => self.painted("2", &text),
-                    LineTone::Plain => text,
-                };
-                let gap = " ".repeat(wide - key.chars().count() + if wide == 0 { 0 } else { 2 });
-                self.line(format!("  {key}{gap}{text}").trim_end());
-            }
-        }
+        self.compose(Stream::Output, |document| sections.iter().for_each(|section| document.section(section)));
     }
-}
 
-/// Returns the lines of a table.
-pub(crate) fn aligned(rows: &[Vec<String>]) -> Vec<String> {
-    let rows: Vec<Vec<String>> = rows.iter().map(|row| row.iter().map(|cell| cut(&clean(cell))).collect()).collect();
-    let columns = rows.iter().map(Vec::len).max().unwrap_or(0);
-    let length = |cell: &String| cell.chars().count();
-    // The last cell of a short row, such as an error under a service, may reach below the next columns.
-    let is_padded = |row: &&Vec<String>, column: usize| column + 1 < row.len() || row.len() == columns;
-    let wide = |column: usize| {
-        let padded = rows.iter().filter(|row| is_padded(row, column));
-        padded.filter_map(|row| row.get(column)).map(length).max().unwrap_or(0)
-    };
-    let widths: Vec<usize> = (0..columns).map(wide).collect();
-    let line = |row: &Vec<String>| {
-        let gap = |(cell, wide): (&String, &usize)| cell.clone() + &" ".repeat(wide.saturating_sub(length(cell)));
-        row.iter().zip(&widths).map(gap).collect::<Vec<_>>().join("  ").trim_end().to_owned()
-    };
-    rows.iter().map(line).collect()
-}
-
-/// The most characters in a line of prose.
-const PROSE: usize = 100;
-
-/// Breaks a text at blanks. What stands in backquotes stays in one line, so that it can be copied.
-fn broken(text: &str, room: usize, indent: usize) -> String {
-    let mut is_quoted = false;
-    let words = text.split(|letter| {
-        is_quoted ^= letter == '`';
-        letter == ' ' && !is_quoted
-    });
-    let (mut all, mut used) = (String::new(), 0);
-    for (nth, word) in words.enumerate() {
-        let cells = word.chars().count();
-        if used > indent && used + 1 + cells > room {
-            all.extend(["\n", &" ".repeat(indent)]);
-            used = indent;
-        } else if nth > 0 {
-            all.push(' ');
-            used += 1;
-        }
-        all.push_str(word);
-        used += cells;
+    /// Returns an image for a table: its name and tag on a terminal, else all but most of its digest.
+    pub(crate) fn image(&self, image: &str) -> String {
+        if self.naming() == Naming::Short { pinnace_core::reference::short_named(image) } else { short(image) }
     }
-    all
-}
-
-/// Formats a count with its noun: `3 services`.
-pub fn counted(count: usize, noun: &str) -> String {
-    format!("{count} {}", plural(count, noun))
-}
-
-/// Returns what a step changes, before and after: its image or another value.
-pub fn edit(step: &Step) -> String {
-    if let Some(parts) = step.parts_alone() {
-        return format!("restores {parts}");
-    }
-    let Values { from, to } = step.values(short);
-    format!("{from} → {to}")
 }
 
 /// Shortens the digest of an image reference to the eight digits that screens show.
@@ -262,33 +248,5 @@ pub fn short(image: &str) -> String {
     match (image.split_once('@'), digest_of(image)) {
         (Some((name, _)), Some(digest)) => format!("{name}@{}", digest.short()),
         _ => image.to_owned(),
-    }
-}
-
-/// The most characters of a table's cell: one hostile label must not push all other columns away.
-const CELL: usize = 400;
-
-/// Cuts a cell that is too long, and marks that.
-fn cut(cell: &str) -> String {
-    match cell.char_indices().nth(CELL) {
-        Some((end, _)) => format!("{}…", &cell[..end]),
-        None => cell.to_owned(),
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_key_or_cell_of_any_length_leaves_room_for_the_others() {
-        let out = Out::Kept(Arc::default());
-        let long = "x".repeat(70_000);
-        let line = |key: &str| LabelledLine { key: key.into(), text: "value".into(), tone: LineTone::Plain };
-        out.sections(&[Section { title: "t".into(), lines: vec![line(&long), line("a\u{301}")] }]);
-        out.table(&[vec![long, "value".into()], vec!["a".into(), "value".into()]]);
-        let Out::Kept(kept) = out else { return };
-        let text = kept.lock().unwrap().0.clone();
-        assert!(text.lines().skip(1).all(|line| line.ends_with("  value") && line.chars().count() < 500), "{text}");
     }
 }

@@ -5,7 +5,8 @@ use pinnace_core::change::OperatorCommand;
 use pinnace_core::pins::PinScope;
 use pinnace_core::swarm::GroupKey;
 
-use crate::action::Action;
+use crate::action::{Action, KeyContext};
+use crate::config::Keymap;
 use crate::model::clusters::ClusterId;
 
 /// A text in full, in a window.
@@ -68,20 +69,25 @@ impl FooterInputPurpose {
     }
 
     /// Returns the label before the line, and a hint for typing it.
-    pub(crate) fn words(self) -> (&'static str, &'static str) {
+    pub(crate) fn words(self, keymap: &Keymap) -> (&'static str, String) {
+        let confirm = keymap.name_keys(KeyContext::FooterInput, Action::Open);
         match self {
-            Self::Filter => ("filter ", "text !not state: image: node: member: label:k=v"),
-            Self::Reason => ("reason ", "shown in the history; press enter to keep it"),
-            Self::ReasonFor(_) => ("reason ", "protected: type why, and press enter to continue"),
+            Self::Filter => ("filter ", "text !not state: image: node: member: label:k=v".into()),
+            Self::Reason => ("reason ", format!("shown in the history; press {confirm} to keep it")),
+            Self::ReasonFor(_) => ("reason ", format!("protected: type why, and press {confirm} to continue")),
             // The footer's hint names the cluster.
-            Self::ClusterName(_) => ("cluster ", ""),
-            Self::Replicas => ("replicas ", "a number, +N or -N, then enter; 0 stops the service"),
-            Self::NodeLabel => ("label ", "KEY=VALUE, then enter for the plan"),
+            Self::ClusterName(_) => ("cluster ", String::new()),
+            Self::Replicas => ("replicas ", format!("a number, +N or -N, then {confirm}; 0 stops the service")),
+            Self::NodeLabel => ("label ", format!("KEY=VALUE, then {confirm} for the plan")),
             Self::LogFilter => {
-                ("only lines with ", "a ! before the text hides them instead; lines marked ! are from stderr")
+                ("only lines with ", "a ! before the text hides them instead; lines marked ! are from stderr".into())
             }
-            Self::LogSearch => ("search ", "press enter, then n and N for the next and the previous match"),
-            Self::LogSince => ("since ", "5m, 2h30m or 03:10; empty for the last lines"),
+            Self::LogSearch => {
+                let next = keymap.name_keys(KeyContext::Logs, Action::NextMatch);
+                let previous = keymap.name_keys(KeyContext::Logs, Action::PreviousMatch);
+                ("search ", format!("press {confirm}, then {next} and {previous} for the next and the previous match"))
+            }
+            Self::LogSince => ("since ", "5m, 2h30m or 03:10; empty for the last lines".into()),
         }
     }
 }

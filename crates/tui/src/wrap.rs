@@ -59,7 +59,7 @@ pub fn end(text: &str, most: usize) -> String {
 }
 
 /// Cuts a text in its middle to at most `most` cells, because images differ at both ends of their references.
-pub(crate) fn middle(text: &str, most: usize) -> String {
+pub fn middle(text: &str, most: usize) -> String {
     if width(text) <= most {
         return text.to_owned();
     }
@@ -101,9 +101,32 @@ pub(crate) fn left_middle(text: &str, cells: usize) -> String {
     left(&middle(text, cells), cells)
 }
 
+/// Cuts an error to at most `most` cells. Its message comes last, after its class and what was being done, so those go first.
+pub(crate) fn cut_error(text: &str, most: usize) -> String {
+    let mut rest = text;
+    while width(rest) > most
+        && let Some((_, message)) = rest.split_once(": ")
+        && width(message) > most / 3
+    {
+        rest = message;
+    }
+    middle(rest, most)
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_cut_error_keeps_its_message() {
+        for (error, expected) in [
+            ("KeyError: 'PAY_KEY'", "KeyError: 'PAY_KEY'"),
+            ("psycopg2.OperationalError: FATAL: password authentication failed", "password authentication failed"),
+            ("cannot read the settings of the payment provider: EOF", "cannot read the…t provider: EOF"),
+        ] {
+            assert_eq!(cut_error(error, 31), expected);
+        }
+    }
 
     #[test]
     fn wraps_at_blanks() {

@@ -7,6 +7,7 @@ use pinnace_core::plan::{Goal, PlanOptions, Scope};
 use pinnace_core::planner::{check, data_at_stake, ignored_labels};
 use pinnace_core::reference::ImageRef;
 use pinnace_core::swarm::GroupKey;
+use pinnace_core::text::name_list::counted;
 use pinnace_core::world::{World, selector};
 use serde_json::json;
 
@@ -15,7 +16,7 @@ use super::trust_coverage::{Coverage, warn_of_idle_rules};
 use crate::cli::args::PinEditArgs;
 use crate::cli::connect::session::{CliContext, Session};
 use crate::cli::{Exit, Failure, usage};
-use crate::out::{Out, counted};
+use crate::out::Out;
 
 /// Prints the findings about the pins in force, with an edit applied, and about what runs; an error is exit code 1.
 pub async fn run(
@@ -113,11 +114,11 @@ pub(super) fn report(
         return exit;
     }
     if findings.is_empty() {
-        out.line(&format!("{group}: {} checked, no findings", checked.what));
+        out.success(&format!("{group}: {} checked, no findings", checked.what));
     }
     out.findings(&findings);
     for Coverage { repositories, images } in &checked.trust {
-        out.line(&format!("the trust rule for {} covered {images} of {}", repositories.join(", "), checked.what));
+        out.say(&format!("the trust rule for {} covered {images} of {}", repositories.join(", "), checked.what));
     }
     exit
 }

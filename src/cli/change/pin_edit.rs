@@ -15,7 +15,7 @@ use pinnace_engine::text_files::{FileKind, name_of, read_text};
 
 use crate::cli::args::PinEditArgs;
 use crate::cli::connect::session::Session;
-use crate::cli::images::short_digests::whole_reference;
+use crate::cli::images::short_forms::whole_reference;
 use crate::cli::{Failure, usage};
 
 /// An edited pin document, with findings about its import.

@@ -1,140 +1,270 @@
-//! A plan for people: the difference, then the risk, then what else is special about it. `--verbose` adds the rest.
+//! Lays out the document of a plan: the difference, then the risks, then what else is special about it.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
-use pinnace_core::finding::{Finding, Severity};
-use pinnace_core::plan::{ForecastLine, Plan, PlannedPart, Step, StepAction, Values};
-use pinnace_core::reference::short;
-use pinnace_core::text::sanitize::{clean, quoted};
-use pinnace_core::timeline::Workload;
+use pinnace_core::finding::Severity;
+use pinnace_core::plan::{
+    Detail, Difference, ObjectStep, Plan, PlanDocument, PlannedPart, Rank, Step, StepAction, StepEntry, TaskImpact,
+};
+use pinnace_core::swarm::Naming;
+use pinnace_core::text::grouped_as_met;
+use pinnace_core::text::name_list::join_names;
+use pinnace_core::text::sanitize::quoted;
 
-use crate::out::{self, Out, aligned};
+use crate::cli::connect::session::Session;
+use crate::out::{self, Document, Stream, Table, Text, Tone};
 
-/// The indentation of what stands below a step.
-const BELOW: usize = 5;
+/// The indentation of what stands below the names of a section.
+const BELOW: usize = 6;
+/// The most services that a terminal gets in the heading of a section.
+const NAMED: usize = 12;
 
 /// Prints a plan. Its time counts `settle` for each step whose tasks have to stay up.
-pub fn print(out: &Out, plan: &Plan, settle: Duration, is_verbose: bool) {
-    let time = plan.describe_duration(settle).map(|time| format!(" · {time}")).unwrap_or_default();
-    out.paragraph(2, &format!("{}{time}", plan.title()));
-    if is_verbose {
-        out.line(&clean(&format!("plan {} · {}", plan.id, plan.group)));
-    }
-    let findings = |is_wanted: fn(&Finding) -> bool| {
-        out.findings_by(Out::paragraph, plan.findings.iter().filter(|finding| is_wanted(finding)));
-    };
-    findings(Finding::leads);
-    let rows = |(at, step)| {
-        if plan.deploy.is_some() { change_rows(plan, at, step) } else { vec![row(plan, at, step, is_verbose)] }
-    };
-    let rows: Vec<Vec<_>> = plan.steps.iter().enumerate().map(rows).collect();
-    let mut lines = aligned(&rows.concat()).into_iter();
-    for (at, (step, rows)) in plan.steps.iter().zip(&rows).enumerate() {
-        let below = |text: &str| out.paragraph(BELOW + 2, &format!("{:BELOW$}{}", "", clean(text)));
-        if plan.deploy.is_none() {
-            plan.prelude(at).iter().for_each(|line| below(line));
-        }
-        for (cells, line) in rows.iter().zip(&mut lines) {
-            // A long difference goes on in its own column.
-            let column = line.len().saturating_sub(cells.last().map_or(0, String::len)).min(40);
-            out.paragraph(if plan.deploy.is_some() { column } else { BELOW }, &line);
-        }
-        let rows = step.parts().iter().map(part).chain(step.forecast_lines().into_iter().map(forecast));
-        for line in aligned(&rows.collect::<Vec<_>>()) {
-            out.paragraph(BELOW + 2, &line);
-        }
-        let explains = is_verbose || step.action == StepAction::None;
-        if explains && !step.reasons.is_empty() {
-            below(&step.reasons.join("; "));
-        }
-        if is_verbose {
-            step.notes.iter().for_each(|note| below(note));
-            step.edits().iter().for_each(|edit| below(&format!("edits {}", edit.path)));
-        }
-    }
-    let effect =
-        plan.active().next().map(|_| plan.headline()).filter(|effect| !effect.is_empty() && plan.deploy.is_none());
-    let remarks = if is_verbose { Vec::new() } else { plan.remarks() };
-    findings(|finding| finding.severity != Severity::Info && !finding.leads());
-    for text in effect
-        .into_iter()
-        .chain(plan.describe_waves())
-        .chain(plan.describe_clients())
-        .chain(remarks.into_iter().map(|remark| remark.text))
-    {
-        out.paragraph(2, &text);
-    }
-    if is_verbose {
-        return findings(|finding| finding.severity == Severity::Info);
-    }
-    for info in plan.decisive_findings().filter(|finding| finding.severity == Severity::Info) {
-        let subject = if plan.implies_subject(info) { String::new() } else { format!("{}: ", info.subject) };
-        let hint = if info.hint.is_empty() { String::new() } else { format!("; {}", info.hint) };
-        out.paragraph(2, &clean(&format!("{subject}{}{hint}", info.message)));
-    }
+pub fn print(session: &Session, stream: Stream, plan: &Plan, settle: Duration) {
+    let view = PlanView { plan, detail: session.detail(), naming: session.out.naming() };
+    session.out.print_to(stream, &view.lay_out(settle));
 }
 
-/// Returns the rows of a step of a deploy or a hotfix: its difference, then what that does to its tasks.
-fn change_rows(plan: &Plan, at: usize, step: &Step) -> Vec<Vec<String>> {
-    if step.watches_client() {
-        return Vec::new();
+struct PlanView<'a> {
+    plan: &'a Plan,
+    detail: Detail,
+    naming: Naming,
+}
+
+/// What a step does to its target, as the sign before its name.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Mark {
+    Create,
+    Update,
+    Remove,
+    Keep,
+    Blocked,
+}
+
+/// A line of a step. One without a word spans both columns.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
+struct Row {
+    word: String,
+    text: Text,
+}
+
+/// The rows that some steps have in common.
+struct Section {
+    mark: Mark,
+    steps: Vec<usize>,
+    rows: Vec<Row>,
+}
+
+impl PlanView<'_> {
+    fn lay_out(&self, settle: Duration) -> Document {
+        let plan = self.plan;
+        let content = plan.document(self.detail, self.naming);
+        let mut document = Document::default();
+        let time = plan.describe_duration(settle).map(|time| format!(" · {time}")).unwrap_or_default();
+        document.paragraph("", Tone::Strong.of(plan.title()) + Tone::Quiet.of(time));
+        if self.detail == Detail::Full {
+            document.paragraph("", Tone::Quiet.of(format!("plan {} · {} · {}", plan.id, plan.group, plan.headline())));
+        }
+
+        document.gap();
+        for finding in content.findings.iter().filter(|finding| finding.leads()) {
+            document.finding(2, finding);
+        }
+
+        document.gap();
+        for line in &content.opening {
+            document.paragraph("  ", line);
+        }
+        document.table(self.steps(&content));
+
+        document.gap();
+        for finding in content.findings.iter().filter(|finding| finding.severity != Severity::Info && !finding.leads())
+        {
+            document.finding(2, finding);
+        }
+        self.add_notes(&content, &mut document);
+        document
     }
-    let mut rows: Vec<[String; 2]> = step.changes().into_iter().map(|change| [change.word, change.detail]).collect();
-    let effect = match step.effect.moves() {
-        _ if step.action == StepAction::Blocked => "blocked by an error".to_owned(),
-        _ if step.is_job() && step.effect.restarts + step.effect.starts > 0 => {
-            "job: runs to completion, and is never rolled back".to_owned()
+
+    fn add_notes(&self, content: &PlanDocument<'_>, document: &mut Document) {
+        let bullet = Tone::Quiet.of("  · ");
+        for note in &content.notes {
+            match note.rank {
+                Rank::Risk => document.paragraph(Tone::Warning.of("  ! "), Tone::Warning.prose(&note.text)),
+                _ => document.paragraph(bullet.clone(), Tone::Plain.prose(&note.text)),
+            }
         }
-        _ if step.expects.workload == Workload::Periodic && step.changes_service() => {
-            "periodic: not waited for".to_owned()
-        }
-        moves if moves.is_empty() && step.object().is_none() => "no task restarts".to_owned(),
-        moves => moves,
-    };
-    rows.extend(
-        [effect]
+        for text in self
+            .plan
+            .describe_order(self.detail, self.naming)
             .into_iter()
-            .filter(|effect| !effect.is_empty())
-            .chain(plan.prelude(at))
-            .map(|text| [String::new(), text]),
-    );
-    let role = step.role().map(|role| format!("({})", role.label())).unwrap_or_default();
-    let names = [step.member.as_str(), &role].into_iter().chain(std::iter::repeat(""));
-    names.zip(rows).map(|(name, [word, detail])| vec![format!("  {name}"), word, detail]).collect()
-}
-
-fn row(plan: &Plan, at: usize, step: &Step, is_verbose: bool) -> Vec<String> {
-    let edit = match step.action {
-        StepAction::None => step.values(if is_verbose { out::short } else { short }).from,
-        _ if is_verbose => out::edit(step),
-        _ => difference(step),
-    };
-    let mut row = vec![format!("{:>3}", at + 1), plan.action_label(step).to_owned(), step.title().to_owned()];
-    row.extend(step.role().map(|role| role.label().to_owned()));
-    if is_verbose {
-        row.extend([step.hosts.clone(), step.describe_effect()]);
+            .chain(self.plan.describe_clients(self.naming))
+        {
+            document.paragraph(bullet.clone(), text);
+        }
+        for info in content.findings.iter().filter(|finding| finding.severity == Severity::Info && !finding.leads()) {
+            if self.detail == Detail::Full {
+                document.finding(2, info);
+                continue;
+            }
+            let subject = if self.plan.implies_subject(info) { String::new() } else { format!("{}: ", info.subject) };
+            let hint = if info.hint.is_empty() { String::new() } else { format!("; {}", info.hint) };
+            document.paragraph(bullet.clone(), Tone::Plain.prose(format!("{subject}{}{hint}", info.message)));
+        }
     }
-    row.push(edit);
-    row
+
+    fn steps(&self, content: &PlanDocument<'_>) -> Table {
+        let mut table = Table::labelled(BELOW);
+        let mut named = BTreeSet::new();
+        for section in self.sections(content) {
+            let steps: Vec<&Step> = section.steps.iter().map(|at| &self.plan.steps[*at]).collect();
+            let is_first_mention = section.steps.iter().all(|at| !named.contains(at));
+            named.extend(section.steps);
+            let names: Vec<String> = steps.iter().map(|step| self.name(step)).collect();
+            let most = if self.naming == Naming::Short { NAMED } else { usize::MAX };
+            let mut heading = Tone::Strong.of(join_names(&names, most));
+            if let Some(effect) = effect(section.mark, &steps).filter(|_| is_first_mention) {
+                heading = heading + Tone::Quiet.of(format!(" · {effect}"));
+            }
+            table.line(section.mark.sign(), heading);
+            for Row { word, text } in section.rows {
+                if word.is_empty() {
+                    table.line(" ".repeat(BELOW), text);
+                } else {
+                    table.row([Text::from(word), text]);
+                }
+            }
+        }
+        table
+    }
+
+    /// The brief view has each row once, with all steps that have it. The full one has a section for each step.
+    fn sections(&self, content: &PlanDocument<'_>) -> Vec<Section> {
+        let mut sections = Vec::new();
+        for (at, entry) in content.steps.iter().enumerate().filter(|(_, entry)| !entry.step.watches_client()) {
+            sections.push(Section { mark: Mark::of(entry.step), steps: vec![at], rows: self.rows(entry) });
+        }
+        if self.detail == Detail::Full {
+            return sections;
+        }
+        let rows =
+            sections.iter().flat_map(|section| section.rows.iter().map(|row| ((section.mark, row), section.steps[0])));
+        let by_steps =
+            grouped_as_met(grouped_as_met(rows).into_iter().map(|((mark, row), steps)| ((mark, steps), row.clone())));
+        by_steps.into_iter().map(|((mark, steps), rows)| Section { mark, steps, rows }).collect()
+    }
+
+    fn name(&self, step: &Step) -> String {
+        match step.role() {
+            Some(role) => format!("{} ({})", step.named(self.naming), role.label()),
+            None => step.named(self.naming),
+        }
+    }
+
+    fn rows(&self, entry: &StepEntry<'_>) -> Vec<Row> {
+        let step = entry.step;
+        let mut rows = Vec::new();
+        let mut add = |word: &str, text: Text| rows.push(Row { word: word.to_owned(), text });
+        if let Some(difference) = &entry.difference {
+            // A step that changes other parts need not name the image that stays.
+            let is_alone = step.parts().is_empty() && entry.changes.is_empty();
+            if difference.from != difference.to || is_alone {
+                add(difference.word, self.difference(step, difference));
+            }
+        }
+        for part in step.parts().iter().filter(|part| !(part.is_image() && part.is_taken)) {
+            add(&part.word, self.part(part));
+        }
+        for change in &entry.changes {
+            add(&change.word, Text::from(&change.detail));
+        }
+        for line in &entry.forecast {
+            let tone = if line.is_bad { Tone::Warning } else { Tone::Plain };
+            add(
+                line.fate,
+                tone.of(if line.why.is_empty() { line.tasks.clone() } else { format!("{}: {}", line.tasks, line.why) }),
+            );
+        }
+        for line in &entry.prelude {
+            add("", Tone::Plain.prose(line));
+        }
+        if self.detail == Detail::Full || step.action == StepAction::None {
+            for reason in step.reasons() {
+                add("", Tone::Quiet.prose(&reason.text));
+            }
+        }
+        if self.detail == Detail::Full {
+            for note in step.notes.iter().filter(|note| note.rank == Rank::Detail) {
+                add("", Tone::Quiet.prose(&note.text));
+            }
+            for edit in step.edits() {
+                add("", Tone::Quiet.of(format!("edits {}", edit.path)));
+            }
+        }
+        rows
+    }
+
+    fn difference(&self, step: &Step, difference: &Difference) -> Text {
+        let (name, from, to) = match step.image() {
+            Some(image) if self.detail == Detail::Full => {
+                (String::new(), out::short(&image.from.image), out::short(&image.to.image))
+            }
+            _ => (difference.name.clone(), difference.from.clone(), difference.to.clone()),
+        };
+        let name = Text::from(if name.is_empty() { name } else { name + " " });
+        if from == to { name + to } else { name + from + " → " + Tone::Strong.of(to) }
+    }
+
+    /// Says what becomes of a part of a rollback, with the option that decides otherwise.
+    fn part(&self, part: &PlannedPart) -> Text {
+        let detail = Text::from(if part.detail.is_empty() { String::new() } else { format!("{} ", part.detail) });
+        let option = |flag: &str| Tone::Quiet.of(format!(" ({flag} {})", quoted(&part.name())));
+        match (&part.obstacle, part.is_taken) {
+            (Some(_), _) => detail + Tone::Warning.of(part.fate()),
+            (None, true) => detail + part.fate() + option("--without"),
+            (None, false) => detail + part.fate() + option("--with"),
+        }
+    }
 }
 
-/// Returns what a step changes, without a repository or a digest that says nothing.
-fn difference(step: &Step) -> String {
-    let Some(image) = step.image().filter(|_| step.parts_alone().is_none()) else { return out::edit(step) };
-    let Values { from, to } = step.values(image.distinct_form());
-    if from == to { to } else { format!("{from} → {to}") }
+impl Mark {
+    fn of(step: &Step) -> Self {
+        match (step.action, step.object()) {
+            (StepAction::Blocked, _) => Self::Blocked,
+            (StepAction::None, _) | (_, Some(ObjectStep::Watch { .. })) => Self::Keep,
+            (_, Some(ObjectStep::Create { .. } | ObjectStep::CreateService { .. })) => Self::Create,
+            (_, Some(ObjectStep::RemoveService { .. })) => Self::Remove,
+            _ => Self::Update,
+        }
+    }
+
+    fn sign(self) -> Text {
+        match self {
+            Self::Create => Tone::Good.of("  + "),
+            Self::Update => Tone::Warning.of("  ~ "),
+            Self::Remove => Tone::Bad.of("  - "),
+            Self::Keep => Tone::Quiet.of("  = "),
+            Self::Blocked => Tone::Bad.of("  ✖ "),
+        }
+    }
 }
 
-/// Returns a row for the tasks with the same fate, below their node.
-fn forecast(line: ForecastLine) -> Vec<String> {
-    let ForecastLine { fate, tasks, why, .. } = line;
-    let text = if why.is_empty() { tasks } else { format!("{tasks}: {why}") };
-    vec![format!("     {fate}"), text]
-}
-
-/// Returns a row for a part of a rollback, below its step, with the option that decides otherwise.
-fn part(part: &PlannedPart) -> Vec<String> {
-    let flag = if part.is_taken { "--without" } else { "--with" };
-    let option = if part.obstacle.is_some() { String::new() } else { format!(" ({flag} {})", quoted(&part.name())) };
-    vec![format!("     {}", part.word), part.detail.clone(), format!("{}{option}", part.fate())]
+/// Sums up what some steps do to their tasks.
+fn effect(mark: Mark, steps: &[&Step]) -> Option<String> {
+    let mut sum = TaskImpact::default();
+    for effect in steps.iter().map(|step| step.effect) {
+        sum.restarts = sum.restarts.saturating_add(effect.restarts);
+        sum.starts = sum.starts.saturating_add(effect.starts);
+        sum.ends = sum.ends.saturating_add(effect.ends);
+        sum.may_keep |= effect.may_keep;
+    }
+    match (mark, sum.moves()) {
+        (Mark::Blocked, _) => Some("blocked by an error".to_owned()),
+        (Mark::Keep, _) => Some("no change".to_owned()),
+        // The rows of a node say what becomes of its tasks.
+        _ if steps.iter().any(|step| step.node().is_some()) => None,
+        (_, moves) if !moves.is_empty() => Some(moves),
+        _ => steps.iter().all(|step| step.object().is_none()).then(|| "no task restarts".to_owned()),
+    }
 }

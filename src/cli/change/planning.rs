@@ -18,6 +18,7 @@ use super::plan_text;
 use crate::cli::args::{PlanArgs, ViaArg};
 use crate::cli::connect::session::Session;
 use crate::cli::{Exit, Failure, Out, usage};
+use crate::out::Stream;
 
 /// A plan with the goal and the options that it was made from.
 pub struct PlanWithInput {
@@ -94,14 +95,14 @@ impl PlanWithInput {
             let message = format!("{} exists and is not a saved plan, so it was not replaced", file.display());
             return Err(usage(message, "name another file with `--out`"));
         }
-        let print = |out: &Out| plan_text::print(out, &self.draft.plan, settle(session, seconds), session.is_verbose);
+        let print = |stream| plan_text::print(session, stream, &self.draft.plan, settle(session, seconds));
         if out.is_some_and(is_standard_stream) {
             // The output is the saved plan alone.
-            session.out.to_notes(print);
+            print(Stream::Error);
         } else if json {
             session.out.json(&without_spec_hashes(&self.draft.plan));
         } else {
-            print(&session.out);
+            print(Stream::Output);
         }
         let errors = self.draft.plan.count(Severity::Error) > 0;
         if let Some(file) = out {
@@ -109,7 +110,7 @@ impl PlanWithInput {
             if nothing || !self.draft.wants.is_empty() || (errors && self.draft.plan.active().next().is_none()) {
                 let consent = Consent { warnings: true, unverified: true, partial: true, ..Consent::default() };
                 let why = plan_needs(&self.draft, &consent).first().map(ToString::to_string).unwrap_or_default();
-                session.out.note(&format!("not saved: {why}"));
+                session.out.warn(&format!("the plan is not saved: {why}"), "");
             } else {
                 self.save(session, file)?;
             }
@@ -125,7 +126,11 @@ impl PlanWithInput {
         }
         let unwritten = |error| usage(format!("cannot write {}: {error}", file.display()), "name a writable file");
         replace(file, &text).map_err(unwritten)?;
-        session.out.note(&format!("saved; apply it with `pinnace apply {}{}`", quoted_path(file), session.option()));
+        session.out.hint(&format!(
+            "the plan is saved; apply it with `pinnace apply {}{}`",
+            quoted_path(file),
+            session.option()
+        ));
         Ok(())
     }
 }

@@ -1,4 +1,5 @@
-//! The progress of a change for people: one line for each thing that happened, and a bar on a terminal.
+//! The progress of a change for people. A log gets a line with its time for each thing that happens. A terminal gets one line that is
+//! drawn again, and keeps only what the outcome will not say.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -7,23 +8,33 @@ use pinnace_core::change::{
     ChangeAdvance, ChangeEvent, ChangeEventKind, OperatorCommand, Progress, Question, StepPhase, StepProgress, WHOLE,
 };
 use pinnace_core::plan::{Plan, Step, StepState};
-use pinnace_core::swarm::Comparison;
+use pinnace_core::swarm::{Comparison, Naming};
 use pinnace_core::text::name_list::join_names;
-use pinnace_core::text::sanitize::clean;
+
 use pinnace_core::time::Time;
 use pinnace_core::timeline::RepairWatch;
 use tokio::sync::mpsc::UnboundedReceiver;
 
 use crate::cli::connect::session::Session;
-use crate::out::{Out, standard_output};
+use crate::out::{Document, Out, Stream, Text, Tone};
 
 /// The time after which the reason for a wait is worth a line.
 const LONG_WAIT: Duration = Duration::from_secs(10);
 /// The longest silence of a deploy in a log.
 const SILENCE: Duration = Duration::from_secs(13);
 const BAR: u64 = 20;
-/// The width of the time before each line.
-const CLOCK: usize = 10;
+
+/// Returns whether each event gets a line of its own.
+pub(super) fn is_logged(session: &Session) -> bool {
+    session.is_verbose || !session.out.medium(Stream::Output).is_live
+}
+
+/// Prints a line of a log, with its time.
+pub(super) fn log(out: &Out, at: Time, text: Text) {
+    let mut document = Document::default();
+    document.paragraph(Tone::Quiet.of(at.clock(0)) + "  ", text);
+    out.print(&document);
+}
 
 /// Prints the events of a change until there are no more, and applies them to its progress.
 pub async fn print(
@@ -33,7 +44,10 @@ pub async fn print(
     events: &mut UnboundedReceiver<ChangeEvent>,
     progress: &mut Progress,
 ) {
+    session.out.gap();
     let mut printer = Printer {
+        naming: session.out.naming(),
+        is_logged: is_logged(session),
         out: &session.out,
         plan,
         is_verbose: session.is_verbose,
@@ -66,13 +80,15 @@ pub(super) fn awaiting<T>(session: &Session, what: &str, work: impl Future<Outpu
         loop {
             match tokio::time::timeout(LONG_WAIT, &mut work).await {
                 Ok(result) => return result,
-                Err(_) => session.out.note(&clean(&format!("waiting for {what}"))),
+                Err(_) => session.out.remark(&format!("waiting for {what}")),
             }
         }
     }
 }
 
 struct Printer<'a> {
+    naming: Naming,
+    is_logged: bool,
     out: &'a Out,
     plan: &'a Plan,
     is_verbose: bool,
@@ -89,14 +105,19 @@ struct Wait {
 }
 
 impl Printer<'_> {
-    fn name(&self, step: usize) -> &str {
-        self.plan.steps.get(step).map_or("", |step| step.name.as_str())
+    fn name(&self, step: usize) -> String {
+        self.plan.steps.get(step).map(|step| step.named(self.naming)).unwrap_or_default()
     }
 
-    fn line(&mut self, at: Time, text: &str) {
+    fn line(&mut self, at: Time, text: Text) {
         self.last_line = at;
         self.clear_bar();
-        self.out.entry(CLOCK, &format!("{}  {text}", at.clock(0)));
+        if self.is_logged {
+            return log(self.out, at, text);
+        }
+        let mut document = Document::default();
+        document.paragraph(Tone::Quiet.of("  · "), text);
+        self.out.print(&document);
     }
 
     fn event(&mut self, event: &ChangeEvent, progress: &Progress) {
@@ -111,97 +132,97 @@ impl Printer<'_> {
             }
             _ => {}
         }
-        if let Some(text) = self.describe(&event.kind, progress) {
-            self.line(event.at, &text);
+        if let Some(text) = self.describe_news(&event.kind, progress) {
+            self.line(event.at, Tone::Plain.prose(text));
         }
-        match &event.kind {
-            ChangeEventKind::Failed { hint, .. } => self.out.entry(CLOCK, &format!("{:CLOCK$}hint: {hint}", "")),
-            ChangeEventKind::Quoted { output, .. } => {
-                self.clear_bar();
-                for line in output {
-                    self.out.entry(CLOCK, &format!("{:CLOCK$}log: {}", "", line.text));
-                }
+        if self.is_logged {
+            for line in self.describe_course(&event.kind, progress) {
+                self.line(event.at, line);
             }
-            ChangeEventKind::Asked { question: Question::Held { unit } } => {
-                progress.steps[*unit].comparison.iter().for_each(|comparison| compare(self.out, comparison));
-            }
-            _ => {}
+        }
+        if let ChangeEventKind::Asked { question: Question::Held { unit } } = &event.kind
+            && let Some(comparison) = &progress.steps[*unit].comparison
+        {
+            self.clear_bar();
+            compare(self.out, comparison);
         }
     }
 
-    /// Returns the line for an event; `None` if it is not worth one.
-    fn describe(&self, event: &ChangeEventKind, progress: &Progress) -> Option<String> {
-        let (plan, about) = (self.plan, |step: &usize, text: &str| format!("{}: {text}", self.name(*step)));
-        Some(match event {
-            ChangeEventKind::Begun { by, .. } => format!("change {}, by {by}", plan.change_name()),
+    fn about(&self, step: usize, text: &str) -> String {
+        format!("{}: {text}", self.name(step))
+    }
+
+    /// Returns the lines for an event of the usual course, which the bar and the outcome tell on a terminal.
+    fn describe_course(&self, event: &ChangeEventKind, progress: &Progress) -> Vec<Text> {
+        let text = match event {
+            ChangeEventKind::Begun { by, .. } => format!("change {}, by {by}", self.plan.change_name()),
             ChangeEventKind::Unit { unit, state } => {
-                let step = progress.steps.get(*unit)?;
-                if *state == StepState::Failed && step.failure.is_some() && !self.is_verbose {
-                    return None;
+                let (Some(step), Some(progress)) = (self.plan.steps.get(*unit), progress.steps.get(*unit)) else {
+                    return Vec::new();
+                };
+                let is_said = *state == StepState::Failed && progress.failure.is_some() && !self.is_verbose;
+                if is_said || (*state == StepState::Updating && step.watches_client()) {
+                    return Vec::new();
                 }
-                if *state == StepState::Updating && plan.steps.get(*unit)?.watches_client() {
-                    return None;
-                }
-                let took = if self.is_verbose { took(step, plan.steps.get(*unit)) } else { String::new() };
-                let checked = step.checked.as_ref().filter(|_| *state == StepState::Done);
-                if let Some((checked, doubt)) = checked.zip(step.doubt.as_ref()) {
-                    return Some(about(unit, &format!("{doubt}; {checked}")));
-                }
-                let checked = checked.map(|text| format!(": {text}")).unwrap_or_default();
-                about(unit, &format!("{}{took}{checked}", plan.steps.get(*unit)?.state_word(*state, step.is_refused)))
+                let took = if self.is_verbose { took(progress, Some(step)) } else { String::new() };
+                self.about(*unit, &(describe_state(step, progress) + &took))
             }
             ChangeEventKind::Phase { unit, phase, direction } if self.is_verbose => {
-                about(unit, &format!("{} …", phase.label_in(plan.steps.get(*unit), *direction)))
+                self.about(*unit, &format!("{} …", phase.label_in(self.plan.steps.get(*unit), *direction)))
             }
-            ChangeEventKind::Repairs { unit, watch, .. } => about(unit, &RepairWatch::describe(*watch)),
-            ChangeEventKind::Failed { unit, why, .. } => about(unit, &format!("failed: {why}")),
+            ChangeEventKind::Repairs { unit, watch, .. } => self.about(*unit, &RepairWatch::describe(*watch)),
+            ChangeEventKind::Failed { unit, why, .. } => return vec![Tone::Bad.of("✖ ") + self.about(*unit, why)],
+            ChangeEventKind::Quoted { output, .. } => {
+                return output.iter().map(|line| Tone::Quiet.of("log: ") + &line.text).collect();
+            }
+            ChangeEventKind::Logged { unit, text } => self.about(*unit, &format!("control plane: {text}")),
+            ChangeEventKind::Hold { unit, state } if state.is_released() => self.about(*unit, "released"),
+            ChangeEventKind::Asked { question: Question::Held { unit } } => self.about(*unit, "held"),
+            _ => return Vec::new(),
+        };
+        vec![Text::from(text)]
+    }
+
+    /// Returns the line for an event that nobody expects.
+    fn describe_news(&self, event: &ChangeEventKind, progress: &Progress) -> Option<String> {
+        Some(match event {
             ChangeEventKind::Trouble { text } if text.is_empty() => return None,
             // Only the end of a hold comes before the claim, and the plan has shown it.
-            ChangeEventKind::Trouble { text } if progress.begun.is_none() => {
-                format!("{text} …")
-            }
+            ChangeEventKind::Trouble { text } if progress.begun.is_none() => format!("{text} …"),
             ChangeEventKind::Trouble { text } => format!("problem: {text}"),
-            ChangeEventKind::Noted { unit, text } => about(unit, &format!("note: {text}")),
-            ChangeEventKind::Logged { unit, text } => about(unit, &format!("control plane: {text}")),
-            ChangeEventKind::Hold { unit, state } if state.is_released() => about(unit, "released"),
-            ChangeEventKind::Asked { question: Question::Held { unit } } => about(unit, "held"),
+            ChangeEventKind::Noted { unit, text } => self.about(*unit, &format!("note: {text}")),
             ChangeEventKind::Ordered { order: OperatorCommand::Detach } if progress.held().is_some() => return None,
             ChangeEventKind::Ordered { order: OperatorCommand::Detach } => "leaving the change unfinished".to_owned(),
             ChangeEventKind::Ordered { order: OperatorCommand::Stop } => "no further step will start".to_owned(),
             ChangeEventKind::Ordered { order } => format!("order: {}", order.label()),
             ChangeEventKind::Lost { why } => format!("lost the claim: {why}"),
-            ChangeEventKind::Ended { text, .. } => text.clone(),
-            ChangeEventKind::Phase { .. }
-            | ChangeEventKind::Tasks { .. }
-            | ChangeEventKind::Checked { .. }
-            | ChangeEventKind::Asked { .. }
-            | ChangeEventKind::Preferred { .. }
-            | ChangeEventKind::Halted { .. }
-            | ChangeEventKind::Quoted { .. }
-            | ChangeEventKind::Withdrawn
-            | ChangeEventKind::Hold { .. }
-            | ChangeEventKind::Announced { .. }
-            | ChangeEventKind::Compared { .. } => return None,
+            _ => return None,
         })
     }
 
     /// Prints the reason for a wait once it has lasted.
     fn tell_wait(&mut self, now: Time) {
         let is_due = |wait: &&mut Wait| !wait.is_told && (self.is_verbose || now.since(wait.since) >= LONG_WAIT);
-        if let Some(wait) = self.wait.as_mut().filter(is_due) {
+        if self.is_logged
+            && let Some(wait) = self.wait.as_mut().filter(is_due)
+        {
             wait.is_told = true;
             let text = wait.text.clone();
-            self.line(now, &text);
+            self.line(now, Text::from(text));
         }
     }
 
     /// Says what a deploy waits for, where no bar does.
     fn break_silence(&mut self, progress: &Progress, now: Time) {
-        if self.plan.deploy.is_none() || self.has_bar || progress.ended.is_some() || now.since(self.last_line) < SILENCE
+        if self.plan.deploy.is_none()
+            || self.has_bar
+            || !self.is_logged
+            || progress.ended.is_some()
+            || now.since(self.last_line) < SILENCE
         {
             return;
         }
-        let mut waits: BTreeMap<String, Vec<&str>> = BTreeMap::new();
+        let mut waits: BTreeMap<String, Vec<String>> = BTreeMap::new();
         for (at, step) in progress.steps.iter().enumerate().filter(|(_, step)| step.state.is_open()) {
             let what = match (&step.wait, step.phases.last()) {
                 (Some(wait), _) => wait.standalone(),
@@ -214,36 +235,60 @@ impl Printer<'_> {
             waits.iter().map(|(what, names)| format!("{}: {what}", join_names(names, 4))).collect();
         lines.extend(lines.is_empty().then(|| "waiting for the manager".to_owned()));
         for line in &lines {
-            self.line(now, line);
+            self.line(now, Text::from(line));
         }
         self.wait.iter_mut().for_each(|wait| wait.is_told = true);
     }
 
-    /// Draws the bar in the terminal's last line, with the cursor at its beginning.
     fn draw_bar(&mut self, progress: &Progress, times: (Time, Duration)) {
-        let is_capable = std::env::var_os("TERM").is_none_or(|name| name != "dumb");
-        let Some(columns) = self.out.columns().filter(|_| is_capable && progress.ended.is_none()) else { return };
+        if !self.out.medium(Stream::Output).is_live || progress.ended.is_some() {
+            return;
+        }
         let share = ChangeAdvance::of(self.plan, progress, times).share;
-        let bar: String = (0..BAR).map(|cell| if cell < share * BAR / WHOLE { '━' } else { '─' }).collect();
-        let mut steps = progress.steps.iter().enumerate().filter(|(_, step)| step.ended.is_none());
-        let phase = steps.find_map(|(at, step)| Some(format!("{}: {}", self.name(at), step.phases.last()?.0.label())));
+        let cells = |count: u64| usize::try_from(count).unwrap_or(0);
+        let full = cells(share * BAR / WHOLE);
+        let state = match progress.steps.iter().position(|step| step.failure.is_some()) {
+            Some(failed) => Tone::Bad.of(format!("✖ {} failed", self.name(failed))),
+            None => {
+                let bar = Tone::Good.of("━".repeat(full)) + Tone::Quiet.of("─".repeat(cells(BAR).saturating_sub(full)));
+                bar + format!(" {:>3} %", share * 100 / WHOLE)
+            }
+        };
+        let mut open = progress.steps.iter().enumerate().filter(|(_, step)| step.ended.is_none());
+        let phase = open.find_map(|(at, step)| {
+            Some(self.about(at, step.phases.last()?.0.label_in(self.plan.steps.get(at), step.direction)))
+        });
         let doing = self.wait.as_ref().map(|wait| wait.text.clone()).or(phase).unwrap_or_default();
-        let line = format!("{bar} {:>3} %  {}", share * 100 / WHOLE, clean(&doing));
-        standard_output::write(&format!("\x1b[K{}\r", pinnace_tui::wrap::end(&line, columns - 1)));
+        self.out.redraw(&(Text::from("  ") + state + "  " + Tone::Quiet.of(doing)));
         self.has_bar = true;
     }
 
     fn clear_bar(&mut self) {
         if std::mem::take(&mut self.has_bar) {
-            standard_output::write("\x1b[K");
+            self.out.redraw(&Text::default());
         }
     }
 }
 
 /// Prints the new tasks of a hold beside the old ones.
 pub fn compare(out: &Out, comparison: &Comparison) {
-    comparison.lines().for_each(|line| out.line(&format!("    {line}")));
-    comparison.last_lines.iter().for_each(|line| out.line(&format!("    new task: {line}")));
+    let mut document = Document::default();
+    for line in comparison.lines() {
+        document.paragraph("    ", line);
+    }
+    for line in &comparison.last_lines {
+        document.paragraph(Tone::Quiet.of("    new task: "), line);
+    }
+    out.print(&document);
+}
+
+/// Says where a step stands; of one that is done, what was checked.
+pub(super) fn describe_state(step: &Step, progress: &StepProgress) -> String {
+    match (progress.state, &progress.checked, &progress.doubt) {
+        (StepState::Done, Some(checked), Some(doubt)) => format!("{doubt}; {checked}"),
+        (StepState::Done, Some(checked), None) => checked.clone(),
+        (state, ..) => step.state_word(state, progress.is_refused).replace('-', " "),
+    }
 }
 
 /// Formats the phases of a step: ` (update 0.1 s, starting 6.2 s)`; empty while one is running.

@@ -4,10 +4,10 @@ use pinnace_core::admission::{Admitted, Need, Request};
 use pinnace_core::change::{ChangeRecord, OperatorCommand, Progress};
 use pinnace_core::image::registry::{FactQuery, Facts};
 use pinnace_core::journal::{ChangeEntry, ChangeSlot, STILL, find_change};
+use pinnace_core::reference::short_named;
 use pinnace_core::rollout;
 use pinnace_core::rollout::{CommandContext, contradicted, contradiction_note, edited_by_others};
 use pinnace_core::swarm::Service;
-use pinnace_core::text::sanitize::clean;
 use pinnace_core::wire::without_spec_hashes;
 use pinnace_core::world::{World, selector};
 use pinnace_engine::execute::{StartRefusal, TakeoverRefusal};
@@ -19,7 +19,7 @@ use crate::cli::args::{ResumeChoice, SharedApplyArgs};
 use crate::cli::connect::cluster_guard::{admit_change, consent};
 use crate::cli::connect::session::{CliContext, Session, offset};
 use crate::cli::{Exit, Failure, usage};
-use crate::out;
+use crate::out::{Document, Fit, Table, Text, Tone};
 
 /// The number of earlier changes that are read to describe how the images fared.
 const EARLIER: usize = 20;
@@ -59,7 +59,7 @@ pub async fn run(
         if json {
             session.out.json(&json!({ "change": slot.change, "outcome": "nothing-to-do", "state": state }));
         } else {
-            session.out.line(&format!("change {} has ended: {state}", slot.name()));
+            session.out.say(&format!("change {} has ended: {state}", slot.name()));
         }
         return Ok(Exit::Done);
     }
@@ -74,7 +74,7 @@ pub async fn run(
     };
     if slot.resumable_policy(&record).is_none() {
         if !json {
-            list_steps(&session, &entry, &record);
+            session.out.print(&steps(&session, &entry, &record));
         }
         return Err(StartRefusal::Newer { change: slot.name() }.into());
     }
@@ -109,25 +109,33 @@ async fn admit_takeover(
 ) -> Result<Admitted, Failure> {
     let admitted = admit_change(session, request, how).await?;
     if !is_given_up(slot, session.cluster.docker.process()) && slot.held_unit().is_none() {
-        session.out.note(&format!("waiting {1} s for a heartbeat of {0}", slot.labels.by, STILL.as_secs()));
+        session.out.remark(&format!("waiting {1} s for a heartbeat of {0}", slot.labels.by, STILL.as_secs()));
     }
     Ok(admitted)
 }
 
 /// Says that another client's deploy has replaced a hold, and how the change is ended.
 fn offer_end_of_hold(session: &Session, change: &str, service: &Service) {
-    let (out, name) = (&session.out, clean(&service.name));
-    out.line(&format!(
-        "change {change} is superseded: another client deployed {} to {name} during the hold",
-        clean(&out::short(service.image()))
+    let mut document = Document::default();
+    let image = short_named(service.image());
+    document.title(&format!(
+        "change {change} is superseded: another client deployed {image} to {} during the hold",
+        service.name
     ));
     let effect = if service.is_held() {
-        out.line("that rollout has the hold's update policy, and stalls after its first tasks");
+        document.say("that rollout has the hold's update policy, and stalls after its first tasks");
         "restore the update policy, so that it reaches all tasks, and end the change"
     } else {
         "end the change"
     };
-    out.line(&format!("pinnace resume {change}{} --keep  {effect}", session.option()));
+    document.gap();
+    add_choice(&mut document, &format!("pinnace resume {change}{} --keep", session.option()), effect);
+    session.out.print(&document);
+}
+
+fn add_choice(document: &mut Document, command: &str, effect: &str) {
+    document.paragraph("", Tone::Command.of(command));
+    document.paragraph("    ", effect);
 }
 
 /// Prints the choices, each described by the resulting images; for a held change, how its new tasks fare first.
@@ -162,31 +170,39 @@ async fn offer(session: &Session, entry: &ChangeEntry, record: &ChangeRecord, wo
         let plan = without_spec_hashes(plan);
         return out.json(&json!({ "change": slot.change, "outcome": "not-started", "plan": plan, "choices": choices }));
     }
-    list_steps(session, entry, record);
+    let mut document = steps(session, entry, record);
     for (at, step) in plan.active() {
         if let (true, Some(unit_progress)) = (contradicted.contains(&at), progress.steps.get(at)) {
-            out.line(&contradiction_note(step, unit_progress.state));
+            document.paragraph(Tone::Warning.of("  ! "), contradiction_note(step, unit_progress.state));
         } else if edited.contains(&at) {
-            out.line(&format!("another client changed {} since", step.name));
+            document.paragraph(Tone::Warning.of("  ! "), format!("another client changed {} since", step.name));
         }
     }
+    document.gap();
     for (flag, effect) in choices {
-        out.line(&format!("pinnace resume {}{cluster} {flag:<11} {effect}", slot.name()));
+        add_choice(&mut document, &format!("pinnace resume {}{cluster} {flag}", slot.name()), &effect);
     }
+    out.print(&document);
 }
 
-/// Prints the state of a change, and that of each of its steps.
-fn list_steps(session: &Session, entry: &ChangeEntry, record: &ChangeRecord) {
-    let (out, slot) = (&session.out, &entry.slot);
-    out.line(&format!("change {} by {} is {}", slot.name(), slot.labels.by, entry.outcome()));
+/// Describes the state of a change, and that of each of its steps.
+fn steps(session: &Session, entry: &ChangeEntry, record: &ChangeRecord) -> Document {
+    let slot = &entry.slot;
+    let mut document = Document::default();
+    document.title(&format!("change {} by {} is {}", slot.name(), slot.labels.by, entry.outcome()));
     if let Some(question) = slot.labels.question() {
-        out.line(&format!("it stopped: {}", clean(&question.text)));
+        document.say(&format!("it stopped: {}", question.text));
     }
-    let state = |at: usize| slot.labels.units.get(at).map_or("untouched", |step| step.word(slot.labels.is_refused(at)));
-    let rows: Vec<Vec<String>> = record
-        .plan
-        .active()
-        .map(|(at, step)| vec![format!("  {}", state(at)), step.name.clone(), out::edit(step)])
-        .collect();
-    out.table(&rows);
+    let mut table = Table::new(2, &[("", Fit::Whole), ("", Fit::Name), ("", Fit::Wrap)]);
+    for (at, step) in record.plan.active() {
+        let state = slot.labels.units.get(at).map_or("untouched", |state| state.word(slot.labels.is_refused(at)));
+        let mut changes = step.change_lines();
+        changes.extend(step.parts_alone().map(|parts| format!("restores {parts}")));
+        if changes.is_empty() {
+            changes.extend(step.difference().map(|difference| format!("{} → {}", difference.from, difference.to)));
+        }
+        table.row([Text::from(state), step.named(session.out.naming()).into(), changes.join(" · ").into()]);
+    }
+    document.table(table);
+    document
 }

@@ -13,6 +13,7 @@ use pinnace_core::planner::check;
 use pinnace_core::planner::check::similar_stack::similar_stack;
 use pinnace_core::report::updates;
 use pinnace_core::swarm::{GroupKey, GroupKind, member_of};
+use pinnace_core::text::name_list::counted;
 use pinnace_core::text::sanitize::clean;
 use pinnace_core::text::saved_text::decode_exactly;
 use pinnace_core::world::World;
@@ -26,7 +27,6 @@ use super::trust_coverage::{Coverage, warn_of_idle_rules};
 use crate::cli::connect::session::{CliContext, Session};
 use crate::cli::live::returned;
 use crate::cli::{Exit, Failure, trouble, usage};
-use crate::out::counted;
 
 pub(super) fn variables() -> Variables {
     std::env::vars_os()
@@ -123,9 +123,7 @@ pub async fn check(cli: &CliContext, name: &str, file: &Path, allow: &[Code], js
         Err(NameMatchError::Unknown { .. }) => {
             let group = named_stack(name)?;
             let name = &group.name;
-            session
-                .out
-                .note(&clean(&format!("the swarm has no stack `{name}`: the file is checked for its first deploy")));
+            session.out.remark(&format!("the swarm has no stack `{name}`: the file is checked for its first deploy"));
             (group, Scope::Group)
         }
         _ => stack(&world, name)?,

@@ -26,8 +26,6 @@ pub(super) fn warn_of_idle_rules(session: &Session, world: &World, mut images: V
     images.extend(world.services.values().filter_map(|service| ImageRef::parse(service.image()).ok()));
     for pattern in session.config.settings.trust.iter().flat_map(|rule| rule.unmatched(&images)) {
         let hint = if pattern.ends_with('*') { "" } else { "; hint: add `/*` for the repositories below it" };
-        session
-            .out
-            .note(&format!("warning: `{pattern}` in `[[trust]]` covers no image of this check or this swarm{hint}"));
+        session.out.warn(&format!("`{pattern}` in `[[trust]]` covers no image of this check or this swarm{hint}"), "");
     }
 }

@@ -11,22 +11,25 @@ use pinnace_core::plan::{Goal, PartChoice, PlanOptions, RollbackOptions, Scope};
 use pinnace_core::rollout::awaited::{AwaitedDeploy, Standing};
 use pinnace_core::swarm::id::ServiceId;
 use pinnace_core::swarm::{GroupKey, Probe, ProbeAnswer, Service};
-use pinnace_core::text::sanitize::clean;
+use pinnace_core::text::grouped_as_met;
+use pinnace_core::text::name_list::join_names;
 use pinnace_core::time::{Time, span};
 use pinnace_core::world::{World, selector};
 use serde_json::json;
 
-use super::apply;
 use super::planning::{self, PlanWithInput};
+use super::{apply, progress_text};
 use crate::cli::args::{SharedApplyArgs, WaitArgs};
 use crate::cli::connect::cluster_guard::{admit_journal_write, stores_releases};
 use crate::cli::connect::session::{CliContext, Session};
 use crate::cli::live::diagnoses;
 use crate::cli::past::record;
 use crate::cli::{Exit, Failure, releases, usage};
-use crate::out::Out;
+use crate::out::{Document, Out, Text, Tone};
 
 const LOOK: Duration = Duration::from_secs(1);
+/// The most services that share a line.
+const NAMED: usize = 6;
 
 /// How one service stands.
 #[derive(Default)]
@@ -97,14 +100,18 @@ pub async fn run(cli: &CliContext, args: &WaitArgs) -> Result<Exit, Failure> {
             row.is_paused = matches!(standing, Standing::Paused(_));
             let probe = world.services.get(id).and_then(Probe::of_label);
             let (outcome, text) = judge(&session, id, standing, probe.as_ref(), &mut row.probed).await;
-            if !args.json && text != row.text && (outcome != row.outcome || row.text.is_empty() || session.is_verbose) {
-                session.out.entry(10, &clean(&format!("{}  {}: {text}", clock.now().clock(0), row.name)));
+            let is_logged = !args.json && progress_text::is_logged(&session);
+            if is_logged && text != row.text && (outcome != row.outcome || row.text.is_empty() || session.is_verbose) {
+                progress_text::log(&session.out, clock.now(), Tone::Plain.prose(format!("{}: {text}", row.name)));
             }
             (row.outcome, row.text) = (outcome, text);
         }
         let outcome = rows.values().map(|row| row.outcome).max().unwrap_or_default();
         if outcome != Outcome::Open || clock.boottime() >= deadline {
             break outcome;
+        }
+        if !args.json && !progress_text::is_logged(&session) {
+            session.out.redraw(&live_line(&rows));
         }
         // A manager that does not answer for a moment says nothing about the deploy.
         world = loop {
@@ -121,7 +128,11 @@ pub async fn run(cli: &CliContext, args: &WaitArgs) -> Result<Exit, Failure> {
         };
     };
 
+    if !args.json {
+        session.out.redraw(&Text::default());
+    }
     rows.retain(|_, row| row.outcome == outcome);
+    let mut release = None;
     let ids: Vec<ServiceId> = rows.keys().cloned().collect();
     let mut report =
         json!({ "group": group, "outcome": outcome.label(), "failures": [], "recorded": [], "rollback": null });
@@ -135,14 +146,12 @@ pub async fn run(cli: &CliContext, args: &WaitArgs) -> Result<Exit, Failure> {
             && let Some(kept) = releases::keep(&session, &world, &group, &watched).await
         {
             report["release"] = json!(kept.number);
-            if kept.is_new && !args.json {
-                session.out.line(&format!("kept as release {}", kept.number));
-            }
+            release = kept.is_new.then_some(kept.number);
         }
         match record_what_worked(&session, &mut world, &group, &ids, args).await {
             Ok(names) => report["recorded"] = json!(names),
             Err(failure) => {
-                session.out.note(&format!("warning: it is not recorded ({}); {}", failure.message, failure.hint));
+                session.out.warn(&format!("it is not recorded: {}", failure.message), &failure.hint);
             }
         }
     } else {
@@ -153,27 +162,62 @@ pub async fn run(cli: &CliContext, args: &WaitArgs) -> Result<Exit, Failure> {
             .map(|row| json!({ "service": row.name, "why": row.text, "diagnosis": diagnosis(row) }))
             .collect();
         let failed: Vec<_> = rows.values().filter(|row| !row.is_paused).map(|row| row.name.clone()).collect();
+        let mut document = Document::default();
+        for row in rows.values() {
+            let sign = if outcome == Outcome::Failed { Tone::Bad.of("✖ ") } else { Tone::Warning.of("! ") };
+            document.paragraph(sign, Tone::Strong.of(format!("{}: ", row.name)) + Tone::Plain.prose(&row.text));
+            if let Some(mut found) = diagnosis(row).cloned() {
+                found.next.take_if(|_| args.rollback);
+                diagnoses::add(&mut document, &found, &[]);
+            }
+        }
         if args.rollback && outcome != Outcome::TooEarly && !failed.is_empty() {
             report["rollback"] = Box::pin(roll_back(cli, &session, group.clone(), scope, failed, args)).await?;
         }
-        for row in rows.values().filter(|_| !args.json) {
-            session.out.entry(2, &clean(&format!("{}: {}", row.name, row.text)));
-            if let Some(mut found) = diagnosis(row).cloned() {
-                found.next.take_if(|_| args.rollback);
-                diagnoses::print(&session, &found.lines());
-            }
+        // A pipeline shows the last lines, so the error comes after the rollback.
+        if !args.json {
+            session.out.gap();
+            session.out.print(&document);
         }
     }
     if args.json {
         session.out.json(&report);
     } else {
-        session.out.line(&format!("{group}: {}", outcome.label()));
+        conclude(&session, &args.target, outcome, &rows, release);
     }
     Ok(match outcome {
         Outcome::Done => Exit::Done,
         Outcome::TooEarly => Exit::Partial,
         Outcome::Open | Outcome::Failed => Exit::Trouble,
     })
+}
+
+fn live_line(rows: &BTreeMap<ServiceId, Row>) -> Text {
+    let done = rows.values().filter(|row| row.outcome == Outcome::Done).count();
+    let open = rows.values().find(|row| row.outcome == Outcome::Open);
+    let doing = open.map(|row| format!("{}: {}", row.name, row.text)).unwrap_or_default();
+    Text::from(format!("  {done} of {} done  ", rows.len())) + Tone::Quiet.of(doing)
+}
+
+/// Prints the verdict; `rows` are those that decided it.
+fn conclude(session: &Session, target: &str, outcome: Outcome, rows: &BTreeMap<ServiceId, Row>, release: Option<u64>) {
+    let out = &session.out;
+    match outcome {
+        Outcome::Done => {
+            let mut document = Document::default();
+            if !progress_text::is_logged(session) {
+                for (text, names) in grouped_as_met(rows.values().map(|row| (&row.text, &row.name))) {
+                    document.paragraph(Tone::Good.of("  ✓ "), format!("{}: {text}", join_names(&names, NAMED)));
+                }
+            }
+            let kept = release.map(|number| format!(", and is kept as release {number}")).unwrap_or_default();
+            document.paragraph("", Tone::Good.of("Done:") + format!(" the deploy of {target} works{kept}"));
+            out.print(&document);
+        }
+        Outcome::TooEarly => out.warn(&format!("too early to tell whether the deploy of {target} works"), ""),
+        Outcome::Open => out.failure(&format!("the deploy of {target} timed out"), ""),
+        Outcome::Failed => out.failure(&format!("the deploy of {target} failed"), ""),
+    }
 }
 
 async fn read_timelines(session: &Session, world: &mut World, rows: &BTreeMap<ServiceId, Row>) -> Result<(), Failure> {
@@ -238,10 +282,10 @@ async fn judge(
             (Outcome::Failed, format!("{why}; `docker service update --detach {id}` continues it"))
         }
         Standing::TooEarly(why) => (Outcome::TooEarly, format!("{why}; a longer `--settle` keeps watching")),
-        Standing::Completed => (Outcome::Done, "done: no run has failed".to_owned()),
+        Standing::Completed => (Outcome::Done, "no run has failed".to_owned()),
         Standing::Works(settle) => {
             let probe = probe.map(|probe| format!(", and probe {probe} passed")).unwrap_or_default();
-            (Outcome::Done, format!("done: no task has failed for {}{probe}", span(settle)))
+            (Outcome::Done, format!("no task has failed for {}{probe}", span(settle)))
         }
     }
 }

@@ -11,7 +11,7 @@ use pinnace_core::finding::{Code, Severity};
 use pinnace_core::plan::Plan;
 use pinnace_core::planner::PlanDraft;
 use pinnace_core::settings::WriteProtection;
-use pinnace_core::text::sanitize::{clean, quoted};
+use pinnace_core::text::sanitize::quoted;
 use pinnace_engine::docker::DockerError;
 
 use super::clusters::{ClusterChoice, ClusterReach, contexts, guard_of, tables};
@@ -144,10 +144,10 @@ async fn ask_guarded_clusters(session: &Session) -> Result<(WriteProtection, Str
         match swarm {
             Some(swarm) if swarm == *own && guard > found.0 => found = (guard, name),
             Some(_) => {}
-            None => session.out.note(&clean(&format!(
-                "warning: guarded cluster {name} does not answer, so it is not known whether this is the same swarm; \
-                 hint: set its `swarm` in the configuration"
-            ))),
+            None => session.out.warn(
+                &format!("guarded cluster {name} does not answer, so it is not known whether this is the same swarm"),
+                "set its `swarm` in the configuration",
+            ),
         }
     }
     Ok(found)

@@ -6,11 +6,11 @@ use std::sync::Arc;
 
 use pinnace_core::admission::Guard;
 use pinnace_core::image::registry::{FactQuery, Facts};
+use pinnace_core::plan::Detail;
 use pinnace_core::settings::{
     JournalStore, VersionManifestSettings, VersionManifestSource, WriteProtection, cluster_option,
 };
 use pinnace_core::swarm::GroupKey;
-use pinnace_core::text::sanitize::clean;
 use pinnace_core::world::World;
 use pinnace_engine::cluster::Cluster;
 use pinnace_engine::credentials::CredentialStore;
@@ -52,7 +52,7 @@ impl CliContext {
         self.warn_of_lock(config);
         if self.choice.is_none() {
             for warning in config.warnings.iter().filter(|one| Some(*one) != config.settings.locked_by.as_ref()) {
-                self.out.note(&clean(&format!("warning: {warning}").replace('\n', "; ")));
+                self.out.warn(&warning.to_string().replace('\n', "; "), "");
             }
         }
     }
@@ -63,7 +63,7 @@ impl CliContext {
         if self.choice.is_none()
             && let Some(mistake) = &config.settings.locked_by
         {
-            self.out.note(&clean(&format!("warning: read-only because of {mistake}").replace('\n', "; ")));
+            self.out.warn(&format!("read-only because of {mistake}").replace('\n', "; "), "");
         }
     }
 }
@@ -91,6 +91,10 @@ impl Session {
     /// Returns the options that a printed command needs to reach the same cluster and its journal.
     pub fn option(&self) -> String {
         cluster_option(&self.name, self.cluster.journal.is_local())
+    }
+
+    pub fn detail(&self) -> Detail {
+        if self.is_verbose { Detail::Full } else { Detail::Brief }
     }
 
     /// Returns what the flags and the configuration say about writes to the cluster under this address.
@@ -208,7 +212,7 @@ impl Session {
     /// Prints a warning if the journal is on this machine only.
     pub fn warn_of_the_journal(&self) {
         if self.cluster.journal.is_local() {
-            self.out.note(&format!("warning: {LOCAL_JOURNAL}"));
+            self.out.warn(LOCAL_JOURNAL, "");
         }
     }
 

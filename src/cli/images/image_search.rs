@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use futures_util::future::join_all;
 use pinnace_core::reference::RefError;
 use pinnace_core::report::image_search::{ImageUse, ImageUseState, NewerBuild, SearchResult, SearchSubject, search};
-use pinnace_core::text::sanitize::clean;
+use pinnace_core::text::name_list::counted;
 use pinnace_core::wire::v1::{SearchedCluster, WhereOutput};
 use pinnace_core::world::Observation;
 
@@ -14,7 +14,7 @@ use crate::cli::connect::clusters::ClusterChoice;
 use crate::cli::connect::session::{CliContext, Session, offset};
 use crate::cli::several_clusters::{choose, exit_of, is_outside_swarms};
 use crate::cli::{Exit, Failure, usage};
-use crate::out::{Out, counted, short};
+use crate::out::{Document, Fit, Out, Table, Tone};
 
 /// The most rounds of queries; each answers all queries of the round before.
 const ROUNDS: usize = 12;
@@ -123,41 +123,40 @@ fn to_wire(one: &ClusterSearch) -> SearchedCluster {
 }
 
 fn text(out: &Out, subject: &SearchSubject, all: &[ClusterSearch]) {
-    let mut rows = vec![["CLUSTER", "GROUP", "SERVICE", "STATE", "SINCE", "NODES", "BY"].map(str::to_owned).to_vec()];
+    let columns = [("CLUSTER", Fit::Name), ("SERVICE", Fit::Name), ("STATE", Fit::Whole), ("IMAGE", Fit::Cut)];
+    let mut table = Table::new(0, &columns);
     for (cluster, result) in all.iter().filter_map(|one| Some((&one.name, one.found.as_ref().ok()?))) {
-        for one in &result.found {
-            rows.push(row(cluster, one));
-            rows.push(vec![String::new(), format!("  ↳ {}", details(one))]);
+        for found in &result.found {
+            let cluster = if all.len() > 1 { cluster } else { "" };
+            table.row([cluster, &found.service, found.state.label(), &out.image(&found.image)]);
+            table.below(Tone::Quiet.of(format!("↳ {}", details(found))));
         }
     }
-    if rows.len() > 1 {
-        out.table(&rows);
-        out.line("");
-    }
-    undecided(out, all);
+    let mut document = Document::default();
+    document.table(table);
+    document.gap();
+    undecided(&mut document, all);
     for one in all {
-        let name = clean(&one.name);
         if let Err(failure) = &one.found {
-            out.line(&format!("cluster {name}: {}", clean(&failure.message)));
-            if !failure.hint.is_empty() {
-                out.line(&format!("  hint: {}", clean(&failure.hint)));
-            }
+            document.paragraph(Tone::Bad.of("✖ "), format!("cluster {}: {}", one.name, failure.message));
+            document.hint(2, &failure.hint);
         } else if let Some(gap) = &one.gap {
-            out.line(&format!(
-                "cluster {name}: earlier images and their authors are not completely known: {}",
-                clean(gap)
-            ));
+            let text =
+                format!("cluster {}: earlier images and their authors are not completely known: {gap}", one.name);
+            document.paragraph(Tone::Warning.of("! "), text);
         }
     }
     let answered = || all.iter().filter_map(|one| one.found.as_ref().ok());
     let similar: BTreeSet<&str> = answered().flat_map(|one| &one.similar).map(String::as_str).collect();
     if answered().any(|one| !one.found.is_empty()) || similar.is_empty() {
-        return out.line(&clean(&summary(subject, all)));
+        document.title(&summary(subject, all));
+    } else {
+        // "Runs in 0 clusters" would be read as the all-clear for the image that was meant.
+        let names = similar.into_iter().take(NAMED).collect::<Vec<_>>().join(", ");
+        document.title(&format!("{subject}: no service has a repository of exactly this name, but {names} is in use"));
+        document.hint(0, "name the whole repository");
     }
-    // "Runs in 0 clusters" would be read as the all-clear for the image that was meant.
-    let names = similar.into_iter().take(NAMED).collect::<Vec<_>>().join(", ");
-    out.line(&clean(&format!("{subject}: no service has a repository of exactly this name, but {names} is in use")));
-    out.line("hint: name the whole repository");
+    out.print(&document);
 }
 
 /// Sums the search up: in how many clusters the image runs, and where that is not known.
@@ -182,36 +181,42 @@ fn summary(subject: &SearchSubject, all: &[ClusterSearch]) -> String {
     parts.join("; ")
 }
 
-fn row(cluster: &str, one: &ImageUse) -> Vec<String> {
-    let least = if one.is_least { "or earlier" } else { "" };
-    let when = |at: pinnace_core::time::Time| format!("{} {} {least}", at.date(offset()), &at.clock(offset())[..5]);
-    let since = one.since.map(when).unwrap_or_default();
-    let since = if one.state == ImageUseState::Earlier { format!("until {since}") } else { since };
-    let by = if one.by.is_empty() { "not known" } else { &one.by };
-    let by = match &one.change_name {
-        _ if one.state == ImageUseState::Earlier => String::new(),
-        Some(change) => format!("{by}, change {change}"),
-        None => by.to_owned(),
-    };
-    let nodes = one.nodes.join(",");
-    [cluster, &one.group.to_string(), &one.service, one.state.label(), since.trim(), &nodes, &by]
-        .map(str::to_owned)
-        .to_vec()
+/// Says since when and where a service has the image, who deployed it, why it matches, and whether its tag has a newer build.
+fn details(found: &ImageUse) -> String {
+    let is_earlier = found.state == ImageUseState::Earlier;
+    let mut parts = Vec::new();
+    if let Some(at) = found.since {
+        let least = if found.is_least { " or earlier" } else { "" };
+        parts.push(format!(
+            "{} {} {}{least}",
+            if is_earlier { "until" } else { "since" },
+            at.date(offset()),
+            &at.clock(offset())[..5]
+        ));
+    }
+    if !found.nodes.is_empty() {
+        parts.push(format!("on {}", found.nodes.join(",")));
+    }
+    if !found.by.is_empty() && !is_earlier {
+        parts.push(format!(
+            "by {}{}",
+            found.by,
+            found.change_name.as_ref().map(|change| format!(", change {change}")).unwrap_or_default()
+        ));
+    }
+    if !found.detail.is_empty() {
+        parts.push(found.detail.clone());
+    }
+    match &found.newer {
+        NewerBuild::Exists => parts.push("its tag has a newer build".to_owned()),
+        NewerBuild::None => {}
+        NewerBuild::Unknown(reason) => parts.push(format!("newer build not known: {reason}")),
+    }
+    parts.join("; ")
 }
 
-/// Describes the image of a row: its reference, why it matches, and whether its tag has a newer build.
-fn details(one: &ImageUse) -> String {
-    let newer = match &one.newer {
-        NewerBuild::Exists => "its tag has a newer build".to_owned(),
-        NewerBuild::None => String::new(),
-        NewerBuild::Unknown(reason) => format!("newer build not known: {reason}"),
-    };
-    let parts = [short(&one.image), one.detail.clone(), newer];
-    parts.into_iter().filter(|part| !part.is_empty()).collect::<Vec<_>>().join("; ")
-}
-
-/// Prints the services whose image could not be compared, by reason.
-fn undecided(out: &Out, all: &[ClusterSearch]) {
+/// Adds the services whose image could not be compared, by reason.
+fn undecided(document: &mut Document, all: &[ClusterSearch]) {
     let mut reasons: BTreeMap<(bool, &str), BTreeSet<String>> = BTreeMap::new();
     for (cluster, result) in all.iter().filter_map(|one| Some((&one.name, one.found.as_ref().ok()?))) {
         for one in &result.undecided {
@@ -224,6 +229,6 @@ fn undecided(out: &Out, all: &[ClusterSearch]) {
         let named = services.iter().take(NAMED).cloned().collect::<Vec<_>>().join(", ");
         let more = services.len().saturating_sub(NAMED);
         let more = if more > 0 { format!(" and {more} more") } else { String::new() };
-        out.line(&clean(&format!("not known for {which}{named}{more}: {reason}")));
+        document.paragraph(Tone::Warning.of("! "), format!("not known for {which}{named}{more}: {reason}"));
     }
 }

@@ -9,14 +9,15 @@ use std::path::Path;
 use pinnace_core::image::contract::{Contract, ContractError};
 use pinnace_core::image::registry::{Facts, ImageFilesState};
 use pinnace_core::image::{contract, failure};
-use pinnace_core::reference::{ImageRef, Platform, with_short_digest};
+use pinnace_core::reference::commit::may_be_shortened;
+use pinnace_core::reference::{ImageRef, Platform};
 use pinnace_core::report::inspect;
 use pinnace_core::report::inspect::{ContractVerdict, InspectionInput, MissingInfo};
 use pinnace_core::text::size::size;
 use pinnace_engine::registry::RegistrySettings;
 use pinnace_engine::text_files::{FileKind, read_text};
 
-use super::{short_digests, tag_list};
+use super::{short_forms, tag_list};
 use crate::cli::args::InspectArgs;
 use crate::cli::connect::session::{CliContext, Session, offset};
 use crate::cli::{Exit, Failure, trouble, usage};
@@ -29,11 +30,12 @@ pub async fn run(cli: &CliContext, asked: &InspectArgs) -> Result<Exit, Failure>
         session.cluster.clone().with_registries(RegistrySettings { plain_http: asked.plain_http.clone() });
     // `redis` stays the image, also where a service has that name.
     let may_be_service = asked.reference.contains('_') && !asked.reference.contains([':', '/']);
-    let world =
-        if may_be_service || with_short_digest(&asked.reference).is_some() { session.world().await.ok() } else { None };
+    let may_be_printed = (asked.reference.contains([':', '@']) || may_be_shortened(&asked.reference))
+        && short_forms::may_be_short(&asked.reference);
+    let world = if may_be_service || may_be_printed { session.world().await.ok() } else { None };
     let reference = match world.as_ref().and_then(|world| world.service_named(&asked.reference)) {
         Some(service) => service.image().to_owned(),
-        None => short_digests::complete(&session, world.as_ref(), Vec::new(), &asked.reference).await?,
+        None => short_forms::complete(&session, world.as_ref(), Vec::new(), &asked.reference).await?,
     };
     let image = ImageRef::parse(&reference).map_err(|error| {
         let message =
@@ -64,7 +66,7 @@ pub async fn run(cli: &CliContext, asked: &InspectArgs) -> Result<Exit, Failure>
     for about in to_read {
         if !asked.json {
             let on = about.platform.as_ref().map(|platform| format!(" for {platform}")).unwrap_or_default();
-            session.out.note(&format!("reading {} of layers{on} …", size(about.size())));
+            session.out.remark(&format!("reading {} of layers{on} …", size(about.size())));
         }
         files.insert(about.manifest.clone(), cluster.files(&image, about, |_| ()).await);
     }

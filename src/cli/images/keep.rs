@@ -39,10 +39,10 @@ pub async fn run(cli: &CliContext, asked: &SurveyArgs) -> Result<Exit, Failure> 
         }
     }
     for gap in &gaps {
-        session.out.note(&clean(&format!("warning: the images that an index lists may be missing: {gap}")));
+        session.out.warn(&format!("the images that an index lists may be missing: {gap}"), "");
     }
     if !session.config.settings.trust.is_empty() {
-        session.out.note("the list has no signatures: spare those of these images too, or they count as not signed");
+        session.out.remark("the list has no signatures: spare those of these images too, or they count as not signed");
     }
     Ok(if gaps.is_empty() { Exit::Done } else { Exit::Trouble })
 }

@@ -6,7 +6,7 @@ use std::sync::{Mutex, PoisonError};
 use pinnace_core::history::RolledBack;
 use pinnace_core::image::registry::Facts;
 use pinnace_core::plan::Scope;
-use pinnace_core::reference::ImageRef;
+use pinnace_core::reference::short_named;
 use pinnace_core::report::updates::{self, Level, Offer, Outdated, Survey};
 use pinnace_core::swarm::{GroupKey, Service};
 use pinnace_core::text::sanitize::quoted;
@@ -16,7 +16,9 @@ use serde_json::{Value, json};
 
 use crate::cli::args::SurveyArgs;
 use crate::cli::connect::session::{CliContext, Session};
+use crate::cli::service_table::ServiceTable;
 use crate::cli::{Exit, Failure};
+use crate::out::{Document, Fit, Text, Tone};
 
 /// Returns the services of a target, or all, in the order of their groups.
 pub(super) fn services<'a>(world: &'a World, only: Option<(&GroupKey, &Scope)>) -> Vec<&'a Service> {
@@ -103,26 +105,36 @@ fn print(session: &Session, rows: &[Outdated], world: &World) {
     let aged = |text: &str, built: Option<Time>| {
         built.map_or_else(|| text.to_owned(), |at| format!("{text} ({})", age(now.since(at))))
     };
-    let mut table = vec![["SERVICE", "RUNS", "TAG", "PATCH", "MINOR", "MAJOR", "NOTES"].map(str::to_owned).to_vec()];
+    let mut list = ServiceTable::new(out.naming(), "SERVICE", &[("RUNS", Fit::Cut), ("AVAILABLE", Fit::Wrap)]);
     for row in rows.iter().filter(|row| row.has_news()) {
-        let runs = ImageRef::parse(&row.image).map_or_else(|_| row.image.clone(), |image| image.short(true));
-        let offers = Level::ALL
-            .map(|level| row.offer(level).map_or_else(|| "-".to_owned(), |offer| aged(offer.word(), offer.built)));
-        let mut cells = vec![row.name.clone(), aged(&runs, row.built)];
-        cells.extend(offers);
-        cells.push(row.remarks().join("; "));
-        table.push(cells);
+        let Some(service) = world.services.get(&row.service) else { continue };
+        let mut available = Text::default();
+        for (level, offer) in Level::ALL.into_iter().filter_map(|level| Some((level, row.offer(level)?))) {
+            let comma = if available.is_empty() { "" } else { ", " };
+            let kind = match level {
+                Level::Digest => "",
+                Level::Patch => "patch ",
+                Level::Minor => "minor ",
+                Level::Major => "major ",
+            };
+            available = available + comma + Tone::Quiet.of(kind) + aged(offer.word(), offer.built);
+        }
+        let name = list.name_cell(service, Text::default());
+        list.table.row([name, aged(&short_named(&row.image), row.built).into(), available]);
+        for remark in row.remarks() {
+            list.table.below(Tone::Quiet.prose(format!("↳ {remark}")));
+        }
     }
-    if table.len() > 1 {
-        out.table(&table);
-    }
-    out.line(&updates::summary(rows));
+    let mut document = Document::default();
+    document.table(list.table);
+    document.title(&updates::summary(rows));
+    out.print(&document);
     if let Some(service) =
         rows.iter().find(|row| row.best(Level::Patch).is_some()).and_then(|row| world.services.get(&row.service))
     {
         let group = quoted(&GroupKey::of(service).to_string());
-        out.note(&format!(
-            "what next: `pinnace plan {group} --update patch{}` plans the fixes of a group",
+        out.hint(&format!(
+            "`pinnace plan {group} --update patch{}` plans the updates that only fix bugs",
             session.option()
         ));
     }

@@ -11,6 +11,7 @@ use serde_json::json;
 use crate::cli::args::InspectArgs;
 use crate::cli::connect::session::Session;
 use crate::cli::{Exit, Failure, trouble};
+use crate::out::{Fit, Table};
 
 /// The number of tags whose digests and ages are looked up; the others are only named.
 const LOOKED_UP: usize = 30;
@@ -45,19 +46,20 @@ pub(super) async fn run(session: &Session, image: &ImageRef, asked: &InspectArgs
         let tags: Vec<_> = all.iter().map(tag).collect();
         session.out.json(&json!({ "repository": image.repository(), "tags": tags, "is_complete": !is_cut }));
     } else {
-        let mut rows = vec![["TAG", "AGE", "DIGEST", "ALSO"].map(str::to_owned).to_vec()];
-        rows.extend(all.iter().map(|one| {
-            let created = one.created.map(|at| age(now.since(at))).unwrap_or_default();
-            let digest = one.digest.as_ref().map(|digest| digest.short().to_owned()).unwrap_or_default();
-            vec![one.tag.clone(), created, digest, one.also.join(", ")]
-        }));
-        session.out.table(&rows);
+        let mut table =
+            Table::new(0, &[("TAG", Fit::Name), ("AGE", Fit::Whole), ("DIGEST", Fit::Whole), ("ALSO", Fit::Wrap)]);
+        for tag in &all {
+            let created = tag.created.map(|at| age(now.since(at))).unwrap_or_default();
+            let digest = tag.digest.as_ref().map(|digest| digest.short().to_owned()).unwrap_or_default();
+            table.row([tag.tag.clone(), created, digest, tag.also.join(", ")]);
+        }
+        session.out.print_table(table);
     }
     if is_cut {
-        session.out.note("the registry has more tags than these");
+        session.out.remark("the registry has more tags than these");
     }
     if is_spared && all.len() > FEW_PULLS {
-        session.out.note(&format!(
+        session.out.remark(&format!(
             "{} counts pulls, so {FEW_PULLS} tags were looked up; `--details` takes {LOOKED_UP}",
             image.host
         ));

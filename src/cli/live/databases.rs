@@ -4,7 +4,6 @@ use pinnace_core::image::registry::FactQuery;
 use pinnace_core::swarm::databases::patroni::Source;
 use pinnace_core::swarm::databases::{DatabaseReport, Effort};
 use pinnace_core::swarm::{GroupKey, Service};
-use pinnace_core::text::sanitize::clean;
 use pinnace_core::wire::v1::{StatusDatabase, StatusMember};
 use pinnace_core::world::World;
 
@@ -39,7 +38,7 @@ pub async fn read(
             }
             _ => continue,
         };
-        session.out.note(&clean(&format!("{}: {why}", query.group)));
+        session.out.remark(&format!("{}: {why}", query.group));
     }
     Ok(())
 }

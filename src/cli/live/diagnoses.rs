@@ -3,11 +3,15 @@
 use pinnace_core::diagnosis::Diagnosis;
 use pinnace_core::diagnosis::cause::diagnose;
 use pinnace_core::image::registry::{FactQuery, Facts};
-use pinnace_core::swarm::Service;
 use pinnace_core::swarm::id::ServiceId;
+use pinnace_core::swarm::{HealthState, Service};
 use pinnace_core::world::World;
 
 use crate::cli::connect::session::Session;
+use crate::out::{Document, Tone};
+
+/// The indentation below the name of a service.
+pub const INDENT: usize = 2;
 
 /// Reads what the diagnoses of the chosen services in trouble need.
 pub async fn read(session: &Session, world: &mut World, is_chosen: impl Fn(&Service) -> bool) -> Facts {
@@ -50,8 +54,27 @@ pub fn in_cluster(session: &Session, mut diagnosis: Diagnosis) -> Diagnosis {
     diagnosis
 }
 
-pub fn print(session: &Session, lines: &[(&str, String)]) {
-    for (label, text) in lines {
-        session.out.entry(14, &format!("  {label:<11} {text}"));
+/// Adds the lines of a diagnosis, with further facts between its log and its causes. Its next step comes last, as a hint.
+pub fn add(document: &mut Document, diagnosis: &Diagnosis, facts: &[(&'static str, String)]) {
+    let causes = Diagnosis { next: None, ..diagnosis.clone() }.cause_lines();
+    document.labelled(INDENT, &[&diagnosis.log_lines(), facts, &causes].concat());
+    add_next(document, diagnosis);
+}
+
+pub fn add_next(document: &mut Document, diagnosis: &Diagnosis) {
+    match &diagnosis.next {
+        Some(next) if next.command.is_empty() => document.hint(INDENT, &next.text),
+        Some(next) => document.hint(INDENT, &format!("{}: `{}`", next.text, next.command)),
+        None => {}
+    }
+}
+
+/// Returns the sign and the tone of a state.
+pub fn look(state: HealthState) -> (&'static str, Tone) {
+    match state {
+        HealthState::Ok => ("● ", Tone::Good),
+        HealthState::Finished | HealthState::Stopped => ("○ ", Tone::Quiet),
+        state if state.is_trouble() => ("✖ ", Tone::Bad),
+        _ => ("◐ ", Tone::Warning),
     }
 }

@@ -36,7 +36,7 @@ pub async fn run(cli: &CliContext, args: &LogsArgs) -> Result<Exit, Failure> {
     for service in &services {
         if let Some(driver) = &service.unreadable_log {
             let text = format!("(the engine cannot read the log driver `{driver}`)");
-            session.out.note(&clean(&format!("warning: lines missing from {} {text}", service.name)));
+            session.out.warn(&format!("lines missing from {} {text}", service.name), "");
         }
     }
     let services = services.into_iter().map(|service| service.id.clone()).collect();
@@ -74,8 +74,8 @@ pub async fn run(cli: &CliContext, args: &LogsArgs) -> Result<Exit, Failure> {
         read?;
     }
     match (printer.printed, printer.read) {
-        (0, 0) => session.out.note("no lines"),
-        (0, read) => session.out.note(&format!("none of {read} {} matches", plural(read, "line"))),
+        (0, 0) => session.out.remark("no lines"),
+        (0, read) => session.out.remark(&format!("none of {read} {} matches", plural(read, "line"))),
         _ => {}
     }
     Ok(Exit::Done)
@@ -136,7 +136,7 @@ impl LogPrinter<'_> {
                     }
                     Some(LogNews::Gaps(missing)) => {
                         for gap in missing.iter().filter(|gap| !gaps.contains(*gap)) {
-                            self.out.note(&clean(&format!("warning: lines missing from {} ({})", gap.source, gap.reason)));
+                            self.out.warn(&format!("lines missing from {} ({})", gap.source, gap.reason), "");
                         }
                         gaps = missing;
                     }
@@ -169,9 +169,8 @@ impl LogPrinter<'_> {
             if !self.wanted.is_empty() && find(line.text.as_str(), &self.wanted, 0).is_none() {
                 if line.text.is_cut() && !std::mem::replace(&mut self.has_warned_of_cut, true) {
                     let most = size(LONGEST_LINE as u64);
-                    self.out.note(&format!(
-                        "warning: some lines are longer than {most}; only their first {most} was searched"
-                    ));
+                    self.out
+                        .warn(&format!("some lines are longer than {most}; only their first {most} was searched"), "");
                 }
                 continue;
             }

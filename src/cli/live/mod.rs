@@ -8,5 +8,6 @@ pub(super) mod node_conditions;
 pub(super) mod returned;
 pub(super) mod show_pins;
 pub(super) mod status;
+mod status_text;
 pub(super) mod tasks;
 pub(super) mod why;

@@ -27,7 +27,7 @@ pub async fn read(session: &Session, world: &mut World) -> BTreeMap<NodeId, Vec<
     let cluster = &session.cluster;
     match cluster.logged_events(&world.engine.swarm).await {
         Ok(events) => drop(world.apply(Observation::Events(events), cluster.docker.clock().now())),
-        Err(error) => session.out.note(&format!("warning: {error}")),
+        Err(error) => session.out.warn(&error.to_string(), ""),
     }
     for _ in 0..RECORDS {
         let wants = condition_queries(world);

@@ -6,13 +6,16 @@ use pinnace_core::pinning::export::{FixFormat, PermanentFix};
 use pinnace_core::pins;
 use pinnace_core::plan::Scope;
 use pinnace_core::swarm::databases::Effort;
-use pinnace_core::swarm::{GroupKey, GroupKind, Service, member_of};
+use pinnace_core::swarm::{GroupKey, GroupKind, Naming, Service, member_of};
 use pinnace_core::world::selector;
 use serde::Serialize;
 
 use crate::cli::connect::session::{CliContext, Session};
 use crate::cli::{Exit, Failure};
-use crate::out::Out;
+use crate::out::{Document, Fit, Table, Tone};
+
+/// The origin of the image of a service without a pin.
+const UNPINNED: &str = "runs, no pin";
 
 #[derive(Serialize)]
 struct PinsReport {
@@ -72,7 +75,7 @@ pub async fn run(cli: &CliContext, group: Option<&str>, json: bool) -> Result<Ex
             let mut covering = covering.into_iter();
             let (image, from) = match covering.next() {
                 Some(ShownPin { key, image, .. }) => (image, key),
-                None => (service.image().to_owned(), "runs, no pin".to_owned()),
+                None => (service.image().to_owned(), UNPINNED.to_owned()),
             };
             ShownService {
                 name: service.name.clone(),
@@ -87,7 +90,7 @@ pub async fn run(cli: &CliContext, group: Option<&str>, json: bool) -> Result<Ex
         all.push(PinsReport { group: key, document: text, pins, services });
     }
     match group {
-        _ if !json => text(&session.out, &all),
+        _ if !json => text(&session, &all),
         Some(_) => all.iter().for_each(|shown| session.out.json(shown)),
         None => session.out.json(&all),
     }
@@ -126,30 +129,33 @@ pub async fn permanent(cli: &CliContext, group: &str, json: bool) -> Result<Exit
         session.out.line(&fix.text);
     }
     for note in &fix.notes {
-        session.out.note(note);
+        session.out.remark(note);
     }
     Ok(Exit::Done)
 }
 
-fn text(out: &Out, all: &[PinsReport]) {
+fn text(session: &Session, all: &[PinsReport]) {
+    let out = &session.out;
+    let image = |image: &str| {
+        if session.is_verbose || out.naming() == Naming::Full { image.to_owned() } else { out.image(image) }
+    };
+    let mut document = Document::default();
     if all.is_empty() {
-        out.line("no group has pins");
+        document.say("no group has pins");
     }
     for shown in all {
-        out.line(&shown.group.to_string());
-        let mut rows = vec![["  SERVICE", "MEMBER", "ORIGIN", "IMAGE"].map(str::to_owned).to_vec()];
+        document.title(&shown.group.to_string());
+        let mut table = Table::new(2, &[("SERVICE", Fit::Name), ("IMAGE", Fit::Cut), ("ORIGIN", Fit::Wrap)]);
         for service in &shown.services {
-            rows.push(vec![
-                format!("  {}", service.name),
-                service.member.clone(),
-                service.from.clone(),
-                service.image.clone(),
-            ]);
+            let name = out.naming().choose(&shown.group, &service.member, &service.name);
+            let origin = if service.from == UNPINNED { Tone::Quiet } else { Tone::Plain };
+            table.row([name.into(), image(&service.image).into(), origin.of(&service.from)]);
             for pin in &service.shadowed {
                 let role = if pin.is_in_spec { "its next update" } else { "shadowed" };
-                rows.push(vec![String::new(), String::new(), format!("{role}: {}", pin.key), pin.image.clone()]);
+                table.below(Tone::Quiet.of(format!("↳ {role}: {}, {}", pin.key, image(&pin.image))));
             }
         }
-        out.table(&rows);
+        document.table(table);
     }
+    out.print(&document);
 }

@@ -2,14 +2,15 @@
 
 use std::cmp::Reverse;
 
-use pinnace_core::text::sanitize::clean;
+use pinnace_core::swarm::TaskState;
 use pinnace_core::time::age;
 use pinnace_core::world::selector;
 use pinnace_engine::docker::TaskFilter;
 
 use crate::cli::connect::session::{CliContext, Session};
+use crate::cli::service_table::ServiceTable;
 use crate::cli::{Exit, Failure};
-use crate::out::short;
+use crate::out::{Fit, Text, Tone};
 
 pub async fn run(cli: &CliContext, target: Option<&str>) -> Result<Exit, Failure> {
     let session = Session::open(cli)?;
@@ -32,21 +33,33 @@ pub async fn run(cli: &CliContext, target: Option<&str>) -> Result<Exit, Failure
     let mut tasks: Vec<_> = found.iter().filter_map(|task| Some((world.services.get(&task.service)?, task))).collect();
     tasks.sort_by_key(|(service, task)| (&service.name, task.slot, Reverse(task.created)));
     let now = session.cluster.docker.clock().now();
-    let mut rows = vec![["TASK", "NODE", "STATE", "SINCE", "IMAGE", "ERROR"].map(str::to_owned).to_vec()];
+    let columns =
+        [("NODE", Fit::Name), ("STATE", Fit::Whole), ("SINCE", Fit::Whole), ("IMAGE", Fit::Cut), ("ERROR", Fit::Wrap)];
+    let mut list = ServiceTable::new(session.out.naming(), "TASK", &columns);
     for (service, task) in tasks {
         let node = task.node.as_ref().and_then(|id| world.nodes.get(id));
         // The engine keeps the last state that a lost node reported.
         let remark = if task.lingers() { ", to be stopped" } else { "" };
-        let cells = [
-            service.name.clone() + &task.slot.map(|slot| format!(".{slot}")).unwrap_or_default(),
-            node.map(|node| node.hostname.clone()).unwrap_or_default(),
-            format!("{}{remark}", task.state),
-            task.since.map(|at| age(now.since(at))).unwrap_or_default(),
-            short(&task.image),
-            task.error.to_string(),
-        ];
-        rows.push(cells.iter().map(|cell| clean(cell)).collect());
+        let tone = match task.state {
+            TaskState::Running if !task.lingers() => Tone::Good,
+            TaskState::Failed | TaskState::Rejected => Tone::Bad,
+            TaskState::Complete | TaskState::Shutdown => Tone::Quiet,
+            _ => Tone::Warning,
+        };
+        let name =
+            list.name_cell(service, Text::default()) + task.slot.map(|slot| format!(".{slot}")).unwrap_or_default();
+        list.table.row([
+            name,
+            node.map(|node| node.hostname.as_str()).unwrap_or_default().into(),
+            tone.of(format!("{}{remark}", task.state)),
+            task.since.map(|at| age(now.since(at))).unwrap_or_default().into(),
+            session.out.image(&task.image).into(),
+            task.error.to_string().into(),
+        ]);
     }
-    session.out.table(&rows);
+    if list.table.is_empty() {
+        session.out.say("no tasks");
+    }
+    session.out.print_table(list.table);
     Ok(Exit::Done)
 }

@@ -14,7 +14,7 @@ use pinnace_core::swarm::databases::Effort;
 use pinnace_core::swarm::id::NodeId;
 use pinnace_core::swarm::{GroupKey, NodeState, Service};
 use pinnace_core::text::name_list::plural;
-use pinnace_core::text::sanitize::clean;
+
 use pinnace_core::time::Time;
 use pinnace_core::wire::v1::{
     PendingCondition, PendingNode, PendingRemedy, PendingSentence, PendingService, WhyNode, WhyOutput,
@@ -24,7 +24,7 @@ use pinnace_core::world::{World, selector};
 use super::{databases, diagnoses, node_conditions};
 use crate::cli::connect::session::{CliContext, Session};
 use crate::cli::{Exit, Failure};
-use crate::out::Out;
+use crate::out::{Document, Fit, Table, Text, Tone};
 
 /// The most nodes that are printed for people; JSON has all.
 const MOST: usize = 15;
@@ -44,7 +44,7 @@ pub async fn run(cli: &CliContext, target: &str, json: bool) -> Result<Exit, Fai
             Err(_) => return Err(unknown.into()),
         },
     };
-    let is_named = matches!(scope, Scope::Service(_)) || world.members(&group).count() == 1;
+    let is_named = scope != Scope::Group || world.members(&group).count() == 1;
     databases::read(&session, &mut world, |other| *other == group, Effort::Watch).await?;
     let is_meant = |service: &Service| GroupKey::of(service) == group && scope.holds(service);
     let facts = if is_named {
@@ -82,6 +82,7 @@ pub async fn run(cli: &CliContext, target: &str, json: bool) -> Result<Exit, Fai
     let checks =
         futures_util::future::join_all(services.iter().map(|service| health_check(&session, &world, service))).await;
     let (mut views, mut is_wrong) = (Vec::new(), false);
+    let mut document = Document::default();
     for (service, check) in services.iter().zip(&checks) {
         let (placement, mut diagnosis) = (diagnose(&world, service), diagnoses::of(&session, &world, &facts, service));
         let waits = !placement.pending.is_empty() || placement.has_no_node;
@@ -99,37 +100,37 @@ pub async fn run(cli: &CliContext, target: &str, json: bool) -> Result<Exit, Fai
             });
         }
         let circumstances = Circumstances::of(&world, &facts, service);
-        if !json {
-            if !views.is_empty() {
-                session.out.line("");
-            }
-            if !(waits && is_in_table) {
-                headline(&session.out, &world, service, diagnosis.as_ref());
-                let found = diagnosis.clone().unwrap_or_default();
-                diagnoses::print(
-                    &session,
-                    &[found.log_lines(), check.clone(), circumstances.lines(now), found.cause_lines()].concat(),
-                );
-            }
-            text(&session.out, service, &placement);
+        document.gap();
+        if !(waits && is_in_table) {
+            headline(&mut document, &world, service, diagnosis.as_ref());
+            diagnoses::add(
+                &mut document,
+                &diagnosis.clone().unwrap_or_default(),
+                &[check.clone(), circumstances.lines(now)].concat(),
+            );
         }
+        add_placement(&mut document, service, &placement);
         views.push(PendingService { diagnosis, circumstances, ..view(service, &placement, check) });
     }
     if json {
         session.out.json(&WhyOutput { services: views, node: None });
     } else if views.is_empty() {
-        session.out.line(&format!("{group}: no service is in trouble"));
+        session.out.success(&format!("no service of {} is in trouble", group.name));
+    } else {
+        session.out.print(&document);
     }
     Ok(if is_wrong { Exit::Trouble } else { Exit::Done })
 }
 
-fn headline(out: &Out, world: &World, service: &Service, diagnosis: Option<&Diagnosis>) {
+fn headline(document: &mut Document, world: &World, service: &Service, diagnosis: Option<&Diagnosis>) {
     let Some(health) = world.health(&service.id) else { return };
+    let (_, tone) = diagnoses::look(health.state);
+    let tasks = format!(", {}/{} tasks run", health.running, health.desired);
+    document.paragraph("", Tone::Strong.of(&service.name) + ": " + tone.of(health.state.label()) + tasks);
     let rollback = DockerRollback::of(world, &GroupKey::of(service), service).map(|rollback| rollback.describe());
-    let mut parts =
-        vec![format!("{}: {}, {}/{} tasks run", service.name, health.state.label(), health.running, health.desired)];
-    parts.extend(diagnosis.map(|found| found.symptom.clone()).into_iter().chain(rollback));
-    out.entry(2, &parts.join("; "));
+    for line in diagnosis.map(|found| found.symptom.clone()).into_iter().chain(rollback) {
+        document.paragraph("  ", line);
+    }
 }
 
 /// Returns the lines about the health check that may explain a service's trouble.
@@ -160,82 +161,100 @@ async fn of_node(session: &Session, world: &mut World, id: &NodeId, json: bool) 
             node: Some(WhyNode { diagnosis, ..WhyNode::new(&node.hostname, &report) }),
         });
     } else {
+        let mut document = Document::default();
+        let name = Tone::Strong.of(&node.hostname) + ": ";
         if let Some(found) = &diagnosis {
-            out.line(&format!("{}: {}", node.hostname, found.symptom));
-            diagnoses::print(session, &found.lines());
+            document.paragraph("", name.clone() + Tone::Bad.of(&found.symptom));
+            diagnoses::add(&mut document, found, &[]);
         } else if node.is_lost_manager() && report.conditions.is_empty() {
-            out.line(&format!("{}: the leader does not reach this manager", node.hostname));
+            document.paragraph("", name.clone() + Tone::Bad.of("the leader does not reach this manager"));
         } else if report.conditions.is_empty() {
-            out.line(&clean(&format!("{}: ready and active", node.hostname)));
+            document.paragraph("", name.clone() + Tone::Good.of("ready and active"));
         }
         for condition in &report.conditions {
-            out.line(&clean(&format!("{}: {}", node.hostname, condition.describe(now))));
+            document.paragraph("", name.clone() + Tone::Warning.of(condition.describe(now)));
         }
         for absence in absences(world, node) {
-            out.line(&absence.describe(now));
+            document.paragraph("  ", absence.describe(now));
         }
         if !report.moved.is_empty() {
-            out.line(&format!("tasks moved {}", describe_moves(&report.moved)));
+            document.paragraph("  ", format!("tasks moved {}", describe_moves(&report.moved)));
         }
         for (service, running, desired) in &report.short {
-            out.line(&clean(&format!("{service}: {running} of {desired} tasks run")));
+            document.paragraph(Tone::Warning.of("  ! "), format!("{service}: {running} of {desired} tasks run"));
         }
         for (service, node) in &report.on_one_node {
-            out.line(&clean(&format!("{service}: all its running tasks are on {node}")));
+            document.paragraph(Tone::Warning.of("  ! "), format!("{service}: all its running tasks are on {node}"));
         }
+        out.print(&document);
     }
     let is_weaker = !report.short.is_empty() || !report.on_one_node.is_empty();
     Ok(if is_wrong || is_weaker { Exit::Trouble } else { Exit::Done })
 }
 
-fn text(out: &Out, service: &Service, found: &PlacementDiagnosis) {
+fn add_placement(document: &mut Document, service: &Service, found: &PlacementDiagnosis) {
     let count: u64 = found.pending.iter().map(|reason| reason.tasks).sum();
+    let name = Tone::Strong.of(&service.name) + ": ";
     if found.has_no_node {
-        out.line(&format!("{}: this global service runs on no node", service.name));
+        document.paragraph("", name.clone() + Tone::Bad.of("this global service runs on no node"));
     } else if count == 0 && !found.nodes.iter().any(|node| node.verdict == NodeVerdict::NoTask) {
         return;
     }
     for reason in &found.pending {
         let tasks = plural(usize::try_from(reason.tasks).unwrap_or(usize::MAX), "task");
-        out.line(&format!("{}: {} {tasks} pending: {}", service.name, reason.tasks, reason.describe()));
+        document.paragraph(
+            "",
+            name.clone() + Tone::Bad.of(format!("{} {tasks} pending", reason.tasks)) + ": " + reason.describe(),
+        );
     }
-    out.line("");
-    let mut rows = vec![vec!["NODE".to_owned()]];
-    rows[0].extend(found.conditions.iter().map(ToString::to_string));
-    for node in found.nodes.iter().take(MOST) {
-        let mut row = vec![node.name.clone()];
-        if node.verdict == NodeVerdict::HasTask {
-            row.push("has its task".to_owned());
-        } else {
-            row.extend(node.checks.iter().enumerate().map(|(at, check)| match check.state {
-                ConditionState::Met => check.detail.clone(),
-                // The first refusal is the one that the engine counts.
-                ConditionState::Refused if node.counted_by == Some(at) => format!("✖ {}", check.detail),
-                ConditionState::Refused => format!("× {}", check.detail),
-                ConditionState::Unknown => format!("? {}", check.detail),
-            }));
-        }
-        rows.push(row);
-    }
-    out.table(&rows);
+
+    document.gap();
+    document.table(node_table(found));
     let more = found.nodes.len().saturating_sub(MOST);
     if more > 0 {
-        out.line(&format!("… {more} more {}; `--json` has all", plural(more, "node")));
+        document.say(&format!("… {more} more {}; `--json` has all", plural(more, "node")));
     }
-    found.notes.iter().for_each(|note| out.line(&format!("note: {note}")));
+    for note in &found.notes {
+        document.paragraph(Tone::Quiet.of("note: "), note);
+    }
+
     if !found.remedies.is_empty() {
-        out.line("");
-        out.line("WHAT WOULD HELP");
+        document.title("WHAT WOULD HELP");
     }
     for remedy in &found.remedies {
-        out.line(&format!("  {}", remedy.text));
+        document.paragraph("  ", &remedy.text);
         if let RemedyAction::LabelNode { verb, .. } = &remedy.action {
-            out.line(&format!("    {verb}"));
-            out.line(&format!("    or, without a plan: {}", remedy.command));
+            document.paragraph("    ", Tone::Command.of(verb));
+            document.paragraph("    ", Text::from("or, without a plan: ") + Tone::Command.of(&remedy.command));
         } else if !remedy.command.is_empty() {
-            out.line(&format!("    {}", remedy.command));
+            document.paragraph("    ", Tone::Command.of(&remedy.command));
         }
     }
+}
+
+/// Has a row for each node, and a column for each condition.
+fn node_table(found: &PlacementDiagnosis) -> Table {
+    let mut columns = vec![("", Fit::Cut); found.conditions.len().max(1) + 1];
+    columns[0].1 = Fit::Name;
+    let mut table = Table::new(0, &columns);
+    let conditions = found.conditions.iter().map(ToString::to_string);
+    table.row(std::iter::once("NODE".to_owned()).chain(conditions).map(|heading| Tone::Strong.of(heading)));
+    for node in found.nodes.iter().take(MOST) {
+        let mut row = vec![Text::from(&node.name)];
+        if node.verdict == NodeVerdict::HasTask {
+            row.push(Tone::Good.of("has its task"));
+        } else {
+            row.extend(node.checks.iter().enumerate().map(|(at, check)| match check.state {
+                ConditionState::Met => Text::from(&check.detail),
+                // The first refusal is the one that the engine counts.
+                ConditionState::Refused if node.counted_by == Some(at) => Tone::Bad.of(format!("✖ {}", check.detail)),
+                ConditionState::Refused => Tone::Warning.of(format!("× {}", check.detail)),
+                ConditionState::Unknown => Tone::Quiet.of(format!("? {}", check.detail)),
+            }));
+        }
+        table.row(row);
+    }
+    table
 }
 
 fn view(service: &Service, found: &PlacementDiagnosis, check: &[(&str, String)]) -> PendingService {

@@ -13,12 +13,13 @@ use pinnace_core::world::{ConnectionState, Observation, World, selector};
 use pinnace_engine::private_files::check_room;
 
 use super::history::read_timeline;
+use super::history_text;
 use crate::cli::args::EventsArgs;
 use crate::cli::connect::cluster_guard::{admit_journal_write, guarded};
 use crate::cli::connect::session::{CliContext, Session, offset};
-use crate::cli::releases::loss_warning;
+use crate::cli::releases::tell_loss;
 use crate::cli::{Exit, Failure, usage};
-use crate::out::Out;
+use crate::out::{Out, Tone};
 use crate::recorder::record_while;
 
 /// Prints the events, the newest last; with `--follow` until the process is told to end.
@@ -45,7 +46,7 @@ pub async fn run(cli: &CliContext, args: &EventsArgs) -> Result<Exit, Failure> {
         return follow(guarded(session).await, printer, |printer| !printer.is_closed).await;
     }
     if printer.printed.is_empty() && !args.json {
-        session.out.line("nothing happened that this machine or the journal knows of");
+        session.out.say("nothing happened that this machine or the journal knows of");
     }
     Ok(Exit::Done)
 }
@@ -75,7 +76,7 @@ async fn follow(
         && let Err(cause) = check_room(folder)
     {
         let folder = folder.display();
-        printer.out.note(&clean(&format!("warning: nothing is recorded, {folder} cannot be written: {cause}")));
+        printer.out.warn(&format!("nothing is recorded, {folder} cannot be written: {cause}"), "");
     }
     let mut link = ConnectionState::Connecting;
     let mut loss = None;
@@ -84,13 +85,13 @@ async fn follow(
         if loss.as_ref() != world.release_loss() {
             loss = world.release_loss().cloned();
             if let Some(loss) = &loss {
-                printer.out.note(&loss_warning(loss, &cluster));
+                tell_loss(&printer.out, loss, &cluster);
             }
         }
         if link != world.link {
             link.clone_from(&world.link);
             if let ConnectionState::Lost { why, hint } = &link {
-                printer.out.note(&clean(&format!("warning: no connection: {why}; hint: {hint}")));
+                printer.out.warn(&format!("no connection: {why}"), hint);
             }
         }
         // A change without its record would be printed again, in other words, once that is read.
@@ -131,8 +132,14 @@ impl TimelinePrinter {
             if !self.printed.insert(line.clone()) {
                 continue;
             }
-            let is_printed =
-                if self.json { self.out.json_line(event.at, &event) } else { self.out.stream_line(event.at, &line) };
+            let is_printed = if self.json {
+                self.out.json_line(event.at, &event)
+            } else {
+                let lead = Tone::Quiet.of(format!("{when:<19}  "));
+                let text = history_text::result(entry.outcome())
+                    + format!("  {subject}{}", entry.describe_beside_group(offset));
+                self.out.stream_entry(event.at, &line, lead, text + Tone::Quiet.of(by))
+            };
             self.is_closed |= !is_printed;
         }
     }

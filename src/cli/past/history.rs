@@ -10,16 +10,15 @@ use pinnace_core::journal::{ChangeEntry, GroupHistory};
 use pinnace_core::plan::{ImageStep, Scope, SpecImage, Step, StepState};
 use pinnace_core::swarm::id::ChangeId;
 use pinnace_core::swarm::{GroupKey, GroupKind};
-use pinnace_core::text::sanitize::clean;
-use pinnace_core::time::Time;
+
 use pinnace_core::wire::v1::{HistoryChange, HistoryCommand, HistoryExternalEvent, HistoryOutput, HistoryUnit};
 use pinnace_core::world::{Observation, World, selector};
 
-use super::record;
 use super::rollback_candidates::Candidates;
-use crate::cli::connect::session::{CliContext, Session, offset};
+use super::{history_text, record};
+use crate::cli::connect::session::{CliContext, Session};
 use crate::cli::{Exit, Failure};
-use crate::out::{self, Out};
+use crate::out::Document;
 
 /// The most warnings about one log: a damaged file can have one for each line.
 const WARNINGS: usize = 5;
@@ -67,9 +66,10 @@ pub async fn run(cli: &CliContext, what: Option<&str>, json: bool) -> Result<Exi
     if json {
         session.out.json(&view);
     } else {
-        text(&session.out, &entries, &view, session.is_verbose);
-        let now = session.cluster.docker.clock().now();
-        candidates.print(&session.out, service.map_or("", |(_, name)| name), now);
+        let mut document = Document::default();
+        history_text::add(&mut document, &session, &entries, &view, only.is_none());
+        candidates.add(&mut document, &session, service.map_or("", |(_, name)| name));
+        session.out.print(&document);
     }
     Ok(Exit::Done)
 }
@@ -88,7 +88,7 @@ pub async fn read_timeline(
     session.cluster.learn(&missing, world, &mut Facts::default()).await?;
     let (cluster, swarm) = (&session.cluster, world.engine.swarm.clone());
     let now = cluster.docker.clock().now();
-    let warn = |error: &dyn Display| session.out.note(&format!("warning: {error}"));
+    let warn = |error: &dyn Display| session.out.warn(&error.to_string(), "");
     let logged = cluster.logged_events(&swarm).await.inspect_err(|error| warn(error)).unwrap_or_default();
     world.apply(Observation::Events(logged), now);
     let unwatched = cluster.unwatched(&swarm).await.inspect_err(|error| warn(error)).unwrap_or_default();
@@ -139,70 +139,6 @@ fn unit(step: &Step, state: StepState) -> HistoryUnit {
     }
 }
 
-fn text(out: &Out, entries: &[TimelineEntry<'_>], view: &HistoryOutput, is_verbose: bool) {
-    let offset = offset();
-    if entries.is_empty() {
-        out.line("no changes yet");
-    }
-    for entry in entries {
-        let mut parts =
-            vec![when(entry.at(), offset), entry.outcome().to_owned(), entry.group_name(), entry.describe()];
-        parts.extend(Some(entry.by()).filter(|by| !by.is_empty()).map(|by| format!("by {by}")));
-        parts.extend(entry.change().map(|change| change.slot.name()));
-        if is_verbose {
-            parts.extend(entry.change().map(|change| clean(&change.slot.change)));
-        }
-        out.line(&parts.join("  "));
-        if let Some(entry) = entry.change() {
-            details(out, &change(entry), offset);
-        }
-    }
-    if !view.local_only.is_empty() {
-        out.line("only in the local log of this machine:");
-        for change in &view.local_only {
-            out.line(&format!("{}  {}  {}  {}", when(change.at, offset), change.outcome, change.group, change.id));
-            details(out, change, offset);
-        }
-    }
-    if !view.external.is_empty() {
-        out.line("deploys by other tools that were recorded as working:");
-    }
-    let rows = view.external.iter().map(|one| {
-        let by = format!("recorded by {}", one.by);
-        vec![when(one.at, offset), "external".to_owned(), one.service.clone(), out::short(&one.image), by]
-    });
-    out.table(&rows.collect::<Vec<_>>());
-}
-
-/// Formats a time by the clock of the console: this machine's time zone.
-fn when(at: Option<Time>, offset: i32) -> String {
-    at.map(|at| format!("{} {}", at.date(offset), &at.clock(offset)[..5])).unwrap_or_default()
-}
-
-fn details(out: &Out, change: &HistoryChange, offset: i32) {
-    if let Some(reason) = &change.reason {
-        out.line(&format!("    reason: {reason}"));
-    }
-    for order in &change.orders {
-        out.line(&clean(&format!("    {}  {} by {}", when(Some(order.at), offset), order.order, order.by)));
-    }
-    let images = |step: &HistoryUnit| format!("{} → {}", out::short(&step.from.image), out::short(&step.to.image));
-    let rows = change.units.iter().map(|step| {
-        vec![
-            format!("    {}", step.outcome),
-            step.service.clone(),
-            match (&step.value_before, &step.value_after, &step.restored) {
-                _ if !step.changes.is_empty() => step.changes.join(" · "),
-                (Some(before), Some(after), _) => format!("{before} → {after}"),
-                (.., Some(parts)) if step.from == step.to => format!("restores {parts}"),
-                (.., Some(parts)) => format!("{} with the earlier {parts}", images(step)),
-                _ => images(step),
-            },
-        ]
-    });
-    out.table(&rows.collect::<Vec<_>>());
-}
-
 /// Returns the changes in this machine's log of a swarm, by id, and warns of what cannot be read.
 pub async fn logged_changes(session: &Session, swarm: &str) -> BTreeMap<ChangeId, LoggedChange> {
     let Some(log) = session.cluster.local_log(swarm) else { return BTreeMap::new() };
@@ -211,10 +147,10 @@ pub async fn logged_changes(session: &Session, swarm: &str) -> BTreeMap<ChangeId
         Err(error) => (Vec::new(), vec![error.to_string()]),
     };
     for warning in warnings.iter().take(WARNINGS) {
-        session.out.note(&clean(&format!("warning: {warning}")));
+        session.out.warn(&warning.to_string(), "");
     }
     if warnings.len() > WARNINGS {
-        session.out.note(&format!("warning: {} more lines are left out", warnings.len() - WARNINGS));
+        session.out.warn(&format!("{} more lines are left out", warnings.len() - WARNINGS), "");
     }
     fold(events)
 }

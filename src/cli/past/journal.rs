@@ -1,7 +1,6 @@
 //! `pinnace journal`: names the entries of the journal that cannot be read or contradict others, and repairs them.
 
 use pinnace_core::journal::{AuditedConfig, FaultyEntry, JournalPlace, JournalRepair, audit};
-use pinnace_core::text::sanitize::clean;
 use pinnace_core::wire::v1::{JournalFaultEntry, JournalFaultReport};
 use pinnace_core::world::{VanishedGroup, vanished_groups};
 
@@ -9,6 +8,7 @@ use super::history::logged_changes;
 use crate::cli::connect::cluster_guard::admit_journal_write;
 use crate::cli::connect::session::{CliContext, Session};
 use crate::cli::{Exit, Failure};
+use crate::out::{Document, Tone};
 
 const LEFT_JOB: &str = "a job left by an interrupted pinnace";
 
@@ -22,7 +22,7 @@ pub async fn check(cli: &CliContext, json: bool) -> Result<Exit, Failure> {
     let can_repair = entries.iter().any(|entry| entry.repair != "keep");
     show(&session, &place, entries, json);
     if can_repair {
-        session.out.note("hint: `pinnace journal repair` shows what it would do");
+        session.out.hint("`pinnace journal repair` shows what it would do");
     }
     Ok(if is_sound { Exit::Done } else { Exit::Trouble })
 }
@@ -32,7 +32,7 @@ pub async fn repair(cli: &CliContext, yes: bool, named: Option<&str>, json: bool
     let session = Session::open(cli)?;
     let mut stored = session.cluster.journal.audited().await?;
     let vanished = removable_groups(&session, &stored).await.unwrap_or_else(|failure| {
-        session.out.note(&format!("warning: it is not known which groups still exist: {}", failure.message));
+        session.out.warn(&format!("it is not known which groups still exist: {}", failure.message), "");
         Vec::new()
     });
     stored.retain(|config| !vanished.iter().flat_map(|group| &group.entries).any(|entry| entry.config == config.name));
@@ -76,14 +76,14 @@ pub async fn repair(cli: &CliContext, yes: bool, named: Option<&str>, json: bool
     show(&session, &place, entries, json);
     if !json {
         for line in summaries {
-            session.out.line(&clean(&line));
+            session.out.say(&line);
         }
     }
     if let Some(fault) = failed {
         return Err(fault.into());
     }
     if open > 0 && !yes {
-        session.out.note("nothing was changed; repair it with `pinnace journal repair --yes`");
+        session.out.hint("nothing was changed; repair it with `pinnace journal repair --yes`");
         return Ok(Exit::Choice);
     }
     Ok(Exit::Done)
@@ -148,13 +148,13 @@ fn show(session: &Session, place: &JournalPlace, faults: Vec<JournalFaultEntry>,
         return;
     }
     if faults.is_empty() {
-        out.line("every entry of the journal can be read");
+        out.success("every entry of the journal can be read");
     }
     for fault in &faults {
         let name =
             if fault.problem == LEFT_JOB { format!("service {}", fault.config) } else { place.name(&fault.config) };
-        out.line(&clean(&format!("{name}: {}", fault.problem)));
-        out.line(&clean(&format!("  harm:   {}", fault.harm)));
+        let mut document = Document::default();
+        document.paragraph(Tone::Bad.of("✖ "), format!("{name}: {}", fault.problem));
         let repair = match (fault.repair.as_str(), fault.is_repaired) {
             ("remove", false) => "remove it",
             ("remove", true) => "removed",
@@ -162,9 +162,8 @@ fn show(session: &Session, place: &JournalPlace, faults: Vec<JournalFaultEntry>,
             ("restore", true) => "written again, from this machine's log",
             _ => "none",
         };
-        out.line(&format!("  repair: {repair}"));
-        if let Some(hint) = &fault.hint {
-            out.line(&clean(&format!("  hint:   {hint}")));
-        }
+        document.labelled(2, &[("harm:", fault.harm.clone()), ("repair:", repair.to_owned())]);
+        document.hint(2, fault.hint.as_deref().unwrap_or_default());
+        out.print(&document);
     }
 }

@@ -7,7 +7,6 @@ use pinnace_core::image::registry::Facts;
 use pinnace_core::journal::ExternalDeploy;
 use pinnace_core::plan::Scope;
 use pinnace_core::swarm::{GroupKey, Probe};
-use pinnace_core::text::sanitize::clean;
 use pinnace_core::wire::v1::{ExternalDeployEntry, ExternalDeployReport};
 use pinnace_core::world::{World, selector};
 use pinnace_engine::execute::StartRefusal;
@@ -16,7 +15,6 @@ use serde_json::json;
 use crate::cli::connect::cluster_guard::{admit_journal_write, stores_releases};
 use crate::cli::connect::session::{CliContext, Session};
 use crate::cli::{Exit, Failure, releases};
-use crate::out;
 
 /// The maximum number of query rounds per group; images not found until then count as unrecorded.
 const ROUNDS: usize = 20;
@@ -62,7 +60,7 @@ pub async fn run(cli: &CliContext, group: Option<&str>, named: Option<&str>, jso
                     .await
                     .map_or_else(Some, |wrong| wrong.map(|answer| answer.to_string()))
             {
-                session.out.note(&clean(&format!("{} is not recorded: probe {probe}: {why}", seen.service)));
+                session.out.remark(&format!("{} is not recorded: probe {probe}: {why}", seen.service));
                 unprobed.push(seen.service);
             } else {
                 found.push(seen);
@@ -88,19 +86,18 @@ pub async fn run(cli: &CliContext, group: Option<&str>, named: Option<&str>, jso
         session.out.json(&output);
         return Ok(Exit::Done);
     }
-    let rows = report.recorded.iter().map(|one| {
-        vec!["recorded".to_owned(), one.group.clone(), one.service.clone(), out::short(&one.image), one.node.clone()]
-    });
-    session.out.table(&rows.collect::<Vec<_>>());
+    for seen in &report.recorded {
+        session.out.success(&format!("recorded {} as working with {}", seen.service, session.out.image(&seen.image)));
+    }
     for (group, number) in &released {
-        session.out.line(&clean(&format!("{group}: kept as release {number}")));
+        session.out.success(&format!("{group}: kept as release {number}"));
     }
     if report.recorded.is_empty() && unprobed.is_empty() && released.is_empty() {
-        session.out.line("nothing to record: the history already has every stable image");
+        session.out.success("nothing to record: the history already has every stable image");
     }
     if !report.unstable.is_empty() {
         let names = report.unstable.join(", ");
-        session.out.note(&format!("not recorded, because not healthy for long enough: {names}"));
+        session.out.remark(&format!("not recorded, because not healthy for long enough: {names}"));
     }
     Ok(Exit::Done)
 }

@@ -1,19 +1,22 @@
 //! The rollback candidates of a service, as `pinnace history SERVICE` lists them.
 
 use pinnace_core::history::{
-    ImageRunOutcome, ListedRevision, Pullable, RollbackCandidate, earlier, queries, revision_list, wants_of,
+    CandidateSource, ImageRunOutcome, ListedRevision, Pullable, RollbackCandidate, earlier, queries, revision_list,
+    wants_of,
 };
 use pinnace_core::image::registry::{FEW_PULLS, Facts};
 use pinnace_core::plan::SpecImage;
-use pinnace_core::swarm::GroupKey;
-use pinnace_core::text::sanitize::clean;
-use pinnace_core::time::{Time, age};
+use pinnace_core::reference::{digest_of, short_named};
+use pinnace_core::swarm::{GroupKey, Naming};
+use pinnace_core::text::name_list::counted;
+use pinnace_core::text::sanitize::quoted;
+use pinnace_core::time::age;
 use pinnace_core::wire::v1::{HistoryCandidate, HistoryRevision};
 use pinnace_core::world::World;
 
 use crate::cli::Failure;
 use crate::cli::connect::session::Session;
-use crate::out::{self, Out};
+use crate::out::{self, Document, Fit, Table, Text, Tone};
 
 /// The number of newest candidates that are looked up at their registry.
 const LOOKED_UP: usize = 20;
@@ -71,39 +74,94 @@ impl Candidates {
         self.rows.iter().filter_map(revision).collect()
     }
 
-    /// Prints them as a table.
-    pub fn print(&self, out: &Out, service: &str, now: Time) {
-        if self.rows.is_empty() {
+    /// Adds them as a table. Tags that the service never had are only counted, unless all details are wanted.
+    pub fn add(&self, document: &mut Document, session: &Session, service: &str) {
+        let now = session.cluster.docker.clock().now();
+        let is_listed = |row: &&RollbackCandidate| session.is_verbose || row.source != CandidateSource::Registry;
+        let has_revisions =
+            self.rows.iter().any(|row| row.copy.revision().is_some_and(|revision| revision.has_other_parts));
+        let columns = [
+            ("IMAGE", Fit::Cut),
+            ("REVISION", Fit::Whole),
+            ("LAST USED", Fit::Whole),
+            ("RESULT", Fit::Whole),
+            ("NOTES", Fit::Wrap),
+        ];
+        let mut table = Table::new(0, &columns);
+        for row in self.rows.iter().filter(is_listed) {
+            let revision = row.copy.revision().filter(|_| has_revisions || session.is_verbose);
+            let last = row.last.map(|at| format!("{} ago", age(now.since(at)))).unwrap_or_default();
+            table.row([
+                self.name(row, session).into(),
+                revision.map(|revision| revision.id.as_str()).unwrap_or_default().into(),
+                if row.is_now { Tone::Strong.of("now") } else { last.into() },
+                result(row),
+                self.notes(row, session.is_verbose).into(),
+            ]);
+        }
+        if table.is_empty() {
             return;
         }
-        out.line(&format!(
-            "rollback candidates of {}; what ran comes first (`pinnace rollback {0} --to REVISION|IMAGE`):",
-            clean(service)
-        ));
-        let heading = ["  IMAGE", "REVISION", "LAST", "IN SERVICE", "REGISTRY", "RAN ON", "ORIGIN", "DIFFERENCE"];
-        let mut rows = vec![heading.map(str::to_owned).to_vec()];
-        rows.extend(self.rows.iter().map(|row| {
-            let one = image(row, &self.facts);
-            let last = one.last.map(|at| age(now.since(at))).unwrap_or_default();
-            let ran = row.fared.span().map(|span| format!(" {}+", age(span)));
-            let tag_only = if one.image.digest.is_none() { " (tag only)" } else { "" };
-            vec![
-                format!("  {}{tag_only}", out::short(&one.image.image)),
-                row.copy.revision().map(|revision| revision.id.clone()).unwrap_or_default(),
-                if one.is_now { "now".to_owned() } else { last },
-                if row.is_rolled_back || row.fared == ImageRunOutcome::Never {
-                    row.describe_outcome()
-                } else {
-                    format!("{}{}", one.result.replace('-', " "), ran.unwrap_or_default())
-                },
-                one.available.clone(),
-                one.nodes.join(","),
-                one.change.as_deref().unwrap_or(&one.source).to_owned(),
-                row.copy.describe().to_owned(),
-            ]
-        }));
-        out.table(&rows);
+        document.title(&format!("What {service} can go back to"));
+        document.table(table);
+        if let more @ 1.. = self.rows.len() - self.rows.iter().filter(is_listed).count() {
+            document.paragraph(
+                "",
+                Tone::Quiet.prose(format!("`--verbose` adds {} of its registry.", counted(more, "other tag"))),
+            );
+        }
+        if self.rows.iter().any(|row| !row.is_now) {
+            let target = if has_revisions { "REVISION" } else { "IMAGE" };
+            document.hint(
+                0,
+                &format!("choose one with `pinnace rollback {}{} --to {target}`", quoted(service), session.option()),
+            );
+        }
     }
+
+    /// Adds the digest where the tag does not tell two builds apart.
+    fn name(&self, row: &RollbackCandidate, session: &Session) -> String {
+        let image = &row.places.image;
+        let name = short_named(image);
+        let is_shared =
+            self.rows.iter().any(|other| other.places.image != *image && short_named(&other.places.image) == name);
+        match digest_of(image) {
+            _ if session.is_verbose || session.out.naming() == Naming::Full => out::short(image),
+            Some(digest) if is_shared => format!("{name}@{}", digest.short()),
+            _ => name,
+        }
+    }
+
+    fn notes(&self, row: &RollbackCandidate, is_verbose: bool) -> String {
+        let candidate = image(row, &self.facts);
+        let mut notes = Vec::new();
+        if candidate.image.digest.is_none() {
+            notes.push("tag only".to_owned());
+        }
+        if is_verbose || Pullable::of(&self.facts, &row.places.image) == Pullable::Gone {
+            notes.push(format!("registry: {}", candidate.available));
+        }
+        if is_verbose && !candidate.nodes.is_empty() {
+            notes.push(format!("ran on {}", candidate.nodes.join(",")));
+        }
+        if is_verbose {
+            notes.push(format!("origin: {}", candidate.change.as_deref().unwrap_or(&candidate.source)));
+        }
+        if is_verbose || row.copy.revision().is_some_and(|revision| revision.has_other_parts) {
+            notes.push(row.copy.describe().to_owned());
+        }
+        notes.retain(|note| !note.is_empty());
+        notes.join("; ")
+    }
+}
+
+fn result(row: &RollbackCandidate) -> Text {
+    if row.is_rolled_back || row.fared == ImageRunOutcome::Never {
+        return if row.fared.has_failed() { Tone::Bad } else { Tone::Plain }.of(row.describe_outcome());
+    }
+    let ran = row.fared.span().map(|span| format!(" {}+", age(span))).unwrap_or_default();
+    let tone = if row.fared.has_failed() { Tone::Bad } else { Tone::Plain };
+    tone.of(format!("{}{ran}", row.fared.label().replace('-', " ")))
 }
 
 fn image(one: &RollbackCandidate, facts: &Facts) -> HistoryCandidate {

@@ -4,7 +4,6 @@ use std::collections::BTreeSet;
 
 use pinnace_core::history::releases::Capture;
 use pinnace_core::swarm::{GroupKey, HealthState, Probe};
-use pinnace_core::text::sanitize::clean;
 use pinnace_core::world::World;
 use pinnace_engine::docker::KeptRelease;
 
@@ -20,7 +19,7 @@ pub async fn keep(
     let docker = &session.cluster.docker;
     let capture = Capture::of(world, group, world.heard?.before(session.config.settings.settle()), watched)?;
     Box::pin(docker.keep_release(&capture)).await.unwrap_or_else(|error| {
-        session.out.note(&clean(&format!("warning: {group}: {error}")));
+        session.out.warn(&format!("{group}: {error}"), "");
         None
     })
 }
@@ -52,6 +51,6 @@ pub async fn mark_crashes(session: &Session, world: &World, group: &GroupKey) {
     if let Some(capture) = Capture::of_crashes(world, group)
         && let Err(error) = Box::pin(session.cluster.docker.keep_release(&capture)).await
     {
-        session.out.note(&clean(&format!("warning: {group}: {error}")));
+        session.out.warn(&format!("{group}: {error}"), "");
     }
 }

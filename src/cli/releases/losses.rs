@@ -4,15 +4,15 @@ use std::collections::BTreeSet;
 
 use pinnace_core::journal::ReleaseLoss;
 use pinnace_core::swarm::GroupKey;
-use pinnace_core::text::sanitize::clean;
 use pinnace_core::world::World;
 use pinnace_engine::docker::KEY_SERVICE;
 
 use crate::cli::connect::cluster_guard::stores_releases;
 use crate::cli::connect::session::Session;
+use crate::out::Out;
 
 /// `cluster` is the option that names the cluster in a command.
-pub fn loss_warning(loss: &ReleaseLoss, cluster: &str) -> String {
+pub fn tell_loss(out: &Out, loss: &ReleaseLoss, cluster: &str) {
     let hint = match loss {
         ReleaseLoss::Key => format!(
             "create the service {KEY_SERVICE} again with your copy of the key; without one, \
@@ -22,13 +22,13 @@ pub fn loss_warning(loss: &ReleaseLoss, cluster: &str) -> String {
             "keep configs named `pinnace.*` out of your clean-ups: they hold the releases and the journal".to_owned()
         }
     };
-    format!("warning: {}; hint: {hint}", loss.describe())
+    out.warn(&loss.describe(), &hint);
 }
 
 /// Warns of a loss that concerns a group, or any.
 pub async fn warn_of_loss(session: &Session, group: Option<&GroupKey>) -> Option<ReleaseLoss> {
     let loss = Box::pin(session.cluster.docker.release_loss(group)).await.ok()??;
-    session.out.note(&loss_warning(&loss, &session.option()));
+    tell_loss(&session.out, &loss, &session.option());
     Some(loss)
 }
 
@@ -41,7 +41,7 @@ pub async fn report_loss(session: &Session, world: &World, group: Option<&GroupK
             // If this fails, the next verb warns again.
             let _ = Box::pin(session.cluster.docker.accept_release_loss(&group)).await;
             if let Some(kept) = super::keep(session, world, &group, &BTreeSet::new()).await {
-                session.out.note(&clean(&format!("{group}: what works now is kept as release {}", kept.number)));
+                session.out.remark(&format!("{group}: what works now is kept as release {}", kept.number));
             }
         }
     }

@@ -6,7 +6,7 @@ mod losses;
 mod switch;
 
 pub use keeping::{keep, mark_crashes, probe_and_keep};
-pub use losses::{loss_warning, report_loss, warn_of_loss};
+pub use losses::{report_loss, tell_loss, warn_of_loss};
 use pinnace_core::plan::Scope;
 use pinnace_core::swarm::GroupKey;
 use pinnace_core::text::sanitize::quoted;

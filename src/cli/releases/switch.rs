@@ -35,7 +35,7 @@ pub(super) async fn enable(
         "A deploy by another tool is kept only if `pinnace wait`, `pinnace record` or an open console sees it work.".to_owned(),
     ];
     for line in &terms {
-        if json { session.out.note(line) } else { session.out.entry(2, line) }
+        if json { session.out.remark(line) } else { session.out.say(line) }
     }
     let world = session.world().await?;
     let mut kept = Vec::new();
@@ -43,7 +43,7 @@ pub(super) async fn enable(
     for (group, _) in world.groups() {
         match super::probe_and_keep(session, &world, group).await {
             Some(release) if json => kept.push(json!({ "group": group, "number": release.number })),
-            Some(release) => session.out.line(&clean(&format!("{group}: kept as release {}", release.number))),
+            Some(release) => session.out.success(&clean(&format!("{group}: kept as release {}", release.number))),
             None => waiting.push(group.to_string()),
         }
     }
@@ -51,7 +51,7 @@ pub(super) async fn enable(
         session.out.json(&json!({ "enabled": true, "keep": keep, "releases": kept, "not_stored": waiting }));
     } else if !waiting.is_empty() {
         let names = clean(&join_names(&waiting, 10));
-        session.out.note(&format!(
+        session.out.remark(&format!(
             "not stored yet: {names}; run `pinnace record{}` once they work and have settled",
             session.option()
         ));
@@ -75,7 +75,7 @@ pub(super) async fn disable(
     if json {
         session.out.json(&json!({ "enabled": false, "removed": removed }));
     } else {
-        session.out.line(&format!("releases are disabled; {} removed", counted(removed, "release")));
+        session.out.success(&format!("releases are disabled; {} removed", counted(removed, "release")));
     }
     Ok(Exit::Done)
 }
@@ -108,7 +108,7 @@ pub(super) async fn remove(
     if json {
         session.out.json(&json!({ "removed": numbers.len() }));
     } else {
-        session.out.line(&format!("{what} removed"));
+        session.out.success(&format!("{what} removed"));
     }
     Ok(Exit::Done)
 }

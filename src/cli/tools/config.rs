@@ -13,6 +13,7 @@ use crate::cli::connect::clusters::ClusterEndpoint;
 use crate::cli::connect::config_files::{config_file, config_folder, settings};
 use crate::cli::connect::session::{CliContext, state_folder, versions};
 use crate::cli::{Exit, Failure, usage};
+use crate::out::{Document, Fit, Table, Text, Tone};
 
 fn no_home() -> Failure {
     usage("no configuration folder is known: HOME is not set", "set HOME, or name a file with `--config`")
@@ -38,7 +39,7 @@ pub fn init(cli: &CliContext, json: bool) -> Result<Exit, Failure> {
     if json {
         cli.out.json(&json!({ "configuration": shown.to_string() }));
     } else {
-        cli.out.line(&format!("wrote {shown}: every key is explained, and none is set"));
+        cli.out.success(&format!("wrote {shown}: every key is explained, and none is set"));
     }
     Ok(Exit::Done)
 }
@@ -73,17 +74,25 @@ pub fn check(cli: &CliContext, json: bool) -> Result<Exit, Failure> {
     for warning in &warnings {
         cli.out.line(&warning.to_string());
     }
+    let mut document = Document::default();
     for (message, hint) in &unusable {
-        cli.out.line(&format!("{message}\n  hint: {hint}"));
+        document.error(message);
+        document.hint(2, hint);
     }
     let from = if file.exists() { file.display().to_string() } else { "the defaults: no configuration file".into() };
     let (theme, keymap) = (config.theme.name(), config.keymap.name());
-    cli.out.line(&format!("theme {theme}, keymap {keymap}, {} clusters ({from})", config.settings.clusters.len()));
-    cli.out.line(&match (mistakes, &config.settings.locked_by) {
-        (0, _) => "no mistakes".to_owned(),
-        (count, Some(first)) => format!("{count} to correct; pinnace is read-only because of line {}", first.line),
-        (count, None) => format!("{count} to correct; the other lines apply"),
-    });
+    document.say(&format!("theme {theme}, keymap {keymap}, {} clusters ({from})", config.settings.clusters.len()));
+    document.paragraph(
+        "",
+        match (mistakes, &config.settings.locked_by) {
+            (0, _) => Tone::Good.of("no mistakes"),
+            (count, Some(first)) => {
+                Tone::Bad.of(format!("{count} to correct; pinnace is read-only because of line {}", first.line))
+            }
+            (count, None) => Tone::Bad.of(format!("{count} to correct; the other lines apply")),
+        },
+    );
+    cli.out.print(&document);
     Ok(exit)
 }
 
@@ -142,10 +151,11 @@ pub fn keys(cli: &CliContext, name: Option<&str>, json: bool) -> Result<Exit, Fa
         cli.out.json(&table.collect::<Vec<_>>());
         return Ok(Exit::Done);
     }
-    let mut rows = vec![["KEYS", "ACTION", "WHERE", "WHAT"].map(str::to_owned).to_vec()];
-    rows.extend(
-        table.map(|row| vec![row.keys.join(" "), row.action.to_owned(), row.contexts.join(", "), row.help.to_owned()]),
-    );
-    cli.out.table(&rows);
+    let mut list = Table::new(0, &[("KEYS", Fit::Name), ("ACTION", Fit::Whole), ("WHAT", Fit::Wrap)]);
+    for row in table {
+        let contexts = Tone::Quiet.of(format!(" ({})", row.contexts.join(", ")));
+        list.row([Tone::Command.of(row.keys.join(" ")), row.action.into(), Text::from(row.help) + contexts]);
+    }
+    cli.out.print_table(list);
     Ok(Exit::Done)
 }

@@ -24,7 +24,7 @@ pub async fn run(out: &Out, file: &Path) -> Result<Exit, Failure> {
     }
     if count > 0 {
         let lines = format!("{count} {} of {name} cannot be read, the first is line {first}", plural(count, "line"));
-        out.note(&format!("warning: {lines}; frames after it may be incomplete"));
+        out.warn(&format!("{lines}; frames after it may be incomplete"), "");
     }
     let played = replay(recording, offset()).await;
     played.map(|()| Exit::Done).map_err(|error| usage(error.to_string(), "play it in a terminal"))

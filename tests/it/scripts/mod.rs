@@ -10,6 +10,7 @@ mod databases;
 mod deploys;
 mod diagnosis;
 mod history;
+mod output;
 mod plans;
 mod safety;
 mod timeline;
@@ -338,7 +339,8 @@ impl Operator {
             exit = verb => Some(exit as i32),
             () = tokio::time::sleep(Duration::from_secs(3600)) => panic!("{} does not end", args.join(" ")),
         };
-        let (out, err) = kept.lock().unwrap().clone();
+        let (out, err): (String, String) = kept.lock().unwrap().clone();
+        output::assert_hints_parse(&format!("{out}{err}"));
         Said { code, out, err, args: args.join(" "), took: began.elapsed() }
     }
 

@@ -224,6 +224,10 @@ pub enum ChangeEventKind {
     Lost {
         why: String,
     },
+    /// What works after the change was stored as a release.
+    Kept {
+        release: u64,
+    },
     /// The end of the change.
     Ended {
         /// The outcome, a terminal state.

@@ -109,6 +109,8 @@ pub struct Progress {
     pub lost: Option<String>,
     /// The outcome and its summary line; `None` before the end.
     pub ended: Option<(ChangeState, String)>,
+    /// The number of the release that it has stored.
+    pub release: Option<u64>,
     /// Set when the operator ordered the rollback of all steps.
     pub ordered_back: bool,
     /// Set once all touched steps are to be rolled back.
@@ -278,6 +280,7 @@ impl Progress {
             ChangeEventKind::Withdrawn => self.asking = None,
             ChangeEventKind::Ordered { order } => self.ordered(*order),
             ChangeEventKind::Lost { why } => self.lost = Some(why.clone()),
+            ChangeEventKind::Kept { release } => self.release = Some(*release),
             ChangeEventKind::Ended { state, text } => {
                 self.ended = Some((*state, text.clone()));
                 self.asking = None;

@@ -17,6 +17,9 @@ pub struct Diagnosis {
     /// The place of the telling line in the excerpt.
     #[serde(skip)]
     pub main_line: usize,
+    /// Unset if the excerpt is only the end of a log without an error.
+    #[serde(skip)]
+    pub quotes_error: bool,
     /// Why there are no last words, if the log was asked for.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub no_last_words: Option<String>,
@@ -106,8 +109,14 @@ impl Diagnosis {
         [self.log_lines(), self.cause_lines()].concat()
     }
 
+    pub fn log_label(&self) -> &'static str {
+        if self.quotes_error { "error" } else { "last output" }
+    }
+
     pub fn log_lines(&self) -> Vec<(&'static str, String)> {
-        labelled("last words", self.excerpt.clone()).chain(self.no_last_words.clone().map(|why| ("log", why))).collect()
+        labelled(self.log_label(), self.excerpt.clone())
+            .chain(self.no_last_words.clone().map(|why| ("log", why)))
+            .collect()
     }
 
     pub fn cause_lines(&self) -> Vec<(&'static str, String)> {
@@ -115,7 +124,7 @@ impl Diagnosis {
         for (at, suspect) in self.suspects.iter().enumerate() {
             let (label, lead) = match at {
                 0 => ("cause", if suspect.is_likely() { "likely: " } else { "" }),
-                _ => (if suspect.is_certain { "also" } else { "or" }, ""),
+                _ => (if suspect.is_certain { "also" } else { "possible" }, ""),
             };
             lines.push((label, format!("{lead}{}. {}", suspect.text, suspect.reason).trim_end().to_owned()));
         }

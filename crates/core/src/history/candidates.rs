@@ -381,8 +381,7 @@ impl RollbackCandidate {
             return is_named && self.digest.as_ref().is_some_and(|digest| digest.begins_with(start));
         }
         let digest = self.digest.as_ref().map(Digest::as_str);
-        let is_tagged = ImageRef::parse(image)
-            .is_ok_and(|it| it.tag.is_some() && [it.short(true), it.short(false)].iter().any(|short| short == text));
+        let is_tagged = ImageRef::parse(image).is_ok_and(|image| image.is_tagged_as(text));
         same(image, text) || image.split('@').next() == Some(text) || is_tagged || digest == Some(text)
     }
 }

@@ -1,7 +1,7 @@
 //! Plans as data: goals, options and steps, with their words and their stored form. The planner makes them.
 
-mod brief;
 mod deploy_words;
+mod document;
 mod edits;
 mod ended_hold;
 mod format;
@@ -16,7 +16,9 @@ mod scope;
 mod steps;
 mod stored;
 mod summary;
+mod title;
 
+pub use document::{Detail, Difference, PlanDocument, PlanNote, StepEntry};
 pub use edits::{SpecEdit, edits};
 pub use ended_hold::EndedHold;
 pub use format::VERSION;
@@ -43,9 +45,13 @@ pub use steps::node::labels::NodeLabels;
 pub use steps::node::task_forecast::{ForecastLine, OtherInstances, TaskFate, TaskForecast};
 pub(crate) use steps::node::task_forecast::{at_most, risks};
 pub use steps::node::{NodeAction, NodeStep};
+pub(crate) use steps::note::{
+    AllAtOnceCost, CredentialChoice, EarlyEnd, EndedSlots, FailurePolicy, Note, OrderEffect, RedeployedBuild,
+    StartCount, TargetDoubt,
+};
+pub use steps::note::{Rank, StepNote};
 pub(crate) use steps::object::Stage;
 pub use steps::object::{ObjectStep, Resource, WatchReason};
-pub use steps::remark::Remark;
 pub use steps::revision::{PlannedPart, Restore, RestoreEnd, StepParts};
 pub use steps::rewrite::{ChangeRow, PartChange, PartEdit, Replaced, Rewrite, RewriteEnd};
 pub use steps::scale::{Replicas, ScaleStep, counted_replicas};

@@ -3,10 +3,13 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use super::{Plan, Stage, Step};
-use crate::swarm::NodeId;
+use super::{Detail, Plan, Stage, Step};
+use crate::swarm::{Naming, NodeId};
 use crate::text::{clean, join_names, plural};
 use crate::time::span;
+
+/// The most services that a sentence names.
+const NAMED: usize = 6;
 
 impl Plan {
     /// Describes what is done before the first step, a line each.
@@ -20,28 +23,32 @@ impl Plan {
         lines
     }
 
-    /// Says which services go together: `in this order: db, then api, web together`; `None` if its rows are numbered, and no two do.
-    pub fn describe_waves(&self) -> Option<String> {
+    /// Says in which order the services are updated: `in this order: db, then api, web together`. The brief view says nothing
+    /// if all go at once.
+    pub fn describe_order(&self, detail: Detail, naming: Naming) -> Option<String> {
         let mut steps: Vec<&Step> = self.active().map(|(_, step)| step).collect();
-        steps.retain(|step| matches!(step.stage(), Stage::Services | Stage::Periodic));
-        let words = |wave: &[&Step]| {
-            let names = join_names(&wave.iter().map(|step| &step.member).collect::<Vec<_>>(), 4);
-            if wave.len() > 1 { format!("{names} together") } else { names }
-        };
-        let waves: Vec<String> =
-            steps.chunk_by(|one, next| one.wave.is_some() && one.wave == next.wave).map(words).collect();
-        match waves.len() {
-            count if count == steps.len() && (count < 2 || self.deploy.is_none()) => None,
-            1 => Some("the services go together".to_owned()),
-            _ => Some(clean(&format!("in this order: {}", waves.join(", then ")))),
+        steps.retain(|step| matches!(step.stage(), Stage::Services | Stage::Periodic) && step.node().is_none());
+        let names =
+            |steps: &[&Step]| join_names(&steps.iter().map(|step| step.named(naming)).collect::<Vec<_>>(), NAMED);
+        let waves: Vec<&[&Step]> = steps.chunk_by(|step, next| step.wave.is_some() && step.wave == next.wave).collect();
+        if waves.len() < 2 {
+            return (steps.len() > 1 && detail == Detail::Full).then(|| "the services update in parallel".to_owned());
         }
+        if waves.len() == steps.len() {
+            return Some(format!("one at a time, in this order: {}", names(&steps)));
+        }
+        let words: Vec<String> = waves
+            .iter()
+            .map(|wave| if wave.len() > 1 { format!("{} together", names(wave)) } else { names(wave) })
+            .collect();
+        Some(format!("in this order: {}", words.join(", then ")))
     }
 
     /// Names the services that a deploy leaves running, and checks at its end.
-    pub fn describe_clients(&self) -> Option<String> {
+    pub fn describe_clients(&self, naming: Naming) -> Option<String> {
         let names: Vec<_> =
-            self.active().filter(|(_, step)| step.watches_client()).map(|(_, step)| &step.member).collect();
-        (!names.is_empty()).then(|| clean(&format!("must still work afterwards: {}", join_names(&names, 6))))
+            self.active().filter(|(_, step)| step.watches_client()).map(|(_, step)| step.named(naming)).collect();
+        (!names.is_empty()).then(|| clean(&format!("must still work afterwards: {}", join_names(&names, NAMED))))
     }
 
     /// Describes the time that the plan takes if tasks have to stay up for `settle`: `about 25 s`. `None` if it takes no step,

@@ -546,7 +546,7 @@ mod tests {
             let options = PlanOptions { sending, ..PlanOptions::default() };
             let goal = pin(&format!("[node.n2]\nimage = \"{image}\"\n"));
             let plan = planned(&world, facts, &goal, &options);
-            (plan.steps[0].image().unwrap().credentials, plan.steps[0].notes.join("; "), plan.id)
+            (plan.steps[0].image().unwrap().credentials, plan.steps[0].effect_texts().join("; "), plan.id)
         };
         let (kept, told, kept_id) = with(&facts, "r.io/pg:2", CredentialPolicy::Auto);
         assert_eq!(kept, CredentialOrigin::Stored);
@@ -592,7 +592,7 @@ mod tests {
         let plan = planned(&world, &facts, &goal, &options);
         let edit = plan.steps[0].edits().iter().find(|edit| edit.path == "/UpdateConfig").unwrap();
         assert_eq!((edit.before.as_ref(), &edit.after.as_ref().unwrap()["Order"]), (None, &"start-first".into()));
-        assert!(plan.steps[0].notes.iter().any(|note| note.contains("stays in its update policy")));
+        assert!(plan.steps[0].notes.iter().any(|note| note.text.contains("stays in its update policy")));
         // The engine stores the edited policy; a rollback restores the earlier one, even if there was none.
         carry_out(&mut world, &plan, ChangeState::Done, "d");
         let mut service = world.services["pg-n2-c-id"].clone();
@@ -610,7 +610,7 @@ mod tests {
             world.apply(Observation::SomeServices(vec![service]), sample::NOW);
             let plan = planned(&world, &facts, &goal, &options);
             assert!(plan.steps[0].edits().iter().all(|edit| edit.path != "/UpdateConfig"));
-            assert!(plan.steps[0].notes.iter().any(|note| note.contains("stays stop-first")));
+            assert!(plan.steps[0].notes.iter().any(|note| note.text.contains("stays stop-first")));
         }
     }
 
@@ -637,7 +637,7 @@ mod tests {
         );
         assert_eq!((step.effect.restarts, same.changes_pins()), (1, false));
         let newest = planned(&world, &facts, &redeploy(one(), RedeployImage::Tag), &PlanOptions::default());
-        assert_eq!(newest.steps[0].image().unwrap().to.digest, Some(digest("2")), "{:?}", newest.steps[0].reasons);
+        assert_eq!(newest.steps[0].image().unwrap().to.digest, Some(digest("2")), "{:?}", newest.steps[0].notes);
         assert_eq!(newest.steps[0].action, StepAction::Update);
         // A bare tag is pinned to the digest that it names now, because its tasks restart anyway.
         let bare = planned(
@@ -831,7 +831,7 @@ mod tests {
     /// Returns the numbers of tasks that restart and that stay, and the note about them.
     fn effect(goal: &Goal, world: &World) -> (u64, u64, String) {
         let step = plan(goal, world, &facts(&[(OLD, "1")]), sample::NOW).plan.steps.remove(0);
-        (step.effect.restarts, step.effect.stays, step.notes[0].clone())
+        (step.effect.restarts, step.effect.stays, step.effects().next().unwrap().text.clone())
     }
 
     #[test]
@@ -855,7 +855,7 @@ mod tests {
         let goal = pin("[node.n2]\nimage = \"r.io/pg:1\"\n");
         let step = plan(&goal, &world, &facts(&[(OLD, "1")]), sample::NOW).plan.steps.remove(0);
         assert_eq!(step.effect.describe(), "up to 3 restarts, 0 stay");
-        assert!(step.notes[0].starts_with("up to 3 tasks restart"), "{:?}", step.notes);
+        assert!(step.effects().next().unwrap().text.starts_with("up to 3 tasks restart"), "{:?}", step.notes);
     }
 
     #[test]

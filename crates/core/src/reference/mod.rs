@@ -3,6 +3,7 @@
 //! References are read as the Docker Engine reads them. A mistake keeps its position, so that an editor can mark it.
 
 pub(crate) mod base_system;
+pub mod commit;
 pub mod product;
 pub(crate) mod release;
 pub mod tag;
@@ -199,12 +200,28 @@ impl ImageRef {
     }
 
     /// Returns a short form for a column: the tag (`17.9-…`), or else the name with a short digest.
-    /// `with_name` puts the last part of the path before the tag.
+    /// `with_name` puts the last part of the path before the tag. A commit id is shortened.
     pub fn short(&self, with_name: bool) -> String {
-        let name = self.path.rsplit('/').next().unwrap_or(&self.path);
+        self.short_with(with_name, commit::DIGITS)
+    }
+
+    /// Returns whether a text has its tag, in full or shortened, and either no name, its repository or the last part of that.
+    pub fn is_tagged_as(&self, shown: &str) -> bool {
+        let (name, typed) = shown.rsplit_once(':').unwrap_or((self.name(), shown));
+        [self.repository(), self.name()].contains(&name)
+            && self.tag.as_ref().is_some_and(|tag| commit::names_tag(typed, tag))
+    }
+
+    /// Returns the last part of its path.
+    pub fn name(&self) -> &str {
+        self.path.rsplit('/').next().unwrap_or(&self.path)
+    }
+
+    fn short_with(&self, with_name: bool, digits: usize) -> String {
+        let name = self.name();
         match (&self.tag, &self.digest) {
-            (Some(tag), _) if with_name => format!("{name}:{tag}"),
-            (Some(tag), _) => tag.clone(),
+            (Some(tag), _) if with_name => format!("{name}:{}", commit::shortened(tag, digits)),
+            (Some(tag), _) => commit::shortened(tag, digits),
             (None, Some(digest)) => format!("{name}@{}", digest.short()),
             (None, None) => name.to_owned(),
         }
@@ -216,17 +233,25 @@ pub fn short(image: &str) -> String {
     ImageRef::parse(image).map_or_else(|_| image.to_owned(), |image| image.short(false))
 }
 
+/// Returns the short form of an image text with its name: `api:1.6`.
+pub fn short_named(image: &str) -> String {
+    clean(&ImageRef::parse(image).map_or_else(|_| image.to_owned(), |image| image.short(true)))
+}
+
 /// Returns two images in the shortest form that distinguishes them: by tag, or else by tag and digest.
 pub fn apart(one: &str, other: &str) -> (String, String) {
-    let (left, right) = (short(one), short(other));
-    if left != right {
-        return (left, right);
-    }
-    let with = |text: &str| {
-        let digest = digest_of(text).map_or("(tag only)".to_owned(), |digest| format!("@{}", digest.short()));
-        format!("{} {digest}", short(text))
+    let (Ok(left), Ok(right)) = (ImageRef::parse(one), ImageRef::parse(other)) else {
+        return (short(one), short(other));
     };
-    (with(one), with(other))
+    if left.tag != right.tag || left.tag.is_none() {
+        let digits = commit::digits_apart(left.tag_or_latest(), right.tag_or_latest());
+        return (left.short_with(false, digits), right.short_with(false, digits));
+    }
+    let with_digest = |image: &ImageRef| match &image.digest {
+        Some(digest) => format!("{}@{}", image.short(false), digest.short()),
+        None => format!("{} (tag only)", image.short(false)),
+    };
+    (with_digest(&left), with_digest(&right))
 }
 
 pub fn without_digest(image: &str) -> &str {
@@ -264,12 +289,11 @@ pub fn with_short_digest(text: &str) -> Option<(&str, &str)> {
     ((4..=64).contains(&start.len()) && is_hex(start) && Digest::parse(digest).is_none()).then_some((name, start))
 }
 
-/// Returns whether screens show an image by this name before a short digest: its tag, or the last part of its repository with or
-/// without the tag, or its repository.
-pub fn is_shown_as(image: &str, name: &str) -> bool {
+/// Returns whether screens show an image by this name, alone or before a short digest: its tag, its repository or the last part of
+/// that, or one of those with the tag.
+pub fn is_shown_as(image: &str, shown: &str) -> bool {
     let Ok(image) = ImageRef::parse(image) else { return false };
-    let last = image.path.rsplit('/').next().unwrap_or_default();
-    [image.without_digest(), image.repository(), last, &image.short(true), &image.short(false)].contains(&name)
+    [image.repository(), image.name()].contains(&shown) || image.is_tagged_as(shown)
 }
 
 /// Returns an image in short form: its tag and the first four digits of its digest.

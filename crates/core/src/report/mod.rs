@@ -4,4 +4,5 @@ pub mod handover;
 pub mod image_search;
 pub mod inspect;
 pub mod node_report;
+pub mod outcome;
 pub mod updates;

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use crate::change::{NextTask, SilentNode, Wait, for_failure};
 use crate::plan::Direction;
-use crate::swarm::reason::Reason;
+use crate::swarm::reason::{Reason, exit_code};
 use crate::swarm::rollout_end::monitor_time;
 use crate::swarm::{
     Node, NodeState, PLACEMENT, RestartCondition, RollbackOrigin, Service, ServiceMode, SpecPart, Task, TaskPair,
@@ -181,7 +181,12 @@ impl<'a> ServiceObservation<'a> {
             (_, error) => Problem::new(error, for_failure(error)),
         };
         let on = if task.node.is_some() { format!(" on {}", self.host(task)) } else { String::new() };
-        problem.causing(&format!("{}{on}", task.state))
+        match Reason::of(&task.error) {
+            Reason::Exited if let Some(code) = exit_code(&task.error) => {
+                Problem { why: format!("crashed{on} (exit {code})"), ..problem }
+            }
+            _ => problem.causing(&format!("{}{on}", task.state)),
+        }
     }
 
     /// Returns the host name of a task's node, its id if the node is unknown, or `no node`.

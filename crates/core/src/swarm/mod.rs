@@ -16,6 +16,7 @@ pub mod id;
 pub mod logs;
 pub(crate) mod manager_votes;
 pub(crate) mod members;
+mod naming;
 mod placement;
 mod ports;
 pub mod postmortem;
@@ -50,6 +51,7 @@ pub use health_check::HealthCheck;
 pub use health_state::HealthState;
 pub(crate) use id::{ChangeId, NodeId, ServiceId};
 pub(crate) use manager_votes::ManagerVotes;
+pub use naming::Naming;
 pub use placement::{
     EnginePlugin, NodeDescription, NodeLoads, OwnTasks, Refusal, ResourceKind, Resources, Shortage, TaskNeeds,
     candidates,

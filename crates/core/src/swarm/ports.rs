@@ -1,5 +1,7 @@
 //! The ports that a service publishes.
 
+use super::Service;
+use crate::text::clean;
 use std::collections::BTreeMap;
 use std::fmt;
 
@@ -63,10 +65,26 @@ impl PublishedPort {
     }
 }
 
+impl Service {
+    /// Lists its published ports for a column: `443:8443, 53:53/udp`.
+    pub fn describe_ports(&self) -> String {
+        clean(&self.published_ports().iter().map(|port| format!("{port:#}")).collect::<Vec<_>>().join(", "))
+    }
+
+    /// Returns the ports that it publishes, with the numbers that Docker chose for those that name none.
+    pub fn published_ports(&self) -> &[PublishedPort] {
+        self.names.assigned_ports.as_deref().unwrap_or(&self.names.ports)
+    }
+}
+
+/// The alternate form leaves out the usual protocol: `8080:80`.
 impl fmt::Display for PublishedPort {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let published = self.published.map_or_else(|| "auto".to_owned(), |number| number.to_string());
         let mode = if self.mode == PublishMode::Host { " (host)" } else { "" };
+        if f.alternate() && self.protocol == "tcp" {
+            return write!(f, "{published}:{}{mode}", self.target);
+        }
         write!(f, "{published}:{}/{}{mode}", self.target, self.protocol)
     }
 }

@@ -34,6 +34,8 @@ impl FromIterator<String> for NameList {
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct SpecNames {
     pub ports: Vec<PublishedPort>,
+    /// The same as the engine has set them up, if it had to choose a number.
+    pub assigned_ports: Option<Box<[PublishedPort]>>,
     /// The mounts in Docker's notation: `pgdata:/var/lib/postgresql`, with `:ro` for one that cannot be written.
     pub mounts: NameList,
     pub networks: NameList,

@@ -16,7 +16,8 @@ pub mod size;
 pub mod source_text;
 pub mod toml_entry;
 
-pub(crate) use grouping::{grouped, grouped_as_met};
+pub(crate) use grouping::grouped;
+pub use grouping::grouped_as_met;
 pub(crate) use hint::{Control, Hint};
 pub(crate) use name_list::{join_names, plural};
 pub(crate) use problem::Problem;

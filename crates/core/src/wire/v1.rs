@@ -24,7 +24,7 @@ pub use crate::plan::{
     UnknownKeys,
 };
 use crate::reference::Digest;
-use crate::swarm::{ChangeId, SpecDifference};
+use crate::swarm::{ChangeId, PublishMode, PublishedPort, SpecDifference};
 use crate::time::Time;
 
 /// The output of `pinnace status --json`.
@@ -99,6 +99,8 @@ pub struct StatusService {
     pub desired: u64,
     /// The state, a word of [`State::label`](crate::swarm::HealthState::label).
     pub state: String,
+    #[serde(default)]
+    pub ports: Vec<StatusPort>,
     /// The newest task error, or the reason why a task is pending; only if the state needs attention.
     pub error: Option<String>,
     /// The newest crashes of tasks with the present image and template; absent if there are none.
@@ -566,5 +568,23 @@ pub struct HistoryCommand {
 impl From<OperatorCommandEntry> for HistoryCommand {
     fn from(OperatorCommandEntry { at, order, by }: OperatorCommandEntry) -> Self {
         Self { at, order, by }
+    }
+}
+
+/// A port that a service publishes.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct StatusPort {
+    /// Also if Docker chose it; `null` if each node chooses its own.
+    pub published: Option<u16>,
+    pub target: u16,
+    pub protocol: String,
+    /// `ingress` or `host`.
+    pub mode: String,
+}
+
+impl From<&PublishedPort> for StatusPort {
+    fn from(port: &PublishedPort) -> Self {
+        let mode = if port.mode == PublishMode::Host { "host" } else { "ingress" };
+        Self { published: port.published, target: port.target, protocol: port.protocol.clone(), mode: mode.to_owned() }
     }
 }

@@ -1,10 +1,11 @@
 //! Selectors: resolves the names that a person types to groups, members and services.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use crate::journal::find_change;
 use crate::plan::Scope;
 use crate::swarm::{GroupKey, GroupKind, Node, NodeId, Service, member_of};
+use crate::text::fuzzy::nearest;
 use crate::world::World;
 
 /// The error for a name that does not identify exactly one thing.
@@ -17,6 +18,8 @@ pub enum NameMatchError {
         name: String,
         /// Groups to choose from, those with similar names first, at most 12.
         known: Vec<String>,
+        /// The group or service that it may be a typo of.
+        nearest: Option<String>,
     },
     /// No node has this name.
     #[error("no node `{name}`")]
@@ -39,6 +42,7 @@ pub enum NameMatchError {
 impl NameMatchError {
     pub fn hint(&self) -> String {
         match self {
+            Self::Unknown { nearest: Some(name), .. } => format!("did you mean `{name}`?"),
             Self::Unknown { known, .. } | Self::UnknownNode { known, .. } => {
                 format!("choose one of: {}", known.join(", "))
             }
@@ -69,6 +73,17 @@ fn group(world: &World, name: &str) -> Result<GroupKey, NameMatchError> {
 /// # Errors
 /// If nothing or several things have the name.
 pub fn target(world: &World, name: &str) -> Result<(GroupKey, Scope), NameMatchError> {
+    let (group, scope) = any_target(world, name)?;
+    // In a stack, the short name is just another name of one service. A member of a database can be several.
+    if let (GroupKind::Stack, Scope::Member(member)) = (group.kind, &scope)
+        && let Some(service) = world.members_named(&group, member).next()
+    {
+        return Ok((group, Scope::Service(service.name.clone())));
+    }
+    Ok((group, scope))
+}
+
+fn any_target(world: &World, name: &str) -> Result<(GroupKey, Scope), NameMatchError> {
     let exact = exact_target(world, name);
     if !matches!(exact, Err(NameMatchError::Unknown { .. })) {
         return exact;
@@ -89,7 +104,13 @@ pub fn target(world: &World, name: &str) -> Result<(GroupKey, Scope), NameMatchE
     }
     let found =
         one(name, world.services.values().filter(|service| has_id(service, name)).collect(), |it| it.name.clone());
-    found.map_or(exact, |service| service.map(|it| (GroupKey::of(it), Scope::Service(it.name.clone()))))
+    match (found, exact) {
+        (Some(service), _) => service.map(|it| (GroupKey::of(it), Scope::Service(it.name.clone()))),
+        (None, Err(NameMatchError::Unknown { name, known, .. })) => {
+            Err(NameMatchError::Unknown { nearest: nearest_name(world, &name), name, known })
+        }
+        (None, exact) => exact,
+    }
 }
 
 fn is_alike(known: &str, typed: &str) -> bool {
@@ -183,7 +204,21 @@ fn unknown(world: &World, name: &str) -> NameMatchError {
         known.sort();
     }
     known.truncate(12);
-    NameMatchError::Unknown { name: name.to_owned(), known }
+    NameMatchError::Unknown { name: name.to_owned(), known, nearest: None }
+}
+
+/// Finds the group or service whose name, or short name, a text may be a typo of.
+fn nearest_name(world: &World, typed: &str) -> Option<String> {
+    let mut meanings = BTreeMap::new();
+    for service in world.services.values() {
+        meanings.entry(member_of(service)).or_insert(&service.name);
+        meanings.insert(service.name.clone(), &service.name);
+    }
+    for (group, _) in world.groups() {
+        meanings.insert(group.name.clone(), &group.name);
+    }
+    let found = nearest(typed.rsplit('/').next()?, meanings.keys().map(String::as_str))?;
+    Some(meanings[found].clone())
 }
 
 /// Resolves a name like [`target`], or that of a change, `shop#3`, to its group. For commands that only read.
@@ -248,7 +283,7 @@ mod tests {
         );
         assert_eq!(target(&world, "op_web").unwrap_err().hint(), "choose one of: shop_web");
         assert_eq!(target(&world, "shop_web").unwrap().1, Scope::Service("shop_web".into()));
-        assert_eq!(target(&world, "stack/shop/web").unwrap().1, Scope::Member("web".into()));
+        assert_eq!(target(&world, "stack/shop/web").unwrap().1, Scope::Service("shop_web".into()));
         assert!(
             matches!(target(&world, "web"), Err(NameMatchError::Ambiguous { found, .. }) if found == ["stack/other/web", "stack/shop/web"])
         );

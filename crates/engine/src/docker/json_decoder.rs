@@ -354,6 +354,14 @@ fn update(value: &Value, offset: ClockOffset) -> Option<UpdateStatus> {
 // The conversion of the names in a service spec. Values of environment variables are cut off here.
 
 /// Reads the names in a service spec.
+fn assigned_ports(ports: &[PublishedPort], endpoint: &str) -> Option<Box<[PublishedPort]>> {
+    if ports.iter().all(|port| port.published.is_some()) {
+        return None;
+    }
+    let assigned = PublishedPort::of_endpoint(&serde_json::from_str(endpoint).ok()?);
+    (assigned.len() == ports.len()).then(|| assigned.into())
+}
+
 fn spec_names(spec: &Value, endpoint: &str, ports: Vec<PublishedPort>) -> SpecNames {
     let container = member(spec, "/TaskTemplate/ContainerSpec").unwrap_or(&Value::Null);
     let container = |part: &str| list(container, part).iter();
@@ -378,6 +386,7 @@ fn spec_names(spec: &Value, endpoint: &str, ports: Vec<PublishedPort>) -> SpecNa
     SpecNames {
         aliases: aliases.chain(addresses).collect(),
         hosts: HostNames::in_spec(container("/Env").filter_map(Value::as_str), arguments),
+        assigned_ports: assigned_ports(&ports, endpoint),
         ports,
         mounts: container("/Mounts").map(mount).collect(),
         networks: networks.iter().map(|network| text(network, "/Target")).collect(),

@@ -34,6 +34,7 @@ pub(super) fn log_event(record: &ChangeRecord, event: &ChangeEventKind) {
         | ChangeEventKind::Quoted { .. }
         | ChangeEventKind::Announced { .. }
         | ChangeEventKind::Compared { .. } => {}
+        ChangeEventKind::Kept { release } => tracing::info!("change {change} is kept as release {release}"),
         ChangeEventKind::Withdrawn => tracing::info!("change {change} asks no more"),
         ChangeEventKind::Ordered { order } => tracing::info!("change {change}: order: {}", order.label()),
         ChangeEventKind::Lost { why } => tracing::warn!("change {change}: lost the claim: {why}"),

@@ -139,7 +139,9 @@ impl ChangeRun {
             labels.set_execution(None);
         })
         .await?;
-        parts.extend(Box::pin(self.keep_release()).await.map(|number| format!("kept as release {number}")));
+        if let Some(release) = Box::pin(self.keep_release()).await {
+            self.emit(ChangeEventKind::Kept { release });
+        }
         self.emit(ChangeEventKind::Ended { state, text: parts.join("; ") });
         self.log_locally(LoggedEventKind::End { state }).await;
         let _ = self.cluster.journal.put_log(&self.record.change, &self.keeper.stored().owner, &self.log).await;

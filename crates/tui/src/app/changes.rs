@@ -7,6 +7,7 @@ use pinnace_core::swarm::GroupKey;
 use pinnace_core::swarm::id::ChangeId;
 use pinnace_core::text::sanitize::clean;
 
+use crate::action::{Action, KeyContext};
 use crate::app::stack::OpenScreen;
 use crate::app::{Dialog, State, add_to_details, attention, group_queue};
 use crate::model::Model;
@@ -96,7 +97,8 @@ pub(super) fn take(
         let text = format!("the change of {name} waits for your answer");
         attention::call(&state.model, text.clone(), effects);
         if !is_on_screen(state, &id) {
-            state.model.say(Severity::Warning, text, "press h on its group to open it");
+            let hint = format!("press {} on its group to open it", state.model.key(KeyContext::Fleet, Action::History));
+            state.model.say(Severity::Warning, text, hint);
         }
     }
 }

@@ -9,6 +9,7 @@ use pinnace_core::admission::{Need, Request};
 use pinnace_core::finding::Severity;
 use pinnace_core::text::sanitize::clean;
 
+use crate::action::{Action, KeyContext};
 use crate::app::stack::OpenScreen;
 use crate::app::{Dialog, State, group_queue, input_line};
 use crate::model::clusters::ClusterId;
@@ -133,7 +134,8 @@ pub(super) fn asks(state: &mut State, what: ActionToConfirm) -> bool {
     }
     let name = clean(&state.model.clusters[cluster].name);
     let text = format!("cluster {name} is protected: a change needs a reason");
-    state.model.say(Severity::Info, text, "type it, and press enter: then the cluster's name is asked for");
+    let key = state.model.key(KeyContext::FooterInput, Action::Open);
+    state.model.say(Severity::Info, text, format!("type it, and press {key}: then the cluster's name is asked for"));
     input_line::open(state, FooterInputPurpose::ReasonFor(what), None);
     true
 }
@@ -157,7 +159,8 @@ pub(super) fn take_name(state: &mut State, what: ActionToConfirm, typed: &str, e
     let unnamed = clusters_to_name(state, what);
     if unnamed.contains(&cluster) {
         let text = format!("not confirmed: the name of this cluster is {}", clean(&name));
-        state.model.say(Severity::Warning, text, "type it, or press esc to cancel");
+        let hint = format!("type it, or press {} to cancel", state.model.key(KeyContext::FooterInput, Action::Back));
+        state.model.say(Severity::Warning, text, hint);
         return ask_name(state, cluster, what);
     }
     match unnamed.first().copied() {

@@ -155,6 +155,11 @@ impl Keymap {
         rows().next().map(|row| &row.keys)
     }
 
+    /// Names what is pressed for an action in a sentence; if no key has it, the action's name, which the palette takes.
+    pub(crate) fn name_keys(&self, context: KeyContext, action: Action) -> String {
+        self.keys_for(context, action).map_or_else(|| format!("`{}`", action.name()), ToString::to_string)
+    }
+
     /// Returns the rows that a context reaches: those of its section, of the section below it, and of `[global]`.
     fn reachable(&self, context: KeyContext) -> impl Iterator<Item = &KeymapEntry> {
         let reached = self.reached.get(&context).map(|known| known.get_or_init(|| self.find_reached(context)));

@@ -30,12 +30,14 @@ pub struct FooterInput {
 
 /// Writes the label, the text with its cursor, and the help at the end of the line.
 pub(crate) fn put(pen: &mut LineBuilder<'_>, input: &FooterInput, model: &Model, room: usize) {
-    let (label, hint) = input.what.words();
+    let (label, hint) = input.what.words(&model.config.keymap);
     // Only the fleet's filter knows fields.
     let is_plain = input.what == FooterInputPurpose::Filter && !model.is_at_home();
-    let hint = if is_plain { "words that the rows must have; a ! before a word hides them" } else { hint };
+    let hint = if is_plain { "words that the rows must have; a ! before a word hides them" } else { &hint };
     let named = matches!(input.what, FooterInputPurpose::ClusterName(_)).then(|| clean(&model.cluster().name));
-    let named = named.map(|name| format!("protected: type {name}, and press enter to continue"));
+    let named = named.map(|name| {
+        format!("protected: type {name}, and press {} to continue", model.key(KeyContext::FooterInput, Action::Open))
+    });
     let hint = named.as_deref().unwrap_or(hint);
     pen.put(StyleRole::Key, label);
     put_text(pen, input, model.theme());

@@ -177,7 +177,8 @@ impl ImagePicker {
         let mut edits: BTreeMap<(ClusterId, GroupKey), Vec<_>> = BTreeMap::new();
         for target in &self.targets {
             let Some(image) = image_for(target) else {
-                model.say(Severity::Info, "nothing to plan: no image is chosen", "type a tag, or press esc");
+                let hint = format!("type a tag, or press {}", model.key(KeyContext::Palette, Action::Back));
+                model.say(Severity::Info, "nothing to plan: no image is chosen", hint);
                 return None;
             };
             edits.entry((target.cluster, target.group.clone())).or_default().push((target.key.clone(), Some(image)));
@@ -239,7 +240,11 @@ pub(crate) fn view(frame: &mut Frame<'_>, area: Rect, model: &Model, picker: &Im
         lines = vec![Line::styled(end(&text, room), model.theme().style(StyleRole::Warning))];
     }
     if picker.targets.first().and_then(|target| picker.typed_image(&model.clusters, target)).is_some() {
-        let text = format!("enter plans the tag {} as you typed it", clean(picker.line.text().trim()));
+        let text = format!(
+            "{} plans the tag {} as you typed it",
+            model.key(KeyContext::Palette, Action::Open),
+            clean(picker.line.text().trim())
+        );
         lines.push(Line::styled(end(&text, room), model.theme().style(StyleRole::Hint)));
     }
     let inner = window(frame, area, model, &title, (room, lines.len() + 1));

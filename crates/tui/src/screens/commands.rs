@@ -20,7 +20,7 @@ use pinnace_core::swarm::{Availability, GroupKey, GroupKind, Node, NodeState, Se
 use pinnace_core::text::sanitize::clean;
 use pinnace_core::world::World;
 
-use crate::action::Action;
+use crate::action::{Action, KeyContext};
 use crate::model::clusters::{ClusterId, open_in};
 use crate::model::rollback::{is_choice, selected_rollback, selected_service, target_summary};
 use crate::model::selection::{SelectedReplicas, Selection};
@@ -45,7 +45,7 @@ pub(crate) fn rollback(model: &Model, selection: &Selection<'_>, (group, scope):
         return Ok(change);
     }
     if group.kind == GroupKind::Nodes {
-        undo_on_node(&model.clusters[cluster].world, selection.node.as_ref())?;
+        undo_on_node(model, &model.clusters[cluster].world, selection.node.as_ref())?;
     } else if let Some(offer) = root_cause::offer(model, selection) {
         return Ok(Intent::plan(cluster, offer.goal));
     } else if matches!(scope, Scope::Service(_)) {
@@ -58,9 +58,11 @@ pub(crate) fn rollback(model: &Model, selection: &Selection<'_>, (group, scope):
             TargetSearch::NoneKnown | TargetSearch::AlreadyRolledBack(_)
                 if was_scaled_last(&one.world, &group, service) =>
             {
-                let why =
-                    "the last change set the number of tasks, and no older image is known; press `h`, then `R` there";
-                return Err(Unavailable::Obstacle(why.to_owned()));
+                let history = model.key(KeyContext::Fleet, Action::History);
+                let rollback = model.key(KeyContext::History, Action::Rollback);
+                return Err(Unavailable::Obstacle(format!(
+                    "the last change set the number of tasks, and no older image is known; press `{history}`, then `{rollback}` there"
+                )));
             }
             TargetSearch::NoneKnown => return Err(Unavailable::NoRollbackTarget),
             TargetSearch::AlreadyRolledBack(change) => {
@@ -398,7 +400,8 @@ fn was_scaled_last(world: &World, group: &GroupKey, service: &Service) -> bool {
 pub(crate) const NO_RETURN: &str = "a removed node does not come back: its machine has to join the swarm again";
 
 /// Checks whether the last change of nodes can be taken back from this node: only if it is about it.
-fn undo_on_node(world: &World, node: Option<&NodeId>) -> Result<(), Unavailable> {
+fn undo_on_node(model: &Model, world: &World, node: Option<&NodeId>) -> Result<(), Unavailable> {
+    let older = format!("press `{}` to undo an older one", model.key(KeyContext::Fleet, Action::History));
     let newest = world.history(&GroupKey::nodes()).newest_ended();
     let newest =
         newest.ok_or_else(|| Unavailable::Obstacle("no change of nodes is known that can be undone".into()))?;
@@ -410,16 +413,13 @@ fn undo_on_node(world: &World, node: Option<&NodeId>) -> Result<(), Unavailable>
     let mut ended = history.newest_first().filter(|entry| entry.slot.labels.state.is_terminal());
     let before = ended.find(|entry| entry.slot.seq < newest.slot.seq).and_then(|entry| entry.record.as_ref());
     if newest.left_nothing() || before.is_some_and(|before| plan.takes_back(&before.plan)) {
-        let why = "the last change of nodes was already undone; press `h` to undo an older one";
-        return Err(Unavailable::Obstacle(why.to_owned()));
+        return Err(Unavailable::Obstacle(format!("the last change of nodes was already undone; {older}")));
     }
     if node.is_none_or(|id| plan.steps.iter().any(|step| step.target() == Target::Node(id))) {
         return Ok(());
     }
     let what = TimelineEntry::Change(newest).describe();
-    Err(Unavailable::Obstacle(format!(
-        "the last change of nodes was of another one: {what}; press `h` to undo an older one"
-    )))
+    Err(Unavailable::Obstacle(format!("the last change of nodes was of another one: {what}; {older}")))
 }
 
 /// Returns the pin that an image for this service alone would get.

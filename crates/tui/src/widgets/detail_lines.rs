@@ -105,10 +105,10 @@ pub(crate) fn wrapped_parts(parts: &[(StyleRole, String)], cells: usize) -> Vec<
     lines
 }
 impl DetailLines<'_> {
-    /// Adds the last lines of a task's output, each with its time unless that repeats.
-    pub(crate) fn output(&mut self, lines: &[OutputLine], rows: usize, offset: i32) {
+    /// Adds lines of a task's output, each with its time unless that repeats.
+    pub(crate) fn output(&mut self, lines: &[OutputLine], offset: i32) {
         let mut last_time = String::new();
-        for line in &lines[lines.len().saturating_sub(rows)..] {
+        for line in lines {
             let mut pen = self.pen();
             let time = line.at.map(|at| at.clock(offset)).unwrap_or_default();
             if time != last_time {

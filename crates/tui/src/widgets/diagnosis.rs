@@ -60,9 +60,9 @@ fn styled(lines: Vec<(&'static str, String)>) -> Vec<SummaryLine> {
 
 pub(crate) fn role(label: &str) -> StyleRole {
     match label {
-        "last words" | "logging" => StyleRole::Failing,
+        "error" | "logging" => StyleRole::Failing,
         "next" => StyleRole::Hint,
-        "or" | "log" | "lately" => StyleRole::Dim,
+        "possible" | "log" | "recently" => StyleRole::Dim,
         _ => StyleRole::Text,
     }
 }

@@ -6,6 +6,7 @@ use pinnace_core::text::sentence;
 
 use crate::action::{Action, KeyContext};
 use crate::config::{Keymap, StyleRole};
+use crate::model::Model;
 
 /// Returns the action of a control, and where it is pressed: an option of a plan is pressed there, wherever a hint names it.
 fn binding(control: Control, here: KeyContext) -> (KeyContext, Action) {
@@ -80,6 +81,22 @@ pub(crate) fn clause(hint: &Hint, keymap: &Keymap, here: KeyContext) -> String {
 
 fn joined(parts: Vec<(StyleRole, String)>) -> String {
     parts.into_iter().map(|(role, text)| if role == StyleRole::Key { format!("`{text}`") } else { text }).collect()
+}
+
+impl Model {
+    /// Names the keys of an action for a sentence.
+    pub(crate) fn key(&self, context: KeyContext, action: Action) -> String {
+        self.config.keymap.name_keys(context, action)
+    }
+
+    /// Returns the last line of a confirmation.
+    pub(crate) fn how_to_answer(&self, verb: &str) -> String {
+        format!(
+            "press {} to {verb}, {} to cancel",
+            self.key(KeyContext::Ask, Action::Open),
+            self.key(KeyContext::Ask, Action::Back)
+        )
+    }
 }
 
 #[cfg(test)]

@@ -2,7 +2,7 @@
 
 use pinnace_core::finding::Finding;
 use pinnace_core::history::{describe, timeline};
-use pinnace_core::plan::{ImageStep, Plan, Remark, Scope, SpecEdit, Step, StepAction, Values};
+use pinnace_core::plan::{ImageStep, Plan, Rank, Scope, SpecEdit, Step, StepAction, Values};
 use pinnace_core::reference::{ImageRef, digest_of};
 use pinnace_core::swarm::{GroupKey, GroupKind, PLACEMENT};
 use pinnace_core::text::sanitize::clean;
@@ -54,13 +54,14 @@ pub(crate) enum StepView {
     Applied,
 }
 
-pub(crate) fn remark_role(remark: &Remark) -> StyleRole {
-    if remark.is_risk { StyleRole::Waiting } else { StyleRole::Text }
+pub(crate) fn note_role(rank: Rank) -> StyleRole {
+    if rank == Rank::Risk { StyleRole::Waiting } else { StyleRole::Text }
 }
 
 /// Lists the effects of a step, and the fields of the spec that it edits: the full text that is one key away.
 pub(crate) fn effects(step: &Step, now: Time) -> Vec<String> {
-    let notes = step.notes.iter().map(|note| clean(note)).chain(step.notable_lands().map(|lands| describe(lands, now)));
+    let notes =
+        step.effects().map(|note| clean(&note.text)).chain(step.notable_lands().map(|lands| describe(lands, now)));
     let edits = step.edits().iter().map(|edit| format!("edits    {}{}", clean(&edit.path), in_short(edit)));
     let changes = step.change_lines().into_iter().map(|change| format!("changes  {change}"));
     changes.chain(notes.map(|note| format!("effect   {note}"))).chain(edits).collect()
@@ -99,13 +100,14 @@ pub(crate) fn add_unit(page: &mut DetailLines<'_>, model: &Model, plan: &Plan, s
         }
     }
     if view == StepView::Applied {
-        for (at, reason) in step.reasons.iter().enumerate() {
-            page.fact(if at == 0 { "why" } else { "" }, &[(StyleRole::Text, clean(reason))]);
+        for (at, reason) in step.reasons().enumerate() {
+            page.fact(if at == 0 { "why" } else { "" }, &[(StyleRole::Text, clean(&reason.text))]);
         }
     }
-    let remarks = step.remarks.iter().filter(|_| view == StepView::Planned && plan.steps.len() > FEW);
-    for (at, remark) in remarks.enumerate() {
-        page.fact(if at == 0 { "note" } else { "" }, &[(remark_role(remark), clean(&remark.text))]);
+    if view == StepView::Planned && plan.steps.len() > FEW {
+        for (at, note) in step.notes.iter().filter(|note| note.rank <= Rank::Info).enumerate() {
+            page.fact(if at == 0 { "note" } else { "" }, &[(note_role(note.rank), clean(&note.text))]);
+        }
     }
     let about = |finding: &&Finding| finding.services.contains(&step.name);
     let findings: Vec<_> = plan.decisive_findings().filter(about).filter(|_| plan.steps.len() > FEW).collect();

@@ -14,7 +14,7 @@ use pinnace_core::journal::ChangeSlot;
 use pinnace_core::plan::{Goal, Hotfix, PlanOptions, Proposal, ReleaseChoice, ServiceFate};
 use pinnace_core::swarm::{GroupKey, member_of};
 use pinnace_core::text::fuzzy::nearest;
-use pinnace_core::text::sanitize::{clean, quoted};
+use pinnace_core::text::sanitize::quoted;
 use pinnace_core::world::World;
 use pinnace_engine::docker::{NotRestorable, Rotate, StackCommand, StackInput};
 
@@ -31,7 +31,7 @@ pub async fn deploy(cli: &CliContext, args: &DeployArgs) -> Result<Exit, Failure
     let group = stack_file::named_stack(&args.stack)?;
     let mut session = Session::open(cli)?;
     if args.detach == Some(true) {
-        session.out.note("`--detach` is ignored: pinnace waits, so that it can roll back a deploy that fails");
+        session.out.remark("`--detach` is ignored: pinnace waits, so that it can roll back a deploy that fails");
     }
     let docker = &session.cluster.docker.clone();
     session.deadline =
@@ -70,7 +70,7 @@ pub async fn deploy(cli: &CliContext, args: &DeployArgs) -> Result<Exit, Failure
         // They are about the file, so they would come with each of its deploys.
         if args.how.dry_run || session.is_verbose || world.members(&group).next().is_none() {
             warned.call_once(|| {
-                writes.warnings.iter().for_each(|warning| session.out.note(&format!("docker: {warning}")));
+                writes.warnings.iter().for_each(|warning| session.out.remark(&format!("docker: {warning}")));
             });
         }
         Ok(docker.propose_stack(&command, writes).await?)
@@ -133,7 +133,7 @@ pub async fn set(cli: &CliContext, args: &SetArgs) -> Result<Exit, Failure> {
     let (group, service) = scale::service(&world, &args.service)?;
     for name in args.env_rm.iter().filter(|name| service.names.environment.iter().all(|own| own != *name)) {
         let meant = nearest(name, service.names.environment.iter()).map(|meant| format!("; did you mean {meant}?"));
-        session.out.note(&clean(&format!("{} has no variable {name}{}", service.name, meant.unwrap_or_default())));
+        session.out.remark(&format!("{} has no variable {name}{}", service.name, meant.unwrap_or_default()));
     }
     let propose = || async { Ok(session.cluster.docker.propose_hotfix(&service.id, &edits).await?) };
     Box::pin(carry_out(&session, group, &args.how, &args.how.plan(), &[], None, propose)).await

@@ -10,12 +10,12 @@ pub(super) async fn clean_up(session: &Session, rotation: &Rotation) {
     let unused = match Box::pin(session.cluster.docker.clean_up_versions(rotation)).await {
         Ok(unused) => unused,
         Err(fault) => {
-            return session.out.note(&format!("warning: old configs stay until the next deploy: {}", fault.why()));
+            return session.out.warn(&format!("old configs stay until the next deploy: {}", fault.why()), "");
         }
     };
     for same in unused.chunk_by(|(kind, _), (next, _)| kind == next) {
         let names = clean(&same.iter().map(|(_, name)| quoted(name)).collect::<Vec<_>>().join(" "));
-        session.out.note(&match same[0].0 {
+        session.out.remark(&match same[0].0 {
             Resource::Secret => format!("unused secrets stay; `docker secret rm {names}` removes them"),
             _ => format!("removed unused configs: {names}"),
         });

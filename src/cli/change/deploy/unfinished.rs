@@ -100,7 +100,7 @@ impl Successor<'_> {
         };
         let is_same_verb = plan.deploy.is_some() && plan.is_hotfix() == is_hotfix;
         if is_same_verb && self.asks_for_all(world, plan, progress) {
-            session.out.note(&format!("change {} is the same and has not ended; resuming it", slot.name()));
+            session.out.remark(&format!("change {} is the same and has not ended; resuming it", slot.name()));
             let admitted = admit_change(session, request(OperatorCommand::Continue), &how.apply).await?;
             apply::compare_secrets(session, &proposal.kept_secrets).await?;
             return apply::follow(session, admitted, &how.apply, Some(rerun), how.json).await.map(Earlier::Finished);
@@ -119,7 +119,7 @@ impl Successor<'_> {
         let admitted = admit_change(session, request(OperatorCommand::KeepAsIs), &how.apply).await?;
         session
             .out
-            .note(&format!("change {} was interrupted; this deploy takes over what it has written", slot.name()));
+            .remark(&format!("change {} was interrupted; this deploy takes over what it has written", slot.name()));
         let start =
             ExecutionStart::prepare(&session.cluster, admitted, slot.change.clone(), |slot| rerun.is_silent(slot))
                 .await;

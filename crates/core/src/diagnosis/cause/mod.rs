@@ -23,7 +23,7 @@ pub(super) use self::trouble::Trouble;
 use crate::diagnosis::{Diagnosis, SuspectKind};
 use crate::image::registry::Facts;
 use crate::swarm::id::ServiceId;
-use crate::swarm::postmortem::Postmortem;
+use crate::swarm::postmortem::{Postmortem, Topic};
 use crate::swarm::{HealthState, Node, Service, Task};
 use crate::text::name_list::{counted, join_names};
 use crate::world::World;
@@ -51,6 +51,7 @@ pub fn diagnose(world: &World, facts: &Facts, service: &Service) -> Option<Diagn
             diagnosis.last_words = Some(words.text.clone());
             diagnosis.excerpt.clone_from(&words.excerpt);
             diagnosis.main_line = words.main;
+            diagnosis.quotes_error = words.topic != Topic::NoError;
         }
         Some(Err(why)) => diagnosis.no_last_words = Some(format!("cannot be read: {why}")),
         _ => {}

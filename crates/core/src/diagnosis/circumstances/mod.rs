@@ -84,7 +84,7 @@ impl Circumstances {
         let facts = [&self.hosts[..], self.places.as_slice(), &self.facts].concat();
         labelled("logging", Vec::from_iter(self.recurring_error.clone()))
             .chain(labelled("facts", facts))
-            .chain(labelled("lately", events))
+            .chain(labelled("recently", events))
             .collect()
     }
 

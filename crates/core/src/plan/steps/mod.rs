@@ -4,8 +4,9 @@ pub mod expectation;
 pub mod gate;
 pub mod image;
 pub mod node;
+pub mod note;
 pub mod object;
-pub mod remark;
+
 pub mod revision;
 pub mod rewrite;
 pub mod scale;
@@ -20,7 +21,7 @@ use crate::plan::{Direction, GATED_VERSION, ImageStep, NodeStep, ScaleStep, Spec
 use crate::reference::Digest;
 use crate::swarm::databases::control_plane::Delegation;
 use crate::swarm::databases::patroni::{MemberRule, PlannedRole};
-use crate::swarm::{Node, NodeId, RollbackOrigin, Service, ServiceId, UntouchedHash};
+use crate::swarm::{Naming, Node, NodeId, RollbackOrigin, Service, ServiceId, UntouchedHash};
 use crate::text::clean;
 use crate::time::{SwarmTime, Time};
 
@@ -38,12 +39,7 @@ pub struct Step {
     pub hosts: String,
     /// Whether the step is taken, and in which role.
     pub action: StepAction,
-    /// The reasons for the action, one sentence each.
-    pub reasons: Vec<String>,
-    /// The side effects, one sentence each, the most important first.
-    pub notes: Vec<String>,
-    /// What is shown of them unasked. Remarks are not stored: a plan is always made again before it is reviewed.
-    pub remarks: Vec<remark::Remark>,
+    pub notes: Vec<note::StepNote>,
     /// The numbers of tasks that restart and that keep running.
     pub effect: TaskImpact,
     pub kind: StepKind,
@@ -300,16 +296,14 @@ pub struct ImageRecord {
 }
 
 impl Step {
-    /// Creates a step without reasons, notes or an effect on tasks.
+    /// Creates a step without notes or an effect on tasks.
     pub fn new(name: &str, action: StepAction, kind: StepKind) -> Self {
         Self {
             name: name.to_owned(),
             member: name.to_owned(),
             hosts: String::new(),
             action,
-            reasons: Vec::new(),
             notes: Vec::new(),
-            remarks: Vec::new(),
             effect: TaskImpact::default(),
             kind,
             gates: Vec::new(),
@@ -442,6 +436,13 @@ impl Step {
             format!("{member} on {}", clean(&self.hosts))
         } else {
             member
+        }
+    }
+
+    pub fn named(&self, naming: Naming) -> String {
+        match naming {
+            Naming::Full if self.node().is_none() => clean(&self.name),
+            _ => self.short_name(),
         }
     }
 

@@ -5,11 +5,13 @@
 //! with a kind or a gate that a program does not know, it reads only what every row of a plan shows.
 
 mod format_3;
+mod notes;
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use serde_json::{Value, json};
 
 use self::format_3::{Care, PREFIXED_KINDS};
+use self::notes::StoredNotes;
 use super::steps::StepForm;
 use crate::plan::{
     CandidateNode, CredentialOrigin, DEPLOY_VERSION, DelegatedStep, FIRST_VERSION, GATED_VERSION, ImageRecord,
@@ -47,7 +49,8 @@ pub(super) struct Unit {
     action: StepAction,
     from: SpecImage,
     to: SpecImage,
-    reasons: Vec<String>,
+    #[serde(flatten)]
+    notes: StoredNotes,
     #[serde(default)]
     effect: TaskImpact,
     #[serde(default)]
@@ -57,8 +60,7 @@ pub(super) struct Unit {
     engine_rolls_back: bool,
     #[serde(default)]
     credentials: CredentialOrigin,
-    #[serde(default)]
-    notes: Vec<String>,
+
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     lands: Vec<CandidateNode>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -154,13 +156,12 @@ pub(super) fn oldest_format(step: &Step) -> u32 {
 /// Reads a step that this version does not know. Unless it says otherwise, it counts as one that is taken.
 fn unknown(kind: String, stored: UnknownKeys) -> Step {
     let text = |key: &str| stored.get(key).and_then(Value::as_str).unwrap_or_default().to_owned();
-    let texts = |key: &str| stored.get(key).and_then(|list| Vec::deserialize(list).ok()).unwrap_or_default();
+    let notes = StoredNotes::deserialize(&stored).unwrap_or_default().into_notes();
     let action = stored.get("action").and_then(|word| StepAction::deserialize(word).ok()).unwrap_or(StepAction::Update);
-    let (name, member, hosts, reasons, notes) =
-        (text("service"), text("member"), text("node"), texts("reasons"), texts("notes"));
+    let (name, member, hosts) = (text("service"), text("member"), text("node"));
     let member = if member.is_empty() { name.clone() } else { member };
     let kind = StepKind::Unknown(UnknownStep { kind, stored });
-    Step { member, hosts, reasons, notes, ..Step::new(&name, action, kind) }
+    Step { member, hosts, notes, ..Step::new(&name, action, kind) }
 }
 
 /// Returns what decides what a step does, and nothing that only ages: its part of the plan's id, the same in every format.
@@ -203,11 +204,11 @@ impl From<&Step> for Unit {
             action: step.action,
             from: service.map_or_else(|| SpecImage::new(""), |service| service.from.clone()),
             to: service.map_or_else(|| SpecImage::new(""), |service| service.to.clone()),
-            reasons: step.reasons.clone(),
+
             effect: step.effect,
             edits: step.edits().to_vec(),
             rest: step.spec().map_or_else(|| UntouchedHash(String::new()), |spec| spec.rest.clone()),
-            notes: step.notes.clone(),
+            notes: StoredNotes::of(step),
             lands: service.map(|service| service.lands.to_vec()).unwrap_or_default(),
             from_ran: fared.ran,
             from_failed: fared.failed,
@@ -306,9 +307,9 @@ impl TryFrom<Unit> for Step {
             (Some(_), None) => StepForm::Tagged,
             (None, None) => StepForm::Untagged,
         };
-        let Unit { service: name, member, node: hosts, action, reasons, notes, effect, seconds, extra, .. } = unit;
-        let mut step =
-            Self { member, hosts, reasons, notes, effect, seconds, form, extra, ..Self::new(&name, action, kind) };
+        let Unit { service: name, member, node: hosts, action, notes, effect, seconds, extra, .. } = unit;
+        let notes = notes.into_notes();
+        let mut step = Self { member, hosts, notes, effect, seconds, form, extra, ..Self::new(&name, action, kind) };
         (step.monitor_seconds, step.wave) = (unit.monitor_seconds, unit.wave);
         step.expects = unit.expects;
         step.add_gates(unit.gates.unwrap_or_default());

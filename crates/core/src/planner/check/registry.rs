@@ -11,6 +11,7 @@ use crate::image::registry::{Fact, FactSource, LookupError};
 use crate::reference::Platform;
 use crate::swarm::{Node, NodeNames, Service, ServiceMode, admits, with_image};
 use crate::text::sanitize::clean;
+use crate::text::{grouped, join_names};
 
 /// Checks that the image exists and that the nodes of its services can run it.
 pub fn check(case: &ImageCheckInput<'_>) -> Vec<Finding> {
@@ -75,6 +76,9 @@ fn unknown(case: &ImageCheckInput<'_>) -> Finding {
     case.all(Severity::Info, Code::PlatformsUnknown, message).hint(hint)
 }
 
+/// The most nodes that are named with one platform.
+const NAMED_NODES: usize = 3;
+
 /// Compares the platforms of the image with those of the nodes, and with what the scheduler makes of them: it does not
 /// keep tasks of an image for 32-bit ARM away from other nodes.
 fn platform_findings(case: &ImageCheckInput<'_>, platforms: &[Platform]) -> Vec<Finding> {
@@ -82,7 +86,7 @@ fn platform_findings(case: &ImageCheckInput<'_>, platforms: &[Platform]) -> Vec<
     let target = with_image(&first.places, &case.image.text, Some(platforms));
     let made_for = platforms.iter().map(ToString::to_string).collect::<Vec<_>>().join(", ");
     let mut blocked = Vec::new();
-    let [mut errors, mut infos, mut strays]: [BTreeSet<String>; 3] = Default::default();
+    let [mut errors, mut infos, mut strays]: [BTreeSet<(String, String)>; 3] = Default::default();
     let mut stray_architectures: BTreeSet<&str> = BTreeSet::new();
     let names = NodeNames::new(case.world.nodes.values());
     for service in &case.services {
@@ -96,7 +100,7 @@ fn platform_findings(case: &ImageCheckInput<'_>, platforms: &[Platform]) -> Vec<
         let named = |node: &&Node| {
             // A node that could run it is refused only for its spelling, such as `i686`.
             let architecture = if runs(node) { &node.offer.architecture } else { &node.platform.architecture };
-            format!("{} ({}/{architecture})", names.of(node), node.platform.os)
+            (format!("{}/{architecture}", node.platform.os), names.of(node))
         };
         // The engine gives a global service no task on a node that its platforms exclude. It is a mistake only if the
         // present image is meant for that node; a way back must not wait even then.
@@ -113,17 +117,23 @@ fn platform_findings(case: &ImageCheckInput<'_>, platforms: &[Platform]) -> Vec<
             infos.extend(kept.iter().map(named));
         }
     }
-    let list = |hosts: &BTreeSet<String>| hosts.iter().cloned().collect::<Vec<_>>().join(", ");
-    let text = &case.image.text;
+    let list = |nodes: &BTreeSet<(String, String)>| {
+        let by_platform = grouped(nodes.iter().cloned()).into_iter();
+        by_platform
+            .map(|(platform, hosts)| format!("{} ({platform})", join_names(&hosts, NAMED_NODES)))
+            .collect::<Vec<_>>()
+            .join(", ")
+    };
+    let text = case.image.short(true);
     let mut found = Vec::new();
     if !errors.is_empty() {
-        let message = format!("image \"{text}\" is built for {made_for}, not for {}", list(&errors));
+        let message = format!("{text} is built for {made_for}, not for {}", list(&errors));
         let hint = "push the missing platform, or choose a tag that has it";
         found.push(case.all(Severity::Error, Code::PlatformMissing, message).hint(hint).on(blocked));
     }
     if !strays.is_empty() {
         let message = format!(
-            "image \"{text}\" is built for {made_for}, but the engine may place its tasks on {} too, where they fail",
+            "{text} is built for {made_for}, but the engine may place its tasks on {} too, where they fail",
             list(&strays)
         );
         let add = stray_architectures.iter().map(|own| format!("--constraint-add node.platform.arch!={own}"));
@@ -132,7 +142,7 @@ fn platform_findings(case: &ImageCheckInput<'_>, platforms: &[Platform]) -> Vec<
         found.push(case.all(Severity::Warning, Code::PlatformMissing, message).service_hint(hint));
     }
     if !infos.is_empty() {
-        let message = format!("image \"{text}\" is built for {made_for}: its tasks will not run on {}", list(&infos));
+        let message = format!("{text} is built for {made_for}: its tasks will not run on {}", list(&infos));
         let hint = "nothing to do if the other nodes are enough for it";
         found.push(case.all(Severity::Info, Code::PlatformMissing, message).hint(hint).on([]));
     }

@@ -8,7 +8,7 @@ use crate::finding::{Code, Finding, Severity};
 use crate::image::registry::FactQuery;
 use crate::pinning::image_of_manifest;
 use crate::pins::{self, MANIFEST, PinDoc, PinScope};
-use crate::plan::{DelegatedStep, Goal, Step, StepAction, StepKind, TaskImpact, Via};
+use crate::plan::{DelegatedStep, Goal, Note, Step, StepAction, StepKind, TaskImpact, Via};
 use crate::planner::{Draft, Inputs};
 use crate::reference::tag::PgEdgeTag;
 use crate::reference::{ImageRef, digest_of, without_digest};
@@ -296,17 +296,19 @@ fn completes(
 
 fn delegated_step(input: &Inputs<'_>, service: &Service, image: &str, request: &Delegation, direct: &[Step]) -> Step {
     let direct = direct.iter().find(|step| step.is_on(&service.id));
-    let mut reasons = direct.map(|step| step.reasons.clone()).unwrap_or_default();
+
     let target = EditableFields { image: image.to_owned(), ..service.places.clone() };
     let may_keep = service.image() == image;
-    if may_keep {
-        reasons =
-            vec!["has this image; the control plane restarts it if anything else differs from its spec".to_owned()];
-    }
     let effect = TaskImpact { restarts: 1, may_keep, ..TaskImpact::default() };
     let image = super::image_step(input, service, &target);
     let kind = StepKind::ControlPlane(DelegatedStep { request: Box::new(request.clone()), image });
-    Step { reasons, effect, ..super::service_step(input.world, service, StepAction::Update, kind) }
+    let mut step = Step { effect, ..super::service_step(input.world, service, StepAction::Update, kind) };
+    if may_keep {
+        step.note(Note::ControlPlaneMayRestart);
+    } else {
+        step.notes.extend(direct.into_iter().flat_map(Step::reasons).cloned());
+    }
+    step
 }
 
 fn part_of(service: &Service) -> Option<Part> {

@@ -1,7 +1,7 @@
 //! The services that the operator leaves out of a plan. They keep their rows, their specs and their pins.
 
 use crate::pins::{self, PinDoc};
-use crate::plan::{Goal, PlanKind, Step, StepAction};
+use crate::plan::{Goal, Note, PlanKind, Step, StepAction};
 use crate::planner::goal::image::keep;
 use crate::planner::{Draft, Inputs};
 use crate::swarm::Service;
@@ -23,7 +23,7 @@ impl Goal {
 pub(crate) fn leave_out(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service) -> bool {
     let is_left_out = input.options.left_out.contains(&service.name);
     if is_left_out {
-        keep(input, draft, service, StepAction::None, vec!["left out".to_owned()]);
+        keep(input, draft, service, StepAction::None, vec![Note::LeftOut]);
     }
     is_left_out
 }

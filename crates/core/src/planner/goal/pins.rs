@@ -7,7 +7,7 @@ use crate::history::ran_here;
 use crate::image::registry::{Fact, FactQuery, FactSource, ResolvedImage};
 use crate::pinning::{ImageOrigin, effective};
 use crate::pins::{PinDoc, PinScope};
-use crate::plan::{PlanKind, StepAction};
+use crate::plan::{Note, PlanKind, StepAction};
 use crate::planner::check::image_check_input::ImageCheckReason;
 use crate::planner::goal::image::{effect, keep, push_step};
 use crate::planner::goal::left_out::{leave_out, pins_without};
@@ -52,12 +52,12 @@ pub(crate) fn edit_pins(input: &Inputs<'_>, draft: &mut Draft<'_>, text: &str, s
 pub(crate) fn pin(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service, doc: &PinDoc) {
     let effective = effective(input.group, doc, &input.pins, service, input.world, input.facts);
     let floating = doc.rules_for(input.group, service).floating.unwrap_or(false);
-    let version = effective.version.as_deref().unwrap_or_default();
+    let version = effective.version.clone().unwrap_or_default();
     let reason = match &effective.origin {
-        ImageOrigin::Pin(key) => format!("by {key}"),
-        ImageOrigin::Manifest(key) => format!("by {key}: the manifest's image for {version}"),
-        ImageOrigin::FallBack => format!("no longer pinned: falls back to the manifest's image for {version}"),
-        ImageOrigin::Runs => "no longer pinned: keeps its image".to_owned(),
+        ImageOrigin::Pin(key) => Note::Pinned(key.clone()),
+        ImageOrigin::Manifest(key) => Note::PinnedToManifest(key.clone(), version),
+        ImageOrigin::FallBack => Note::FallsBackToManifest(version),
+        ImageOrigin::Runs => Note::Unpinned,
     };
     if effective.asking {
         draft.wants.insert(FactQuery::Versions);
@@ -72,7 +72,7 @@ pub(crate) fn pin(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service, 
             let finding = Finding::new(said.severity, Code::RunsByTag, member_of(service), said.message);
             draft.findings.push(finding.hint(said.hint));
         }
-        return keep(input, draft, service, StepAction::None, vec![reason, "already has this image".into()]);
+        return keep(input, draft, service, StepAction::None, vec![reason, Note::HasImage]);
     }
     let fact = input.facts.image(&image.text);
     draft.want(input, FactQuery::Image(image.text.clone()));
@@ -82,7 +82,7 @@ pub(crate) fn pin(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service, 
         _ => image.text.clone(),
     };
     if is_equivalent(service.image(), &target_text) {
-        return keep(input, draft, service, StepAction::None, vec![reason, "already has this image".into()]);
+        return keep(input, draft, service, StepAction::None, vec![reason, Note::HasImage]);
     }
     if let Fact::Known { via: FactSource::Registry, .. } = fact {
         // Nodes pull as the engine does, so the engine's answer counts as well.

@@ -3,7 +3,7 @@
 use crate::finding::{Code, Severity};
 use crate::history::ran_here;
 use crate::image::registry::FactQuery;
-use crate::plan::{NoWayBack, RedeployImage, Scope, Step, StepAction};
+use crate::plan::{NoWayBack, Note, RedeployImage, RedeployedBuild, Scope, Step, StepAction};
 use crate::planner::check::image_check_input::ImageCheckReason;
 use crate::planner::goal::image::builds::build_to_keep;
 use crate::planner::goal::image::{keep, push_step};
@@ -30,10 +30,10 @@ pub(crate) fn redeploy(input: &Inputs<'_>, draft: &mut Draft<'_>, scope: &Scope,
 
 fn redeploy_service(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service, by: RedeployImage) {
     if matches!(service.mode, ServiceMode::Replicated(0)) {
-        return keep(input, draft, service, StepAction::None, vec!["stopped: no task restarts".into()]);
+        return keep(input, draft, service, StepAction::None, vec![Note::Stopped]);
     }
     let Ok(image) = ImageRef::parse(service.image()) else {
-        return keep(input, draft, service, StepAction::Blocked, vec!["its image is not a valid reference".into()]);
+        return keep(input, draft, service, StepAction::Blocked, vec![Note::InvalidImage]);
     };
     // Each node resolves a bare tag on its own: a redeploy pins the digest.
     let asks = by == RedeployImage::Tag || image.digest.is_none();
@@ -45,21 +45,21 @@ fn redeploy_service(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service
     let fact = input.facts.image(&named.text);
     draft.want(input, FactQuery::Image(named.text.clone()));
     let resolved = if asks { fact.known() } else { None };
-    let (target, reason) = match resolved {
+    let (target, build) = match resolved {
         Some(now) if named.pinned(&now.digest) != image.text => {
-            let why = if has_moved {
-                "redeploys the build that runs; its tag names another one now"
+            let build = if has_moved {
+                RedeployedBuild::RunningBuild
             } else if image.digest.as_ref().is_none_or(|digest| *digest == now.digest) {
-                "redeploys, with the digest that its tag names now"
+                RedeployedBuild::ResolvedDigest
             } else {
-                "redeploys, with the image that its tag names now"
+                RedeployedBuild::Newest
             };
-            (with_image(&service.places, &named.pinned(&now.digest), now.platforms.as_deref()), why)
+            (with_image(&service.places, &named.pinned(&now.digest), now.platforms.as_deref()), build)
         }
-        Some(_) => (with_restart(&service.places), "redeploys: its tag still names the same image"),
-        None if by == RedeployImage::Tag => (service.places.clone(), "the image that its tag names now is not known"),
-        None if image.digest.is_none() => (with_restart(&service.places), "redeploys, by tag only"),
-        None => (with_restart(&service.places), "redeploys, with the same digest"),
+        Some(_) => (with_restart(&service.places), RedeployedBuild::TagUnmoved),
+        None if by == RedeployImage::Tag => (service.places.clone(), RedeployedBuild::Unknown),
+        None if image.digest.is_none() => (with_restart(&service.places), RedeployedBuild::TagOnly),
+        None => (with_restart(&service.places), RedeployedBuild::SameDigest),
     };
     let same = keeps_build || target.image == service.image();
     let needs_registry = by == RedeployImage::Tag;
@@ -82,7 +82,7 @@ fn redeploy_service(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service
         draft.wants.extend(unread_history(input, service));
     }
     let action = if is_blocked { StepAction::Blocked } else { StepAction::Update };
-    push_step(input, draft, service, &target, action, vec![reason.to_owned()], None);
+    push_step(input, draft, service, &target, action, vec![Note::Redeploys(build)], None);
     if has_moved && let Some(step) = draft.steps.last_mut().and_then(Step::image_mut) {
         step.no_way_back = Some(NoWayBack::TagMoved);
     }

@@ -1,11 +1,10 @@
 //! The releases that a plan has to know, and those that it has to do without.
 
 use crate::finding::{Code, Severity};
-use crate::plan::{Goal, PlanKind, Scope, Step};
+use crate::plan::{Goal, Note, PlanKind, Scope, Step};
 use crate::planner::check::other_causes::keep_copies;
 use crate::planner::{Draft, Inputs};
 use crate::text::{clean, quoted};
-use crate::time::age;
 
 /// A way back may lead to a release. Any other plan of a group in trouble has to say whether one is left.
 pub(super) fn require_releases(input: &Inputs<'_>, draft: &mut Draft<'_>) {
@@ -44,7 +43,7 @@ pub(super) fn require_service(input: &Inputs<'_>, draft: &mut Draft<'_>) {
     draft.findings.push(input.finding(Severity::Error, Code::NoWayBack, message).hint(hint).on([name]));
 }
 
-pub(super) fn release_age(input: &Inputs<'_>, number: u64) -> Option<String> {
+pub(super) fn release_age(input: &Inputs<'_>, number: u64) -> Option<Note> {
     let stored = input.world.releases(input.group).find(number)?.stored?;
-    Some(format!("release {number} was stored {} ago", age(input.now.since(stored))))
+    Some(Note::ReleaseAge(number, input.now.since(stored)))
 }

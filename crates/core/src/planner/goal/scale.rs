@@ -9,17 +9,13 @@ use crate::history::landings;
 use crate::image::registry::FactQuery;
 use crate::journal::ChangeEntry;
 use crate::plan::{
-    CandidateNode, Direction, ImageStep, Plan, ReplicaTarget, Replicas, ScaleStep, Scope, SpecEdit, Step, StepAction,
-    StepKind, StepState, TaskImpact, counted_replicas,
+    CandidateNode, Direction, EndedSlots, ImageStep, Note, Plan, ReplicaTarget, Replicas, ScaleStep, Scope, SpecEdit,
+    StartCount, Step, StepAction, StepKind, StepState, TaskImpact, counted_replicas,
 };
 use crate::planner::check::replicas;
 use crate::planner::{Draft, Inputs};
 use crate::swarm::{ChangeId, NodeLoads, REPLICAS, Service, ServiceMode, Task, member_of, scale_down};
-use crate::text::{Control, clean, join_names, plural};
-use crate::time::age;
-
-/// The most nodes or slots that a note names.
-const NAMED: usize = 6;
+use crate::text::{Control, clean};
 
 /// The new number of replicas of a service.
 struct NewNumber {
@@ -28,7 +24,7 @@ struct NewNumber {
     /// The number that the value means.
     count: u64,
     action: StepAction,
-    reason: String,
+    reason: Note,
 }
 
 /// Plans the numbers of replicas of services, by their names.
@@ -42,7 +38,7 @@ pub(crate) fn scale(input: &Inputs<'_>, draft: &mut Draft<'_>, wanted: &BTreeMap
         };
         let Some(now) = scalable(draft, service) else { continue };
         let (count, reason) = match target {
-            ReplicaTarget::Count(count) => (*count, reason(now, *count)),
+            ReplicaTarget::Count(count) => (*count, Note::Scales { from: now, to: *count }),
             ReplicaTarget::Start => before_stop(input, draft, service, now),
         };
         let to = NewNumber { value: Some(count.into()), count, action: StepAction::Update, reason };
@@ -76,7 +72,7 @@ pub(crate) fn unscale(input: &Inputs<'_>, draft: &mut Draft<'_>, scope: &Scope, 
             value: scale.edit.before.clone(),
             count: before,
             action: StepAction::Rollback,
-            reason: "restores the replica count from before the change".to_owned(),
+            reason: Note::ReplicasRestored { from: now, to: before },
         };
         set_replicas(input, draft, service, now, to, &mut loads);
     }
@@ -95,21 +91,21 @@ fn scalable(draft: &mut Draft<'_>, service: &Service) -> Option<u64> {
 }
 
 /// Returns the number that a stopped service had, and where it is known from. Records are read one at a time.
-fn before_stop(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service, now: u64) -> (u64, String) {
+fn before_stop(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service, now: u64) -> (u64, Note) {
     if now > 0 {
-        return (now, "it is not stopped".to_owned());
+        return (now, Note::Starts(StartCount::NotStopped));
     }
     let history = input.history;
     for entry in history.newest_first().filter(|entry| !history.is_gone(entry)) {
         if entry.record.is_none() {
             draft.wants.insert(FactQuery::Record(entry.slot.change.clone()));
-            return (1, String::new());
+            return (1, Note::Starts(StartCount::Unknown));
         }
         if let Some(count) = last_number(entry, service) {
-            return (count, "starts again with its last number in the journal".to_owned());
+            return (count, Note::Starts(StartCount::FromJournal));
         }
     }
-    (1, "starts with 1: its earlier replica count is not known".to_owned())
+    (1, Note::Starts(StartCount::Unknown))
 }
 
 /// Adds the step that sets the number of replicas of a service, with its findings.
@@ -140,9 +136,9 @@ fn set_replicas<'a>(
             notes = shrinkage(input.world.tasks(&service.id), service, running, now, count);
         }
         if action == StepAction::Rollback {
-            notes.push("if it fails, the change stops and asks you; nothing is undone automatically".to_owned());
+            notes.push(Note::RollbackFailure { others_follow: false });
         } else if count > now {
-            notes.push(format!("if a new task fails, pinnace returns it to {}", counted_replicas(now)));
+            notes.push(Note::ReturnsToReplicas(now));
         }
     }
     let kind = match super::image_step(input, service, &service.places) {
@@ -151,14 +147,16 @@ fn set_replicas<'a>(
         }
         idle => StepKind::Image(idle),
     };
-    draft.steps.push(Step {
+    let mut step = Step {
         member: member_of(service),
         hosts: input.world.hosts(service).join(","),
-        reasons: vec![reason],
-        notes,
+
         effect: impact(running, now, count),
         ..Step::new(&service.name, action, kind)
-    });
+    };
+    step.note(reason);
+    step.add_notes(notes);
+    draft.steps.push(step);
 }
 
 /// Describes the new tasks, with the nodes that have room for them, and warns if some fit nowhere.
@@ -169,7 +167,7 @@ fn growth<'a>(
     now: u64,
     to: u64,
     loads: &mut NodeLoads<'a>,
-) -> (Vec<String>, Vec<CandidateNode>) {
+) -> (Vec<Note>, Vec<CandidateNode>) {
     let added = to - now;
     let world = input.world;
     let (nodes, warning) = replicas::place(service, added, world, loads);
@@ -182,19 +180,10 @@ fn growth<'a>(
     }
     let mut lands = landings(world, input.group, service, service.image());
     lands.retain(|land| nodes.contains(&land.node));
-    let starts = if added == 1 { "1 task starts".to_owned() } else { format!("{added} tasks start") };
-    let stay = match now {
-        0 => "none was running",
-        _ if world.health(&service.id).is_some_and(|health| health.running == 0) => "none runs now",
-        1 => "the current one stays",
-        _ => "the current ones stay",
-    };
-    let mut notes = vec![format!("{starts}, {stay}")];
-    if nodes.is_empty() {
-        notes.push("no node has room now".to_owned());
-    } else if lands.is_empty() {
-        let names: Vec<String> = nodes.iter().map(|name| clean(name)).collect();
-        notes.push(format!("room on {}", join_names(&names, NAMED)));
+    let runs_none = world.health(&service.id).is_some_and(|health| health.running == 0);
+    let mut notes = vec![Note::AddsTasks { added, before: now, runs_none }];
+    if lands.is_empty() {
+        notes.push(Note::Room(nodes.iter().map(|name| clean(name)).collect()));
     }
     (notes, lands)
 }
@@ -208,16 +197,6 @@ pub fn forbids_scaling(service: &Service) -> Option<&'static str> {
             Some("it is a job: it runs to completion, and has no replicas")
         }
         ServiceMode::Other(_) => Some("its mode is not known here"),
-    }
-}
-
-fn reason(now: u64, to: u64) -> String {
-    match (now, to) {
-        (_, 0) => "stops; the journal keeps the number for the next start".to_owned(),
-        (0, _) => "starts".to_owned(),
-        _ => format!("{} {} {}", to.abs_diff(now), if to > now { "more" } else { "fewer" }, {
-            plural(usize::try_from(to.abs_diff(now)).unwrap_or(2), "replica")
-        }),
     }
 }
 
@@ -244,31 +223,23 @@ fn impact(running: u64, now: u64, to: u64) -> TaskImpact {
 }
 
 /// Describes which tasks end when a service is scaled down. `tasks` is its task history, and `running` the number that runs.
-fn shrinkage(tasks: &[Task], service: &Service, running: u64, now: u64, to: u64) -> Vec<String> {
+fn shrinkage(tasks: &[Task], service: &Service, running: u64, now: u64, to: u64) -> Vec<Note> {
     if running == 0 {
-        return vec!["no task runs now".to_owned(), "the logs of its past tasks are removed".to_owned()];
+        return vec![Note::NoTaskRuns, Note::RemovesLogs(0)];
     }
-    let ends = now - to;
-    let noun = if ends == 1 { "1 task ends".to_owned() } else { format!("{ends} tasks end") };
-    let slots = |tasks: &[&Task]| {
+    let slots_of = |tasks: &[&Task]| {
         let mut slots: Vec<String> = tasks.iter().filter_map(|task| task.slot).map(|slot| slot.to_string()).collect();
         slots.dedup();
-        format!("{} {}", plural(slots.len(), "slot"), join_names(&slots, NAMED))
+        slots
     };
-    let what = match scale_down(tasks, now, to) {
-        _ if to == 0 => format!("{noun}: none is left"),
-        Some(found) => {
-            let verb = if to == 1 { "stays" } else { "stay" };
-            format!("{noun}: {}; {} {verb}", slots(&found.ends), slots(&found.stays))
-        }
-        None => format!("{noun}: the engine chooses which, and balances the nodes"),
-    };
-    let (lost, each) = if ends == 1 {
-        ("its log and its past tasks are removed with it", "it has")
-    } else {
-        ("their logs and past tasks are removed with them", "each has")
-    };
-    vec![what, lost.to_owned(), format!("{each} {} to stop", age(service.stop_grace))]
+    let slots = scale_down(tasks, now, to)
+        .map(|found| EndedSlots { ending: slots_of(&found.ends), staying: slots_of(&found.stays) });
+    let ends = now - to;
+    vec![
+        Note::EndsTasks { ends, left: to, slots },
+        Note::RemovesLogs(ends),
+        Note::StopGrace { ends, grace: service.stop_grace },
+    ]
 }
 
 #[cfg(test)]
@@ -396,13 +367,13 @@ mod tests {
         );
         assert_eq!(step.service().unwrap().from, step.service().unwrap().to);
         assert_eq!(step.effect.describe(), "2 start, 3 stay");
-        assert_eq!(step.notes[0], "2 tasks start, the current ones stay");
+        assert_eq!(step.effect_texts()[0], "2 tasks start, the current ones stay");
         let nodes: Vec<&str> = step.service().unwrap().lands.iter().map(|land| land.node.as_str()).collect();
-        assert!(nodes == ["a", "b", "c"] || step.notes[1] == "room on a, b, c", "{step:?}");
+        assert!(nodes == ["a", "b", "c"] || step.effect_texts()[1] == "room on a, b, c", "{step:?}");
         assert_eq!(plan_needs(&up, &Consent::default()).first(), None);
         let down = draft(&world, &to(ReplicaTarget::Count(1)));
-        assert_eq!(down.plan.steps[0].notes[0], "2 tasks end: slots 2, 3; slot 1 stays");
-        assert!(down.plan.steps[0].notes[1].contains("logs"));
+        assert_eq!(down.plan.steps[0].effect_texts()[0], "2 tasks end: slots 2, 3; slot 1 stays");
+        assert!(down.plan.steps[0].effect_texts()[1].contains("logs"));
         let same = draft(&world, &to(ReplicaTarget::Count(3)));
         assert!(same.plan.has_nothing_to_do() && messages(&same).contains("it has 3 replicas already"));
     }
@@ -419,15 +390,15 @@ mod tests {
         world.apply(Observation::Tasks { service: service.id.clone(), tasks }, sample::NOW);
         let up = draft(&world, &to(ReplicaTarget::Count(4))).plan;
         assert_eq!(
-            (up.steps[0].effect.describe(), &*up.steps[0].notes[0]),
+            (up.steps[0].effect.describe(), up.steps[0].effect_texts()[0]),
             ("1 start, 0 stay".into(), "1 task starts, none runs now")
         );
         let stop = draft(&world, &to(ReplicaTarget::Count(0))).plan;
         assert_eq!(
-            (stop.steps[0].effect.describe(), &*stop.steps[0].notes[0]),
+            (stop.steps[0].effect.describe(), stop.steps[0].effect_texts()[0]),
             ("no task runs".into(), "no task runs now")
         );
-        assert!(!stop.steps[0].notes.concat().contains("to stop"), "{:?}", stop.steps[0].notes);
+        assert!(!stop.steps[0].effect_texts().concat().contains("to stop"), "{:?}", stop.steps[0].effect_texts());
     }
 
     #[test]
@@ -458,7 +429,7 @@ mod tests {
         let start = draft(&unknown, &to(ReplicaTarget::Start)).plan;
         assert!(
             start.steps[0].replicas() == Some(Replicas { from: 3, to: 1 })
-                && start.steps[0].reasons[0].contains("count is not known")
+                && start.steps[0].notes[0].text.contains("count is not known")
         );
         set(&mut unknown, 4);
         assert!(draft(&unknown, &to(ReplicaTarget::Start)).plan.has_nothing_to_do());

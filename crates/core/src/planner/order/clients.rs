@@ -6,7 +6,7 @@ use super::graph::{Edge, Graph};
 use super::precautions::{has_health_check, new_build};
 use super::uses::{Party, parties};
 use crate::image::registry::FactQuery;
-use crate::plan::{NeededService, Remark, Stage, WatchReason};
+use crate::plan::{NeededService, Note, Stage, WatchReason};
 use crate::planner::goal::deploy::watch_step;
 use crate::planner::{Draft, Inputs};
 use crate::swarm::{HealthCheck, RestartCondition};
@@ -49,7 +49,7 @@ pub(super) fn watch_clients(input: &Inputs<'_>, draft: &mut Draft<'_>) {
         step.expects.needs = needs.remove(&step.name).unwrap_or_default();
         if head_starts.contains(&step.name) {
             step.expects.needs_head_start = true;
-            step.remark(Remark::fact("it has no health check, and a job behind it is not retried: unless `--settle` is given, it gets the stuck time to start"));
+            step.note(Note::HeadStart);
         }
         // A member that does not come back stops the update of its cluster.
         step.expects.was_failing &= !step.is_member();

@@ -1,7 +1,7 @@
 //! Updates that nothing may take back automatically.
 
 use crate::finding::{Code, Severity};
-use crate::plan::{NoWayBack, Remark};
+use crate::plan::{NoWayBack, Note};
 use crate::planner::check::data_step::OneWay;
 use crate::planner::check::image_check_input::ImageCheckReason;
 use crate::planner::{Draft, Inputs, about};
@@ -26,7 +26,10 @@ pub(crate) fn mark_one_way_updates(input: &Inputs<'_>, draft: &mut Draft<'_>) {
                 format!("first run `docker service update --update-failure-action pause {}`", quoted(&service.name));
             draft.findings.push(about(service, Severity::Warning, Code::OneWayUpdate, message).hint(hint));
         }
-        step.remarks
-            .push(Remark::risk(format!("no rollback to {product} {older} once {newer} has started: back up first")));
+        step.note(Note::OneWayUpdate {
+            product: product.to_string(),
+            older: older.to_string(),
+            newer: newer.to_string(),
+        });
     }
 }

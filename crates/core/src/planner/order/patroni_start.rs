@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::finding::{Code, Finding, Severity};
 use crate::image::registry::FactQuery;
 use crate::journal::ChangeEntry;
-use crate::plan::{PlanKind, PlannedGate, Remark, Step, StepState};
+use crate::plan::{Note, PlanKind, PlannedGate, Step, StepState};
 use crate::planner::interruptions::{How, interruptions};
 use crate::planner::{Draft, Inputs, NAMED};
 use crate::swarm::ServiceId;
@@ -106,7 +106,7 @@ fn start_cluster(draft: &mut Draft<'_>, cluster: &[&MemberService], last: Option
             let leader = MemberService { is_certain: true, ..leader.clone() };
             for step in draft.steps.iter_mut().filter(|step| started.iter().any(|one| is_started(step, &one.id))) {
                 if step.is_on(&leader.id) {
-                    step.remark(Remark::fact("it led last, so it starts first"));
+                    step.note(Note::LedLast);
                 } else {
                     step.add_gates([PlannedGate::Leader { leader: leader.clone() }]);
                 }

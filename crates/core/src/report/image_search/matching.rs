@@ -28,6 +28,9 @@ pub(super) fn match_image(subject: &SearchSubject, text: &str, facts: &Facts) ->
         return ImageMatch::Unknown("its image reference is malformed".to_owned());
     };
     let done = match subject {
+        // As a list shows it: `api:1.6`, or a shortened commit.
+        SearchSubject::Image(wanted) if image.is_tagged_as(&wanted.text) => Ok(decided(true, "")),
+        SearchSubject::DigestStart(start) if image.is_tagged_as(start) => Ok(decided(true, "")),
         SearchSubject::DigestStart(start) => has_digest_start(start, &image, facts),
         SearchSubject::Digest(wanted) => has_digest(wanted, &image, facts),
         SearchSubject::Image(wanted) => is_named(wanted, &image, facts),

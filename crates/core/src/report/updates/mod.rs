@@ -261,20 +261,22 @@ impl Outdated {
 
 /// Counts the services by what is known of them.
 pub fn summary(rows: &[Outdated]) -> String {
-    let state = |row: &Outdated| match row {
-        _ if !row.offers.is_empty() => 0,
-        _ if row.is_pending => 3,
-        _ if row.unknown.is_some() || row.moved.is_none() => 2,
-        _ => 1,
-    };
-    let count = |(at, words): (usize, &str)| {
-        Some(rows.iter().filter(|row| state(row) == at).count())
-            .filter(|count| *count > 0 || at == 0)
-            .map(|count| format!("{count} {words}"))
-    };
-    let words = ["can be updated", "without an update", "not known in full", "being looked up"];
-    let counts: Vec<String> = words.into_iter().enumerate().filter_map(count).collect();
-    format!("of {}: {}", crate::text::name_list::counted(rows.len(), "service"), counts.join(", "))
+    let (updatable, others): (Vec<&Outdated>, Vec<&Outdated>) = rows.iter().partition(|row| !row.offers.is_empty());
+    let pending = others.iter().filter(|row| row.is_pending).count();
+    let unchecked =
+        others.iter().filter(|row| !row.is_pending && (row.unknown.is_some() || row.moved.is_none())).count();
+    let mut parts = vec![format!(
+        "{} of {} can be updated",
+        updatable.len(),
+        crate::text::name_list::counted(rows.len(), "service")
+    )];
+    if unchecked > 0 {
+        parts.push(format!("{unchecked} could not be checked"));
+    }
+    if pending > 0 {
+        parts.push(format!("{pending} being looked up"));
+    }
+    parts.join("; ")
 }
 
 /// Returns the edit of a group's pins that gives these services these images.

@@ -17,7 +17,7 @@ use pinnace_core::swarm::id::ServiceId;
 use pinnace_core::swarm::safety_labels::READY_LABEL;
 use pinnace_core::swarm::{PLACEMENT, Service, ServiceMode, SpecCopy, TaskState, candidates, nodes_by_id};
 use pinnace_core::text::hint::Hint;
-use pinnace_core::text::name_list::plural;
+
 use pinnace_core::text::problem::Problem;
 use pinnace_core::time::span;
 use pinnace_core::timeline::RepairWatch;
@@ -220,12 +220,12 @@ pub(super) fn checked(has_health_check: Option<bool>, watch: &Watch<'_>, seen: &
         None => "no health check known",
     };
     let probe = match watch.turn.step.probe() {
-        Some(probe) if proof.is_probed => format!("probe {probe} passed"),
-        Some(_) => "the probe decided nothing".to_owned(),
-        None => "no probe".to_owned(),
+        Some(probe) if proof.is_probed => format!(", probe {probe} passed"),
+        Some(_) => ", the probe decided nothing".to_owned(),
+        None => String::new(),
     };
     let ready = if proof.is_ready { format!(", `{READY_LABEL}` passed") } else { String::new() };
-    format!("{tasks} {} {up}; {health}, {probe}{ready}", plural(tasks, "task"))
+    format!("{up}; {health}{probe}{ready}")
 }
 
 /// Reads the copy of the revision that a step restores.

@@ -589,7 +589,7 @@ pub(crate) fn question(model: &Model, screen: &ChangeScreenState, order: Operato
         lines.push(format!("{} may still be running it, and would lose it.", clean(&entry.slot.labels.by)));
     }
     lines.push(String::new());
-    lines.push("press enter to confirm, esc to cancel".to_owned());
+    lines.push(model.how_to_answer("confirm"));
     Some(Confirmation { what: ActionToConfirm::OperatorCommand(order), title, lines })
 }
 

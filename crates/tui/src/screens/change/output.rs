@@ -55,7 +55,9 @@ impl NewOutput {
             .put(StyleRole::Dim, &format!("of the newest task, on {}", self.node));
         page.push(pen);
         match &self.lines {
-            Some(Ok(lines)) if !lines.is_empty() => page.output(lines, usize::from(area.height) - 1, model.offset),
+            Some(Ok(lines)) if !lines.is_empty() => {
+                page.output(&lines[lines.len().saturating_sub(usize::from(area.height) - 1)..], model.offset);
+            }
             Some(Ok(_)) => page.text(0, &[(StyleRole::Dim, "nothing yet".to_owned())], 1),
             Some(Err(why)) => page.text(0, &[(StyleRole::Dim, clean(why))], 1),
             None => page.text(0, &[(StyleRole::Dim, "reading …".to_owned())], 1),

@@ -14,7 +14,7 @@ use std::ops::Range;
 use std::time::Duration;
 
 use pinnace_core::change::{ChangeAdvance, OperatorCommand, Question, WHOLE};
-use pinnace_core::plan::{NodeAction, Plan, Step, StepAction, StepState};
+use pinnace_core::plan::{Plan, Step, StepAction, StepState};
 use pinnace_core::reference::image_at;
 use pinnace_core::swarm::GroupKind;
 use pinnace_core::text::name_list::plural;
@@ -124,11 +124,6 @@ impl<'a> ChangeView<'a> {
         (0..self.seen.progress.steps.len()).filter(|at| self.does(*at)).count()
     }
 
-    /// Returns whether the change drains a node.
-    fn drains(&self) -> bool {
-        self.seen.plan.is_some_and(|plan| plan.steps.iter().any(|step| step.node_action() == Some(NodeAction::Drain)))
-    }
-
     /// Builds the title line: group, target images, steps done, and running time.
     fn title(&self) -> Line<'static> {
         let progress = &self.seen.progress;
@@ -174,11 +169,14 @@ impl<'a> ChangeView<'a> {
             self.say(StyleRole::Failing, &format!("Another client has this change now: {}.", clean(why)), &mut lines);
             self.say(
                 StyleRole::Hint,
-                "Press h to watch it in the history; this console does nothing more.",
+                &format!(
+                    "Press {} to watch it in the history; this console does nothing more.",
+                    self.model.key(KeyContext::Change, Action::History)
+                ),
                 &mut lines,
             );
-        } else if let Some((state, text)) = &progress.ended {
-            self.ended(*state, text, &mut lines);
+        } else if let Some((state, summary)) = &progress.ended {
+            self.ended(*state, summary, &mut lines);
         } else if self.seen.is_left_open() {
             self.left_open(&mut lines);
         }

@@ -12,7 +12,7 @@ use pinnace_core::swarm::{GroupKey, Service, ServiceMode};
 use pinnace_core::text::name_list::join_names;
 use pinnace_core::text::sanitize::clean;
 
-use crate::action::Action;
+use crate::action::{Action, KeyContext};
 use crate::model::Model;
 use crate::model::clusters::{ClusterId, ClusterState};
 use crate::model::unavailable::Unavailable;
@@ -146,7 +146,10 @@ fn roll_back(model: &mut Model, fleet: &FleetState) -> Vec<(ClusterId, Goal)> {
             0 => "nothing to roll back".to_owned(),
             _ => format!("{} left out", describe(left_out.len(), "service")),
         };
-        let hint = "clear the marks, and press B on a service to choose an image";
+        let hint = format!(
+            "clear the marks, and press {} on a service to choose an image",
+            model.key(KeyContext::Fleet, Action::Candidates)
+        );
         model.say(Severity::Warning, format!("{outcome}: {}", reasons.join("; ")), hint);
     }
     goals

@@ -23,7 +23,7 @@ use crate::widgets::line_builder::{LineBuilder, ascii, plain_line};
 use crate::widgets::service_facts::membership;
 use crate::widgets::symbols;
 use crate::widgets::table::{Column, TableColumns};
-use crate::wrap::{end, left_middle, middle, right, width};
+use crate::wrap::{cut_error, end, left_middle, middle, right, width};
 
 /// The fleet's table, and the column widths to which rows outside the table align.
 pub(crate) struct FleetColumns<'a> {
@@ -45,6 +45,11 @@ const NAME: usize = 18;
 /// The cells that a db node keeps for itself and its host, even if a tag is cut for that.
 const NODE_NAME: usize = 13;
 
+/// The cells to which a tag is cut for a name.
+const SHORTEST_TAG: usize = 10;
+/// The most cells of the column with the ports.
+const PORTS: usize = 18;
+
 /// The width of the table from which the state's word and the age are shown.
 const STATE_FROM: usize = 72;
 
@@ -58,16 +63,18 @@ struct Needs {
     /// The cells of the tags with their badges, and without.
     tag: usize,
     bare_tag: usize,
+    ports: usize,
 }
 
 const SERVICES_HEADING: &str = " SERVICES";
 const TASKS_HEADING: &str = "TASKS";
 const IMAGE_HEADING: &str = "IMAGE";
+const PORTS_HEADING: &str = "PORTS";
 const SINCE_HEADING: &str = "SINCE";
 
 impl Needs {
     fn of(model: &Model, fleet: &FleetState) -> Self {
-        let mut needs = Self { name: 8, placed: 8, tag: 0, bare_tag: 0 };
+        let mut needs = Self { name: 8, placed: 8, tag: 0, bare_tag: 0, ports: 0 };
         for placed in super::cluster_lists::rows_on(model, fleet, fleet.top..fleet.top + super::page(model, fleet)) {
             match placed.row {
                 FleetRow::Service(row) => {
@@ -75,6 +82,7 @@ impl Needs {
                     let badge =
                         row.marks.iter().find(|mark| !is_minor(**mark)).map_or(0, |mark| width(mark.label()) + 2);
                     needs.name = needs.name.max(width(&row.label) + 1);
+                    needs.ports = needs.ports.max(width(&row.ports).min(PORTS));
                     needs.placed = needs.placed.max(width(&row.label) + host + 1);
                     needs.bare_tag = needs.bare_tag.max(width(&short(&row.image)));
                     needs.tag = needs.tag.max(width(&short(&row.image)) + badge);
@@ -99,12 +107,14 @@ impl<'a> FleetColumns<'a> {
         let fixed = LEAD + TASKS + 3;
         let (word, since) = if room >= STATE_FROM { (11, 7) } else { (0, 0) };
         let (cluster, needs) = (cluster_cells(model, fleet, room), Needs::of(model, fleet));
-        // Names and tags come before digests and pins.
-        let has_digests =
-            room >= DIGEST_FROM.max(fixed + word + since + cluster + needs.name.max(needs.placed) + needs.tag + 18);
+        // Names and tags come first, then ports, then digests and pins.
+        let needed = fixed + word + since + cluster + needs.name.max(needs.placed) + needs.tag;
+        let ports = if needs.ports > 0 { needs.ports.max(PORTS_HEADING.len()) + 1 } else { 0 };
+        let ports = if room >= needed + ports { ports } else { 0 };
+        let has_digests = room >= DIGEST_FROM.max(needed + ports + 18);
         let (digest, from) = if has_digests { (9, 9) } else { (0, 0) };
         let digests_from = if has_digests { 0 } else { usize::MAX };
-        let left = room.saturating_sub(fixed + word + since + digest + from + cluster);
+        let left = room.saturating_sub(fixed + word + since + digest + from + cluster + ports);
         // The heading of the last column takes its cells from the images, not from the names.
         // In a flat list, the name of a database stands beside that of its node.
         let fifths = if cluster > 0 { 3 } else { 2 };
@@ -114,7 +124,8 @@ impl<'a> FleetColumns<'a> {
         let name = if spare >= least {
             name.min(NAME).max(least).max(needs.placed).min(spare)
         } else {
-            name.min(least).min(left.saturating_sub(needs.bare_tag).max(NODE_NAME))
+            // A name is cut last.
+            least.min(left.saturating_sub(needs.bare_tag.min(SHORTEST_TAG)).max(NODE_NAME))
         };
         let image = left.saturating_sub(name).min(needs.tag.max(48));
         let services = LEAD + word + name;
@@ -139,6 +150,12 @@ impl<'a> FleetColumns<'a> {
             Column::left("PIN", 8, pin_cell).after(1).from(digests_from),
             since.from(STATE_FROM).sorted(sign(FleetOrder::Since)),
         ];
+        if ports > 0 {
+            let cell = |pen: &mut LineBuilder<'_>, row: &ServiceRow, cells| {
+                pen.column(StyleRole::Dim, &end(&row.ports, cells), cells);
+            };
+            columns.insert(3, Column::left(PORTS_HEADING, ports - 1, cell).after(1));
+        }
         if cluster > 0 {
             let name = |pen: &mut LineBuilder<'_>, row: &ServiceRow, cells| {
                 cluster_cell(pen, row.cluster.as_deref(), row.is_old, cells);
@@ -343,9 +360,8 @@ fn problem_text(problem: &Symptom, room: usize) -> &str {
     if problem.brief.is_empty() || width(&problem.text) <= room { &problem.text } else { &problem.brief }
 }
 
-/// An error keeps its end, where the cause is.
 fn shortened(problem: &Symptom, text: &str, room: usize) -> String {
-    if problem.waits { end(text, room) } else { middle(text, room) }
+    if problem.waits { end(text, room) } else { cut_error(text, room) }
 }
 
 /// Writes the image with its badges; for a row that has a problem and no detail line, the problem instead.

@@ -228,6 +228,8 @@ pub struct ServiceRow {
     pub desired: u64,
     /// The image in the spec; for a missing service, the image on which its last change left it.
     pub image: String,
+    /// The ports that it publishes, as text.
+    pub ports: String,
     /// The key of the pin in force that covers the service.
     pub pin: Option<String>,
     /// The badges beside the image.

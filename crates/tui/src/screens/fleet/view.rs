@@ -150,6 +150,7 @@ fn empty(frame: &mut Frame<'_>, area: Rect, model: &Model) {
     if let (false, ConnectionState::Lost { why, hint }) = (world.is_painted(), &world.link) {
         return never_answered(frame, area, [why, hint], model.theme());
     }
+    let clear = model.key(KeyContext::Fleet, Action::ClearFilter);
     let text = if !world.is_painted() {
         "reading nodes and services …"
     } else if world.services.is_empty() {
@@ -157,9 +158,12 @@ fn empty(frame: &mut Frame<'_>, area: Rect, model: &Model) {
     } else if model.clusters.count() > 1 && !model.all_clusters {
         let key = model.config.keymap.keys_for(KeyContext::Fleet, Action::AllClusters);
         let wider = key.map(|key| format!(", {key} to search all clusters")).unwrap_or_default();
-        &format!("no service of {} matches the filter; press esc to show all{wider}", clean(model.cluster().title()))
+        &format!(
+            "no service of {} matches the filter; press {clear} to show all{wider}",
+            clean(model.cluster().title())
+        )
     } else {
-        "no service matches the filter; press esc to show all"
+        &format!("no service matches the filter; press {clear} to show all")
     };
     draw(frame, area, 1, &plain_line(model.theme(), usize::from(area.width), 3, StyleRole::Dim, text));
 }

@@ -150,8 +150,9 @@ impl<'a> LogView<'a> {
         let gaps: Vec<String> = gaps.map(|gap| format!("{} ({})", clean(&gap.source), clean(&gap.reason))).collect();
         let missing = (!gaps.is_empty()).then(|| format!("lines missing from {}", gaps.join(", ")));
         let again = self.model.config.keymap.keys_for(KeyContext::Logs, Action::Since);
-        let again =
-            again.filter(|_| self.screen.ended.is_some()).map(|key| format!("press {key} and enter to read it again"));
+        let again = again.filter(|_| self.screen.ended.is_some()).map(|key| {
+            format!("press {key} and {} to read it again", self.model.key(KeyContext::FooterInput, Action::Open))
+        });
         let text: Vec<String> = self.screen.ended.iter().cloned().chain(missing).chain(again).collect();
         text.join(" · ")
     }

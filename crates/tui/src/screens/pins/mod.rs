@@ -581,9 +581,17 @@ pub(crate) fn paste(model: &mut Model, screen: &mut PinsState, pasted: &str) {
                 editor.replace(&taken.text);
                 editor.jump(0, 0);
             });
-            let more =
-                if count == 0 { String::new() } else { format!("; press m for {count} {}", plural(count, "finding")) };
-            model.say(Severity::Info, taken.told, format!("press ctrl-z to undo it{more}"));
+            let more = if count == 0 {
+                String::new()
+            } else {
+                format!(
+                    "; press {} for {count} {}",
+                    model.key(KeyContext::Pins, Action::Messages),
+                    plural(count, "finding")
+                )
+            };
+            let undo = model.key(KeyContext::Editor, Action::Undo);
+            model.say(Severity::Info, taken.told, format!("press {undo} to undo it{more}"));
         }
     }
 }

@@ -8,7 +8,7 @@ use ratatui::Frame;
 use ratatui::layout::Rect;
 use ratatui::text::Line;
 
-use crate::action::KeyContext;
+use crate::action::{Action, KeyContext};
 use crate::config::StyleRole;
 use crate::layout;
 use crate::model::Model;
@@ -108,8 +108,8 @@ fn images(frame: &mut Frame<'_>, area: Rect, model: &Model, screen: &PinsState, 
         pen.gap(2).put(StyleRole::Dim, "before the last edit");
     }
     if screen.mode == PinsMode::Reading && lines.len() >= page {
-        let hint = if screen.pane == PinsPane::Images { "tab: the text" } else { "tab: scroll" };
-        pen.gap(2).put(StyleRole::Dim, hint);
+        let effect = if screen.pane == PinsPane::Images { "the text" } else { "scroll" };
+        pen.gap(2).put(StyleRole::Dim, &format!("{}: {effect}", model.key(KeyContext::Pins, Action::NextPane)));
     }
     draw(frame, area, 0, &pen.line());
     let page = page.saturating_sub(1);
@@ -266,7 +266,7 @@ fn in_short(model: &Model, screen: &PinsState, text: &EditedPins, room: usize) -
         }
     };
     if screen.mode == PinsMode::Reading && pen.room() > 12 {
-        pen.put(StyleRole::Dim, "   tab: all");
+        pen.put(StyleRole::Dim, &format!("   {}: all", model.key(KeyContext::Pins, Action::NextPane)));
     }
     pen.line()
 }

@@ -677,7 +677,7 @@ fn details(model: &Model, screen: &PlanState) -> Option<TextDialog> {
         format!("host     {}", clean(&step.hosts)),
     ];
     lines.extend(step.parts().iter().map(|part| format!("part     {}: {}", clean(&part.name()), part.fate())));
-    lines.extend(step.reasons.iter().map(|reason| format!("reason   {}", clean(reason))));
+    lines.extend(step.reasons().map(|reason| format!("reason   {}", clean(&reason.text))));
     lines.extend(effects(step, model.now));
     let has_step = |name: &String| plan.steps.iter().any(|step| step.name == *name);
     for finding in
@@ -719,6 +719,6 @@ pub(crate) fn question(model: &Model, screen: &PlanState, is_first_question: boo
     };
     let title = format!("Apply {count} {}: {what}?", plural(count, "step"));
     lines.push(String::new());
-    lines.push("press enter to apply, esc to cancel".to_owned());
+    lines.push(model.how_to_answer("apply"));
     Some(Confirmation { what: ActionToConfirm::Apply, title, lines })
 }

@@ -1,7 +1,7 @@
 //! The view of a plan: the difference, then the risk, then what else is special about it. The details have the rest.
 //!
 //! ```text
-//!  Roll back shop_web to web:1.6                                  about 16 s · up to date
+//!  Roll back shop_web to web:1.6                                  about 16 s · not applied
 //!  2 tasks to start · 1 warning to acknowledge
 //!
 //!    1  rollback  web  1.7 → 1.6
@@ -16,9 +16,10 @@ use pinnace_core::finding::{Code, Finding, Severity};
 use pinnace_core::history::describe;
 use pinnace_core::pins;
 use pinnace_core::pins::PinScope;
-use pinnace_core::plan::{ImageStep, Plan, PlannedPart, Step, StepAction, Values};
+use pinnace_core::plan::{Detail, ImageStep, Plan, PlanDocument, PlannedPart, Step, StepAction, StepEntry, Values};
 use pinnace_core::reference::image_at;
 use pinnace_core::settings::WriteProtection;
+use pinnace_core::swarm::Naming;
 use pinnace_core::text::sanitize::clean;
 use pinnace_core::text::sentence::statement;
 use ratatui::Frame;
@@ -36,7 +37,7 @@ use crate::widgets::detail_lines::DetailLines;
 use crate::widgets::line_builder::{
     LineBuilder, ascii, draw, draw_lines, out_of_sight, plain_line, select, window, wrapped_lines,
 };
-use crate::widgets::unit_details::{self, StepView, add_present_tasks, add_unit, remark_role};
+use crate::widgets::unit_details::{self, StepView, add_present_tasks, add_unit, note_role};
 use crate::widgets::{finding, pane, symbols};
 use crate::wrap::{middle, width, wrapped};
 
@@ -235,11 +236,14 @@ impl<'a> PlanView<'a> {
     /// Adds the steps and findings of the plan; returns the lines of each, or an empty place if there are none. If `is_tight`,
     /// what needs no decision gets one line each.
     fn list(&self, order: Order, is_tight: bool, lines: &mut Vec<Line<'static>>) -> Vec<Range<usize>> {
-        let (plan, first) = (&self.screen.shown.plan, lines.len());
+        let first = lines.len();
+        let plan = &self.screen.shown.plan;
+        let in_its_turn = self.screen.in_its_turn();
+        let document = in_its_turn.document(Detail::Brief, Naming::Short);
         let mut items = vec![first..first; self.screen.rows().max(1)];
         let (of_steps, of_findings) = items.split_at_mut(self.screen.row_of(plan.steps.len()));
         let mut findings = |is_wanted: &dyn Fn(&Finding) -> bool, lines: &mut Vec<Line<'static>>| {
-            for (finding, item) in plan.decisive_findings().zip(&mut *of_findings).filter(|(one, _)| is_wanted(one)) {
+            for (finding, item) in document.findings.iter().zip(&mut *of_findings).filter(|(one, _)| is_wanted(one)) {
                 let (from, finding) = (lines.len(), self.shortened(finding));
                 if is_tight && finding.severity == Severity::Info {
                     lines.push(finding::beginning(&finding, self.model, self.room));
@@ -260,15 +264,14 @@ impl<'a> PlanView<'a> {
         };
         findings(&leads, lines);
         paragraph(lines);
-        self.steps(lines, of_steps);
+        self.steps(&document, lines, of_steps);
         paragraph(lines);
         findings(&|finding| finding.severity != Severity::Info && !leads(finding), lines);
         if !is_tight {
             paragraph(lines);
         }
-        for remark in self.screen.in_its_turn().remarks() {
-            let text = statement(&remark.text);
-            lines.extend(wrapped_lines(self.model.theme(), self.room, 4, remark_role(&remark), &text));
+        for note in &document.notes {
+            lines.extend(wrapped_lines(self.model.theme(), self.room, 4, note_role(note.rank), &statement(&note.text)));
         }
         findings(&|finding| finding.severity == Severity::Info, lines);
         if lines.len() > first {
@@ -278,26 +281,29 @@ impl<'a> PlanView<'a> {
     }
 
     /// Adds the steps, and notes the lines of each step and part.
-    fn steps(&self, lines: &mut Vec<Line<'static>>, items: &mut [Range<usize>]) {
-        let plan = &self.screen.shown.plan;
+    fn steps(&self, document: &PlanDocument<'_>, lines: &mut Vec<Line<'static>>, items: &mut [Range<usize>]) {
+        let arrow = symbols::arrow(ascii(self.model));
         let mut row = 0;
-        let in_its_turn = self.screen.in_its_turn();
-        for (at, step) in plan.steps.iter().enumerate() {
-            for line in in_its_turn.prelude(at) {
-                self.text(StyleRole::Accent, &line.replace('→', symbols::arrow(ascii(self.model))), lines);
+        for (at, (step, entry)) in self.screen.shown.plan.steps.iter().zip(&document.steps).enumerate() {
+            for line in document.opening.iter().filter(|_| at == 0).chain(&entry.prelude) {
+                self.text(StyleRole::Accent, &line.replace('→', arrow), lines);
             }
             let (from, parts) = (lines.len(), step.parts().len());
-            let (line, before) = self.step_line(at, step);
+            let (line, before) = self.step_line(at, step, entry);
             lines.push(line);
             self.parts(step.parts(), lines);
-            for change in step.change_lines() {
-                self.text(StyleRole::Title, &change.replace('→', symbols::arrow(ascii(self.model))), lines);
+            for change in &entry.changes {
+                self.text(
+                    StyleRole::Title,
+                    format!("{} {}", change.word, change.detail).replace('→', arrow).trim_end(),
+                    lines,
+                );
             }
             if let Some(before) = before.filter(|_| self.is_short) {
                 self.text(StyleRole::Removed, &format!("instead of {before}"), lines);
             }
             if step.action != StepAction::None {
-                self.opened(at, step, lines);
+                self.opened(at, step, entry, lines);
             }
             items[row] = from..lines.len();
             for part in 1..=parts {
@@ -308,7 +314,7 @@ impl<'a> PlanView<'a> {
     }
 
     /// Builds the line of a step; also returns the value before it, if that has no room in the line.
-    fn step_line(&self, at: usize, step: &Step) -> (Line<'static>, Option<String>) {
+    fn step_line(&self, at: usize, step: &Step, entry: &StepEntry<'_>) -> (Line<'static>, Option<String>) {
         let role = match step.action {
             StepAction::None => StyleRole::Dim,
             StepAction::Rollback | StepAction::Update => StyleRole::Accent,
@@ -326,11 +332,10 @@ impl<'a> PlanView<'a> {
         }
         let is_image = step.image().is_some();
         // The other parts of a rollback have rows of their own.
-        let images = |image: &ImageStep| {
-            let form = image.distinct_form();
-            Values { from: form(&image.from.image), to: form(&image.to.image) }
+        let Values { from, to } = match &entry.difference {
+            Some(difference) if is_image => Values { from: difference.from.clone(), to: difference.to.clone() },
+            _ => step.values(image_at),
         };
-        let Values { from, to } = step.image().map_or_else(|| step.values(image_at), images);
         if step.action == StepAction::None {
             pen.put(StyleRole::Dim, &middle(&from, pen.room()));
             return (pen.line(), None);
@@ -388,11 +393,11 @@ impl<'a> PlanView<'a> {
     }
 
     /// Adds what stands below a step: what becomes of the tasks of a node, and its reasons and notes if it is unfolded.
-    fn opened(&self, at: usize, step: &Step, lines: &mut Vec<Line<'static>>) {
+    fn opened(&self, at: usize, step: &Step, entry: &StepEntry<'_>, lines: &mut Vec<Line<'static>>) {
         let is_unfolded = self.screen.unfolded.contains(&at);
         if self.is_short || is_unfolded {
             let indent = if self.room < 100 { 6 } else { INDENT };
-            for line in step.forecast_lines() {
+            for line in &entry.forecast {
                 let role = if line.is_bad { StyleRole::Warning } else { StyleRole::Text };
                 // A warning below says it already.
                 let is_said = self.screen.shown.plan.findings.iter().any(|finding| finding.message == line.why);
@@ -407,13 +412,17 @@ impl<'a> PlanView<'a> {
                 }
             }
         }
-        if is_unfolded && !step.reasons.is_empty() {
-            self.text(StyleRole::Dim, &clean(&step.reasons.join(" · ")), lines);
+        if !is_unfolded {
+            return;
+        }
+        let reasons: Vec<&str> = step.reasons().map(|reason| reason.text.as_str()).collect();
+        if !reasons.is_empty() {
+            self.text(StyleRole::Dim, &clean(&reasons.join(" · ")), lines);
         }
         // A blocked step has no effect.
-        if is_unfolded && step.action != StepAction::Blocked {
+        if step.action != StepAction::Blocked {
             let lands = step.notable_lands().map(|lands| describe(lands, self.model.now));
-            for note in step.notes.iter().chain(&lands) {
+            for note in step.effects().map(|note| &note.text).chain(&lands) {
                 self.text(StyleRole::Dim, &clean(note), lines);
             }
         }

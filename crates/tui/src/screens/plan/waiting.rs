@@ -5,7 +5,7 @@ use std::borrow::Cow;
 use pinnace_core::admission::Freshness;
 use pinnace_core::change::{ChangeState, OperatorCommand};
 use pinnace_core::finding::{Code, Severity};
-use pinnace_core::plan::{Plan, Step, StepAction};
+use pinnace_core::plan::{Plan, Rank, Step, StepAction};
 use pinnace_core::swarm::id::ChangeId;
 
 use crate::model::Model;
@@ -98,7 +98,7 @@ fn has_news(plan: &Plan, seen: &Plan) -> bool {
     let is_same = |(step, seen): (&Step, &Step)| {
         (step.target(), step.spec(), step.parts(), &step.gates)
             == (seen.target(), seen.spec(), seen.parts(), &seen.gates)
-            && step.remarks.iter().all(|remark| !remark.is_risk || seen.remarks.contains(remark))
+            && step.notes.iter().all(|note| note.rank != Rank::Risk || seen.notes.contains(note))
     };
     plan.steps.len() != seen.steps.len() || !plan.steps.iter().zip(&seen.steps).all(is_same)
 }

@@ -361,7 +361,7 @@ const LABEL: usize = 13;
 
 /// Breaks a fact into lines. Only reasons and errors take several: their end says as much as their beginning.
 pub(crate) fn lines_of(fact: &SummaryLine, room: usize) -> Vec<StyledText> {
-    let cells = if ["pending", "check", "output", "last words", "cause", "next", "error"].contains(&fact.label) {
+    let cells = if ["pending", "check", "output", "last output", "cause", "next", "error"].contains(&fact.label) {
         room.saturating_sub(LABEL)
     } else {
         usize::MAX

@@ -6,4 +6,5 @@ pub(crate) mod keys;
 pub(crate) mod mouse;
 pub(crate) mod named_keys;
 pub(crate) mod palette;
+pub(crate) mod remapped_keys;
 pub(crate) mod tour;

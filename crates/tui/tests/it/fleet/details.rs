@@ -19,6 +19,7 @@ use crate::scenario::{self, night, send};
 fn named() -> Vec<One> {
     let names = |names: &[&str]| names.iter().map(|name| (*name).to_owned()).collect();
     let names = SpecNames {
+        assigned_ports: None,
         is_pgdata_unmounted: false,
         aliases: HostNames::default(),
         hosts: HostNames::default(),

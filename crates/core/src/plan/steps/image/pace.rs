@@ -7,8 +7,8 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
+use crate::plan::Note;
 use crate::swarm::{Database, FailureAction, PublishMode, Service, ServiceMode, StartFirst, UpdatePolicy, UpdateState};
-use crate::time::span;
 
 /// How fast a rollback replaces the tasks of a service.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -111,16 +111,9 @@ impl Pace {
     }
 
     /// Says how the pace is kept, if not by the service's update policy.
-    pub(crate) fn note(self, own: &UpdatePolicy) -> Option<String> {
-        let skips = own.delay > Duration::from_nanos(self.delay);
-        let skipped = if skips { format!(", without the update delay of {}", span(own.delay)) } else { String::new() };
-        match self.by {
-            PaceMeans::UpdatePolicy => None,
-            PaceMeans::EngineRollback => Some(format!("by Docker's own rollback{skipped}")),
-            PaceMeans::TemporaryPolicy => {
-                Some(format!("its update policy is replaced meanwhile, and then restored{skipped}"))
-            }
-        }
+    pub(crate) fn note(self, own: &UpdatePolicy) -> Option<Note> {
+        let skipped_delay = (own.delay > Duration::from_nanos(self.delay)).then_some(own.delay);
+        (self.by != PaceMeans::UpdatePolicy).then_some(Note::Pace { by: self.by, skipped_delay })
     }
 }
 

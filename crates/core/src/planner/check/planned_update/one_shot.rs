@@ -4,6 +4,7 @@
 //! a failure, and pauses or rolls back (seen on Docker Engine 28.5).
 
 use crate::finding::{Code, FindingWithoutSubject, Severity};
+use crate::plan::{EarlyEnd, Note};
 use crate::swarm::rollout_end::monitor_time;
 use crate::swarm::{FailureAction, RestartCondition, Service, Task};
 use crate::text::sanitize::quoted;
@@ -24,22 +25,19 @@ fn reaction(service: &Service) -> Option<&FailureAction> {
 }
 
 /// Predicts what the engine will do with the end of a one-shot's new tasks; `None` for other services, and if it does nothing.
-pub(crate) fn forecast(service: &Service, tasks: &[Task], restarts: u64) -> Option<String> {
+pub(crate) fn forecast(service: &Service, tasks: &[Task], restarts: u64) -> Option<Note> {
     let is_finished = Timeline::of_tasks(service, tasks).has_finished();
     // Many servers have `on-failure`: only a finished run shows a one-shot.
     if !is_finished && service.restart != RestartCondition::None {
         return None;
     }
     let then = match reaction(service)? {
-        FailureAction::Rollback => "rolls back, which runs the old spec again",
-        _ if !is_finished => "pauses",
-        _ if restarts <= 1 => "pauses; pinnace counts exit code 0 as done",
-        _ => "pauses; after exit code 0 pinnace continues until every task has run",
+        FailureAction::Rollback => EarlyEnd::RollsBack,
+        _ if !is_finished => EarlyEnd::Pauses,
+        _ if restarts <= 1 => EarlyEnd::CountsAsDone,
+        _ => EarlyEnd::IsContinued,
     };
-    Some(format!(
-        "if a task ends within {}, Docker treats that as a failure and {then}",
-        span(monitor_time(&service.policy))
-    ))
+    Some(Note::EarlyEndFails { monitor: monitor_time(&service.policy), then })
 }
 
 /// Warns that the engine will take back the update of a one-shot that ends quickly.

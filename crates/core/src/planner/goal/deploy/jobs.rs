@@ -5,7 +5,7 @@ use super::watch_step;
 use crate::finding::{Code, Finding, Severity};
 use crate::history::last_deploy_of;
 use crate::plan::{
-    CredentialOrigin, ProposedService, Remark, Step, StepAction, StepKind, StepState, TaskImpact, WatchReason,
+    CredentialOrigin, Note, ProposedService, Step, StepAction, StepKind, StepState, TaskImpact, WatchReason,
 };
 use crate::planner::goal::redeploy::with_restart;
 use crate::planner::goal::{image_step, service_step};
@@ -113,26 +113,21 @@ pub(super) fn run_again(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Ser
 }
 
 /// Says what the write of a step does to the runs of its service.
-pub(super) fn remark(input: &Inputs<'_>, step: &Step) -> Option<Remark> {
+pub(super) fn run_note(input: &Inputs<'_>, step: &Step) -> Option<Note> {
     let timeline = input.service(step).map(|service| input.world.timeline(service));
     let is_running = timeline.as_ref().is_some_and(|timeline| timeline.runs.iter().any(Run::is_running));
     let stops = is_running && step.effect.restarts + step.effect.ends > 0;
     let starts = step.effect.restarts + step.effect.starts > 0;
     Some(match step.expects.workload {
         Workload::Job => match timeline?.job_state() {
-            JobState::Running => Remark::fact("an earlier run has not ended, and the deploy waits for it"),
-            JobState::Retrying if is_running => {
-                Remark::risk("this stops Docker's retry of the run that failed, which is running")
-            }
-            JobState::Retrying => Remark::fact("this replaces Docker's retries of the run that failed"),
+            JobState::Running => Note::WaitsForRun,
+            JobState::Retrying if is_running => Note::StopsRetry,
+            JobState::Retrying => Note::ReplacesRetries,
             _ => return None,
         },
-        Workload::Periodic if stops && starts => Remark::risk("the update stops its current run, and starts another"),
-        Workload::Periodic if stops => Remark::risk("the update stops its current run"),
-        Workload::Periodic if starts => Remark::fact("this starts a run"),
-        Workload::Periodic if step.effect.stays == 0 && timeline.is_some() => {
-            Remark::fact("the update starts no run, and stops one that has begun by then")
-        }
+        Workload::Periodic if stops => Note::StopsRun { starts_another: starts },
+        Workload::Periodic if starts => Note::StartsRun,
+        Workload::Periodic if step.effect.stays == 0 && timeline.is_some() => Note::MayStopRun,
         Workload::Periodic | Workload::Server => return None,
     })
 }

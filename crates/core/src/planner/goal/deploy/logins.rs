@@ -3,7 +3,7 @@
 
 use super::object_step;
 use crate::finding::{Code, Severity};
-use crate::plan::{ObjectStep, ProposedService, TaskImpact};
+use crate::plan::{Note, ObjectStep, ProposedService, TaskImpact};
 use crate::planner::{Draft, Inputs, about};
 use crate::swarm::{Database, PLACEMENT, Service, TemplateParts};
 use crate::timeline::Workload;
@@ -19,7 +19,7 @@ pub(super) fn send(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service,
     }
     let effect = add_restarts(input, service, proposed, TaskImpact::default());
     let mut step = object_step(service, ObjectStep::Login { service: service.id.clone() }, effect);
-    step.notes.push("the login overwrites the previous spec, which Docker's own rollback uses".to_owned());
+    step.note(Note::LoginOverwritesPrevious);
     let roll_back = "roll it back first, unless it fails for lack of a login";
     let harm = if service.is_rollout_paused() && !input.world.timeline(service).is_paused_by_its_end() {
         Some(("its rollout is paused, and the login would continue it", roll_back))

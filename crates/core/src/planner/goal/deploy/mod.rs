@@ -15,7 +15,7 @@ use crate::finding::{Code, Finding, Severity};
 use crate::history::{has_own_trouble, is_failing, revisions, unread};
 use crate::pins::{self, PinScope};
 use crate::plan::{
-    CredentialOrigin, DeploySource, ImageStep, ObjectStep, PartChange, PartEdit, PlannedGate, Proposal,
+    CredentialOrigin, DeploySource, ImageStep, Note, ObjectStep, PartChange, PartEdit, PlannedGate, Proposal,
     ProposedService, Replaced, ReplicaTarget, Replicas, Rewrite, ServiceFate, Step, StepAction, StepKind, TaskImpact,
     WatchReason,
 };
@@ -85,7 +85,7 @@ pub(crate) fn deploy(input: &Inputs<'_>, draft: &mut Draft<'_>, proposal: &Propo
     scale(input, draft, &numbers);
     for step in draft.steps.iter_mut().filter(|step| step.changes_service() || step.only_watches()) {
         step.expects.workload = workloads.get(&step.name).copied().unwrap_or_default();
-        step.remarks.extend(jobs::remark(input, step));
+        step.add_notes(jobs::run_note(input, step));
     }
     draft.steps.sort_by_cached_key(|step| (step.stage(), step.name.clone()));
     if let Some(restored) = &proposal.release {
@@ -239,7 +239,7 @@ fn create(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service, spec: &s
     let probe = probe(input, &step, service, &mut draft.findings);
     step.add_gates(probe.map(PlannedGate::Probe));
     draft.findings.extend(jobs::doubt(service));
-    step.notes.push("it stays, even if the deploy fails".to_owned());
+    step.note(Note::CreatedStays);
     draft.findings.extend(ignored_labels(service, Severity::Warning));
     if let Some(nowhere) = planned_update::unplaceable(service, &input.world.nodes).filter(|_| starts > 0) {
         draft.findings.push(Finding { severity: Severity::Warning, ..nowhere.about(&[service], input.world) });

@@ -110,7 +110,7 @@ pub(super) fn finish_steps(input: &Inputs<'_>, draft: &mut Draft<'_>, restored: 
         .sort_by_key(|step| (step.stage(), step.object().is_some() && restored.moved_networks.contains(&step.name)));
     if let Some(age) = release_age(input, restored.choice.number) {
         for step in draft.steps.iter_mut().filter(|step| step.changes_service()) {
-            step.tell_age(age.clone());
+            step.note(age.clone());
         }
     }
 }

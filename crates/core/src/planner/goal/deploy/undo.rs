@@ -6,7 +6,7 @@ use crate::finding::{Code, Finding, Severity};
 use crate::history::{CandidateSource, RollbackTarget, field_word};
 use crate::journal::ChangeEntry;
 use crate::plan::{
-    ObjectStep, PartChange, Replaced, Replicas, Scope, SpecEdit, Step, StepAction, StepState, TaskImpact,
+    Note, ObjectStep, PartChange, Replaced, Replicas, Scope, SpecEdit, Step, StepAction, StepState, TaskImpact,
     forbids_start_first, has_start_first,
 };
 use crate::planner::check::other_causes::keep_copies;
@@ -90,10 +90,10 @@ pub(crate) fn restore_settings(input: &Inputs<'_>, draft: &mut Draft<'_>, servic
                 let (starts, ends) = (from.saturating_sub(to), to.saturating_sub(from));
                 step.effect =
                     TaskImpact { restarts, stays: from.min(to).saturating_sub(restarts), starts, ends, ..step.effect };
-                step.reasons.push(format!("replicas go back from {to} to {from}"));
+                step.note(Note::ReplicasRestored { from: to, to: from });
             }
             _ if setting.path == STACK_IMAGE_LABEL => {}
-            _ => step.reasons.push(format!("the {} goes back", field_word(&setting.path))),
+            _ => step.note(Note::SettingRestored(field_word(&setting.path).to_owned())),
         }
     }
     let is_back = way

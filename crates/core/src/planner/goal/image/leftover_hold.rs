@@ -7,7 +7,7 @@ use serde_json::Value;
 use super::{effect, keep};
 use crate::finding::{Code, Severity};
 use crate::history::has_own_trouble;
-use crate::plan::{Scope, StepAction, default_policy};
+use crate::plan::{Note, Scope, StepAction, default_policy};
 use crate::planner::{Draft, Inputs, about};
 use crate::swarm::{EditableFields, HealthState, Service, SpecField, UpdatePolicy};
 use crate::text::hint::Control;
@@ -22,12 +22,8 @@ pub(crate) fn end_leftover_holds(input: &Inputs<'_>, draft: &mut Draft<'_>, scop
         return false;
     }
     for service in held {
-        let reason = if service.rollback().is_some() {
-            "keeps the canary that Docker rolled back to, unless you choose another image"
-        } else {
-            "keeps its image"
-        };
-        keep(input, draft, service, StepAction::Update, vec![reason.to_owned()]);
+        let reason = Note::EndsHold { keeps_canary: service.rollback().is_some() };
+        keep(input, draft, service, StepAction::Update, vec![reason]);
     }
     true
 }

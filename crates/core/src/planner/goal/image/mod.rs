@@ -11,7 +11,7 @@ use crate::history::external_deploy_detection::workload_queries;
 use crate::history::{earlier_orders, landings};
 use crate::image::registry::FactQuery;
 use crate::plan::{
-    CandidateNode, CredentialOrigin, CredentialPolicy, ImageStep, Pace, PaceChoice, PlanKind, Step, StepAction,
+    CandidateNode, CredentialOrigin, CredentialPolicy, ImageStep, Note, Pace, PaceChoice, PlanKind, Step, StepAction,
     StepKind, TaskImpact, UpdateOrderOption, edits, forbids_start_first, has_start_first, with_order,
 };
 use crate::planner::goal::image::leftover_hold::without_leftover_hold;
@@ -24,7 +24,7 @@ use crate::swarm::{
 };
 
 /// Adds a step that leaves the spec as it is.
-pub(super) fn keep(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service, action: StepAction, why: Vec<String>) {
+pub(super) fn keep(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service, action: StepAction, why: Vec<Note>) {
     push_step(input, draft, service, &service.places, action, why, None);
 }
 
@@ -35,7 +35,7 @@ pub(crate) fn push_step(
     service: &Service,
     target: &EditableFields,
     action: StepAction,
-    reasons: Vec<String>,
+    reasons: Vec<Note>,
     chosen: Option<ChosenParts>,
 ) {
     let (parts, mut result) = chosen.map(|chosen| (Box::new(chosen.parts), chosen.result)).unzip();
@@ -78,8 +78,9 @@ pub(crate) fn push_step(
         draft.want_history(input, service);
     }
     draft.targets.insert(service.id.clone(), target.clone());
-    let step = super::service_step(input.world, service, action, StepKind::Image(image));
-    draft.steps.push(Step { reasons, effect, ..step });
+    let mut step = Step { effect, ..super::service_step(input.world, service, action, StepKind::Image(image)) };
+    step.add_notes(reasons);
+    draft.steps.push(step);
 }
 
 /// Returns the tasks of a service as a step meets them. One with other ports than the step leaves is replaced whatever its

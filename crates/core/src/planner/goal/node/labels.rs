@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 
 use super::{NAMED, edit_step, miss_image, missing_node};
 use crate::finding::{Code, Finding, Severity};
-use crate::plan::{NodeLabels, Remark, Step, StepAction, TaskFate, TaskForecast};
+use crate::plan::{NodeLabels, Note, Step, StepAction, TaskFate, TaskForecast};
 use crate::planner::drain_forecast::{keeps_failing, queries};
 use crate::planner::{Draft, DrainForecast, Inputs, tasks_on};
 use crate::swarm::{GroupKey, Node, NodeId, NodeLoads, OwnTasks, Service, ServiceMode, Task, TaskState, satisfies};
@@ -28,7 +28,7 @@ pub(crate) fn label_node(input: &Inputs<'_>, draft: &mut Draft<'_>, id: &NodeId,
     let (labelled, leaving) = (labels.put_on(node), BTreeSet::from([id.clone()]));
     if !node.takes_tasks() {
         let mut step = edit_step(input, node, edits, Vec::new());
-        step.remark(Remark::fact(format!("the node is {}: no task starts or stops now", node.standing())));
+        step.note(Note::NodeTakesNoTasks(node.standing().to_string()));
         draft.findings.extend(later_evictions(world, &labelled));
         return draft.steps.push(step);
     }
@@ -45,10 +45,9 @@ pub(crate) fn label_node(input: &Inputs<'_>, draft: &mut Draft<'_>, id: &NodeId,
     }
     let mut step = edit_step(input, node, edits, tasks);
     if evicts {
-        step.remark(Remark::fact("tasks that no longer fit stop at once, whatever the update policies say"));
-        step.notes.push("a replacement starts after its restart delay, even if the old task still stops".to_owned());
+        step.add_notes([Note::Evicts, Note::RestartDelay]);
     } else if step.forecast().is_empty() {
-        step.remark(Remark::fact("no task starts or stops"));
+        step.note(Note::NoTaskMoves);
     }
     draft.steps.push(step);
 }

@@ -8,7 +8,7 @@ use crate::finding::{Code, Finding, Severity};
 use crate::history::landings;
 use crate::image::registry::FactQuery;
 use crate::plan::{
-    CandidateNode, Direction, NodeAction, NodeStep, Remark, RollbackChoice, SpecEdit, Step, StepAction, StepKind,
+    CandidateNode, Direction, NodeAction, NodeStep, Note, RollbackChoice, SpecEdit, Step, StepAction, StepKind,
     TaskFate, TaskForecast, TaskImpact, at_most,
 };
 use crate::planner::drain_forecast::queries;
@@ -19,7 +19,7 @@ use crate::swarm::{
     AVAILABILITY, Availability, ManagerVotes, Node, NodeId, NodeState, OwnTasks, Service, ServiceMode, TaskState,
     WHOLE_NODE,
 };
-use crate::text::{clean, join_names, plural};
+use crate::text::clean;
 
 /// The planned change of one node.
 pub(crate) type NodeTarget<'a> = (&'a Node, NodeAction);
@@ -108,7 +108,7 @@ fn change_nodes(input: &Inputs<'_>, draft: &mut Draft<'_>, targets: &[NodeTarget
         |node: &Node| leaving.len() > 1 && leaving.contains(&node.id) && node.availability == Availability::Active;
     for (node, _) in open.iter().filter(|(node, _)| pauses(node)) {
         let mut step = edit_step(input, node, vec![NodeAction::Pause.spec_edit("active")], Vec::new());
-        step.remark(Remark::fact("first paused, so that it takes no tasks of the other nodes"));
+        step.note(Note::PausedFirst);
         draft.steps.push(step);
     }
 
@@ -128,9 +128,7 @@ fn change_nodes(input: &Inputs<'_>, draft: &mut Draft<'_>, targets: &[NodeTarget
         if action == NodeAction::Drain {
             note_drain(input, &mut step, node, &leaving);
         }
-        for note in node_notes(input, node, action) {
-            step.remark(Remark::fact(note));
-        }
+        step.add_notes(node_notes(input, node, action));
         draft.steps.push(step);
     }
 }
@@ -163,51 +161,36 @@ pub(crate) fn edit_step(input: &Inputs<'_>, node: &Node, edits: Vec<SpecEdit>, t
 }
 
 /// Returns the effects of an action on a node, the most important first.
-fn node_notes(input: &Inputs<'_>, node: &Node, action: NodeAction) -> Vec<String> {
+fn node_notes(input: &Inputs<'_>, node: &Node, action: NodeAction) -> Vec<Note> {
     match action {
-        NodeAction::Drain => Vec::from_iter(vote_note(input, node)),
-        NodeAction::Pause => {
-            let count = tasks_on(input.world, &node.id).count();
-            let verb = if count == 1 { "runs" } else { "run" };
-            vec![
-                format!("{count} {} {verb} on; the node takes no new ones", plural(count, "task")),
-                "a global task that ends there is replaced only when the node is active".to_owned(),
-            ]
+        // A drain leaves a manager its vote.
+        NodeAction::Drain if node.reachability.is_some() => {
+            vec![Note::StaysManager(ManagerVotes::new(input.world.nodes.values()).after_stop(node))]
         }
+        NodeAction::Pause => vec![Note::TasksRunOn(tasks_on(input.world, &node.id).count()), Note::GlobalTasksWait],
         NodeAction::Activate => activation_notes(input, node),
         NodeAction::Remove => removal_notes(input, node),
-        NodeAction::Promote | NodeAction::Demote => Vec::new(),
+        NodeAction::Drain | NodeAction::Promote | NodeAction::Demote => Vec::new(),
     }
 }
 
 fn note_drain(input: &Inputs<'_>, step: &mut Step, node: &Node, leaving: &BTreeSet<NodeId>) {
     if !input.world.nodes.values().any(|node| node.takes_tasks() && !leaving.contains(&node.id)) {
-        step.remark(Remark::fact("no node of the swarm takes tasks then: nothing that stops starts again"));
+        step.note(Note::NoNodeLeft);
     }
     let count = step.effect.restarts;
     if node.state != NodeState::Ready {
-        let state = &node.state;
-        let note = format!("the node is {state}: nothing is stopped there, and its containers may still run");
-        step.remark(Remark::fact(note));
+        step.note(Note::NodeUnreachable(node.state.clone()));
     } else if count == 0 {
-        step.remark(Remark::fact("no task stops"));
+        step.note(Note::NoTaskStops);
     } else {
-        let stop = if count == 1 { "task stops" } else { "tasks stop" };
-        let most = at_most(step.forecast());
-        step.remark(Remark::fact(format!("{most}{count} {stop} at once, whatever the update policies say")));
-        step.notes.push("each stops before its replacement starts; the engine chooses the other node".to_owned());
+        let is_upper_bound = !at_most(step.forecast()).is_empty();
+        step.add_notes([Note::TasksStopAtOnce { count, is_upper_bound }, Note::StopsBeforeReplacement]);
     }
 }
 
-/// Describes what a stop of the machine would mean for the managers: a drain leaves a manager its vote.
-fn vote_note(input: &Inputs<'_>, node: &Node) -> Option<String> {
-    node.reachability.as_ref()?;
-    let votes = ManagerVotes::new(input.world.nodes.values()).after_stop(node);
-    Some(format!("it stays a manager: if the machine is then stopped, {}", votes.describe()))
-}
-
 /// Describes what starts on a node once it is active. Nothing that runs elsewhere comes back.
-fn activation_notes(input: &Inputs<'_>, node: &Node) -> Vec<String> {
+fn activation_notes(input: &Inputs<'_>, node: &Node) -> Vec<Note> {
     let active = Node { availability: Availability::Active, ..node.clone() };
     let loads = input.world.loads();
     let mut names = Vec::new();
@@ -222,13 +205,9 @@ fn activation_notes(input: &Inputs<'_>, node: &Node) -> Vec<String> {
             names.push(clean(&service.name));
         }
     }
-    let mut notes = vec![match names.len() {
-        0 => "no task waits for this node".to_owned(),
-        _ => format!("pending and global tasks may start here: {}", join_names(&names, NAMED)),
-    }];
-    notes.push("tasks that moved away stay where they are".to_owned());
+    let mut notes = vec![Note::TasksMayStart(names), Note::MovedTasksStay];
     if node.state != NodeState::Ready {
-        notes.push(format!("the node is {}: it takes tasks when it is ready", node.state));
+        notes.push(Note::NotReadyYet(node.state.clone()));
     }
     notes
 }
@@ -237,7 +216,7 @@ fn activation_notes(input: &Inputs<'_>, node: &Node) -> Vec<String> {
 pub(super) const NAMED: usize = 5;
 
 /// Returns what the swarm forgets with a node, the most important first.
-fn removal_notes(input: &Inputs<'_>, node: &Node) -> Vec<String> {
+fn removal_notes(input: &Inputs<'_>, node: &Node) -> Vec<Note> {
     if removal_obstacle(node).is_some() {
         return Vec::new();
     }
@@ -251,25 +230,19 @@ fn removal_notes(input: &Inputs<'_>, node: &Node) -> Vec<String> {
             counted.insert(&service.name, service);
         }
     }
-    let mut notes = vec![if tasks == 0 {
-        "the swarm counts no task on it; if its machine runs, containers may still run there".to_owned()
-    } else {
-        let names = join_names(&counted.keys().map(|name| clean(name)).collect::<Vec<_>>(), NAMED);
-        let noun = plural(tasks, "task");
-        format!("the swarm still counts {tasks} {noun} on it ({names}): if its machine runs, their containers may too")
-    }];
+    let services = counted.keys().map(|name| clean(name)).collect();
+    let mut notes = vec![Note::CountedTasks { tasks, services }];
     let data = counted.values().filter(|service| !service.needs.local_data.is_empty());
     let data: Vec<String> =
         data.map(|one| clean(&format!("{} of {}", one.needs.local_data.join(", "), one.name))).collect();
     if !data.is_empty() {
-        notes.push(format!("data that stays on its disk: {}", join_names(&data, NAMED)));
+        notes.push(Note::DataStays(data));
     }
     if !node.labels.is_empty() {
         let labels: Vec<String> = node.labels.iter().map(|(key, value)| clean(&format!("{key}={value}"))).collect();
-        notes.push(format!("its labels are lost: {}", join_names(&labels, NAMED)));
+        notes.push(Note::LabelsLost(labels));
     }
-    let votes = ManagerVotes::new(input.world.nodes.values());
-    notes.push(format!("it has no vote: {} of {} managers stay reachable", votes.reachable, votes.members));
+    notes.push(Note::HasNoVote(ManagerVotes::new(input.world.nodes.values())));
     notes
 }
 
@@ -393,8 +366,10 @@ mod tests {
         ] {
             assert_eq!(fate(name), wanted, "{name}");
         }
-        assert!(step.notes[0].starts_with("up to 10 tasks stop at once"), "{:?}", step.notes);
-        assert!(step.notes.last().unwrap().ends_with("2 of 3 managers remain, and the swarm cannot lose another"));
+        assert!(step.effect_texts()[0].starts_with("up to 10 tasks stop at once"), "{:?}", step.effect_texts());
+        assert!(
+            step.effect_texts().last().unwrap().ends_with("2 of 3 managers remain, and the swarm cannot lose another")
+        );
         let codes: Vec<_> =
             draft.plan.findings.iter().map(|finding| (finding.severity, finding.code.as_str())).collect();
         assert!(codes.iter().all(|(severity, _)| *severity == Severity::Warning), "{codes:?}");
@@ -445,7 +420,7 @@ mod tests {
         let told = |plan: &Plan| (plan.steps[0].effect, plan.steps[0].notes.clone(), plan.steps[0].forecast_lines());
         assert_eq!(told(&between), told(&running));
         let step = &between.steps[0];
-        assert!(step.notes[0].starts_with("up to 2 tasks stop at once"), "{:?}", step.notes);
+        assert!(step.effect_texts()[0].starts_with("up to 2 tasks stop at once"), "{:?}", step.effect_texts());
         // What the plan says to move is what the change waits for.
         let lines = step.forecast_lines();
         let lines: Vec<_> = lines.iter().map(|line| (line.fate, line.tasks.as_str())).collect();
@@ -678,7 +653,7 @@ mod tests {
             plan.findings.iter().map(|one| (one.severity, one.code.as_str(), one.subject.as_str())).collect();
         let wanted = [(Code::NodeRemoval, "c"), (Code::TaskStranded, "bound")];
         assert_eq!(codes, wanted.map(|(code, subject)| (Severity::Warning, code.name(), subject)));
-        let notes = plan.steps[0].notes.join("; ");
+        let notes = plan.steps[0].effect_texts().join("; ");
         assert!(notes.contains("2 tasks on it (bound, web)") && notes.contains("disk=ssd"), "{notes}");
         assert!(plan.is_irreversible() && plan.steps[0].edits()[0].after.is_none());
         for (change, why) in [
@@ -725,7 +700,7 @@ mod tests {
             let step = &now.steps[0];
             let fates: Vec<_> = step.forecast().iter().map(|task| (task.service.as_str(), task.fate)).collect();
             assert_eq!(fates, [("api", Moves), ("bound", Stranded), ("web", Moves)], "{state:?}");
-            assert!(step.notes[0].starts_with("3 tasks stop at once"), "{:?}", step.notes);
+            assert!(step.effect_texts()[0].starts_with("3 tasks stop at once"), "{:?}", step.effect_texts());
             assert!(now.findings.iter().any(|finding| finding.is(Code::TaskStranded)), "{:?}", now.findings);
             assert_eq!(moved(&before, &now, &world), None, "{state:?}");
         }

@@ -3,6 +3,7 @@
 use crate::finding::{Code, Severity};
 use crate::history::{CandidateSource, RollbackTarget, SkippedDeploy, is_previous};
 use crate::image::registry::FactQuery;
+use crate::plan::Note;
 use crate::planner::goal::releases::release_age;
 use crate::planner::{Draft, Inputs, about};
 use crate::reference::{apart, same};
@@ -12,16 +13,16 @@ use crate::time::age;
 
 /// Gives the last step the age of its target.
 pub(super) fn tell_age(input: &Inputs<'_>, draft: &mut Draft<'_>, way: &RollbackTarget) {
-    if let Some((step, age)) = draft.steps.last_mut().zip(describe_age(input, way)) {
-        step.tell_age(age);
+    if let Some((step, age)) = draft.steps.last_mut().zip(age_note(input, way)) {
+        step.note(age);
     }
 }
 
-fn describe_age(input: &Inputs<'_>, way: &RollbackTarget) -> Option<String> {
+fn age_note(input: &Inputs<'_>, way: &RollbackTarget) -> Option<Note> {
     match way.revision.as_ref().map_or(&way.source, |revision| &revision.source) {
         CandidateSource::Release(number) => release_age(input, *number),
         CandidateSource::Registry => None,
-        _ => Some(format!("the target was last in use {} ago", age(input.now.since(way.last_use()?)))),
+        _ => Some(Note::TargetLastUsed(input.now.since(way.last_use()?))),
     }
 }
 

@@ -19,7 +19,7 @@ use crate::history::{
     has_gone_back, has_own_trouble, is_known_beside_journal, is_previous, queries, undoes_rollback,
 };
 use crate::image::registry::FactQuery;
-use crate::plan::{RollbackChoice, Scope, Step, StepAction, StepParts};
+use crate::plan::{Note, RollbackChoice, Scope, Step, StepAction, StepParts};
 use crate::planner::check::image_check_input::ImageCheckReason;
 use crate::planner::check::other_causes::other_edit;
 use crate::planner::goal::deploy::undo::{restore_settings, restore_stack_image};
@@ -61,8 +61,8 @@ fn built_again(service: &Service) -> Option<Finding> {
 }
 
 /// Says which parts a rollback leaves as they are.
-fn stays(parts: &StepParts) -> Option<String> {
-    Some(parts.describe(false)).filter(|words| !words.is_empty()).map(|words| format!("stays as it is now: {words}"))
+fn stays(parts: &StepParts) -> Option<Note> {
+    Some(parts.describe(false)).filter(|words| !words.is_empty()).map(Note::PartsStay)
 }
 
 /// Plans a rollback of the services in a scope.
@@ -232,7 +232,7 @@ pub(crate) fn roll_back(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Ser
     let chosen = choose_parts(input, draft, service, way);
     let places = chosen.as_ref().map_or(&way.places, |chosen| &chosen.places).clone();
     let past = evidence(input.world, input.group, service, &places.image);
-    let mut reasons = vec![way.describe(&past, input.history)];
+    let mut reasons = vec![Note::RollbackTarget(way.describe(&past, input.history))];
     let Ok(image) = ImageRef::parse(&places.image) else {
         return keep(input, draft, service, StepAction::Blocked, reasons);
     };
@@ -260,7 +260,7 @@ pub(crate) fn roll_back(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Ser
     }
     reasons.extend(chosen.as_ref().and_then(|chosen| stays(&chosen.parts)));
     if way.source == CandidateSource::OldTask && way.revision.is_some() && !service.names.ports.is_empty() {
-        reasons.push("tasks keep no copy of ports: those stay, and a task that had others restarts".to_owned());
+        reasons.push(Note::PortsStay);
     }
     if way.source == CandidateSource::EnginePrevious {
         // A stack deploy writes the image into a label too.
@@ -270,7 +270,7 @@ pub(crate) fn roll_back(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Ser
             others.retain(|other| chosen.parts.list.iter().all(|part| part.key.path != other.path));
         }
         if !others.is_empty() {
-            reasons.push(format!("also changed, and not restored: {}", describe_edits(&others)));
+            reasons.push(Note::NotRestored(describe_edits(&others)));
         }
     }
     let action = if is_update { StepAction::Update } else { StepAction::Rollback };

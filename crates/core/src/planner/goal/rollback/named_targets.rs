@@ -4,9 +4,9 @@ use std::collections::BTreeSet;
 
 use super::{Targets, in_scope, unread_history};
 use crate::finding::{Code, Finding, Severity};
-use crate::history::has_own_trouble;
 use crate::history::{
-    CandidateSource, RollbackCandidate, RollbackTarget, before_rewrite, earlier, queries, revisions, steps,
+    CandidateSource, RollbackCandidate, RollbackTarget, before_rewrite, earlier, has_own_trouble, queries, revisions,
+    steps,
 };
 use crate::image::registry::FactQuery;
 use crate::plan::{ImageStep, Restore, Scope, StepState};

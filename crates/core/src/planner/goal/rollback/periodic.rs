@@ -5,7 +5,7 @@ use serde_json::json;
 use super::Targets;
 use crate::finding::{Code, Severity};
 use crate::history::{RollbackTarget, before_last_deploy, failed_here, has_gone_back, replaced_targets};
-use crate::plan::{Remark, SpecEdit};
+use crate::plan::{Note, SpecEdit};
 use crate::planner::check::other_causes::keep_copies;
 use crate::planner::{Draft, Inputs, about};
 use crate::reference::short;
@@ -76,7 +76,7 @@ pub(super) fn roll_back(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Ser
         let [before, after] =
             [json!(service.replicas), json!(0)].map(|count| json!({ "Replicated": { "Replicas": count } }));
         image.edits.push(SpecEdit { kept: true, ..SpecEdit::new(MODE, Some(before), Some(after)) });
-        step.remark(Remark::fact("it gets 0 replicas until its next turn, so that no run starts now"));
+        step.note(Note::Parked);
         draft.projected.entry(service.id.clone()).or_insert(parked);
     }
 }

@@ -5,11 +5,11 @@ use std::collections::BTreeSet;
 
 use pinnace_core::change::{ChangeState, Question};
 use pinnace_core::finding::{Code, Finding, Severity};
-use pinnace_core::plan::{NodeAction, PlacedImageStep, Plan, PlanKind, Step, StepService, StepState};
-use pinnace_core::reference::image_at;
+use pinnace_core::plan::{NodeAction, Plan, Step, StepService, StepState};
+use pinnace_core::report::outcome::{EndedChange, NextAction, Outcome, Verdict, running};
 use pinnace_core::rollout::contradiction_note;
 use pinnace_core::swarm::id::{NodeId, ServiceId};
-use pinnace_core::swarm::{HealthState, Service, ServiceMode, Task, TaskState};
+use pinnace_core::swarm::{HealthState, Naming, Service, ServiceMode, Task, TaskState};
 use pinnace_core::text::name_list::join_names;
 use pinnace_core::text::sanitize::clean;
 use pinnace_core::text::sentence::{instruction, statement};
@@ -24,121 +24,52 @@ use crate::widgets::line_builder::ascii;
 use crate::widgets::symbols;
 
 impl<'a> ChangeView<'a> {
-    /// Returns the outcome in a few words, and what to press next.
-    fn outcome(&self, state: ChangeState) -> (&'static str, String) {
-        let is_of_nodes = self.noun() == "node";
-        let is_of_labels = self.unit_of(0).is_some_and(Step::labels_node);
-        let is_removal = self.seen.plan.is_some_and(Plan::is_irreversible);
-        let has_rolled_back =
-            self.seen.progress.steps.iter().any(|step| step.state == StepState::RolledBack && !step.is_refused);
+    /// Says which keys lead on, as far as they work here.
+    fn next_keys(&self, outcome: Option<&Outcome>) -> String {
+        let key = |action| self.model.key(KeyContext::Change, action);
         // A change in several clusters has a way back in each.
         let cluster = clean(self.model.clusters[self.screen.cluster].title());
         let place = if self.model.all_clusters { format!(" in {cluster}") } else { String::new() };
-        let (word, next) = match state {
-            ChangeState::Failed if is_of_nodes => ("Failed: no node was changed", "press D for the cause"),
-            ChangeState::RolledBackByUser if is_of_labels => {
-                ("Undone: the node has its former labels", "press esc to close")
+        let mut choices = Vec::new();
+        for action in outcome.iter().flat_map(|outcome| &outcome.next) {
+            match action {
+                NextAction::SeeCause(_) => choices.push(format!("{} for the cause", key(Action::Details))),
+                NextAction::RollBack if self.offers_rollback() => {
+                    choices.push(format!("{} to plan a rollback{place}", key(Action::Rollback)));
+                }
+                NextAction::RestartAll => {
+                    choices.push(format!(
+                        "{} on the group to restart all tasks",
+                        self.model.key(KeyContext::Fleet, Action::Redeploy)
+                    ));
+                }
+                // The console keeps watching by itself, and asks about a change that is open.
+                _ => {}
             }
-            ChangeState::Partial if is_of_labels && !self.is_replaced() => (
-                "Partial: the labels may be set, but not all tasks run as planned",
-                "press R to plan a rollback, or D for the cause",
-            ),
-            ChangeState::RolledBackByUser if is_of_nodes => {
-                ("Undone: each node has its former availability and role", "press esc to close")
-            }
-            ChangeState::Partial if self.is_replaced() => ("Ended: no service has the new spec", "press esc to close"),
-            ChangeState::Partial if is_removal => ("Partial: some nodes were removed", "press D for the cause"),
-            ChangeState::Partial if is_of_nodes && self.active() == 1 && self.drains() => (
-                "Partial: the node is drained, but not all tasks that left it run elsewhere",
-                "press R to plan a rollback, or D for the cause",
-            ),
-            ChangeState::Partial if is_of_nodes => {
-                ("Partial: some nodes were changed", "press R to plan a rollback, or D for the cause")
-            }
-            ChangeState::Done if self.seen.progress.is_too_early() => {
-                ("Too early to tell whether that helped", "press esc to close")
-            }
-            // Its way back would bring the image that it replaced, which failed as a rule.
-            ChangeState::Done
-                if is_removal
-                    || self.seen.is_rollback()
-                    || self.seen.plan.is_some_and(|plan| plan.kind == PlanKind::Redeploy)
-                    || !self.offers_rollback() =>
-            {
-                ("Done", "press esc to close")
-            }
-            ChangeState::Done => return ("Done", format!("press esc to close, or R to plan a rollback{place}")),
-            ChangeState::Failed => ("Failed: no service has the new spec", "press D for the cause, or l for its logs"),
-            ChangeState::RolledBackByUser if !has_rolled_back => {
-                ("Ended: no service has the new spec", "press esc to close")
-            }
-            ChangeState::RolledBackByUser => ("Rolled back: no service has the new spec", "press esc to close"),
-            ChangeState::Partial if self.seen.plan.is_some_and(|plan| plan.kind == PlanKind::Scale) => {
-                ("Partial: the number of replicas may be the new one", "press R to plan a rollback")
-            }
-            ChangeState::Partial if self.seen.plan.is_some_and(|plan| plan.kind == PlanKind::Redeploy) => {
-                ("Partial: some tasks may be new", "press esc to close, and d on the group to restart all tasks")
-            }
-            ChangeState::Partial if self.active() == 1 => {
-                return ("Partial: the service may have the new spec", self.way_back(&place));
-            }
-            ChangeState::Partial => return ("Partial: some services may have the new spec", self.way_back(&place)),
-            _ => ("Ended", "press esc to close"),
-        };
-        (word, next.to_owned())
+        }
+        if choices.is_empty() || outcome.is_some_and(|outcome| outcome.verdict == Verdict::Done) {
+            choices.insert(0, format!("{} to close", key(Action::Back)));
+        }
+        format!("press {}", choices.join(", or "))
     }
 
-    /// Names the services that a partial change left with the new spec, and the others.
-    fn owners_of_new_spec(&self, state: ChangeState) -> Option<String> {
-        let plan = self.seen.plan?;
-        let is_of_images = !matches!(plan.kind, PlanKind::Nodes | PlanKind::Scale | PlanKind::Redeploy);
-        if state != ChangeState::Partial || !is_of_images || self.is_replaced() {
-            return None;
-        }
-        let (mut new, mut unsure, mut others) = (Vec::new(), Vec::new(), Vec::new());
-        for (at, step) in plan.active().filter(|(at, step)| !self.seen.edited.contains(at) && step.object().is_none()) {
-            match self.seen.progress.steps.get(at)?.state {
-                StepState::Done => new.push(clean(&step.name)),
-                StepState::Updating | StepState::Failed | StepState::RollingBack => unsure.push(clean(&step.name)),
-                StepState::Untouched | StepState::RolledBack => others.push(clean(&step.name)),
-                // What another client did is said in a sentence of its own.
-                StepState::Superseded => {}
-            }
-        }
-        let verb = |names: &[String], one, several| if names.len() == 1 { one } else { several };
-        let parts = [
-            (verb(&new, "has the new spec", "have the new spec"), &new),
-            ("may have the new spec", &unsure),
-            (verb(&others, "does not", "do not"), &others),
-        ];
-        let parts = parts.iter().filter(|(_, names)| !names.is_empty());
-        let parts: Vec<_> = parts.map(|(verb, names)| format!("{} {verb}", join_names(names, NAMED))).collect();
-        (!new.is_empty() || !unsure.is_empty()).then(|| format!("Partial: {}", parts.join("; ")))
-    }
-
-    /// Returns how to take back what the change did: a rollback of its whole group would touch services that it did not.
-    fn way_back(&self, place: &str) -> String {
-        if self.seen.plan.is_some_and(|plan| !self.seen.progress.has_way_back(plan)) {
-            return "press D for the cause".to_owned();
-        }
-        if self.offers_rollback() {
-            format!("press R to plan a rollback{place}")
-        } else {
-            "press esc to close".to_owned()
-        }
-    }
-
-    /// Adds the outcome, what became of the services since, and what to press next.
-    pub(super) fn ended(&self, state: ChangeState, text: &str, lines: &mut Vec<Line<'static>>) {
+    /// Adds the outcome, what became of the services since, and what to press next. The stored `summary` stands in for a plan that
+    /// is not read.
+    pub(super) fn ended(&self, state: ChangeState, summary: &str, lines: &mut Vec<Line<'static>>) {
         let (sign, role) = symbols::change(state, ascii(self.model));
-        let (word, next) = self.outcome(state);
-        let word = self.owners_of_new_spec(state).unwrap_or_else(|| word.to_owned());
         let role = if role == StyleRole::Ok { StyleRole::Title } else { role };
-        self.say(role, &format!("{sign} {word}."), lines);
-        let text =
-            if state == ChangeState::RolledBackByUser { self.restored() } else { None }.unwrap_or_else(|| clean(text));
-        if !text.is_empty() && state != ChangeState::Done && !(state == ChangeState::Partial && self.is_replaced()) {
-            self.say(StyleRole::Text, &text, lines);
+        let progress = &self.seen.progress;
+        let ended =
+            self.seen.plan.map(|plan| EndedChange { plan, progress, state: Some(state), edited: &self.seen.edited });
+        let outcome = ended.map(|ended| ended.outcome(Naming::Full));
+        let headline = outcome.as_ref().map_or(summary, |outcome| &outcome.headline);
+        self.say(role, &format!("{sign} {}", instruction(&clean(headline))), lines);
+        if state != ChangeState::Done
+            && let Some(plan) = self.seen.plan
+            && let Some(running) =
+                running(&self.model.clusters[self.screen.cluster].world, plan, progress, Naming::Full)
+        {
+            self.say(StyleRole::Text, &format!("Now {running}."), lines);
         }
         let local = find(&self.model.clusters[self.screen.cluster].local_changes, &self.screen.id);
         if let Some(rest) = local.and_then(|local| local.not_applied.as_ref()) {
@@ -161,52 +92,13 @@ impl<'a> ChangeView<'a> {
                 self.say(StyleRole::Text, &statement(&(clean(message) + &way)), lines);
             }
         }
-        self.say(StyleRole::Hint, &instruction(&next), lines);
-    }
-
-    /// Says which images the services have again. The text of the outcome names those of the plan, which none of them has.
-    fn restored(&self) -> Option<String> {
-        let world = &self.model.clusters[self.screen.cluster].world;
-        let mut all: Vec<(&str, Vec<PlacedImageStep<'_>>)> = Vec::new();
-        for placed @ PlacedImageStep { at, image: step, .. } in self.seen.plan?.image_steps() {
-            let is_back = self.seen.progress.steps.get(at).is_some_and(|unit| unit.state == StepState::RolledBack);
-            if !is_back || self.seen.edited.contains(&at) || step.keeps_image() {
-                continue;
-            }
-            match all.iter_mut().find(|(image, _)| *image == step.from.image) {
-                Some((_, steps)) => steps.push(placed),
-                None => all.push((&step.from.image, vec![placed])),
-            }
-        }
-        let line = |(image, steps): &(&str, Vec<PlacedImageStep<'_>>)| {
-            // The cluster's lists may be older than the rollback.
-            let is_seen = |unit: &PlacedImageStep<'_>| {
-                world.services.get(&unit.image.service).is_some_and(|one| one.image() == *image)
-            };
-            let runs = steps.iter().all(|unit| is_seen(unit) && world.state(&unit.image.service) == HealthState::Ok);
-            let (name, verb) = match (steps.as_slice(), runs) {
-                ([unit], true) => (clean(&unit.step.name), "runs"),
-                ([unit], false) => (clean(&unit.step.name), "has"),
-                (steps, true) => (format!("{} services", steps.len()), "run"),
-                (steps, false) => (format!("{} services", steps.len()), "have"),
-            };
-            format!("{name} {verb} {} again", image_at(image))
-        };
-        let lines: Vec<_> = all.iter().map(line).collect();
-        (!lines.is_empty()).then(|| format!("{}.", lines.join("; ")))
+        self.say(StyleRole::Hint, &instruction(&self.next_keys(outcome.as_ref())), lines);
     }
 
     /// Returns whether the hint names the key for a rollback. Below a dialog, no key of the screen is refused.
     fn offers_rollback(&self) -> bool {
         self.model.focus.dialog.is_some()
             || self.screen.resolve(self.model, &self.screen.selection(self.model), Action::Rollback).is_ok()
-    }
-
-    /// Returns whether another client replaced everything that the change left in its services.
-    fn is_replaced(&self) -> bool {
-        let (seen, progress) = (self.seen, &self.seen.progress);
-        let mut left = (0..progress.steps.len()).filter(|at| progress.carries(*at));
-        !seen.edited.is_empty() && left.all(|at| seen.edited.contains(&at))
     }
 
     /// Returns what the plan says about owners who will restore their own image, while a service has that of the plan.

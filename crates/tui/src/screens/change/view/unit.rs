@@ -21,7 +21,7 @@ use crate::screens::change::view::{ChangeView, span};
 use crate::widgets::detail_lines::DetailLines;
 use crate::widgets::line_builder::{ascii, plain_line, wrapped_lines};
 use crate::widgets::unit_details::{self, StepView};
-use crate::widgets::{hint, symbols};
+use crate::widgets::{diagnosis, hint, symbols};
 use crate::wrap::{end, middle, right, width};
 
 /// The height from which the details have room for the last changes of a service.
@@ -148,7 +148,7 @@ impl ChangeView<'_> {
                 planned.and_then(|step| diagnose(&one.world, &one.facts, one.world.services.get(step.service()?.id)?))
         {
             if let Some(words) = &found.last_words {
-                self.below(StyleRole::Failing, &format!("last words: {words}"), lines);
+                self.below(diagnosis::role(found.log_label()), &format!("{}: {words}", found.log_label()), lines);
             }
             if let Some(first) = found.suspects.first() {
                 self.below(StyleRole::Text, &first.headline(), lines);

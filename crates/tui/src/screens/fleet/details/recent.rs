@@ -2,7 +2,7 @@
 
 use pinnace_core::diagnosis::cause::postmortem;
 use pinnace_core::history::timeline;
-use pinnace_core::swarm::postmortem::Postmortem;
+use pinnace_core::swarm::postmortem::{OutputLine, Postmortem};
 use pinnace_core::text::sanitize::clean;
 use ratatui::Frame;
 use ratatui::layout::Rect;
@@ -61,14 +61,24 @@ fn add_output(page: &mut DetailLines<'_>, model: &Model, found: &Postmortem, row
         pen.separate().put(StyleRole::Dim, &ago_in_words(model, at));
     }
     page.push(pen);
-    page.output(&found.output, rows, model.offset);
+    page.output(in_view(found, rows), model.offset);
 }
 
-/// Returns whether the pane has these last words in view; a stack trace may have pushed them out.
+/// Returns the last lines, or those from the error on if its stack trace would push it out.
+fn in_view(found: &Postmortem, rows: usize) -> &[OutputLine] {
+    let lines = &found.output;
+    let words = found.last_words.as_ref().ok().and_then(Option::as_ref);
+    let main =
+        words.and_then(|words| lines.iter().rposition(|line| line.text.contains(words.excerpt[words.main].trim())));
+    let first = lines.len().saturating_sub(rows).min(main.unwrap_or(usize::MAX));
+    &lines[first..lines.len().min(first + rows)]
+}
+
+/// Returns whether the pane has these last words  in view, and whole.
 pub(super) fn has_words(model: &Model, fleet: &FleetState, words: &str) -> bool {
     let Some(Recent::Output(found)) = shown(model, fleet) else { return false };
     let area = parts(model, fleet).recent;
-    let mut lines = found.output.iter().rev().take(usize::from(area.height) - 1).map(|line| &line.text);
+    let mut lines = in_view(found, usize::from(area.height) - 1).iter().map(|line| &line.text);
     lines.any(|line| line.contains(words) && line.len() + 12 <= usize::from(area.width))
 }
 

@@ -15,6 +15,7 @@ use ratatui::Frame;
 use ratatui::layout::Rect;
 use ratatui::text::Line;
 
+use crate::action::{Action, KeyContext};
 use crate::config::{StyleRole, Theme};
 use crate::model::nodes::tasks_on;
 use crate::model::{Model, ago, tasks};
@@ -25,7 +26,7 @@ use crate::widgets::detail_lines::LABEL;
 use crate::widgets::line_builder::{LineBuilder, ascii, draw_lines, plain_line};
 use crate::widgets::tasks::task_image;
 use crate::widgets::{diagnosis, symbols};
-use crate::wrap::middle;
+use crate::wrap::{cut_error, middle};
 
 /// Draws the panel.
 pub fn strip(frame: &mut Frame<'_>, area: Rect, model: &Model, fleet: &FleetState) {
@@ -52,7 +53,8 @@ fn of_row(row: &FleetRow, model: &Model, fleet: &FleetState, room: usize, most: 
         FleetRow::Group(row) => of_group(&row.group, model, room),
         FleetRow::HiddenServices { group, .. } => of_group(group, model, room),
         FleetRow::HiddenGroups { .. } => {
-            let text = "Groups without problems. Press enter to show them.";
+            let text =
+                &format!("Groups without problems. Press {} to show them.", model.key(KeyContext::Fleet, Action::Open));
             vec![plain_line(model.theme(), room, 1, StyleRole::Dim, text)]
         }
     }
@@ -87,7 +89,7 @@ fn of_service(row: &ServiceRow, model: &Model, fleet: &FleetState, room: usize, 
     let all = waiting.into_iter().chain(others);
     let said = diagnosis::brief(model.cluster(), service, |next| remedy::describe(model, fleet, next));
     let is_said_above = super::cause::below_list(model, fleet).is_some();
-    for line in said.iter().filter(|line| !is_said_above && line.label != "or") {
+    for line in said.iter().filter(|line| !is_said_above && line.label != "possible") {
         let mut pen = LineBuilder::new(model.theme(), room.saturating_sub(1));
         pen.gap(3).column(StyleRole::Dim, line.label, LABEL).put_all(&line.parts);
         lines.push(pen.line());
@@ -127,7 +129,7 @@ fn task_line(task: &Task, model: &Model, room: usize) -> Line<'static> {
     let cells = if room < 110 { 28 } else { 36 };
     pen.column(StyleRole::Dim, &task_image(task, cells - 2), cells);
     if !task.error.is_empty() {
-        let error = middle(&short_error(&task.error, &task.image), pen.room());
+        let error = cut_error(&short_error(&task.error, &task.image), pen.room());
         pen.put(role, &error);
     } else if task.state.is_failure() || task.state.is_over() {
         pen.put(StyleRole::Dim, &clean(&task.end_note()));

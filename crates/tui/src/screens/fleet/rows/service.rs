@@ -29,6 +29,7 @@ pub(crate) fn row(view: &FleetRowsInput<'_>, group: &GroupKey, pins: Option<&Pin
     let mut row = bare_row(view, group, &service.name, member_of(service));
     row.service = Some(service.id.clone());
     row.image = clean(service.image());
+    row.ports = service.describe_ports();
     if group.kind == GroupKind::Database
         && let [host] = view.world.hosts(service).as_slice()
     {
@@ -118,6 +119,7 @@ fn bare_row(view: &FleetRowsInput<'_>, group: &GroupKey, name: &str, member: Str
         label: label(view, group, name, &member),
         member,
         host: None,
+        ports: String::new(),
         nested: group.kind != GroupKind::Service && view.flat.is_none(),
         state: HealthState::Unknown,
         state_label: HealthState::Unknown.label(),

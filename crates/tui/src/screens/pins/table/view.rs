@@ -134,6 +134,7 @@ fn columns<'a>(model: &'a Model, table: &'a PinTable, text: &'a EditedPins, room
         }
         let role = match row.own_pin(&text.doc) {
             None => StyleRole::Dim,
+            _ if has_error(model, table, text, row) => StyleRole::Error,
             own if own == row.own_pin(&text.in_force) => StyleRole::Text,
             _ => StyleRole::Added,
         };
@@ -156,8 +157,8 @@ fn columns<'a>(model: &'a Model, table: &'a PinTable, text: &'a EditedPins, room
     ]
 }
 
-fn key(model: &Model, context: KeyContext, action: Action) -> String {
-    model.config.keymap.keys_for(context, action).map_or_else(|| format!("`{}`", action.name()), ToString::to_string)
+fn has_error(model: &Model, table: &PinTable, text: &EditedPins, row: &PinRow) -> bool {
+    check::findings(model, table, text, row).first().is_some_and(|worst| worst.severity == Severity::Error)
 }
 
 fn tags(frame: &mut Frame<'_>, model: &Model, table: &PinTable, cell: &Cell) {
@@ -171,7 +172,7 @@ fn tags(frame: &mut Frame<'_>, model: &Model, table: &PinTable, cell: &Cell) {
             let text = format!(
                 "Did you mean {}? {} takes it.",
                 clean(offer),
-                key(model, KeyContext::PinCell, Action::Complete)
+                model.key(KeyContext::PinCell, Action::Complete)
             );
             list.lines.push(plain_line(model.theme(), room, 0, StyleRole::Warning, &text));
         }
@@ -196,7 +197,7 @@ fn details(frame: &mut Frame<'_>, area: Rect, model: &Model, table: &PinTable, t
         let line = text.line_of(placed.at.start) + 1;
         let words = format!(
             "Line {line} of the text has an error, which {} shows: {}",
-            key(model, KeyContext::Pins, Action::PinView),
+            model.key(KeyContext::Pins, Action::PinView),
             clean(&placed.finding.message)
         );
         lines.extend(wrapped_lines(theme, room, 1, StyleRole::Error, &words));
@@ -218,7 +219,7 @@ fn details(frame: &mut Frame<'_>, area: Rect, model: &Model, table: &PinTable, t
     if row.pin(&text.doc).is_none() {
         let words = format!(
             "No pin. A pin is the image that a service should run; {} sets one.",
-            key(model, KeyContext::Pins, Action::Edit)
+            model.key(KeyContext::Pins, Action::Edit)
         );
         lines.extend(wrapped_lines(theme, room, 1, StyleRole::Dim, &words));
     } else if let Some(image) = image.filter(|image| cluster.facts.image(&image.text).known().is_some()) {

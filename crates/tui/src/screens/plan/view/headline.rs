@@ -39,7 +39,13 @@ impl PlanView<'_> {
                 &format!("the change before it is only being watched: {key} ends that, and applies this"),
             );
         } else if let Freshness::Stale(_) = self.worst().fresh {
-            pen.put(StyleRole::Hint, "press ctrl-r to plan again; a stale plan cannot be applied");
+            pen.put(
+                StyleRole::Hint,
+                &format!(
+                    "press {} to plan again; a stale plan cannot be applied",
+                    self.model.key(KeyContext::Plan, Action::Refresh)
+                ),
+            );
         } else if has_others {
             self.groups_summary(&mut pen);
         } else {
@@ -154,7 +160,7 @@ impl PlanView<'_> {
                 Some(heard) if world.link != ConnectionState::Live => {
                     (format!("matched the swarm {} ago", age(self.model.now.since(heard))), StyleRole::Waiting)
                 }
-                _ => ("up to date".to_owned(), StyleRole::Dim),
+                _ => ("not applied".to_owned(), StyleRole::Dim),
             },
             Freshness::Checking => ("something changed, checking …".to_owned(), StyleRole::Waiting),
             Freshness::Stale(moved) => (format!("stale: {moved}"), StyleRole::Failing),

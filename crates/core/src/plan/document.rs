@@ -1,0 +1,194 @@
+//! What a reader is shown of a plan. Verbs and the console only lay it out, and the brief view is a selection from the full one.
+
+use super::{ChangeRow, ForecastLine, ImageStep, Plan, Rank, Step, StepAction, StepKind, StepNote, Values};
+use crate::finding::{Code, Finding, Severity};
+use crate::reference::{ImageRef, apart, short, without_digest};
+use crate::swarm::{IMAGE, Naming};
+use crate::text::{clean, grouped_as_met, join_names, plural};
+use crate::timeline::Workload;
+
+/// The most infos in the brief view.
+const BRIEF_INFOS: usize = 6;
+/// The most services that the brief view names before a note.
+const NAMED: usize = 4;
+
+/// As infos, these describe the service or the checks, and not what the plan would do.
+const BACKGROUND: [Code; 16] = [
+    Code::BaseOutdated,
+    Code::DangerousPolicy,
+    Code::DiffersFromManifest,
+    Code::EqualsManifest,
+    Code::LoginSent,
+    Code::ManifestOld,
+    Code::NewerBuild,
+    Code::NewerVersion,
+    Code::PinUnknown,
+    Code::PlatformsUnknown,
+    Code::RolloutActive,
+    Code::RunsByTag,
+    Code::SecretUnread,
+    Code::StoredLogin,
+    Code::TagMoved,
+    Code::VersionUnknown,
+];
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Detail {
+    /// What bears on the decision.
+    Brief,
+    Full,
+}
+
+pub struct PlanDocument<'a> {
+    /// What is done before the first step, a line each.
+    pub opening: Vec<String>,
+    pub steps: Vec<StepEntry<'a>>,
+    pub findings: Vec<&'a Finding>,
+    /// The risks and infos of all steps, each once, the risks first.
+    pub notes: Vec<PlanNote>,
+}
+
+pub struct StepEntry<'a> {
+    pub step: &'a Step,
+    /// Its gates, and a request that the step before does not share, a line each.
+    pub prelude: Vec<String>,
+    /// `None` if it creates or removes something.
+    pub difference: Option<Difference>,
+    /// What else a deploy or a hotfix changes.
+    pub changes: Vec<ChangeRow>,
+    pub forecast: Vec<ForecastLine>,
+}
+
+/// What a step changes first of all: an image, a number of replicas, or the setting of a node.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Difference {
+    pub word: &'static str,
+    /// The name that two images share; else empty.
+    pub name: String,
+    pub from: String,
+    pub to: String,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct PlanNote {
+    pub rank: Rank,
+    /// With the names of its services, if the plan has several.
+    pub text: String,
+}
+
+impl Plan {
+    pub fn document(&self, detail: Detail, naming: Naming) -> PlanDocument<'_> {
+        let findings = match detail {
+            Detail::Brief => self.decisive_findings().collect(),
+            Detail::Full => self.findings.iter().collect(),
+        };
+        let mut steps = Vec::new();
+        for (at, step) in self.steps.iter().enumerate() {
+            steps.push(StepEntry {
+                step,
+                prelude: step.prelude(self.steps[..at].last()),
+                difference: step.difference(),
+                changes: other_changes(step),
+                forecast: step.forecast_lines(),
+            });
+        }
+        PlanDocument { opening: self.opening(), steps, findings, notes: self.shared_notes(detail, naming) }
+    }
+
+    fn shared_notes(&self, detail: Detail, naming: Naming) -> Vec<PlanNote> {
+        let mut all = Vec::new();
+        for (_, step) in self.active() {
+            let shown = step.notes.iter().filter(|note| note.rank <= Rank::Info);
+            all.extend(shown.map(|note| (note, step.named(naming))));
+        }
+        let mut all: Vec<(&StepNote, Vec<String>)> = grouped_as_met(all);
+        all.sort_by_key(|(note, _)| note.rank);
+
+        let risks = all.iter().filter(|(note, _)| note.rank == Rank::Risk).count();
+        let shown = if detail == Detail::Full { all.len() } else { all.len().min(risks + BRIEF_INFOS) };
+        let named = if detail == Detail::Full || naming == Naming::Full { usize::MAX } else { NAMED };
+        let has_several = self.active().nth(1).is_some();
+        let mut notes = Vec::new();
+        for (note, names) in &all[..shown] {
+            let text =
+                if has_several { format!("{}: {}", join_names(names, named), note.text) } else { note.text.clone() };
+            notes.push(PlanNote { rank: note.rank, text: clean(&text) });
+        }
+        if let more @ 1.. = all.len() - shown {
+            notes.push(PlanNote {
+                rank: Rank::Info,
+                text: format!("{more} more {} in the details", plural(more, "note")),
+            });
+        }
+        notes
+    }
+
+    /// Returns the findings that bear on the decision, with at most one on how to make it last. If nothing would be done, all may
+    /// explain why.
+    pub fn decisive_findings(&self) -> impl Iterator<Item = &Finding> {
+        let is_idle = self.steps.iter().all(|step| step.action == StepAction::None);
+        let mut is_lasting_told = false;
+        self.findings.iter().filter(move |finding| {
+            if is_idle || finding.severity != Severity::Info {
+                true
+            } else if finding.is(Code::WillBeOverwritten) {
+                !std::mem::replace(&mut is_lasting_told, true)
+            } else {
+                !BACKGROUND.iter().any(|code| finding.is(*code))
+            }
+        })
+    }
+
+    /// Returns whether a finding needs no subject beside this plan, because nothing else could be meant.
+    pub fn implies_subject(&self, finding: &Finding) -> bool {
+        let is_only_step = matches!(&self.steps[..], [step] if step.node().is_none() && finding.services == std::slice::from_ref(&step.name));
+        is_only_step || finding.subject == self.group.to_string()
+    }
+}
+
+impl Step {
+    pub fn difference(&self) -> Option<Difference> {
+        if let Some(image) = self.image() {
+            return Some(image.difference());
+        }
+        let (word, Values { from, to }) = match (&self.kind, self.replicas()) {
+            (StepKind::Object(_), _) => return None,
+            (_, Some(count)) => ("replicas", Values { from: count.from.to_string(), to: count.to.to_string() }),
+            _ => (self.label(), self.values(clean)),
+        };
+        Some(Difference { word, name: String::new(), from, to })
+    }
+}
+
+impl ImageStep {
+    /// Returns the images in the shortest form in which they differ.
+    fn difference(&self) -> Difference {
+        let (from, to) = (self.from.image.as_str(), self.to.image.as_str());
+        let (name, (from, to)) = match (ImageRef::parse(from), ImageRef::parse(to)) {
+            (Ok(old), Ok(new)) if old.same_repository(&new) => {
+                // Without a tag, the short form has the name.
+                let name = if old.tag.is_some() && new.tag.is_some() { new.name() } else { "" };
+                (clean(name), if from == to { (short(from), short(to)) } else { apart(from, to) })
+            }
+            _ => (String::new(), (without_digest(from).to_owned(), without_digest(to).to_owned())),
+        };
+        Difference { word: "image", name, from: clean(&from), to: clean(&to) }
+    }
+}
+
+fn other_changes(step: &Step) -> Vec<ChangeRow> {
+    if step.replicas().is_some() {
+        return Vec::new();
+    }
+    let mut rows = step.changes();
+    if step.rewrite().is_some_and(|rewrite| rewrite.changes.first().is_some_and(|change| change.key.path == IMAGE)) {
+        rows.remove(0);
+    }
+    let row = |word: &str, detail: &str| ChangeRow { word: word.to_owned(), detail: detail.to_owned() };
+    if step.is_job() && step.effect.restarts + step.effect.starts > 0 {
+        rows.push(row("job", "runs to completion, and is never rolled back"));
+    } else if step.expects.workload == Workload::Periodic && step.changes_service() {
+        rows.push(row("periodic", "not waited for"));
+    }
+    rows
+}

@@ -1,0 +1,206 @@
+//! How a change ended, and what the operator can do next. Verbs and the console only lay it out.
+
+mod running;
+
+use std::collections::BTreeSet;
+
+pub use running::running;
+
+use crate::change::{ChangeState, Progress};
+use crate::plan::{NodeAction, ObjectStep, Plan, PlanKind, Step, StepState};
+use crate::swarm::Naming;
+use crate::text::{clean, join_names};
+
+/// The most services that a sentence names.
+const NAMED: usize = 4;
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Verdict {
+    Done,
+    /// Its tasks were not watched for long enough to tell whether it has helped.
+    TooEarly,
+    /// An operator took it back.
+    Undone,
+    /// It failed, and no service keeps an edit of it.
+    Failed,
+    Partial,
+    /// A canary waits for the operator.
+    Held,
+    Unfinished,
+}
+
+/// What an operator can do next. A verb shows a command for it, and the console a key.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum NextAction {
+    /// See why the step with this index failed.
+    SeeCause(usize),
+    /// Undo what the change did, and nothing else in its group.
+    RollBack,
+    /// Redeploy again, so that all tasks are new.
+    RestartAll,
+    KeepWatching,
+    /// Release or roll back the canary of the step with this index.
+    DecideCanary(usize),
+    /// Run the same deploy, which finishes this one.
+    DeployAgain,
+    Resume,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Outcome {
+    pub verdict: Verdict,
+    /// What happened, as a clause.
+    pub headline: String,
+    pub next: Vec<NextAction>,
+}
+
+/// A change that has stopped.
+#[derive(Clone, Copy)]
+pub struct EndedChange<'a> {
+    pub plan: &'a Plan,
+    pub progress: &'a Progress,
+    /// `None` if it was left open.
+    pub state: Option<ChangeState>,
+    /// The steps whose services another client has changed since.
+    pub edited: &'a BTreeSet<usize>,
+}
+
+impl EndedChange<'_> {
+    pub fn outcome(&self, naming: Naming) -> Outcome {
+        let verdict = self.verdict();
+        Outcome { verdict, headline: self.headline(verdict, naming), next: self.next(verdict) }
+    }
+
+    fn verdict(&self) -> Verdict {
+        match self.state {
+            None if self.progress.held().is_some() && self.progress.lost.is_none() => Verdict::Held,
+            None => Verdict::Unfinished,
+            Some(ChangeState::Done) if self.progress.is_too_early() => Verdict::TooEarly,
+            Some(ChangeState::Done) => Verdict::Done,
+            Some(_) if self.edits_left().next().is_some() => Verdict::Partial,
+            Some(ChangeState::RolledBackByUser) => Verdict::Undone,
+            Some(_) => Verdict::Failed,
+        }
+    }
+
+    /// Iterates over the steps whose edits stay, or may. A job and what a deploy has created always stay, and do not count.
+    fn edits_left(&self) -> impl Iterator<Item = (usize, &Step)> {
+        self.plan.active().filter(|(at, step)| {
+            let is_edit = !step.is_job() && matches!(step.object(), None | Some(ObjectStep::RemoveService { .. }));
+            is_edit && self.progress.carries(*at)
+        })
+    }
+
+    /// Returns whether another client has replaced all that the change left.
+    fn is_replaced(&self) -> bool {
+        !self.edited.is_empty() && self.edits_left().all(|(at, _)| self.edited.contains(&at))
+    }
+
+    fn headline(&self, verdict: Verdict, naming: Naming) -> String {
+        let noun = noun(self.plan);
+        let has_rolled_back =
+            self.progress.steps.iter().any(|step| step.state == StepState::RolledBack && !step.is_refused);
+        let has_failed = self.progress.steps.iter().any(|step| step.failure.is_some());
+        match verdict {
+            Verdict::Done => "done".to_owned(),
+            Verdict::TooEarly => "too early to tell whether that helped".to_owned(),
+            Verdict::Held => "the canary runs, and the other tasks wait for your decision".to_owned(),
+            Verdict::Unfinished if self.progress.lost.is_some() => format!("another client has taken the {noun} over"),
+            Verdict::Unfinished => format!("the {noun} is unfinished"),
+            _ if self.is_replaced() => format!("the {noun} has ended, and another client has replaced what it changed"),
+            Verdict::Undone if has_rolled_back => format!("the {noun} was rolled back"),
+            Verdict::Undone => format!("the {noun} was called off"),
+            Verdict::Failed if has_rolled_back => format!("the {noun} failed and was rolled back"),
+            Verdict::Failed if self.plan.active().any(|(at, _)| self.progress.carries(at)) => {
+                format!("the {noun} failed")
+            }
+            Verdict::Failed => format!("the {noun} failed, and no {} was changed", self.plan.noun()),
+            Verdict::Partial if has_failed => {
+                format!("the {noun} failed, and is partly applied: {}", self.what_is_left(naming))
+            }
+            Verdict::Partial => format!("the {noun} is partly applied: {}", self.what_is_left(naming)),
+        }
+    }
+
+    fn what_is_left(&self, naming: Naming) -> String {
+        let steps: Vec<&Step> = self.plan.active().map(|(_, step)| step).collect();
+        let text = match (self.plan.kind, &steps[..]) {
+            (PlanKind::Nodes, _) if self.plan.is_irreversible() => "some nodes were removed",
+            (PlanKind::Nodes, [step, ..]) if step.labels_node() => {
+                "the labels may be set, but not all tasks run as planned"
+            }
+            (PlanKind::Nodes, [step]) if step.node_action() == Some(NodeAction::Drain) => {
+                "the node is drained, but not all tasks that left it run elsewhere"
+            }
+            (PlanKind::Nodes, _) => "some nodes were changed",
+            (PlanKind::Scale, _) => "the number of replicas may be the new one",
+            (PlanKind::Redeploy, _) => "some tasks may be new",
+            _ => return self.owners_of_new_spec(naming),
+        };
+        text.to_owned()
+    }
+
+    fn owners_of_new_spec(&self, naming: Naming) -> String {
+        let mut updated = Vec::new();
+        let mut unsure = Vec::new();
+        let mut others = Vec::new();
+        for (at, step) in self.plan.active().filter(|(at, step)| !self.edited.contains(at) && step.object().is_none()) {
+            match self.progress.state(at) {
+                StepState::Done => updated.push(step.named(naming)),
+                StepState::Updating | StepState::Failed | StepState::RollingBack => unsure.push(step.named(naming)),
+                StepState::Untouched | StepState::RolledBack => others.push(step.named(naming)),
+                StepState::Superseded => {}
+            }
+        }
+        let mut parts = Vec::new();
+        for (names, one, several) in [
+            (updated, "has the new spec", "have the new spec"),
+            (unsure, "may have the new spec", "may have the new spec"),
+            (others, "does not", "do not"),
+        ] {
+            if !names.is_empty() {
+                parts.push(format!("{} {}", join_names(&names, NAMED), if names.len() == 1 { one } else { several }));
+            }
+        }
+        if parts.is_empty() { "some services were removed".to_owned() } else { clean(&parts.join("; ")) }
+    }
+
+    fn next(&self, verdict: Verdict) -> Vec<NextAction> {
+        let plan = self.plan;
+        match verdict {
+            Verdict::TooEarly => return vec![NextAction::KeepWatching],
+            Verdict::Held => return Vec::from_iter(self.progress.held().map(NextAction::DecideCanary)),
+            Verdict::Unfinished if plan.deploys_file() && !plan.goes_back() && self.progress.lost.is_none() => {
+                return vec![NextAction::DeployAgain, NextAction::Resume];
+            }
+            Verdict::Unfinished => return vec![NextAction::Resume],
+            Verdict::Undone => return Vec::new(),
+            _ if self.is_replaced() => return Vec::new(),
+            Verdict::Done | Verdict::Failed | Verdict::Partial => {}
+        }
+
+        let mut next = Vec::new();
+        if verdict != Verdict::Done {
+            next.extend(self.progress.steps.iter().position(|step| step.failure.is_some()).map(NextAction::SeeCause));
+        }
+        // The way back from a rollback would bring what failed, and a restart has none.
+        let can_be_undone = !plan.goes_back() && plan.kind != PlanKind::Redeploy && !plan.is_irreversible();
+        if can_be_undone && verdict != Verdict::Failed && self.progress.has_way_back(plan) {
+            next.push(NextAction::RollBack);
+        }
+        if verdict == Verdict::Partial && plan.kind == PlanKind::Redeploy {
+            next.push(NextAction::RestartAll);
+        }
+        next
+    }
+}
+
+fn noun(plan: &Plan) -> &'static str {
+    match plan.kind {
+        _ if plan.goes_back() => "rollback",
+        _ if plan.deploys_file() => "deploy",
+        PlanKind::Pin => "update",
+        PlanKind::Redeploy => "redeploy",
+        _ => "change",
+    }
+}

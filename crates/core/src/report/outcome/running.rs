@@ -1,0 +1,98 @@
+//! What runs after a change, which is often all that is read of a pipeline's log.
+
+use std::collections::BTreeMap;
+
+use crate::change::Progress;
+use crate::plan::{Plan, PlanKind, Step, StepState};
+use crate::reference::short_named;
+use crate::swarm::{HealthState, Naming, Service};
+use crate::text::{clean, join_names};
+use crate::timeline::{Health, JobState, Workload};
+use crate::world::World;
+
+/// The most services that are named with one image.
+const NAMED: usize = 6;
+
+/// Describes the services or nodes of a plan, and after a deploy any other service of its stack that was left out or is in trouble.
+/// The world needs the task histories of the plan's jobs.
+pub fn running(world: &World, plan: &Plan, progress: &Progress, naming: Naming) -> Option<String> {
+    let parts = if plan.kind == PlanKind::Nodes { nodes(world, plan) } else { services(world, plan, progress, naming) };
+    (!parts.is_empty()).then(|| clean(&parts.join("; ")))
+}
+
+fn nodes(world: &World, plan: &Plan) -> Vec<String> {
+    let mut parts = Vec::new();
+    for (_, step) in plan.active() {
+        let part = match step.node().and_then(|edited| world.nodes.get(&edited.node)) {
+            Some(node) => format!("{} is a {} with availability {}", step.member, node.role, node.availability),
+            None => format!("{} is not in the swarm", step.member),
+        };
+        if !parts.contains(&part) {
+            parts.push(part);
+        }
+    }
+    parts
+}
+
+fn services(world: &World, plan: &Plan, progress: &Progress, naming: Naming) -> Vec<String> {
+    let steps: BTreeMap<&String, (usize, &Step)> = plan.active().map(|(at, step)| (&step.name, (at, step))).collect();
+    let mut servers: BTreeMap<(bool, String), Vec<String>> = BTreeMap::new();
+    let mut jobs = Vec::new();
+    for service in world.members(&plan.group) {
+        let Some(health) = world.health(&service.id) else { continue };
+        let step = steps.get(&service.name).filter(|(_, step)| step.changes_service() || step.only_watches());
+        if let Some((at, _)) = step.filter(|(_, step)| step.is_job()) {
+            let state = job_state(world, service, plan, progress, *at);
+            jobs.extend(
+                state.map(|state| format!("the job {} ({}) {state}", naming.of(service), short_named(service.image()))),
+            );
+            continue;
+        }
+        let is_changed = step.is_some_and(|(_, step)| !step.watches_client());
+        let is_skipped = plan.deploy.as_ref().is_some_and(|source| source.skipped.contains(&service.name));
+        if is_changed || is_skipped || (plan.deploys_file() && health.state.is_trouble()) {
+            let counts_tasks = step.is_some_and(|(_, step)| step.replicas().is_some());
+            let what = short_named(service.image()) + &state(health, counts_tasks);
+            servers.entry((health.state != HealthState::Ok, what)).or_default().push(naming.of(service));
+        }
+    }
+
+    let mut parts = Vec::new();
+    for ((is_not_running, what), mut names) in servers {
+        names.sort();
+        let verb = match (is_not_running, names.len()) {
+            (false, 1) => "runs",
+            (false, _) => "run",
+            (true, 1) => "has",
+            (true, _) => "have",
+        };
+        parts.push(format!("{} {verb} {what}", join_names(&names, NAMED)));
+    }
+    jobs.sort();
+    parts.extend(jobs);
+    parts
+}
+
+fn state(health: &Health, counts_tasks: bool) -> String {
+    match health.state {
+        state if health.workload == Workload::Periodic && !state.is_trouble() => " (periodic)".to_owned(),
+        HealthState::Ok if counts_tasks => format!(" ({}/{} tasks)", health.running, health.desired),
+        HealthState::Ok => String::new(),
+        HealthState::Finished => " (finished)".to_owned(),
+        _ => format!(" ({}, {}/{} tasks)", health.label(), health.running, health.desired),
+    }
+}
+
+/// `None` if the change did not run the job.
+fn job_state(world: &World, job: &Service, plan: &Plan, progress: &Progress, at: usize) -> Option<&'static str> {
+    let is_done = plan.active().all(|(at, _)| progress.state(at) == StepState::Done);
+    Some(match world.timeline(job).job_state() {
+        JobState::Completed if !progress.carries(at) => return None,
+        JobState::Completed if is_done => "has completed",
+        JobState::Completed => "has completed, and that migration stays",
+        JobState::Running => "is still running",
+        JobState::Pending => "has not started, and will once it has a node",
+        JobState::Retrying => "has failed, and Docker keeps retrying it",
+        JobState::Failed => "has failed, and Docker does not retry it",
+    })
+}

@@ -1,0 +1,130 @@
+//! The result of a change that a verb has run: its outcome, what the swarm shows afterwards, its exit code and its JSON.
+
+use std::collections::BTreeSet;
+
+use pinnace_core::change::{ChangeState, Progress};
+use pinnace_core::diagnosis::Diagnosis;
+use pinnace_core::image::registry::{FactQuery, Facts};
+use pinnace_core::plan::Plan;
+use pinnace_core::report::outcome::{EndedChange, Outcome, Verdict, running};
+use pinnace_core::swarm::Naming;
+use pinnace_core::text::problem::Problem;
+use pinnace_core::wire::without_spec_hashes;
+use pinnace_engine::execute::RunOutcome;
+use serde_json::{Value, json};
+
+use crate::cli::Exit;
+use crate::cli::connect::session::Session;
+use crate::cli::live::diagnoses;
+
+pub struct ChangeResult<'a> {
+    pub plan: &'a Plan,
+    pub progress: Progress,
+    run: RunOutcome,
+    pub outcome: Outcome,
+    /// By the names of the services that failed.
+    diagnoses: Vec<(String, Diagnosis)>,
+    /// The names of the services that it has created.
+    pub created: Vec<String>,
+    /// What runs now; `None` if the swarm cannot be read.
+    pub running: Option<String>,
+}
+
+impl<'a> ChangeResult<'a> {
+    pub async fn read(session: &Session, plan: &'a Plan, progress: Progress, run: RunOutcome, json: bool) -> Self {
+        let mut failed = Vec::new();
+        let mut created = Vec::new();
+        for (at, step) in plan.steps.iter().enumerate() {
+            let mut id = step.service().map(|service| service.id.clone());
+            // Only the swarm knows the id of a service that the plan did not edit.
+            if (step.creates_service() || step.only_watches())
+                && progress.carries(at)
+                && let Ok(service) = session.cluster.docker.service(&step.name).await
+            {
+                id = Some(service.id);
+                created.extend(step.creates_service().then_some(service.name));
+            }
+            if progress.steps[at].failure.is_some() {
+                failed.extend(id);
+            }
+        }
+        let diagnoses = diagnoses::after_failure(session, &failed).await;
+
+        let naming = if json { Naming::Short } else { session.out.naming() };
+        let running =
+            if plan.deploys_file() || !json { read_running(session, plan, &progress, naming).await } else { None };
+        let state = if let RunOutcome::Ended(state) = run { Some(state) } else { None };
+        let outcome = EndedChange { plan, progress: &progress, state, edited: &BTreeSet::new() }.outcome(naming);
+        Self { plan, progress, run, outcome, diagnoses, created, running }
+    }
+
+    pub fn diagnosis(&self, service: &str) -> Option<&Diagnosis> {
+        self.diagnoses.iter().find(|(name, _)| name == service).map(|(_, diagnosis)| diagnosis)
+    }
+
+    pub fn exit(&self) -> Exit {
+        match self.outcome.verdict {
+            Verdict::Done | Verdict::Undone => Exit::Done,
+            Verdict::Failed => Exit::Trouble,
+            Verdict::TooEarly | Verdict::Partial | Verdict::Held | Verdict::Unfinished => Exit::Partial,
+        }
+    }
+
+    /// Returns the word for the outcome in JSON.
+    pub fn label(&self) -> &'static str {
+        match &self.run {
+            RunOutcome::Ended(ChangeState::Done) if self.outcome.verdict == Verdict::TooEarly => "too-early",
+            RunOutcome::Ended(state) => state.label(),
+            RunOutcome::Detached if self.progress.held().is_some() => "held",
+            RunOutcome::Detached => "detached",
+            RunOutcome::Lost(_) => "taken-over",
+            RunOutcome::Unfinished(_) => "unfinished",
+        }
+    }
+
+    /// The phases are those of each step's last direction.
+    pub fn to_json(&self) -> Value {
+        let mut checked = Vec::new();
+        let mut failures = Vec::new();
+        let mut notes = Vec::new();
+        let mut phases = Vec::new();
+        for (planned, step) in self.plan.steps.iter().zip(&self.progress.steps) {
+            let name = &planned.name;
+            checked.extend(step.checked.iter().map(|text| json!({ "service": name, "text": text })));
+            if let Some(Problem { why, hint }) = &step.failure {
+                let output: Vec<&str> = step.output.iter().map(|line| line.text.as_str()).collect();
+                let diagnosis = self.diagnosis(name);
+                failures.push(
+                    json!({ "service": name, "why": why, "hint": hint, "diagnosis": diagnosis, "output": output }),
+                );
+            }
+            for note in step.notes.iter().map(|note| &**note).chain(step.doubt.as_deref()) {
+                notes.push(json!({ "service": name, "note": note }));
+            }
+            for (phase, at, took) in step.steps() {
+                let seconds = took.map(|took| took.as_secs_f64());
+                phases.push(json!({ "service": name, "step": phase.as_str(), "at": at, "seconds": seconds }));
+            }
+        }
+        let held = if self.run == RunOutcome::Detached { self.progress.held() } else { None };
+        let comparison = held.and_then(|at| self.progress.steps[at].comparison.as_ref());
+        let units: Vec<_> = self.progress.letters().iter().map(|step| step.label()).collect();
+        let mut report = json!({
+            "plan": without_spec_hashes(self.plan), "outcome": self.label(), "checked": checked, "comparison": comparison,
+            "units": units, "failures": failures, "notes": notes, "steps": phases
+        });
+        if self.plan.deploy.is_some() {
+            report["created"] = json!(self.created);
+            report["now"] = json!(self.running);
+        }
+        report
+    }
+}
+
+async fn read_running(session: &Session, plan: &Plan, progress: &Progress, naming: Naming) -> Option<String> {
+    let mut world = session.cluster.world().await.ok()?;
+    let jobs = plan.steps.iter().filter(|step| step.is_job()).filter_map(|step| world.service_named(&step.name));
+    let histories = jobs.map(|job| FactQuery::Tasks(job.id.clone())).collect();
+    session.cluster.learn(&histories, &mut world, &mut Facts::default()).await.ok()?;
+    running(&world, plan, progress, naming)
+}

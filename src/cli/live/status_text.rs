@@ -1,0 +1,223 @@
+//! Lays out `pinnace status`: the services, the verdict, and then what is wrong and what to do.
+
+use std::collections::BTreeSet;
+
+use pinnace_core::diagnosis::SuspectKind;
+use pinnace_core::diagnosis::cause::blame;
+use pinnace_core::journal::ReleaseLoss;
+use pinnace_core::swarm::{GroupKey, Naming, Service};
+use pinnace_core::text::grouped_as_met;
+use pinnace_core::text::name_list::counted;
+use pinnace_core::text::sanitize::quoted;
+use pinnace_core::time::{Time, age};
+use pinnace_core::wire::v1::{StatusNode, StatusOutput, StatusService};
+use pinnace_core::world::World;
+
+use super::diagnoses::{self, INDENT, look};
+use crate::cli::connect::session::Session;
+use crate::cli::releases::tell_loss;
+use crate::cli::service_table::ServiceTable;
+use crate::out::{Document, Fit, Table, Text, Tone};
+
+/// `conditions` are sentences about nodes.
+pub(super) fn print(
+    session: &Session,
+    status: &StatusOutput,
+    conditions: &[String],
+    world: &World,
+    only: Option<&GroupKey>,
+) {
+    let now = session.cluster.docker.clock().now();
+    let rows: Vec<_> = status.services.iter().filter_map(|row| Some((world.service_named(&row.name)?, row))).collect();
+    let mut document = Document::default();
+    document.table(services(session, world, &rows, now));
+    for database in &status.databases {
+        let tasks =
+            if database.tasks.is_empty() { String::new() } else { format!(" (task: {})", database.tasks.join(", ")) };
+        document.say(&format!(
+            "{}: {}{tasks}, PostgreSQL {}, by control plane {}",
+            database.group, database.state, database.postgres_version, database.control_plane
+        ));
+    }
+
+    document.gap();
+    document.table(nodes(&status.nodes, session.is_verbose));
+    for condition in conditions {
+        document.paragraph(Tone::Warning.of("! "), condition);
+    }
+
+    document.gap();
+    let troubled =
+        rows.iter().filter(|(service, row)| world.state(&service.id).is_trouble() || row.returned.is_some()).count();
+    document.paragraph("", service_verdict(troubled, rows.len()) + " " + node_verdict(&status.nodes));
+    for missing in &status.unreadable {
+        document.paragraph(Tone::Warning.of("! "), missing);
+    }
+    for (service, row) in &rows {
+        add_problem(&mut document, session, world, service, row);
+    }
+    session.out.print(&document);
+
+    if let Some(limit) = &status.degraded {
+        session.out.warn(&limit.text, &limit.hint);
+    }
+    if status.release_key_lost {
+        tell_loss(&session.out, &ReleaseLoss::Key, &session.option());
+    }
+    hints(session, status, world, only);
+}
+
+pub(super) fn ago(at: Time, now: Time) -> String {
+    format!("{} ago", age(now.since(at)))
+}
+
+fn services(session: &Session, world: &World, rows: &[(&Service, &StatusService)], now: Time) -> Table {
+    let naming = session.out.naming();
+    let columns = [("STATE", Fit::Whole), ("TASKS", Fit::Whole), ("IMAGE", Fit::Cut), ("PORTS", Fit::Cut)];
+    let mut list = ServiceTable::new(naming, "SERVICE", &columns);
+    // The rows come worst first, and so do their groups.
+    let by_group = rows.iter().map(|(service, row)| ((naming == Naming::Short).then_some(&row.group), (service, row)));
+    for (service, row) in grouped_as_met(by_group).into_iter().flat_map(|(_, rows)| rows) {
+        let (sign, tone) = look(world.state(&service.id));
+        let name = list.name_cell(service, tone.of(sign));
+        let tasks = format!("{}/{}", row.running, row.desired);
+        list.table.row([
+            name,
+            tone.of(&row.state),
+            tasks.into(),
+            session.out.image(&row.image).into(),
+            service.describe_ports().into(),
+        ]);
+
+        if let Some(pinned) = &row.drifted_from {
+            list.table.below(Tone::Warning.of(format!("↳ drifted from its pin, {}", session.out.image(pinned))));
+        }
+        if let Some(rollback) = &row.rolled_back {
+            let when = rollback.at.map(|at| format!(" {}", ago(at, now))).unwrap_or_default();
+            list.table.below(Tone::Warning.of(format!("↳ {}{when}", rollback.text)));
+        }
+        if let Some(returned) = &row.returned {
+            list.table.below(Tone::Warning.of(format!("↳ {}", returned.text)));
+        }
+        if let Some(member) = &row.database {
+            list.table.below(
+                Text::from(format!("↳ {}", member.text))
+                    + Tone::Quiet.of(format!(" · {}, {}", member.source, ago(member.at, now))),
+            );
+        }
+    }
+    list.table
+}
+
+fn is_usual(node: &StatusNode) -> bool {
+    node.state == "ready" && node.availability == "active"
+}
+
+/// Lists the nodes that take no tasks, or all.
+fn nodes(nodes: &[StatusNode], lists_all: bool) -> Table {
+    let mut table = Table::new(
+        0,
+        &[("NODE", Fit::Name), ("ROLE", Fit::Whole), ("STATE", Fit::Whole), ("AVAILABILITY", Fit::Whole)],
+    );
+    for node in nodes.iter().filter(|node| lists_all || !is_usual(node)) {
+        let state = if node.state == "ready" { Tone::Good } else { Tone::Bad };
+        let availability = if node.availability == "active" { Tone::Plain } else { Tone::Warning };
+        table.row([
+            Text::from(&node.hostname),
+            Text::from(&node.role),
+            state.of(&node.state),
+            availability.of(&node.availability),
+        ]);
+    }
+    table
+}
+
+fn service_verdict(troubled: usize, all: usize) -> Text {
+    let services = counted(all, "service");
+    match (troubled, all) {
+        (_, 0) => Text::from("There is no service."),
+        (0, _) => Tone::Good.of(format!("{services}, none in trouble.")),
+        (1, _) => Tone::Bad.of(format!("1 of {services} needs attention.")),
+        _ => Tone::Bad.of(format!("{troubled} of {services} need attention.")),
+    }
+}
+
+fn node_verdict(nodes: &[StatusNode]) -> Text {
+    match (nodes.iter().filter(|node| is_usual(node)).count(), nodes.len()) {
+        (1, 1) => Text::from("The node is ready."),
+        (usual, all) if usual == all => Text::from(format!("All {all} nodes are ready.")),
+        (usual, all) => Tone::Warning.of(format!("{usual} of {} can take tasks.", counted(all, "node"))),
+    }
+}
+
+/// Adds what is wrong with a service, if anything is.
+fn add_problem(document: &mut Document, session: &Session, world: &World, service: &Service, row: &StatusService) {
+    let Some(symptom) = row.diagnosis.as_ref().map(|found| &found.symptom).or(row.error.as_ref()) else { return };
+    document.gap();
+    let (_, tone) = look(world.state(&service.id));
+    let tone = if tone == Tone::Bad { tone } else { Tone::Strong };
+    document.paragraph("", tone.of(session.out.naming().of(service) + ":") + " " + symptom);
+
+    let mut lines = Vec::new();
+    let suspect = row.diagnosis.as_ref().filter(|found| found.is_wrong).and_then(|found| found.suspects.first());
+    lines.extend(row.diagnosis.iter().filter_map(|found| Some((found.log_label(), found.last_words.clone()?))));
+    if let Some(changed) = &row.changed
+        && !suspect.is_some_and(|suspect| matches!(suspect.kind, SuspectKind::Service | SuspectKind::Node))
+    {
+        let now = session.cluster.docker.clock().now();
+        lines.push((
+            "changed",
+            changed.text.clone() + &changed.at.map(|at| format!(", {}", ago(at, now))).unwrap_or_default(),
+        ));
+    }
+    if let Some(suspect) = suspect {
+        lines.push((if suspect.is_likely() { "likely cause" } else { "cause" }, suspect.text.clone()));
+        lines.extend(
+            row.diagnosis.iter().filter(|found| !found.victims.is_empty()).map(|found| ("", blame(&found.victims))),
+        );
+    }
+    document.labelled(INDENT, &lines);
+    if let Some(diagnosis) = row.diagnosis.as_ref().filter(|found| found.is_wrong) {
+        diagnoses::add_next(document, diagnosis);
+    }
+}
+
+/// Prints what can be done about each service that has again what was rolled back, and about unfinished changes.
+fn hints(session: &Session, status: &StatusOutput, world: &World, only: Option<&GroupKey>) {
+    let out = &session.out;
+    let cluster = session.option();
+    for service in status.services.iter().filter(|service| service.returned.is_some()) {
+        let name = quoted(&service.name);
+        // Of a service that is well, a rollback restores only the image.
+        let needs_choice = service.changed.is_none() && service.returned.iter().any(|back| !back.parts.is_empty());
+        let undo = if needs_choice {
+            format!("choose a revision to go back to with `pinnace history {name}{cluster}`")
+        } else {
+            format!("undo that with `pinnace rollback {name}{cluster}`")
+        };
+        let keep = format!("keep it with `pinnace apply {} --drift=accept{cluster}`", quoted(&service.group));
+        out.hint(&format!("{name} runs a rolled-back revision again: {undo}, or {keep}"));
+    }
+    let drifted = status.services.iter().filter(|service| service.drifted_from.is_some() && service.returned.is_none());
+    for group in drifted.map(|service| quoted(&service.group)).collect::<BTreeSet<_>>() {
+        out.hint(&format!(
+            "`pinnace apply {group} --drift{cluster}` goes back to the pins; `--drift=accept` pins what runs"
+        ));
+    }
+    for service in world.services.values().filter(|service| world.has_leftover_hold(service)) {
+        if status.services.iter().any(|shown| shown.name == service.name) {
+            let name = quoted(&service.name);
+            out.hint(&format!("`pinnace rollback {name}{cluster}` ends the leftover hold of {name}"));
+        }
+    }
+    for entry in world.unfinished() {
+        let group = &entry.slot.labels.group;
+        if only.is_none_or(|only| *group == only.to_string()) {
+            out.hint(&format!(
+                "a change of {group} is {}: see `pinnace resume {}{cluster}`",
+                entry.outcome(),
+                entry.slot.name()
+            ));
+        }
+    }
+}

@@ -1,0 +1,127 @@
+//! Lays out the changes of `pinnace history`, a row each.
+
+use pinnace_core::history::TimelineEntry;
+use pinnace_core::reference::apart;
+use pinnace_core::swarm::Naming;
+use pinnace_core::text::grouped_as_met;
+use pinnace_core::text::name_list::join_names;
+use pinnace_core::time::{Time, age};
+use pinnace_core::wire::v1::{HistoryChange, HistoryOutput, HistoryUnit};
+
+use super::history::change;
+use crate::cli::connect::session::{Session, offset};
+use crate::out::{self, Document, Fit, Table, Text, Tone};
+
+const COLUMNS: [(&str, Fit); 4] =
+    [("WHEN", Fit::Whole), ("CHANGE", Fit::Name), ("RESULT", Fit::Whole), ("WHAT", Fit::Wrap)];
+
+/// If `names_groups`, an entry that is no change has its group in place of a change's name.
+pub(super) fn add(
+    document: &mut Document,
+    session: &Session,
+    entries: &[TimelineEntry<'_>],
+    view: &HistoryOutput,
+    names_groups: bool,
+) {
+    if entries.is_empty() {
+        document.say("no changes yet");
+    }
+    let mut table = Table::new(0, &COLUMNS);
+    for entry in entries {
+        let name = match entry.change() {
+            Some(change) => change.slot.name(),
+            None if names_groups => entry.group_name(),
+            None => String::new(),
+        };
+        let by = if entry.by().is_empty() { String::new() } else { format!(" · by {}", entry.by()) };
+        table.row([
+            when(session, entry.at()).into(),
+            name.into(),
+            result(entry.outcome()),
+            Text::from(entry.describe()) + Tone::Quiet.of(by),
+        ]);
+        if let Some(entry) = entry.change() {
+            add_details(&mut table, session, &change(entry));
+        }
+    }
+    document.table(table);
+
+    let mut table = Table::new(0, &COLUMNS);
+    for change in &view.local_only {
+        table.row([
+            when(session, change.at).into(),
+            Text::from(change.id.as_str()),
+            result(&change.outcome),
+            Text::from(&change.group),
+        ]);
+        add_details(&mut table, session, change);
+    }
+    if !table.is_empty() {
+        document.title("Only in the local log of this machine");
+        document.table(table);
+    }
+
+    let mut table =
+        Table::new(0, &[("WHEN", Fit::Whole), ("SERVICE", Fit::Name), ("IMAGE", Fit::Cut), ("RECORDED BY", Fit::Wrap)]);
+    for seen in &view.external {
+        table.row([when(session, seen.at), seen.service.clone(), session.out.image(&seen.image), seen.by.clone()]);
+    }
+    if !table.is_empty() {
+        document.title("Deploys by other tools that were recorded as working");
+        document.table(table);
+    }
+}
+
+/// A log outlives the moment, so it gets the time of this machine's zone.
+fn when(session: &Session, at: Option<Time>) -> String {
+    let Some(at) = at else { return String::new() };
+    if session.out.naming() == Naming::Short && !session.is_verbose {
+        return format!("{} ago", age(session.cluster.docker.clock().now().since(at)));
+    }
+    format!("{} {}", at.date(offset()), &at.clock(offset())[..5])
+}
+
+/// Gives the word for an outcome its tone.
+pub(super) fn result(word: &str) -> Text {
+    match word {
+        "done" => Tone::Good,
+        "failed" | "partial" => Tone::Bad,
+        "external" => Tone::Quiet,
+        _ => Tone::Warning,
+    }
+    .of(word)
+}
+
+fn add_details(table: &mut Table, session: &Session, change: &HistoryChange) {
+    if session.is_verbose {
+        table.below(Tone::Quiet.of(format!("id: {}", change.id)));
+    }
+    if let Some(reason) = &change.reason {
+        table.below(Tone::Quiet.of("reason: ") + reason);
+    }
+    for order in &change.orders {
+        table.below(Text::from(format!("{}  {} by {}", when(session, Some(order.at)), order.order, order.by)));
+    }
+    let naming = session.out.naming();
+    let steps = change.units.iter().map(|step| {
+        let is_short = naming == Naming::Short && step.service.ends_with(&step.member);
+        ((&step.outcome, difference(step, session.is_verbose)), if is_short { &step.member } else { &step.service })
+    });
+    for ((outcome, difference), names) in grouped_as_met(steps) {
+        let outcome = if *outcome == change.outcome { Text::default() } else { Text::from(" · ") + result(outcome) };
+        table.below(Tone::Quiet.of(format!("{}: {difference}", join_names(&names, usize::MAX))) + outcome);
+    }
+}
+
+fn difference(step: &HistoryUnit, is_verbose: bool) -> String {
+    let (from, to) = (&step.from.image, &step.to.image);
+    let (from, to) = if is_verbose { (out::short(from), out::short(to)) } else { apart(from, to) };
+    match (&step.value_before, &step.value_after, &step.restored) {
+        _ if !step.changes.is_empty() => step.changes.join(" · "),
+        (Some(before), Some(after), _) => format!("{before} → {after}"),
+        (.., Some(parts)) if step.from == step.to => format!("restores {parts}"),
+        (.., Some(parts)) => format!("{from} → {to} with the earlier {parts}"),
+        _ if from == to => to,
+        _ => format!("{from} → {to}"),
+    }
+}

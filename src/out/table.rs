@@ -1,0 +1,169 @@
+//! Tables that fit a terminal. A pipe gets every cell whole.
+
+use super::document::hanging;
+use super::{Text, Tone};
+
+const GAP: usize = 2;
+/// The fewest cells to which a column is cut.
+const NARROWEST: usize = 12;
+/// The fewest cells in which prose stays beside the other columns.
+const NARROWEST_PROSE: usize = 22;
+/// How far a line below a row is indented.
+const BELOW: usize = 4;
+/// The most cells of a column: one hostile label must not push all others away.
+const WIDEST: usize = 400;
+
+/// What a column does when its table is too wide. They give way in this order.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Fit {
+    /// It is wrapped, or goes below its row; only for the last column.
+    Wrap,
+    Cut,
+    /// It names a service or a node, and is cut last.
+    Name,
+    Whole,
+}
+
+#[derive(Clone, Debug)]
+enum Row {
+    Cells(Vec<Text>),
+    /// It spans all columns.
+    Line {
+        lead: Text,
+        text: Text,
+    },
+}
+
+/// A column without any content is left out.
+#[derive(Clone, Debug)]
+pub struct Table {
+    indent: usize,
+    columns: Vec<(&'static str, Fit)>,
+    rows: Vec<Row>,
+}
+
+impl Table {
+    /// Creates a table with these headings; it has no row for them if all are empty.
+    pub fn new(indent: usize, columns: &[(&'static str, Fit)]) -> Self {
+        Self { indent, columns: columns.to_vec(), rows: Vec::new() }
+    }
+
+    /// Creates a table of labels and their texts.
+    pub fn labelled(indent: usize) -> Self {
+        Self::new(indent, &[("", Fit::Whole), ("", Fit::Wrap)])
+    }
+
+    pub fn is_empty(&self) -> bool {
+        self.rows.is_empty()
+    }
+
+    pub fn row(&mut self, cells: impl IntoIterator<Item = impl Into<Text>>) {
+        let mut cells: Vec<Text> = cells.into_iter().map(Into::into).collect();
+        cells.resize(self.columns.len(), Text::default());
+        self.rows.push(Row::Cells(cells));
+    }
+
+    /// Adds a line across the table, from the left edge. Its text is wrapped after `lead`.
+    pub fn line(&mut self, lead: impl Into<Text>, text: Text) {
+        self.rows.push(Row::Line { lead: lead.into(), text });
+    }
+
+    /// Adds a remark on the last row.
+    pub fn below(&mut self, text: Text) {
+        self.line(Text::blank(self.indent + BELOW), text);
+    }
+
+    pub(super) fn lines(&self, room: Option<usize>) -> Vec<Text> {
+        let widths = self.widths(room);
+        let mut lines = Vec::new();
+        if self.columns.iter().any(|(heading, _)| !heading.is_empty()) {
+            let headings = self.columns.iter().zip(&widths);
+            let headings =
+                headings.map(|((heading, _), width)| Tone::Strong.of(if *width == 0 { "" } else { heading }));
+            lines.extend(self.lines_of(&headings.collect::<Vec<_>>(), &widths, room));
+        }
+        for row in &self.rows {
+            match row {
+                Row::Cells(cells) => lines.extend(self.lines_of(cells, &widths, room)),
+                Row::Line { lead, text } => lines.extend(hanging(lead, text, room)),
+            }
+        }
+        lines
+    }
+
+    /// Returns the width of each column: 0 if it is empty, or goes below its rows.
+    fn widths(&self, room: Option<usize>) -> Vec<usize> {
+        let mut widths = vec![0; self.columns.len()];
+        for row in &self.rows {
+            let Row::Cells(cells) = row else { continue };
+            for ((width, cell), (heading, _)) in widths.iter_mut().zip(cells).zip(&self.columns) {
+                if !cell.is_empty() {
+                    *width = cell.width().max(heading.len()).max(*width).min(WIDEST);
+                }
+            }
+        }
+        let Some(room) = room else { return widths };
+
+        let excess = |widths: &[usize]| {
+            let needed: usize = widths.iter().filter(|width| **width > 0).map(|width| width + GAP).sum();
+            (self.indent + needed).saturating_sub(room + GAP)
+        };
+        if let Some(last) = self.columns.iter().position(|(_, fit)| *fit == Fit::Wrap)
+            && excess(&widths) > 0
+        {
+            let left = widths[last].saturating_sub(excess(&widths));
+            widths[last] = if left < NARROWEST_PROSE { 0 } else { left };
+        }
+        for fit in [Fit::Cut, Fit::Name] {
+            while excess(&widths) > 0 {
+                let columns = (0..widths.len()).filter(|at| self.columns[*at].1 == fit && widths[*at] > NARROWEST);
+                let Some(widest) = columns.max_by_key(|at| widths[*at]) else { break };
+                widths[widest] -= 1;
+            }
+        }
+        widths
+    }
+
+    fn lines_of(&self, cells: &[Text], widths: &[usize], room: Option<usize>) -> Vec<Text> {
+        let mut line = Text::blank(self.indent);
+        for ((cell, width), (_, fit)) in cells.iter().zip(widths).zip(&self.columns) {
+            match (fit, width) {
+                (_, 0) if cell.is_empty() => {}
+                (Fit::Wrap, 0) => return [vec![line], hanging(&Text::blank(self.indent + BELOW), cell, room)].concat(),
+                (Fit::Wrap, _) => return hanging(&line, cell, room),
+                _ => {
+                    let cell = cell.cut(*width);
+                    let padding = Text::blank((width + GAP).saturating_sub(cell.width()));
+                    line = line + cell + padding;
+                }
+            }
+        }
+        vec![line]
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn shown(room: Option<usize>) -> String {
+        let columns = [("SERVICE", Fit::Name), ("IMAGE", Fit::Cut), ("PORTS", Fit::Whole), ("ERROR", Fit::Wrap)];
+        let mut table = Table::new(0, &columns);
+        table.row(["worker-notifications", "payments-gateway:main-20261225", "", "no space left on the node's disk"]);
+        table.lines(room).iter().map(|line| line.render(false) + "\n").collect()
+    }
+
+    #[test]
+    fn prose_gives_way_first_and_names_last() {
+        let all: Vec<String> = [None, Some(78), Some(60), Some(40), Some(30)].map(shown).into();
+        insta::assert_snapshot!(all.join("\n"), @"");
+    }
+
+    #[test]
+    fn a_cell_of_any_length_leaves_room_for_the_others() {
+        let mut table = Table::labelled(0);
+        table.row(["x".repeat(70_000), "value".to_owned()]);
+        table.row(["a\u{301}", "value"]);
+        assert!(table.lines(None).iter().all(|line| line.render(false).ends_with("  value") && line.width() < 500));
+    }
+}

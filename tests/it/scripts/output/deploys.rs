@@ -1,0 +1,51 @@
+//! A pipeline's deploy of one image to three services.
+
+use super::*;
+
+/// Writes `stack.yml`, which has a network of its own.
+fn write_file(terminal: &Terminal, build: u32) {
+    let mut text = "services:\n".to_owned();
+    for (name, replicas) in [("invoicing-api", 2), ("scheduler", 1), ("worker", 2)] {
+        writeln!(text, "  {name}: {{image: '{}', deploy: {{replicas: {replicas}}}}}", backend(build)).unwrap();
+    }
+    writeln!(text, "  docs: {{image: '{HUB}/example-labs/commerce/docs:latest'}}").unwrap();
+    std::fs::write(terminal.operator.home().join("stack.yml"), text).unwrap();
+}
+
+const DEPLOY: &str = "deploy -c ./stack.yml billing";
+
+#[tokio::test(start_paused = true)]
+#[ignore = "needs docker"]
+async fn on_a_terminal() {
+    let mut terminal = Terminal::calm();
+    write_file(&terminal, 3);
+    terminal.run(DEPLOY, 0).await;
+    pass(600).await;
+
+    write_file(&terminal, 4);
+    let good = terminal.run(DEPLOY, 0).await;
+    assert!(good.len() <= 12, "{}", good.join("\n"));
+    terminal.run(DEPLOY, 0).await;
+    pass(600).await;
+
+    write_file(&terminal, BUILDS);
+    let failed = terminal.run(DEPLOY, 1).await;
+    assert!(failed.len() <= 20, "{}", failed.join("\n"));
+    pass(600).await;
+    terminal.run(DEPLOY, 3).await;
+    insta::assert_snapshot!(terminal.shown);
+}
+
+#[tokio::test(start_paused = true)]
+#[ignore = "needs docker"]
+async fn in_a_pipe() {
+    let mut terminal = Terminal::calm();
+    write_file(&terminal, 3);
+    terminal.written(DEPLOY, 0, Transcript::pipe()).await;
+    for (build, code) in [(4, 0), (BUILDS, 1), (BUILDS, 3)] {
+        pass(600).await;
+        write_file(&terminal, build);
+        terminal.pipe(DEPLOY, code).await;
+    }
+    insta::assert_snapshot!(terminal.shown);
+}

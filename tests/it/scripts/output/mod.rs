@@ -1,0 +1,171 @@
+//! What each verb shows in a terminal of 80 columns, on a swarm with commit tags, `latest` and long names.
+
+mod deploys;
+mod notes;
+mod reading;
+mod writing;
+
+use std::fmt::Write as _;
+
+use pinnace::cli::{Out, Transcript, check_arguments, run_on};
+use sha2::{Digest as _, Sha256};
+
+use super::databases::pass;
+use super::{HUB, Operator, Swarm};
+
+const COLUMNS: usize = 80;
+const STACK: &str = "commerce-prod";
+/// The builds of the backend. The last one crashes.
+const BUILDS: u32 = 6;
+
+fn commit(number: u32) -> String {
+    Sha256::digest(number.to_be_bytes()).iter().take(20).fold(String::new(), |hex, byte| format!("{hex}{byte:02x}"))
+}
+
+fn short_commit(number: u32) -> String {
+    commit(number)[..7].to_owned()
+}
+
+fn backend(number: u32) -> String {
+    format!("{HUB}/example-labs/commerce/backend:{}", commit(number))
+}
+
+/// Returns a swarm as teams have it. Its backend runs build 3.
+fn scenario() -> String {
+    let mut text = format!("seed = 3\nsettled = '3d'\n[[registry]]\nname = '{HUB}'\ninsecure = true\n");
+    for node in ["manager-01", "manager-02", "manager-03", "worker-01", "worker-02"] {
+        writeln!(text, "[[node]]\nname = 'prod-swarm-{node}'\nmanager = {}", node.starts_with("manager")).unwrap();
+    }
+    let mut image = |name: &str, age: &str, more: &str| {
+        writeln!(text, "[[image]]\nref = '{name}'\ncreated = '{age} ago'\nsalt = '{name}{age}'\n{more}").unwrap();
+    };
+    for number in 1..=BUILDS {
+        let behaviour = if number == BUILDS { "behaviour = 'exit-after:2:1'" } else { "" };
+        image(&backend(number), &format!("{}d", 10 - number), behaviour);
+    }
+    let storefront = format!("{HUB}/example-labs/commerce/storefront-web:sha-{}", short_commit(3));
+    let gateway = format!("{HUB}/example-labs/commerce/payments-gateway:main-20261225-{}", &commit(3)[..8]);
+    let docs = format!("{HUB}/example-labs/commerce/docs:latest");
+    let postgres = format!("{HUB}/library/postgres:16.4-bookworm");
+    for name in [&storefront, &gateway, &docs, &postgres] {
+        image(name, "30d", "");
+    }
+    image(&docs, "1h", "at = '40m ago'");
+    for tag in ["16.6-bookworm", "17.2-bookworm"] {
+        image(&format!("{HUB}/library/postgres:{tag}"), "20d", "");
+    }
+
+    let ports = "spec.EndpointSpec.Ports = [{ TargetPort = 8443, PublishedPort = 443 }, { TargetPort = 9100 }]";
+    for (name, image, replicas, more) in [
+        ("checkout-api", &backend(3), 2, ""),
+        ("worker-notifications-sms", &backend(3), 2, ""),
+        ("scheduler", &backend(3), 1, ""),
+        ("storefront-web", &storefront, 3, ports),
+        ("payments-gateway", &gateway, 2, ""),
+        ("postgres", &postgres, 1, ""),
+        ("docs", &docs, 1, ""),
+    ] {
+        writeln!(
+            text,
+            "[[service]]\nname = '{STACK}_{name}'\nstack = '{STACK}'\nimage = '{image}'\npinned = true\nreplicas = {replicas}\n\
+             networks = ['{STACK}_default']\n{more}"
+        )
+        .unwrap();
+    }
+    text
+}
+
+/// An operator at a terminal, with all that it has shown.
+struct Terminal {
+    swarm: Swarm,
+    operator: Operator,
+    shown: String,
+}
+
+impl Terminal {
+    fn on(scenario: &str) -> Self {
+        let swarm = Swarm::of(scenario);
+        Self { operator: swarm.at("prod-swarm-manager-01"), swarm, shown: String::new() }
+    }
+
+    fn calm() -> Self {
+        Self::on(&scenario())
+    }
+
+    /// Another tool has deployed the build that crashes.
+    fn after_bad_deploy() -> Self {
+        let change = format!(
+            "[[change]]\nat = '4m ago'\nservice = '{STACK}_checkout-api'\nimage = '{}'\npinned = true\n",
+            backend(BUILDS)
+        );
+        Self::on(&(scenario() + &change))
+    }
+
+    /// Runs a command that is not shown.
+    async fn prepare(&self, line: &str) {
+        self.operator.run(&line.split(' ').collect::<Vec<_>>()).await.exit(0);
+        pass(120).await;
+    }
+
+    async fn written(&self, line: &str, code: i32, transcript: Transcript) -> String {
+        let folder = self.operator.home().display().to_string();
+        let line = format!("pinnace {}", line.replace("./", &format!("{folder}/")));
+        let words: Vec<&str> = line.split(' ').collect();
+        let exit = run_on(&words, Out::Transcript(transcript.clone()), self.operator.given.clone()).await;
+        assert_eq!(exit as i32, code, "{line}\n{}", transcript.text());
+        transcript.text().replace(&format!("{folder}/"), "")
+    }
+
+    /// Runs a command, and returns the rows that it leaves.
+    async fn run(&mut self, line: &str, code: i32) -> Vec<String> {
+        let written = self.written(line, code, Transcript::terminal(COLUMNS)).await;
+        // It is wider than the verb was told, so that a row which is too long stays one.
+        let mut parser = vt100::Parser::new(400, 400, 0);
+        parser.process(written.replace('\n', "\r\n").as_bytes());
+        let screen = parser.screen().contents();
+        let rows: Vec<String> = screen.lines().map(|row| row.trim_end().to_owned()).collect();
+
+        assert!(written.contains("\x1b[0m"), "`{line}` has no colour:\n{screen}");
+        for row in rows.iter().filter(|row| row.chars().count() > COLUMNS) {
+            let is_to_copy = row.trim().trim_start_matches("hint: ").starts_with(['`', 'p', 'd']) || row.contains(HUB);
+            assert!(is_to_copy, "`{line}` has a row that is too long: {row}\n{screen}");
+        }
+        assert_hints_parse(&screen);
+        writeln!(self.shown, "$ pinnace {line}\n{}\n", rows.join("\n")).unwrap();
+        rows
+    }
+
+    async fn pipe(&mut self, line: &str, code: i32) {
+        let written = self.written(line, code, Transcript::pipe()).await;
+        assert!(!written.contains(['\x1b', '\r']), "{written:?}");
+        writeln!(self.shown, "$ pinnace {line} 2>&1 | cat\n{written}").unwrap();
+    }
+}
+
+/// Checks that each command in backquotes is one. A word in capitals stands for a value, and a verb alone only names it.
+pub(super) fn assert_hints_parse(text: &str) {
+    for command in text.lines().flat_map(|line| line.split('`').skip(1).step_by(2)) {
+        let words = shell_words(command);
+        if words.len() < 3 || words[0] != "pinnace" || command.contains(['…', '\\']) {
+            continue;
+        }
+        let is_placeholder = |word: &str| word.bytes().all(|byte| byte.is_ascii_uppercase());
+        let words: Vec<&str> = words.iter().map(|word| if is_placeholder(word) { "1" } else { word }).collect();
+        assert_eq!(check_arguments(&words), Ok(()), "`{command}` in:\n{text}");
+    }
+}
+
+fn shell_words(command: &str) -> Vec<String> {
+    let mut is_quoted = false;
+    let words = command.split(|letter| {
+        is_quoted ^= letter == '\'';
+        letter == ' ' && !is_quoted
+    });
+    words.filter(|word| !word.is_empty()).map(|word| word.replace('\'', "")).collect()
+}
+
+#[test]
+#[should_panic(expected = "--no-such-flag")]
+fn a_hint_that_does_not_parse_is_noticed() {
+    assert_hints_parse("hint: `pinnace rollback shop --no-such-flag` helps");
+}
