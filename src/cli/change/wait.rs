@@ -136,10 +136,6 @@ pub async fn run(cli: &CliContext, args: &WaitArgs) -> Result<Exit, Failure> {
     let ids: Vec<ServiceId> = rows.keys().cloned().collect();
     let mut report =
         json!({ "group": group, "outcome": outcome.label(), "failures": [], "recorded": [], "rollback": null });
-    if outcome == Outcome::Failed && stores_releases(&session).await {
-        // What crashes may be a release already.
-        releases::mark_crashes(&session, &world, &group).await;
-    }
     if outcome == Outcome::Done {
         let watched = rows.values().map(|row| row.name.clone()).collect();
         if stores_releases(&session).await

@@ -1,15 +1,15 @@
 //! The rollback that Docker itself made last in a service, after a failed update or for `docker service rollback`. The engine shows it
-//! until the next write to the service.
+//! until the next write to the service; after that, only its events do.
 
 use crate::history::{CandidateSource, Revision, describe_edits};
 use crate::journal::ChangeEntry;
 use crate::plan::StepState;
 use crate::reference::{apart, same};
-use crate::swarm::{GroupKey, RollbackOrigin, Service, SpecDifference, Task};
+use crate::swarm::{GroupKey, RollbackOrigin, Service, SpecDifference, Task, UpdateState};
 use crate::text::clean;
 use crate::time::Time;
 use crate::timeline::limits::SLACK;
-use crate::world::World;
+use crate::world::{ServiceEventKind, World};
 
 #[derive(Clone, Debug)]
 pub struct DockerRollback<'a> {
@@ -77,6 +77,22 @@ impl<'a> DockerRollback<'a> {
             RollbackOrigin::Client => format!("`docker service rollback` undid the last update{what}"),
         })
     }
+}
+
+/// Returns whether a write that replaced no task, such as a scaling, has cleared the engine's account of the last rollout.
+pub(crate) fn has_forgotten_rollout(service: &Service) -> bool {
+    service.update.is_none() && service.previous.is_some() && !service.has_new_revision()
+}
+
+/// Returns whether the events show that this rollout was a rollback.
+pub(crate) fn has_forgotten_rollback(world: &World, service: &Service) -> bool {
+    if !has_forgotten_rollout(service) {
+        return false;
+    }
+    let mut events = world.remembered_events().iter().rev().filter(|event| event.service == service.id);
+    let last =
+        events.find_map(|event| if let ServiceEventKind::Rollout(state) = &event.kind { Some(state) } else { None });
+    matches!(last, Some(UpdateState::RollbackStarted | UpdateState::RollbackPaused | UpdateState::RollbackCompleted))
 }
 
 /// Returns whether a change was taking something back when the service's last update began.

@@ -1,5 +1,6 @@
 //! What a service had before its last deploy, which is what `docker service rollback` restores. A rollback is no deploy.
 
+use super::docker_rollback::has_forgotten_rollback;
 use super::revisions::before_relabelling;
 use super::service_steps::unit_of;
 use super::{Revision, RollbackTarget, TargetSearch, revisions};
@@ -12,7 +13,7 @@ use crate::world::World;
 
 /// Returns whether the last write to a service took something back, whoever made it.
 pub(crate) fn has_gone_back(world: &World, group: &GroupKey, service: &Service) -> bool {
-    if service.rollback().is_some() {
+    if service.rollback().is_some() || (has_forgotten_rollback(world, service) && !service.is_relabelled()) {
         return true;
     }
     for entry in world.history(group).newest_first() {

@@ -42,6 +42,7 @@ pub use candidates::{
 pub(crate) use deploy_origin::deploy_origin;
 pub(crate) use deploys::{NewestDeploy, Together, Write};
 pub use docker_rollback::DockerRollback;
+pub(crate) use docker_rollback::has_forgotten_rollout;
 pub(crate) use earlier_orders::earlier_orders;
 pub(crate) use edit_description::{changed_amounts, part_words};
 pub use edit_description::{describe_edits, field_word};

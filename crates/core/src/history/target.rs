@@ -15,6 +15,7 @@ use super::revisions::{has_own_trouble, is_failing, last_good, revisions};
 use super::rewrites::before_rewrite;
 use super::rollback_target::RollbackTarget;
 use crate::history::candidates::{needs_events, replaced_targets};
+use crate::history::docker_rollback::has_forgotten_rollback;
 use crate::history::external_event_detection::external_deploy;
 use crate::history::service_steps::{CandidateSource, undone, unit_of};
 use crate::history::{RolledBack, Write, evidence};
@@ -173,7 +174,8 @@ fn took_out(world: &World, group: &GroupKey, service: &Service, change: &ChangeI
 
 /// Returns whether Docker has taken the last update of a service back, or is doing so, and what it restores does not fail.
 pub(crate) fn is_mended_by_docker(world: &World, group: &GroupKey, service: &Service) -> bool {
-    if DockerRollback::of(world, group, service).is_none() || has_own_trouble(world, service) {
+    let has_gone_back = DockerRollback::of(world, group, service).is_some() || has_forgotten_rollback(world, service);
+    if !has_gone_back || has_own_trouble(world, service) {
         return false;
     }
     let has_crashed_since =

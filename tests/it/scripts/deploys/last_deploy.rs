@@ -51,7 +51,7 @@ async fn without_an_earlier_image_the_last_deploy_is_undone_once() {
 async fn dockers_rollback_is_not_flipped_back() {
     for edit in [Some(LABEL), Some(PORT), Some(VARIABLE), None] {
         let (swarm, operator) = site().await;
-        let before = specs(&swarm).await;
+        let mut before = specs(&swarm).await;
         match edit {
             Some(edit) => edit_web(&swarm, edit).await,
             None => edit_web(&swarm, new_image(&swarm)).await,
@@ -63,10 +63,17 @@ async fn dockers_rollback_is_not_flipped_back() {
             world.update_service("shop_web", update).unwrap();
         });
         pass(700).await;
-        for target in ["shop", "shop_web"] {
-            for option in ["--whole-deploy", "--with=all", "--last-deploy"] {
-                let said = run(&operator, &["rollback", target, option, "--ack"]).await.exit(0);
-                assert_eq!(specs(&swarm).await, before, "{said:?}");
+        // Another write clears the engine's account of the rollback.
+        for replicas in [None, Some(3)] {
+            if let Some(count) = replicas {
+                edit_web(&swarm, |spec| spec["Mode"]["Replicated"]["Replicas"] = json!(count)).await;
+                before.get_mut("shop_web").unwrap()["Mode"]["Replicated"]["Replicas"] = json!(count);
+            }
+            for target in ["shop", "shop_web"] {
+                for option in ["--whole-deploy", "--with=all", "--last-deploy"] {
+                    let said = run(&operator, &["rollback", target, option, "--ack"]).await.exit(0);
+                    assert_eq!(specs(&swarm).await, before, "{said:?}");
+                }
             }
         }
     }
@@ -139,6 +146,14 @@ async fn the_key_undoes_the_last_deploy_whole() {
         desk.wait("its end", 120, |text| text.contains("Done.")).await;
         assert_eq!(specs(&swarm).await, before, "{row} {has_image}");
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_last_update_of_a_policy_is_named_beside_an_earlier_edit() {
+    let (swarm, operator) = site().await;
+    edit_web(&swarm, VARIABLE).await;
+    edit_web(&swarm, |spec| spec["UpdateConfig"] = json!({ "Parallelism": 7 })).await;
+    says(&run(&operator, &["rollback", "shop_web"]).await, &["`docker service rollback shop_web`", "`--with all`"]);
 }
 
 #[tokio::test(start_paused = true)]

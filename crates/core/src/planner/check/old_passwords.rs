@@ -2,14 +2,17 @@
 
 use crate::diagnosis::cause::breaks_others;
 use crate::finding::{Code, Finding, Severity};
+use crate::history::{RollbackTarget, SkippedDeploy, is_previous};
 use crate::planner::{Inputs, about};
 use crate::swarm::{Service, SpecPart, part_differences};
 use crate::text::{Control, Hint, clean, quoted};
 
-/// Warns if a service that has the `present` parts would get a password which a spec that worked had replaced.
+/// Warns if a service that has the `present` parts would get a password which a spec that worked had replaced. The `target` parts
+/// come from `way`.
 pub(crate) fn check(
     input: &Inputs<'_>,
     service: &Service,
+    way: Option<&RollbackTarget>,
     present: &[SpecPart],
     target: &[SpecPart],
 ) -> Option<Finding> {
@@ -26,7 +29,10 @@ pub(crate) fn check(
     let is_failed_deploy = !input.options.rollback.failed.is_empty()
         || input.members().any(|member| world.is_unsettled(member))
         || breaks_others(world, service);
-    if !is_failed_deploy {
+    // The present password may be older than the deploys that failed.
+    let skips_deploy =
+        |way| !is_previous(service, way) && SkippedDeploy::find(world, input.group, service, way).is_some();
+    if !is_failed_deploy || way.is_some_and(skips_deploy) {
         old.extend(replaced(present, target));
     }
     old.retain(|part| present.iter().all(|now| now.key != part.key || now.password() != part.password()));

@@ -15,7 +15,7 @@ async fn fail_twice(swarm: &Swarm) {
 
 #[tokio::test(start_paused = true)]
 async fn a_release_that_crashes_later_is_marked_and_passed_over() {
-    for witness in [&["record"][..], &["wait", "shop"], &[]] {
+    for witness in [&["record"][..], &["wait", "shop"], &["status"], &["why", "shop_api"], &[]] {
         let (swarm, operator) = enabled().await;
         let good = specs(&swarm).await;
         run(&operator, &["set", "shop_api", "--env-add=SIM_BEHAVIOUR=exit-after:25:1"]).await.exit(0);
@@ -39,6 +39,16 @@ async fn a_release_that_crashes_later_is_marked_and_passed_over() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_read_only_witness_marks_nothing() {
+    let (swarm, operator) = enabled().await;
+    run(&operator, &["set", "shop_api", "--env-add=SIM_BEHAVIOUR=exit-after:25:1"]).await.exit(0);
+    pass(100).await;
+    let witness = swarm.at("node-2");
+    says(&run(&witness, &["status", "--read-only"]).await, &["crashes in"]);
+    assert!(witness.writes().is_empty());
+}
+
+#[tokio::test(start_paused = true)]
 async fn a_crash_loop_for_want_of_another_service_marks_nothing() {
     let (swarm, operator) = enabled().await;
     run(&operator, &["set", "shop_api", "--env-add=SIM_USES=web:1"]).await.exit(0);
@@ -51,18 +61,23 @@ async fn a_crash_loop_for_want_of_another_service_marks_nothing() {
 
 #[tokio::test(start_paused = true)]
 async fn a_deploy_that_may_have_worked_is_not_skipped_unasked() {
-    let deploys: [fn(&Swarm); 2] =
-        [|swarm| set_tag(swarm, "shop_api", "2"), |swarm| set_variables(swarm, "shop_api", &["PASSWORD=new"])];
-    for unseen_deploy in deploys {
+    type Deploy = fn(&Swarm);
+    let deploys: [(Deploy, &[&str]); 2] = [
+        (|swarm| set_tag(swarm, "shop_api", "2"), &[]),
+        (|swarm| set_variables(swarm, "shop_api", &["PASSWORD=new"]), &["old-password"]),
+    ];
+    for (unseen_deploy, passwords) in deploys {
+        let expected = [passwords, &["skips-deploy"]].concat();
         let (swarm, operator) = enabled().await;
         pass(60).await;
         unseen_deploy(&swarm);
         pass(60).await;
         set_tag(&swarm, "shop_api", "crash");
         pass(90).await;
-        assert_eq!(warnings(&operator, &["rollback", "shop"]).await, ["skips-deploy"]);
+        assert_eq!(warnings(&operator, &["rollback", "shop"]).await, expected);
         fail_twice(&swarm).await;
-        assert_eq!(warnings(&operator, &["rollback", "shop"]).await, ["skips-deploy"]);
+        assert_eq!(warnings(&operator, &["rollback", "shop"]).await, expected);
+        assert_eq!(warnings(&operator, &["rollback", "shop", "--release=1"]).await, passwords);
     }
 }
 

@@ -1,7 +1,8 @@
 //! What the restore of a release leaves as it is, and what it lacks. Its steps are those of any deploy.
 
 use crate::finding::{Code, Finding, Severity};
-use crate::history::{self, returned};
+use crate::history::{self, CandidateSource, RollbackTarget, returned};
+use crate::image::registry::FactQuery;
 use crate::journal::{Release, SpecOutline};
 use crate::plan::{
     LostResource, Pace, PaceChoice, Proposal, ProposedRelease, ProposedService, Resource, Rotation, ServiceFate,
@@ -38,6 +39,10 @@ pub(super) fn explain(
     for proposed in &proposal.services {
         let service = &proposed.after;
         if proposed.fate != ServiceFate::Unchanged {
+            if input.world.state(&service.id).is_trouble() && !input.world.knows_service_events() {
+                // They show whether a deploy since the release has worked.
+                draft.wants.insert(FactQuery::EngineEvents);
+            }
             draft.findings.extend(doubts(input, proposed, restored.choice.number));
         }
         draft.findings.extend(newer_data(input, service));
@@ -90,7 +95,12 @@ fn doubts(input: &Inputs<'_>, proposed: &ProposedService, number: u64) -> Vec<Fi
     let service = &proposed.after;
     let releases = input.world.releases(input.group);
     let present = releases.present(&service.name).map_or(&[][..], |spec| &spec.content.template.parts);
-    let mut found = Vec::from_iter(old_passwords::check(input, service, present, &proposed.content.template.parts));
+    let now = input.world.services.get(&service.id);
+    let revisions = now.map(|now| history::revisions(input.world, input.group, now)).unwrap_or_default();
+    let way =
+        revisions.iter().find(|revision| revision.source == CandidateSource::Release(number)).map(RollbackTarget::from);
+    let target = &proposed.content.template.parts;
+    let mut found = Vec::from_iter(old_passwords::check(input, now.unwrap_or(service), way.as_ref(), present, target));
     if releases
         .find(number)
         .and_then(|release| release.service(&service.name))

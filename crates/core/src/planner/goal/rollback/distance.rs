@@ -55,9 +55,9 @@ pub(super) fn check(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service
         Some(SkippedDeploy::Previous(previous)) => {
             (name(&previous.places.image), choose(format!("--to {}", previous.id())))
         }
-        // Unlike `--to`, a pin still works once the engine has forgotten its events.
+
         Some(SkippedDeploy::Image(image)) => {
-            (name(&image), choose(format!("pinnace apply {} --pin {}", quoted(&service.name), quoted(&image))))
+            (name(&image), choose(format!("pinnace rollback {} --to {}", quoted(&service.name), quoted(&image))))
         }
         Some(SkippedDeploy::Edit(at)) => (
             format!("an update from {} ago", age(input.now.since(at))),

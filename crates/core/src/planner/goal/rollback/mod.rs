@@ -16,7 +16,8 @@ use crate::diagnosis::cause::is_innocent;
 use crate::finding::{Code, Finding, Severity};
 use crate::history::{
     CandidateSource, DockerRollback, RollbackTarget, before_last_edit, claimed_by, describe_edits, evidence,
-    has_gone_back, has_own_trouble, is_known_beside_journal, is_previous, queries, undoes_rollback,
+    has_forgotten_rollout, has_gone_back, has_own_trouble, is_known_beside_journal, is_previous, queries,
+    undoes_rollback,
 };
 use crate::image::registry::FactQuery;
 use crate::plan::{Note, RollbackChoice, Scope, Step, StepAction, StepParts};
@@ -81,6 +82,11 @@ pub(crate) fn back(input: &Inputs<'_>, draft: &mut Draft<'_>, scope: &Scope, to:
     survey(input, draft, input.group, |service| scope.names(&service.member, &service.name));
     if to.is_none() {
         want_causes(input, draft, scope);
+        // What ran before a healthy service's present revision may be what Docker took out.
+        let may_flip_back = |service| has_forgotten_rollout(service) && !has_own_trouble(input.world, service);
+        if !input.world.knows_service_events() && input.members_in(scope).any(may_flip_back) {
+            draft.wants.insert(FactQuery::EngineEvents);
+        }
     }
     for service in input.members_in(scope).filter(|service| service.has_scheduler()) {
         draft.wants.extend(unread_history(input, service));
@@ -158,7 +164,7 @@ fn explain_left_out(input: &Inputs<'_>, draft: &mut Draft<'_>, scope: &Scope, wa
     left.retain(|service| ways.iter().all(|(going, _)| going.id != service.id));
     let failing = left.iter().copied().filter(|service| world.state(&service.id).is_trouble());
     draft.findings.extend(failing.filter_map(built_again));
-    let mut offer = match left[..] {
+    let settings = match left[..] {
         [only] if !world.state(&only.id).is_trouble() => edits::settings_hint(input, only),
         _ => None,
     };
@@ -170,6 +176,7 @@ fn explain_left_out(input: &Inputs<'_>, draft: &mut Draft<'_>, scope: &Scope, wa
             .filter(|one| !is_spared(input, draft, scope, one))
             .collect(),
     };
+    let mut offer = None;
     let mut restores = false;
     for service in offered {
         if has_gone_back(world, input.group, service) && !has_own_trouble(world, service) {
@@ -197,6 +204,10 @@ fn explain_left_out(input: &Inputs<'_>, draft: &mut Draft<'_>, scope: &Scope, wa
     if restores {
         return;
     }
+    let offer = match (settings, offer) {
+        (Some(settings), Some(parts)) => Some(settings + "; before that, " + parts),
+        (settings, parts) => settings.or(parts),
+    };
     let findings = dead_end_findings(input, scope, dead_ends, !ways.is_empty(), offer.as_ref());
     // An error says already that the way back is gone.
     if findings.iter().all(|finding| finding.severity != Severity::Error) {

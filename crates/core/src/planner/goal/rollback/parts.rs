@@ -103,7 +103,7 @@ pub(crate) fn choose_parts(
     let parts = StepParts { list, source: source.copy(with_outer), found_in, restore };
     check_parts(input, draft, service, &parts, &lost, is_source || has_run);
     let template = mixed_parts(&present.template.parts, &taken, true);
-    draft.findings.extend(old_passwords::check(input, service, &present.template.parts, &template));
+    draft.findings.extend(old_passwords::check(input, service, Some(way), &present.template.parts, &template));
     let result = if restores { projected(service, source, &taken, to.text) } else { service.clone() };
     Some(ChosenParts { parts, places, result })
 }
