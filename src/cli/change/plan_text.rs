@@ -124,7 +124,9 @@ impl PlanView<'_> {
             let names: Vec<String> = steps.iter().map(|step| self.name(step)).collect();
             let most = if self.naming == Naming::Short { NAMED } else { usize::MAX };
             let mut heading = Tone::Strong.of(join_names(&names, most));
-            if let Some(effect) = effect(section.mark, &steps).filter(|_| is_first_mention) {
+            let exact = steps.first().filter(|_| self.detail == Detail::Full && section.mark != Mark::Blocked);
+            let exact = exact.map(|step| step.describe_effect()).filter(|effect| !effect.is_empty());
+            if let Some(effect) = exact.or_else(|| effect(section.mark, &steps)).filter(|_| is_first_mention) {
                 heading = heading + Tone::Quiet.of(format!(" · {effect}"));
             }
             table.line(section.mark.sign(), heading);
@@ -174,7 +176,7 @@ impl PlanView<'_> {
             }
         }
         for part in step.parts().iter().filter(|part| !(part.is_image() && part.is_taken)) {
-            add(&part.word, self.part(part));
+            add(&part.word, part_text(part));
         }
         for change in &entry.changes {
             add(&change.word, Text::from(&change.detail));
@@ -215,16 +217,16 @@ impl PlanView<'_> {
         let name = Text::from(if name.is_empty() { name } else { name + " " });
         if from == to { name + to } else { name + from + " → " + Tone::Strong.of(to) }
     }
+}
 
-    /// Says what becomes of a part of a rollback, with the option that decides otherwise.
-    fn part(&self, part: &PlannedPart) -> Text {
-        let detail = Text::from(if part.detail.is_empty() { String::new() } else { format!("{} ", part.detail) });
-        let option = |flag: &str| Tone::Quiet.of(format!(" ({flag} {})", quoted(&part.name())));
-        match (&part.obstacle, part.is_taken) {
-            (Some(_), _) => detail + Tone::Warning.of(part.fate()),
-            (None, true) => detail + part.fate() + option("--without"),
-            (None, false) => detail + part.fate() + option("--with"),
-        }
+/// Says what becomes of a part of a rollback, with the option that decides otherwise.
+fn part_text(part: &PlannedPart) -> Text {
+    let detail = Text::from(if part.detail.is_empty() { String::new() } else { format!("{} ", part.detail) });
+    let option = |flag: &str| Tone::Quiet.of(format!(" ({flag} {})", quoted(&part.name())));
+    match (&part.obstacle, part.is_taken) {
+        (Some(_), _) => detail + Tone::Warning.of(part.fate()),
+        (None, true) => detail + part.fate() + option("--without"),
+        (None, false) => detail + part.fate() + option("--with"),
     }
 }
 

@@ -17,7 +17,7 @@ use pinnace_engine::text_files::{FileKind, is_standard_stream, name_of, read_tex
 use super::plan_text;
 use crate::cli::args::{PlanArgs, ViaArg};
 use crate::cli::connect::session::Session;
-use crate::cli::{Exit, Failure, Out, usage};
+use crate::cli::{Exit, Failure, usage};
 use crate::out::Stream;
 
 /// A plan with the goal and the options that it was made from.

@@ -247,12 +247,11 @@ impl Printer<'_> {
         let share = ChangeAdvance::of(self.plan, progress, times).share;
         let cells = |count: u64| usize::try_from(count).unwrap_or(0);
         let full = cells(share * BAR / WHOLE);
-        let state = match progress.steps.iter().position(|step| step.failure.is_some()) {
-            Some(failed) => Tone::Bad.of(format!("✖ {} failed", self.name(failed))),
-            None => {
-                let bar = Tone::Good.of("━".repeat(full)) + Tone::Quiet.of("─".repeat(cells(BAR).saturating_sub(full)));
-                bar + format!(" {:>3} %", share * 100 / WHOLE)
-            }
+        let state = if let Some(failed) = progress.steps.iter().position(|step| step.failure.is_some()) {
+            Tone::Bad.of(format!("✖ {} failed", self.name(failed)))
+        } else {
+            let bar = Tone::Good.of("━".repeat(full)) + Tone::Quiet.of("─".repeat(cells(BAR).saturating_sub(full)));
+            bar + format!(" {:>3} %", share * 100 / WHOLE)
         };
         let mut open = progress.steps.iter().enumerate().filter(|(_, step)| step.ended.is_none());
         let phase = open.find_map(|(at, step)| {

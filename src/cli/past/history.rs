@@ -147,7 +147,7 @@ pub async fn logged_changes(session: &Session, swarm: &str) -> BTreeMap<ChangeId
         Err(error) => (Vec::new(), vec![error.to_string()]),
     };
     for warning in warnings.iter().take(WARNINGS) {
-        session.out.warn(&warning.to_string(), "");
+        session.out.warn(warning, "");
     }
     if warnings.len() > WARNINGS {
         session.out.warn(&format!("{} more lines are left out", warnings.len() - WARNINGS), "");

@@ -188,7 +188,7 @@ fn back_by_keys(lab: &Lab, old: &Image) {
     terminal.press("ggG");
     terminal.press("R");
     let stay = format!("to start, {} task", tasks.len());
-    terminal.wait("the plan back", soon, |text| text.contains("up to date") && text.contains(&stay));
+    terminal.wait("the plan back", soon, |text| text.contains("not applied yet") && text.contains(&stay));
     terminal.choose("apply");
     terminal.wait("the outcome", limit(60), |text| text.contains("Done."));
     is_back(lab, &group, &before, &tasks);

@@ -2,22 +2,31 @@
 
 use std::fmt::Write as _;
 
+use pinnace::cli::{Out, Transcript, run_on};
+
 use super::databases::pass;
 use super::diagnosis::demo_world::cluster;
+use super::output::screen_of;
 use crate::sources::{read, root};
+
+const COLUMNS: usize = 100;
 
 /// Runs the page's commands after those of `setup`, which the page does not show.
 async fn example(page: &str, nth_cluster: usize, setup: &[&str]) {
-    let page = format!("docs/{page}.md");
+    let is_log = page == "ci";
+    let page = if page == "README" { "README.md".to_owned() } else { format!("docs/{page}.md") };
     let (_swarm, operator) = cluster(nth_cluster, "mgr-1");
     pass(20).await;
     let run = async |line: &str| {
-        let words: Vec<&str> =
-            line.split(' ').map(|word| if word == "stack.yml" { "tests/guides/stack.yml" } else { word }).collect();
-        operator.run(&words).await
+        let line = format!("pinnace {}", line.replace(" stack.yml", " tests/guides/stack.yml"));
+        let transcript = if is_log { Transcript::pipe() } else { Transcript::terminal(COLUMNS) };
+        let words: Vec<&str> = line.split(' ').collect();
+        let exit = run_on(&words, Out::Transcript(transcript.clone()), operator.given.clone()).await;
+        (exit as i32, screen_of(&transcript.text()))
     };
     for line in setup {
-        run(line).await.exit(0);
+        let (code, screen) = run(line).await;
+        assert_eq!(code, 0, "{screen}");
         pass(600).await;
     }
     let text = read(&page).unwrap();
@@ -25,9 +34,9 @@ async fn example(page: &str, nth_cluster: usize, setup: &[&str]) {
     let (shown, after) = rest.split_once("```").unwrap();
     let mut made = String::new();
     for line in shown.lines().filter_map(|line| line.strip_prefix("$ pinnace ")) {
-        let said = run(line).await;
-        assert!(!said.out.is_empty(), "{said:?}");
-        write!(made, "$ pinnace {line}\n{}{}", said.out, said.err).unwrap();
+        let (code, screen) = run(line).await;
+        assert!(!screen.is_empty() && code != 2, "{line}: {screen}");
+        write!(made, "$ pinnace {line}\n{screen}").unwrap();
     }
     // A user has neither the test's cluster nor its folder.
     let made = made.replace(" --context given", "").replace("\ngiven ", "\nprod  ").replace("tests/guides/", "");
@@ -52,7 +61,7 @@ async fn each_guide_begins_with_real_output() {
 #[tokio::test(start_paused = true)]
 #[ignore = "needs docker"]
 async fn the_guides_for_deploys_begin_with_real_output() {
-    for page in ["deploys", "ci"] {
+    for page in ["README", "deploys", "ci"] {
         example(page, 0, &["deploy -c tests/guides/earlier.yml blog"]).await;
     }
 }

@@ -30,7 +30,7 @@ fn pin(terminal: &mut Terminal, group: &Group, old: &str, new: &str) {
     terminal.press("\x1b");
     terminal.wait("reading again", SOON, |text| text.contains("P plan"));
     terminal.press("P");
-    terminal.wait("the plan", SOON, |text| text.contains("up to date"));
+    terminal.wait("the plan", SOON, |text| text.contains("not applied yet"));
 }
 
 #[test]
@@ -97,7 +97,7 @@ pub fn there_and_back(lab: &Lab, kind: &str, open: impl FnOnce((u16, u16), &str)
     });
     terminal.press("gg");
     terminal.press("R");
-    terminal.wait("the plan back", SOON, |text| text.contains("rollback  ") && text.contains("up to date"));
+    terminal.wait("the plan back", SOON, |text| text.contains("rollback  ") && text.contains("not applied yet"));
     terminal.press("s");
     terminal.choose("apply");
     terminal.wait("the outcome", Duration::from_secs(60), |text| text.contains("Done."));
@@ -128,7 +128,7 @@ fn a_terminal_that_nobody_reads_holds_no_change_up() {
     terminal.filter(&group.name, |text| text.contains("3 shown") && text.contains("3/3"));
     terminal.press("gg");
     terminal.press("R");
-    terminal.wait("the plan back", SOON, |text| text.contains("up to date") && text.contains("3 services"));
+    terminal.wait("the plan back", SOON, |text| text.contains("not applied yet") && text.contains("3 services"));
     terminal.choose("apply");
     wait_for("the claim", 10, || (!group.slots().is_empty()).then_some(()));
     terminal.leave_unread(true);

@@ -238,7 +238,7 @@ impl Progress {
     }
 
     /// Returns whether a step that has the new spec can return to one that was not failing.
-    pub fn has_way_back(&self, plan: &Plan) -> bool {
+    pub(crate) fn has_way_back(&self, plan: &Plan) -> bool {
         // A failed rollback has restored the old spec.
         let is_back = |step: &StepProgress| step.state == StepState::Failed && step.direction == Direction::Back;
         let mut steps = self.steps.iter().enumerate();

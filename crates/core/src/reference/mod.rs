@@ -206,7 +206,7 @@ impl ImageRef {
     }
 
     /// Returns whether a text has its tag, in full or shortened, and either no name, its repository or the last part of that.
-    pub fn is_tagged_as(&self, shown: &str) -> bool {
+    pub(crate) fn is_tagged_as(&self, shown: &str) -> bool {
         let (name, typed) = shown.rsplit_once(':').unwrap_or((self.name(), shown));
         [self.repository(), self.name()].contains(&name)
             && self.tag.as_ref().is_some_and(|tag| commit::names_tag(typed, tag))

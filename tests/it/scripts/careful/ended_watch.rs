@@ -10,13 +10,15 @@ async fn second_fix(operator: &Operator, service: &str) -> Desk {
     let mut desk = Desk::configured(&operator.given, (120, 40), &settings);
     desk.wait("the first screen", 10, |text| text.contains("shop")).await;
     desk.press("/ w e b enter end d");
-    desk.wait("the first plan", 10, |text| text.contains("Redeploy shop_web") && text.contains("up to date")).await;
+    desk.wait("the first plan", 10, |text| text.contains("Redeploy shop_web") && text.contains("not applied yet"))
+        .await;
     desk.press("a");
     desk.idle(3).await;
     desk.press("esc esc /");
     desk.type_in(service);
     desk.press("enter end d");
-    desk.wait("the second plan", 10, |text| text.contains("h open the change") && text.contains("up to date")).await;
+    desk.wait("the second plan", 10, |text| text.contains("h open the change") && text.contains("not applied yet"))
+        .await;
     desk
 }
 

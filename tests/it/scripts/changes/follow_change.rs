@@ -94,7 +94,7 @@ async fn the_tasks_from_before_a_redeploy_do_not_count_as_new() {
     desk.press("/");
     desk.type_in("cron-box");
     desk.press("enter d");
-    desk.wait("the plan", 20, |text| text.contains("up to date")).await;
+    desk.wait("the plan", 20, |text| text.contains("not applied yet")).await;
     desk.press("w a");
     desk.wait("the first task", 60, |text| text.contains("0 of 1 tasks run as planned;")).await;
     assert!(desk.text().contains("% · 0 of 1 new tasks run"), "{}", desk.text());

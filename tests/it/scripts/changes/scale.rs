@@ -255,14 +255,17 @@ async fn by_keys_there_and_back() {
         desk.press("enter");
         desk.wait("the service alone", 10, |text| text.contains("1 shown")).await;
         desk.press("g g + +");
-        desk.wait("the plan", 10, |text| text.contains("3 replicas → 5 replicas") && text.contains("up to date")).await;
+        desk.wait("the plan", 10, |text| text.contains("3 replicas → 5 replicas") && text.contains("not applied yet"))
+            .await;
         desk.press("- a");
         desk.wait("the outcome", 120, |text| text.contains("Done.")).await;
         assert_eq!(replicas(&swarm, "web").await, 4);
         desk.idle(2).await;
         desk.press("R");
-        desk.wait("the plan back", 10, |text| text.contains("4 replicas → 3 replicas") && text.contains("up to date"))
-            .await;
+        desk.wait("the plan back", 10, |text| {
+            text.contains("4 replicas → 3 replicas") && text.contains("not applied yet")
+        })
+        .await;
         desk.press("a");
         desk.wait("the outcome", 120, |text| text.contains("Done.")).await;
         assert_eq!(swarm.spec("web").await, before);

@@ -251,7 +251,7 @@ async fn holds(case: &'static Case) {
     let whole = |text: &str| squeezed(text).contains(&squeezed(&message)) && shown.is_match(&squeezed(text));
     let mut desk = set.open(case).await;
     if matches!(case.at, At::Plan | At::Back) && case.weight == "info" {
-        desk.wait("the plan", 60, |text| text.contains("up to date")).await;
+        desk.wait("the plan", 60, |text| text.contains("not applied yet")).await;
         if !whole(&desk.text()) {
             desk.press("D");
         }

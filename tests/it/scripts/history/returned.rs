@@ -204,7 +204,7 @@ async fn the_row_needs_attention_until_a_key_accepts_it() {
         desk.run_action(Action::NextTrouble);
         desk.wait("the key", 10, |text| text.contains("A accept")).await;
         desk.press("A");
-        desk.wait("the plan", 30, |text| text.contains("up to date")).await;
+        desk.wait("the plan", 30, |text| text.contains("not applied yet")).await;
         assert!(desk.text().contains("accepts that 1.1.0 is back"), "{}", desk.text());
         desk.press("a");
         desk.wait("the outcome", 60, |text| text.contains("Done.") && text.contains("4 services healthy")).await;

@@ -119,11 +119,8 @@ impl Terminal {
     /// Runs a command, and returns the rows that it leaves.
     async fn run(&mut self, line: &str, code: i32) -> Vec<String> {
         let written = self.written(line, code, Transcript::terminal(COLUMNS)).await;
-        // It is wider than the verb was told, so that a row which is too long stays one.
-        let mut parser = vt100::Parser::new(400, 400, 0);
-        parser.process(written.replace('\n', "\r\n").as_bytes());
-        let screen = parser.screen().contents();
-        let rows: Vec<String> = screen.lines().map(|row| row.trim_end().to_owned()).collect();
+        let screen = screen_of(&written);
+        let rows: Vec<String> = screen.lines().map(str::to_owned).collect();
 
         assert!(written.contains("\x1b[0m"), "`{line}` has no colour:\n{screen}");
         for row in rows.iter().filter(|row| row.chars().count() > COLUMNS) {
@@ -140,6 +137,13 @@ impl Terminal {
         assert!(!written.contains(['\x1b', '\r']), "{written:?}");
         writeln!(self.shown, "$ pinnace {line} 2>&1 | cat\n{written}").unwrap();
     }
+}
+
+/// Returns what a terminal shows in the end. It is wider than any verb is told, so that a row which is too long stays one.
+pub(super) fn screen_of(written: &str) -> String {
+    let mut parser = vt100::Parser::new(400, 400, 0);
+    parser.process(written.replace('\n', "\r\n").as_bytes());
+    parser.screen().contents().lines().fold(String::new(), |screen, row| screen + row.trim_end() + "\n")
 }
 
 /// Checks that each command in backquotes is one. A word in capitals stands for a value, and a verb alone only names it.

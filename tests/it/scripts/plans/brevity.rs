@@ -21,7 +21,7 @@ async fn plan(swarm: &Swarm, keys: &str) -> Desk {
     desk.wait("the fleet", 10, |text| text.contains("web")).await;
     desk.pass(2000, |_| ()).await;
     desk.press(keys);
-    desk.wait("the plan", 30, |text| text.contains("up to date")).await;
+    desk.wait("the plan", 30, |text| text.contains("not applied yet")).await;
     desk
 }
 

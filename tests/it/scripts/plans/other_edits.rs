@@ -163,7 +163,7 @@ async fn a_rollback_without_a_target_names_the_edit() {
     let mut desk = Desk::open(&operator, (80, 24));
     desk_at(&mut desk, "cron-box").await;
     desk.press("R");
-    desk.wait("the edit", 10, |text| text.contains("up to date") && text.contains("SIM_BEHAVIOUR")).await;
+    desk.wait("the edit", 10, |text| text.contains("not applied yet") && text.contains("SIM_BEHAVIOUR")).await;
 }
 
 /// Lets something happen to `web` or its nodes; returns what it was.

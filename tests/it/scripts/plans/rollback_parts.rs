@@ -143,8 +143,8 @@ async fn the_footer_names_the_parts_and_space_leaves_one_out() {
         desk.wait("the target", 10, |text| text.contains("R undo MODE") && text.contains("s ago)")).await;
         println!("{}", desk.text());
         desk.press("R");
-        row(&mut desk, "up to date").await;
-        assert!(has_row(&desk.text(), "s · up to date") && has_row(&desk.text(), "[x] environment MODE restored"));
+        row(&mut desk, "not applied yet").await;
+        assert!(has_row(&desk.text(), "s · not applied yet") && has_row(&desk.text(), "[x] environment MODE restored"));
         desk.press("down");
         row(&mut desk, "space leave out").await;
         desk.press("space space space");
@@ -188,7 +188,7 @@ async fn a_healthy_service_is_offered_its_last_deploy_by_parts() {
     row(&mut desk, "[ ] environment MODE stays").await;
     desk.press("space");
     row(&mut desk, "[x] environment MODE restored").await;
-    row(&mut desk, "up to date").await;
+    row(&mut desk, "not applied yet").await;
     desk.press("a");
     row(&mut desk, "Done.").await;
     assert!(swarm.spec("site_web").await.contains("first-value"));
@@ -208,13 +208,13 @@ async fn one_key_adds_the_rest_of_the_deploy_and_one_replaces_all_at_once() {
     // A choice in a service that leaves the plan again must not block it.
     desk.press("A");
     row(&mut desk, "2 services").await;
-    row(&mut desk, "up to date").await;
+    row(&mut desk, "not applied yet").await;
     for down in ["g g down", "g g down down down down"] {
         desk.press(&format!("{down} space"));
     }
     desk.press("A");
     row(&mut desk, "Roll back site_web").await;
-    row(&mut desk, "up to date").await;
+    row(&mut desk, "not applied yet").await;
     assert!(!desk.text().contains("no such part"));
 
     desk.press("esc R");
@@ -282,7 +282,7 @@ async fn the_phases_of_a_step_that_is_taken_back_fit_80_columns() {
     let mut desk = Desk::configured(&operator.given, SIZES[0], "settle_seconds = 30\n");
     desk_at(&mut desk, "site_api").await;
     desk.press("d");
-    row(&mut desk, "up to date").await;
+    row(&mut desk, "not applied yet").await;
     desk.press("w a");
     row(&mut desk, "◐ starting").await;
     desk.press("R");

@@ -109,7 +109,7 @@ async fn undoing_a_rollback_needs_the_name_of_a_protected_cluster_in_verb_and_co
     desk.press("g g j B");
     desk.wait("both images", 30, |text| text.matches("available").count() >= 2).await;
     desk.press("g g j enter");
-    desk.wait("the plan", 20, |text| text.contains("undo rollback") && text.contains("up to date")).await;
+    desk.wait("the plan", 20, |text| text.contains("undo rollback") && text.contains("not applied yet")).await;
     desk.press("a");
     assert!(desk.text().contains("is protected: a change needs a reason"), "{}", desk.text());
     assert_eq!(operator.writes().len(), writes);

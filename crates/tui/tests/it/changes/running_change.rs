@@ -332,7 +332,7 @@ fn a_pause_names_what_else_needs_attention() {
         let learned = FactUpdate::Exists(asked, Fact::Known { value: true, at: NOW, via: FactSource::Engine });
         send(&mut state, Msg::QueryAnswered { cluster: ClusterId::FIRST, learned });
         let text = lines_of(&state).join("\n");
-        assert!(text.contains("the build that runs is not known") && text.contains("up to date"), "{text}");
+        assert!(text.contains("the build that runs is not known") && text.contains("not applied yet"), "{text}");
         press(&mut state, "w");
         state = scenario::applied(state);
         event(&mut state, ChangeEventKind::Unit { unit: 0, state: StepState::Done });
