@@ -3,6 +3,7 @@
 use pinnace_core::finding::{Finding, Severity};
 use pinnace_core::report::inspect::{LineTone, Section};
 
+use super::text::hanging;
 use super::{Table, Text, Tone};
 
 #[derive(Clone, Debug)]
@@ -113,11 +114,4 @@ impl Document {
         }
         lines
     }
-}
-
-/// Wraps a text beside its lead.
-pub(super) fn hanging(lead: &Text, text: &Text, room: Option<usize>) -> Vec<Text> {
-    let Some(room) = room else { return vec![lead.clone() + text.clone()] };
-    let leads = std::iter::once(lead.clone()).chain(std::iter::repeat(Text::blank(lead.width())));
-    leads.zip(text.wrapped(room.saturating_sub(lead.width()))).map(|(lead, line)| lead + line).collect()
 }

@@ -1,6 +1,6 @@
 //! Tables that fit a terminal. A pipe gets every cell whole.
 
-use super::document::hanging;
+use super::text::hanging;
 use super::{Text, Tone};
 
 const GAP: usize = 2;
@@ -19,6 +19,8 @@ pub enum Fit {
     /// It is wrapped, or goes below its row; only for the last column.
     Wrap,
     Cut,
+    /// It is cut like `Cut`, but keeps its end, which has the tag.
+    Image,
     /// It names a service or a node, and is cut last.
     Name,
     Whole,
@@ -114,9 +116,10 @@ impl Table {
             let left = widths[last].saturating_sub(excess(&widths));
             widths[last] = if left < NARROWEST_PROSE { 0 } else { left };
         }
-        for fit in [Fit::Cut, Fit::Name] {
+        for fits in [&[Fit::Cut, Fit::Image][..], &[Fit::Name]] {
             while excess(&widths) > 0 {
-                let columns = (0..widths.len()).filter(|at| self.columns[*at].1 == fit && widths[*at] > NARROWEST);
+                let columns =
+                    (0..widths.len()).filter(|at| fits.contains(&self.columns[*at].1) && widths[*at] > NARROWEST);
                 let Some(widest) = columns.max_by_key(|at| widths[*at]) else { break };
                 widths[widest] -= 1;
             }
@@ -132,7 +135,7 @@ impl Table {
                 (Fit::Wrap, 0) => return [vec![line], hanging(&Text::blank(self.indent + BELOW), cell, room)].concat(),
                 (Fit::Wrap, _) => return hanging(&line, cell, room),
                 _ => {
-                    let cell = cell.cut(*width);
+                    let cell = if *fit == Fit::Image { cell.cut_start(*width) } else { cell.cut(*width) };
                     let padding = Text::blank((width + GAP).saturating_sub(cell.width()));
                     line = line + cell + padding;
                 }
@@ -147,7 +150,7 @@ mod tests {
     use super::*;
 
     fn shown(room: Option<usize>) -> String {
-        let columns = [("SERVICE", Fit::Name), ("IMAGE", Fit::Cut), ("PORTS", Fit::Whole), ("ERROR", Fit::Wrap)];
+        let columns = [("SERVICE", Fit::Name), ("IMAGE", Fit::Image), ("PORTS", Fit::Whole), ("ERROR", Fit::Wrap)];
         let mut table = Table::new(0, &columns);
         table.row(["worker-notifications", "payments-gateway:main-20261225", "", "no space left on the node's disk"]);
         table.lines(room).iter().map(|line| line.render(false) + "\n").collect()
@@ -156,7 +159,7 @@ mod tests {
     #[test]
     fn prose_gives_way_first_and_names_last() {
         let all: Vec<String> = [None, Some(78), Some(60), Some(40), Some(30)].map(shown).into();
-        insta::assert_snapshot!(all.join("\n"), @"");
+        insta::assert_snapshot!(all.join("\n"));
     }
 
     #[test]

@@ -21,7 +21,7 @@ pub enum Tone {
     Warning,
     /// It has failed, or it is removed.
     Bad,
-    /// What can be typed. It is never broken, so that it can be copied.
+    /// What can be typed. It is broken only as a shell allows, so that it can be copied.
     Command,
 }
 
@@ -114,9 +114,21 @@ impl Text {
         cut
     }
 
-    /// Breaks it at blanks. A word that is wider than a line stays whole.
+    /// Takes cells from the beginning of its first part.
+    pub(super) fn cut_start(&self, cells: usize) -> Self {
+        let excess = self.width().saturating_sub(cells);
+        let mut cut = self.clone();
+        if let Some(first) = cut.0.first_mut().filter(|_| excess > 0) {
+            let kept = width(&first.text).saturating_sub(excess + 1);
+            let mut tails = first.text.char_indices().map(|(at, _)| &first.text[at..]);
+            first.text = format!("…{}", tails.find(|tail| width(tail) <= kept).unwrap_or_default());
+        }
+        cut
+    }
+
+    /// Breaks it at blanks. A word that is wider than a line stays whole, and such a command goes on after a backslash.
     pub(super) fn wrapped(&self, cells: usize) -> Vec<Self> {
-        let words = self.words();
+        let words: Vec<Word> = self.words().into_iter().flat_map(|word| word.continued(cells)).collect();
         let mut lines = Vec::new();
         for words in wrap_first_fit(&words, &[as_width(cells)]) {
             let mut line = Self::default();
@@ -166,6 +178,49 @@ struct Word {
     blanks: usize,
 }
 
+impl Word {
+    /// Splits a command that is wider than a line where a shell allows it: at blanks outside of quotes.
+    fn continued(self, cells: usize) -> Vec<Self> {
+        const MARK: &str = " \\";
+        if self.text.width() <= cells {
+            return vec![self];
+        }
+        let mut arguments = vec![Text::default()];
+        let mut quote = None;
+        for span in &self.text.0 {
+            for letter in span.text.chars() {
+                match (letter, quote) {
+                    (' ', None) => {
+                        arguments.push(Text::default());
+                        continue;
+                    }
+                    ('\'' | '"', None) => quote = Some(letter),
+                    _ if quote == Some(letter) => quote = None,
+                    _ => {}
+                }
+                if let Some(last) = arguments.last_mut() {
+                    last.push(span.tone, letter.encode_utf8(&mut [0; 4]));
+                }
+            }
+        }
+
+        let mut parts = Vec::new();
+        let mut part = Text::default();
+        for argument in arguments {
+            if part.is_empty() {
+                part = argument;
+            } else if part.width() + 1 + argument.width() + MARK.len() <= cells {
+                part = part + Tone::Command.of(" ") + argument;
+            } else {
+                parts.push(Self { text: part + Tone::Command.of(MARK), blanks: 1 });
+                part = argument;
+            }
+        }
+        parts.push(Self { text: part, blanks: self.blanks });
+        parts
+    }
+}
+
 impl Fragment for Word {
     fn width(&self) -> f64 {
         as_width(self.text.width())
@@ -184,15 +239,23 @@ fn as_width(cells: usize) -> f64 {
     u32::try_from(cells).unwrap_or(u32::MAX).into()
 }
 
+/// Wraps a text beside its lead.
+pub(super) fn hanging(lead: &Text, text: &Text, room: Option<usize>) -> Vec<Text> {
+    let Some(room) = room else { return vec![lead.clone() + text.clone()] };
+    let leads = std::iter::once(lead.clone()).chain(std::iter::repeat(Text::blank(lead.width())));
+    leads.zip(text.wrapped(room.saturating_sub(lead.width()))).map(|(lead, line)| lead + line).collect()
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
 
     #[test]
-    fn lines_break_at_blanks_but_not_in_a_command() {
+    fn lines_break_at_blanks_and_commands_as_in_a_shell() {
         for (text, expected) in [
             ("one two three four", &["one two", "three four"][..]),
-            ("run `pinnace why api`, then wait", &["run", "`pinnace why api`,", "then wait"]),
+            ("run `ls -l a`, then wait", &["run", "`ls -l a`,", "then wait"]),
+            ("run `echo a 'b c d' e` now", &["run", "`echo a \\", "'b c d' \\", "e` now"]),
             ("an odd ` stays text", &["an odd `", "stays text"]),
             ("  a  b", &["  a  b"]),
             ("日本語 日本語", &["日本語", "日本語"]),

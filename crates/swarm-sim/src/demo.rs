@@ -54,7 +54,7 @@ mod tests {
         let clusters = demo_world(1_795_000_000 * SECOND).unwrap();
         let [prod, edge, data] = [0, 1, 2].map(|at| &clusters[at].world);
         assert_eq!(prod.nodes().count() + edge.nodes().count(), 7);
-        assert_eq!(prod.services().count() + edge.services().count() + data.services().count(), 47);
+        assert_eq!(prod.services().count() + edge.services().count() + data.services().count(), 49);
         let mut short: Vec<&str> = prod
             .services()
             .filter(|service| {

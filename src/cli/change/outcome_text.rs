@@ -42,8 +42,10 @@ pub fn print(session: &Session, result: &ChangeResult<'_>, json: bool) {
     if is_done {
         return;
     }
-    let advice =
-        result.progress.steps.iter().filter_map(|step| step.failure.as_ref()).find(|failure| !failure.hint.is_empty());
+    // The program's own error says more than the advice for its kind of failure.
+    let is_quoted = |step: &Step| result.diagnosis(&step.name).is_some_and(|found| found.quotes_error);
+    let failures = result.plan.steps.iter().zip(&result.progress.steps).filter(|(step, _)| !is_quoted(step));
+    let advice = failures.filter_map(|(_, step)| step.failure.as_ref()).find(|failure| !failure.hint.is_empty());
     if let Some(failure) = advice.filter(|_| !json) {
         out.hint(&failure.hint);
     }
@@ -97,7 +99,11 @@ fn final_state(step: &Step, progress: &StepProgress) -> Option<(Tone, String)> {
     let is_minor = step.watches_client() || (step.object().is_some() && !step.changes_service());
     let tone = match progress.state {
         StepState::Untouched | StepState::Failed => return None,
-        StepState::Done if is_minor => return None,
+        StepState::Done
+            if is_minor || (progress.checked.is_none() && (step.node().is_some() || step.replicas().is_some())) =>
+        {
+            return None;
+        }
         StepState::Updating if progress.hold.stands() => return None,
         StepState::RolledBack if progress.is_refused => return None,
         StepState::Done | StepState::RolledBack if !progress.is_too_early() => Tone::Good,
@@ -159,7 +165,13 @@ fn command(session: &Session, result: &ChangeResult<'_>, action: NextAction) -> 
             }
         }
         NextAction::RollBack => format!("`pinnace rollback {change}{cluster}` undoes it"),
-        NextAction::RestartAll => format!("`pinnace redeploy {group}{cluster}` restarts all tasks"),
+        NextAction::RestartAll => match &plan.steps[..] {
+            [only] => format!("`pinnace redeploy {}{cluster}` restarts all its tasks", quoted(&only.name)),
+            _ => format!("`pinnace redeploy {group}{cluster}` restarts all tasks"),
+        },
+        NextAction::ChooseRevision(at) => {
+            format!("`pinnace history {}{cluster}` lists what it can go back to", quoted(&plan.steps[at].name))
+        }
         NextAction::KeepWatching => {
             format!("`pinnace wait {group}{cluster} --settle {}` keeps watching", RECENT.as_secs())
         }

@@ -3,9 +3,10 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use pinnace_core::finding::Severity;
+use pinnace_core::finding::{Finding, Severity};
 use pinnace_core::plan::{
-    Detail, Difference, ObjectStep, Plan, PlanDocument, PlannedPart, Rank, Step, StepAction, StepEntry, TaskImpact,
+    Detail, Difference, NodeAction, ObjectStep, Plan, PlanDocument, PlannedPart, Rank, Step, StepAction, StepEntry,
+    TaskImpact,
 };
 use pinnace_core::swarm::Naming;
 use pinnace_core::text::grouped_as_met;
@@ -69,7 +70,7 @@ impl PlanView<'_> {
 
         document.gap();
         for finding in content.findings.iter().filter(|finding| finding.leads()) {
-            document.finding(2, finding);
+            self.add_finding(finding, &mut document);
         }
 
         document.gap();
@@ -81,7 +82,7 @@ impl PlanView<'_> {
         document.gap();
         for finding in content.findings.iter().filter(|finding| finding.severity != Severity::Info && !finding.leads())
         {
-            document.finding(2, finding);
+            self.add_finding(finding, &mut document);
         }
         self.add_notes(&content, &mut document);
         document
@@ -103,15 +104,36 @@ impl PlanView<'_> {
         {
             document.paragraph(bullet.clone(), text);
         }
-        for info in content.findings.iter().filter(|finding| finding.severity == Severity::Info && !finding.leads()) {
-            if self.detail == Detail::Full {
-                document.finding(2, info);
-                continue;
-            }
-            let subject = if self.plan.implies_subject(info) { String::new() } else { format!("{}: ", info.subject) };
-            let hint = if info.hint.is_empty() { String::new() } else { format!("; {}", info.hint) };
-            document.paragraph(bullet.clone(), Tone::Plain.prose(format!("{subject}{}{hint}", info.message)));
+        let infos = content.findings.iter().filter(|finding| finding.severity == Severity::Info && !finding.leads());
+        if self.detail == Detail::Full {
+            return infos.for_each(|info| document.finding(2, info));
         }
+        let infos = infos.map(|info| {
+            let hint = if info.hint.is_empty() { String::new() } else { format!("; {}", info.hint) };
+            (format!("{}{hint}", info.message), info)
+        });
+        for (text, infos) in grouped_as_met(infos) {
+            let named = infos.into_iter().filter(|info| !self.plan.implies_subject(info));
+            let subjects: Vec<String> = named.map(|info| self.subject(info)).collect();
+            let text = if subjects.is_empty() { text } else { format!("{}: {text}", subjects.join(", ")) };
+            document.paragraph(bullet.clone(), Tone::Plain.prose(text));
+        }
+    }
+
+    fn add_finding(&self, finding: &Finding, document: &mut Document) {
+        document.finding(2, &Finding { subject: self.subject(finding), ..finding.clone() });
+    }
+
+    /// The brief plan in a terminal names services as its steps do, without the nodes that they run on.
+    fn subject(&self, finding: &Finding) -> String {
+        let step_of = |name: &String| self.plan.steps.iter().find(|step| step.name == *name && step.node().is_none());
+        let steps: Vec<&Step> = finding.services.iter().map(step_of).collect::<Option<_>>().unwrap_or_default();
+        let begins = |name: &String| !name.is_empty() && finding.subject.starts_with(name);
+        let is_about_steps = steps.iter().any(|step| begins(&step.member) || begins(&step.name));
+        if self.naming == Naming::Full || self.detail == Detail::Full || !is_about_steps {
+            return finding.subject.clone();
+        }
+        join_names(&steps.iter().map(|step| step.named(self.naming)).collect::<Vec<_>>(), NAMED)
     }
 
     fn steps(&self, content: &PlanDocument<'_>) -> Table {
@@ -172,7 +194,13 @@ impl PlanView<'_> {
             // A step that changes other parts need not name the image that stays.
             let is_alone = step.parts().is_empty() && entry.changes.is_empty();
             if difference.from != difference.to || is_alone {
-                add(difference.word, self.difference(step, difference));
+                let word = match step.node_action() {
+                    Some(NodeAction::Drain | NodeAction::Pause | NodeAction::Activate) => "availability",
+                    Some(NodeAction::Promote | NodeAction::Demote) => "role",
+                    Some(NodeAction::Remove) => "node",
+                    None => difference.word,
+                };
+                add(word, self.difference(step, difference));
             }
         }
         for part in step.parts().iter().filter(|part| !(part.is_image() && part.is_taken)) {
@@ -258,6 +286,7 @@ fn effect(mark: Mark, steps: &[&Step]) -> Option<String> {
     for effect in steps.iter().map(|step| step.effect) {
         sum.restarts = sum.restarts.saturating_add(effect.restarts);
         sum.starts = sum.starts.saturating_add(effect.starts);
+        sum.stays = sum.stays.saturating_add(effect.stays);
         sum.ends = sum.ends.saturating_add(effect.ends);
         sum.may_keep |= effect.may_keep;
     }
@@ -266,6 +295,9 @@ fn effect(mark: Mark, steps: &[&Step]) -> Option<String> {
         (Mark::Keep, _) => Some("no change".to_owned()),
         // The rows of a node say what becomes of its tasks.
         _ if steps.iter().any(|step| step.node().is_some()) => None,
+        (_, moves) if sum.restarts > 0 && sum.stays > 0 => {
+            Some(format!("{moves}, {} {}", sum.stays, if sum.stays == 1 { "stays" } else { "stay" }))
+        }
         (_, moves) if !moves.is_empty() => Some(moves),
         _ => steps.iter().all(|step| step.object().is_none()).then(|| "no task restarts".to_owned()),
     }

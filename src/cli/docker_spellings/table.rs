@@ -43,8 +43,9 @@ pub(super) const BY_FILE: &str = "edit the stack file, and run `pinnace deploy S
 pub(super) const SPELLINGS: &[(&[&str], Meaning)] = &[
     (&["stack deploy", "stack up"], Meaning::Runs("deploy")),
     (&["ps"], Meaning::Shows("tasks")),
-    (&["ls", "list", "info", "services", "stacks", "nodes", "system info"], Meaning::Runs("status")),
-    (&["service ls", "service list", "node ls", "node list"], Meaning::Runs("status")),
+    (&["ls", "list", "info", "services", "stacks", "system info"], Meaning::Runs("status")),
+    (&["service ls", "service list"], Meaning::Runs("status")),
+    (&["nodes", "node ls", "node list"], Meaning::Runs("status --verbose")),
     (&["stack ls", "stack list", "stack services", "container ls"], Meaning::Runs("status")),
     (&["service ps", "stack ps", "node ps"], Meaning::Runs("tasks")),
     (&["node inspect", "describe"], Meaning::Shows("why")),

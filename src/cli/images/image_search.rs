@@ -123,7 +123,7 @@ fn to_wire(one: &ClusterSearch) -> SearchedCluster {
 }
 
 fn text(out: &Out, subject: &SearchSubject, all: &[ClusterSearch]) {
-    let columns = [("CLUSTER", Fit::Name), ("SERVICE", Fit::Name), ("STATE", Fit::Whole), ("IMAGE", Fit::Cut)];
+    let columns = [("CLUSTER", Fit::Name), ("SERVICE", Fit::Name), ("STATE", Fit::Whole), ("IMAGE", Fit::Image)];
     let mut table = Table::new(0, &columns);
     for (cluster, result) in all.iter().filter_map(|one| Some((&one.name, one.found.as_ref().ok()?))) {
         for found in &result.found {

@@ -9,6 +9,7 @@ use pinnace_core::plan::Scope;
 use pinnace_core::reference::short_named;
 use pinnace_core::report::updates::{self, Level, Offer, Outdated, Survey};
 use pinnace_core::swarm::{GroupKey, Service};
+use pinnace_core::text::grouped_as_met;
 use pinnace_core::text::sanitize::quoted;
 use pinnace_core::time::{Time, age};
 use pinnace_core::world::{World, selector};
@@ -105,7 +106,8 @@ fn print(session: &Session, rows: &[Outdated], world: &World) {
     let aged = |text: &str, built: Option<Time>| {
         built.map_or_else(|| text.to_owned(), |at| format!("{text} ({})", age(now.since(at))))
     };
-    let mut list = ServiceTable::new(out.naming(), "SERVICE", &[("RUNS", Fit::Cut), ("AVAILABLE", Fit::Wrap)]);
+    let mut list = ServiceTable::new(out.naming(), "SERVICE", &[("RUNS", Fit::Image), ("AVAILABLE", Fit::Wrap)]);
+    let mut unknown = Vec::new();
     for row in rows.iter().filter(|row| row.has_news()) {
         let Some(service) = world.services.get(&row.service) else { continue };
         let mut available = Text::default();
@@ -117,16 +119,26 @@ fn print(session: &Session, rows: &[Outdated], world: &World) {
                 Level::Minor => "minor ",
                 Level::Major => "major ",
             };
-            available = available + comma + Tone::Quiet.of(kind) + aged(offer.word(), offer.built);
+            let word = if level == Level::Digest { "new build of this tag" } else { &offer.tag };
+            available = available + comma + Tone::Quiet.of(kind) + aged(word, offer.built);
         }
+        let why = row.describe_unknown().filter(|_| available.is_empty() || row.has_failed);
+        if available.is_empty() && why.is_some() {
+            available = Tone::Quiet.of("not known");
+        }
+        unknown.extend(why.map(|why| (why, out.naming().of(service))));
         let name = list.name_cell(service, Text::default());
         list.table.row([name, aged(&short_named(&row.image), row.built).into(), available]);
-        for remark in row.remarks() {
+        for remark in row.known_remarks() {
             list.table.below(Tone::Quiet.prose(format!("↳ {remark}")));
         }
     }
     let mut document = Document::default();
     document.table(list.table);
+    document.gap();
+    for (why, names) in grouped_as_met(unknown) {
+        document.paragraph(Tone::Quiet.of("· "), Tone::Quiet.prose(format!("{}: {why}", names.join(", "))));
+    }
     document.title(&updates::summary(rows));
     out.print(&document);
     if let Some(service) =

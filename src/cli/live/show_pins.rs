@@ -145,11 +145,12 @@ fn text(session: &Session, all: &[PinsReport]) {
     }
     for shown in all {
         document.title(&shown.group.to_string());
-        let mut table = Table::new(2, &[("SERVICE", Fit::Name), ("IMAGE", Fit::Cut), ("ORIGIN", Fit::Wrap)]);
+        let mut table = Table::new(2, &[("SERVICE", Fit::Name), ("IMAGE", Fit::Image), ("ORIGIN", Fit::Cut)]);
         for service in &shown.services {
             let name = out.naming().choose(&shown.group, &service.member, &service.name);
             let origin = if service.from == UNPINNED { Tone::Quiet } else { Tone::Plain };
-            table.row([name.into(), image(&service.image).into(), origin.of(&service.from)]);
+            let origin = origin.of(service.from.replace(&service.name, &name));
+            table.row([name.into(), image(&service.image).into(), origin]);
             for pin in &service.shadowed {
                 let role = if pin.is_in_spec { "its next update" } else { "shadowed" };
                 table.below(Tone::Quiet.of(format!("↳ {role}: {}, {}", pin.key, image(&pin.image))));

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use pinnace_core::diagnosis::SuspectKind;
 use pinnace_core::diagnosis::cause::blame;
 use pinnace_core::journal::ReleaseLoss;
-use pinnace_core::swarm::{GroupKey, Naming, Service};
+use pinnace_core::swarm::{GroupKey, Naming, PublishedPort, Service};
 use pinnace_core::text::grouped_as_met;
 use pinnace_core::text::name_list::counted;
 use pinnace_core::text::sanitize::quoted;
@@ -73,7 +73,7 @@ pub(super) fn ago(at: Time, now: Time) -> String {
 
 fn services(session: &Session, world: &World, rows: &[(&Service, &StatusService)], now: Time) -> Table {
     let naming = session.out.naming();
-    let columns = [("STATE", Fit::Whole), ("TASKS", Fit::Whole), ("IMAGE", Fit::Cut), ("PORTS", Fit::Cut)];
+    let columns = [("STATE", Fit::Whole), ("TASKS", Fit::Whole), ("IMAGE", Fit::Image), ("PORTS", Fit::Cut)];
     let mut list = ServiceTable::new(naming, "SERVICE", &columns);
     // The rows come worst first, and so do their groups.
     let by_group = rows.iter().map(|(service, row)| ((naming == Naming::Short).then_some(&row.group), (service, row)));
@@ -86,7 +86,7 @@ fn services(session: &Session, world: &World, rows: &[(&Service, &StatusService)
             tone.of(&row.state),
             tasks.into(),
             session.out.image(&row.image).into(),
-            service.describe_ports().into(),
+            ports(service, naming).into(),
         ]);
 
         if let Some(pinned) = &row.drifted_from {
@@ -107,6 +107,19 @@ fn services(session: &Session, world: &World, rows: &[(&Service, &StatusService)
         }
     }
     list.table
+}
+
+/// A terminal gets only the numbers that clients connect to.
+fn ports(service: &Service, naming: Naming) -> String {
+    if naming == Naming::Full {
+        return service.describe_ports();
+    }
+    let number = |port: &PublishedPort| match port.published {
+        Some(number) if port.protocol == "tcp" => number.to_string(),
+        Some(number) => format!("{number}/{}", port.protocol),
+        None => format!("{port:#}"),
+    };
+    service.published_ports().iter().map(number).collect::<Vec<_>>().join(", ")
 }
 
 fn is_usual(node: &StatusNode) -> bool {

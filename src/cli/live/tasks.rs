@@ -33,8 +33,13 @@ pub async fn run(cli: &CliContext, target: Option<&str>) -> Result<Exit, Failure
     let mut tasks: Vec<_> = found.iter().filter_map(|task| Some((world.services.get(&task.service)?, task))).collect();
     tasks.sort_by_key(|(service, task)| (&service.name, task.slot, Reverse(task.created)));
     let now = session.cluster.docker.clock().now();
-    let columns =
-        [("NODE", Fit::Name), ("STATE", Fit::Whole), ("SINCE", Fit::Whole), ("IMAGE", Fit::Cut), ("ERROR", Fit::Wrap)];
+    let columns = [
+        ("NODE", Fit::Name),
+        ("STATE", Fit::Whole),
+        ("SINCE", Fit::Whole),
+        ("IMAGE", Fit::Image),
+        ("ERROR", Fit::Wrap),
+    ];
     let mut list = ServiceTable::new(session.out.naming(), "TASK", &columns);
     for (service, task) in tasks {
         let node = task.node.as_ref().and_then(|id| world.nodes.get(id));

@@ -136,9 +136,11 @@ impl TimelinePrinter {
                 self.out.json_line(event.at, &event)
             } else {
                 let lead = Tone::Quiet.of(format!("{when:<19}  "));
-                let text = history_text::result(entry.outcome())
-                    + format!("  {subject}{}", entry.describe_beside_group(offset));
-                self.out.stream_entry(event.at, &line, lead, text + Tone::Quiet.of(by))
+                let by = if event.by.is_empty() { String::new() } else { format!(" · by {}", event.by) };
+                let subject = if event.subject.is_empty() { String::new() } else { format!(" · {}", event.subject) };
+                let what = format!("{subject} · {}", entry.describe_beside_group(offset));
+                let text = history_text::result(entry.outcome()) + what + Tone::Quiet.of(by);
+                self.out.stream_entry(event.at, &line, lead, text)
             };
             self.is_closed |= !is_printed;
         }

@@ -5,15 +5,16 @@ use std::fmt::Display;
 
 use pinnace_core::history::{TimelineEntry, external_events, timeline};
 use pinnace_core::image::registry::{FactQuery, Facts};
+use pinnace_core::journal::GroupHistory;
 use pinnace_core::journal::local_log::{LoggedChange, SlotPresence, fold};
-use pinnace_core::journal::{ChangeEntry, GroupHistory};
-use pinnace_core::plan::{ImageStep, Scope, SpecImage, Step, StepState};
+use pinnace_core::plan::{Scope, StepState};
 use pinnace_core::swarm::id::ChangeId;
 use pinnace_core::swarm::{GroupKey, GroupKind};
 
-use pinnace_core::wire::v1::{HistoryChange, HistoryCommand, HistoryExternalEvent, HistoryOutput, HistoryUnit};
+use pinnace_core::wire::v1::{HistoryChange, HistoryExternalEvent, HistoryOutput};
 use pinnace_core::world::{Observation, World, selector};
 
+use super::history_change::{change, unit};
 use super::rollback_candidates::Candidates;
 use super::{history_text, record};
 use crate::cli::connect::session::{CliContext, Session};
@@ -103,42 +104,6 @@ pub async fn read_timeline(
     Ok(())
 }
 
-pub fn change(entry: &ChangeEntry) -> HistoryChange {
-    let labels = &entry.slot.labels;
-    let units = entry.record.iter().flat_map(|record| record.plan.steps.iter().enumerate());
-    let units = units.map(|(at, one)| unit(one, entry.step_state(at)));
-    HistoryChange {
-        id: entry.slot.change.clone(),
-        group: labels.group.clone(),
-        seq: entry.slot.seq,
-        at: entry.slot.created.or(labels.at),
-        operator: labels.by.clone(),
-        reason: Some(labels.why.clone()).filter(|why| !why.is_empty()),
-        kind: entry.record.as_ref().map(|record| record.plan.kind.as_str().to_owned()),
-        outcome: entry.journaled_outcome().to_owned(),
-        owner: entry.missing_owner().map(str::to_owned),
-        units: units.collect(),
-        orders: labels.orders().into_iter().map(HistoryCommand::from).collect(),
-    }
-}
-
-fn unit(step: &Step, state: StepState) -> HistoryUnit {
-    let (value_before, value_after) = step.plain_values().map(|values| (values.from, values.to)).unzip();
-    let of = step.service();
-    HistoryUnit {
-        service: step.name.clone(),
-        member: step.member.clone(),
-        action: step.action_str().to_owned(),
-        from: of.map_or_else(|| SpecImage::new(""), |of| of.from.clone()),
-        to: of.map_or_else(|| SpecImage::new(""), |of| of.to.clone()),
-        value_before,
-        value_after,
-        restored: step.image().and_then(ImageStep::restored_parts),
-        changes: step.change_lines(),
-        outcome: state.label().to_owned(),
-    }
-}
-
 /// Returns the changes in this machine's log of a swarm, by id, and warns of what cannot be read.
 pub async fn logged_changes(session: &Session, swarm: &str) -> BTreeMap<ChangeId, LoggedChange> {
     let Some(log) = session.cluster.local_log(swarm) else { return BTreeMap::new() };
@@ -179,7 +144,7 @@ fn local_change(id: &ChangeId, change: &LoggedChange) -> HistoryChange {
     let plan = change.prepared.as_ref().map(|record| &record.plan);
     let state = |at: usize| change.units.get(&at).copied().unwrap_or(StepState::Untouched);
     let units = plan.iter().flat_map(|plan| plan.steps.iter().enumerate());
-    let units = units.map(|(at, step)| self::unit(step, state(at)));
+    let units = units.map(|(at, step)| unit(step, state(at)));
     HistoryChange {
         id: id.to_owned(),
         group: change.group.to_string(),

@@ -8,7 +8,7 @@ use pinnace_core::text::name_list::join_names;
 use pinnace_core::time::{Time, age};
 use pinnace_core::wire::v1::{HistoryChange, HistoryOutput, HistoryUnit};
 
-use super::history::change;
+use super::history_change::change;
 use crate::cli::connect::session::{Session, offset};
 use crate::out::{self, Document, Fit, Table, Text, Tone};
 
@@ -61,8 +61,10 @@ pub(super) fn add(
         document.table(table);
     }
 
-    let mut table =
-        Table::new(0, &[("WHEN", Fit::Whole), ("SERVICE", Fit::Name), ("IMAGE", Fit::Cut), ("RECORDED BY", Fit::Wrap)]);
+    let mut table = Table::new(
+        0,
+        &[("WHEN", Fit::Whole), ("SERVICE", Fit::Name), ("IMAGE", Fit::Image), ("RECORDED BY", Fit::Wrap)],
+    );
     for seen in &view.external {
         table.row([when(session, seen.at), seen.service.clone(), session.out.image(&seen.image), seen.by.clone()]);
     }

@@ -81,7 +81,7 @@ impl Candidates {
         let has_revisions =
             self.rows.iter().any(|row| row.copy.revision().is_some_and(|revision| revision.has_other_parts));
         let columns = [
-            ("IMAGE", Fit::Cut),
+            ("IMAGE", Fit::Image),
             ("REVISION", Fit::Whole),
             ("LAST USED", Fit::Whole),
             ("RESULT", Fit::Whole),
@@ -102,7 +102,7 @@ impl Candidates {
         if table.is_empty() {
             return;
         }
-        document.title(&format!("What {service} can go back to"));
+        document.title(&format!("What {service} has now, and had before"));
         document.table(table);
         if let more @ 1.. = self.rows.len() - self.rows.iter().filter(is_listed).count() {
             document.paragraph(
@@ -114,7 +114,7 @@ impl Candidates {
             let target = if has_revisions { "REVISION" } else { "IMAGE" };
             document.hint(
                 0,
-                &format!("choose one with `pinnace rollback {}{} --to {target}`", quoted(service), session.option()),
+                &format!("go back with `pinnace rollback {}{} --to {target}`", quoted(service), session.option()),
             );
         }
     }
@@ -147,7 +147,8 @@ impl Candidates {
         if is_verbose {
             notes.push(format!("origin: {}", candidate.change.as_deref().unwrap_or(&candidate.source)));
         }
-        if is_verbose || row.copy.revision().is_some_and(|revision| revision.has_other_parts) {
+        let has_revisions = self.rows.iter().any(|row| row.copy.revision().is_some_and(|one| one.has_other_parts));
+        if is_verbose || row.copy.revision().map_or(has_revisions, |revision| revision.has_other_parts) {
             notes.push(row.copy.describe().to_owned());
         }
         notes.retain(|note| !note.is_empty());
@@ -158,6 +159,9 @@ impl Candidates {
 fn result(row: &RollbackCandidate) -> Text {
     if row.is_rolled_back || row.fared == ImageRunOutcome::Never {
         return if row.fared.has_failed() { Tone::Bad } else { Tone::Plain }.of(row.describe_outcome());
+    }
+    if row.fared == ImageRunOutcome::Unknown {
+        return Text::from("not recorded");
     }
     let ran = row.fared.span().map(|span| format!(" {}+", age(span))).unwrap_or_default();
     let tone = if row.fared.has_failed() { Tone::Bad } else { Tone::Plain };

@@ -22,7 +22,7 @@ fn a_database_whose_new_image_exits() {
     assert_eq!(told["units"], serde_json::json!(["rolled-back", "untouched", "untouched"]));
     let failure = &told["failures"][0];
     assert_eq!(failure["service"], group.services[0].as_str());
-    assert!(failure["why"].as_str().unwrap().contains("non-zero exit (3)"), "{failure}");
+    assert!(failure["why"].as_str().unwrap().contains("(exit 3)"), "{failure}");
     assert_eq!(group.specs(), specs, "back on the old text");
     assert_eq!((&group.tasks()[1..], &indexes()[1..]), (&tasks[1..], &before[1..]), "the others were left alone");
     group.wait_until_up();
@@ -41,7 +41,7 @@ fn a_stack_whose_second_new_image_exits() {
     let pins = [format!("a={}", new.text), format!("b={}", bad.text)];
     let args = ["apply", &group.name, "--pin", &pins[0], "--pin", &pins[1], "--settle", "0"];
     let said = lab.program(1).run(&args).exit(1);
-    assert!(said.out.contains("non-zero exit (3)"), "{}", said.out);
+    assert!(said.out.contains("(exit 3)"), "{}", said.out);
     assert_eq!(group.specs(), specs, "all are put back");
     assert_eq!(group.slots(), [("failed".to_owned(), "UU".to_owned(), String::new())]);
     group.wait_until_up();

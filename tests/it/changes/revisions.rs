@@ -131,7 +131,7 @@ fn every_bad_part_goes_back_and_the_healthy_tasks_stay() {
             terminal.press(&format!("/{}_\r", stack.group.name));
             terminal.wait("the stack alone", soon, |text| text.contains("3 shown") && !text.contains("loading"));
             terminal.press("ggR");
-            terminal.wait("the plan", soon, |text| text.contains("not applied yet") && text.contains("3 services"));
+            terminal.wait("the plan", soon, |text| text.contains("preview") && text.contains("3 services"));
             terminal.choose("apply");
             terminal.wait("the outcome", limit(60), |text| text.contains("Done."));
         });

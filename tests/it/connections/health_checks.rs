@@ -18,9 +18,11 @@ fn an_unhealthy_task_says_why_where_its_engine_is_reached() {
         template["RestartPolicy"] = json!({ "Delay": 60_000_000_000_u64 });
         vec![spec]
     });
-    let why = |node: usize| lab.program(node).run(&["why", &group.services[0]]).out;
-    let near = wait_for("the check's output", 90, || Some(why(1)).filter(|text| text.contains("output      exit")));
-    assert!(near.contains("check       echo refused") && near.contains("exit 1: refused $DB_PASSWORD"), "{near}");
+    let why = |node: usize| {
+        lab.program(node).run(&["why", &group.services[0]]).out.split_whitespace().collect::<Vec<_>>().join(" ")
+    };
+    let near = wait_for("the check's output", 90, || Some(why(1)).filter(|text| text.contains("output exit")));
+    assert!(near.contains("check echo refused") && near.contains("exit 1: refused $DB_PASSWORD"), "{near}");
     let far = why(2);
-    assert!(far.contains("check       echo refused") && far.contains("docker -H ssh://node-1 inspect"), "{far}");
+    assert!(far.contains("check echo refused") && far.contains("docker -H ssh://node-1 inspect"), "{far}");
 }

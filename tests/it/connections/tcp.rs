@@ -59,7 +59,7 @@ fn status(lab: &Lab, node: usize, client: &str) -> Said {
 #[ignore = "needs the lab"]
 fn a_wrong_or_expired_certificate_is_named_with_the_way_out() {
     let lab = Lab::get();
-    assert!(status(&lab, WITH_TLS, "operator").out.contains("node-1  manager"));
+    assert!(status(&lab, WITH_TLS, "operator").out.contains("All 3 nodes are ready"));
     let refused = "the engine refuses this client's certificate";
     for (node, client, why, hint) in [
         (WITH_TLS, "stranger", refused, "cert.pem and key.pem"),

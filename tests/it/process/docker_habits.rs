@@ -28,7 +28,7 @@ fn standard_streams_and_dry_runs() {
         "shop_a",
     );
     assert_eq!(machine.image_of("shop_a"), before);
-    machine.says("pinnace plan shop_a --pin $A:2 --out - | pinnace apply - --settle 0", 0, "done");
+    machine.says("pinnace plan shop_a --pin $A:2 --out - | pinnace apply - --settle 0", 0, "Done in");
     assert!(machine.image_of("shop_a").contains("app:2@"));
     machine.says("pinnace status --log -", 0, "started: status");
     machine.says("pinnace --config - status", 2, "standard input");
@@ -56,7 +56,8 @@ fn lists_spend_few_of_the_pulls_that_a_registry_counts() {
         let head = std::io::read_to_string(stream).unwrap();
         head.split_once("ratelimit-remaining: ").unwrap().1.split(';').next().unwrap().parse::<u64>().unwrap()
     };
-    for (verb, said) in [("inspect $A:1 --tags", "`--details` takes 30"), ("history shop_a", "candidates")] {
+    for (verb, said) in [("inspect $A:1 --tags", "`--details` takes 30"), ("history shop_a", "has now, and had before")]
+    {
         let before = left();
         machine.says(&format!("pinnace --read-only {verb}"), 0, said);
         assert!((1..=4).contains(&(before - left())), "{verb}: {before}, then {}", left());

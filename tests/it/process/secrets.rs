@@ -283,7 +283,7 @@ fn console(seen: &mut Seen, simulated: &Simulated, home: &Path) {
     }
     at(seen, &mut terminal, "\r", "linux/amd64");
     seen.process(terminal.pid());
-    at(seen, &mut terminal, "P", "not applied yet");
+    at(seen, &mut terminal, "P", "preview");
     terminal.choose("apply");
     at(seen, &mut terminal, "", "Done.");
     at(seen, &mut terminal, "h", "a test of secrets");
@@ -328,7 +328,7 @@ fn the_values_of_a_hotfix_and_a_rollback_reach_the_terminal_and_nothing_else() {
     at(&mut terminal, "\r", "TYPED added");
     at(&mut terminal, "q", "1 shown");
     at(&mut terminal, "B", "rev-");
-    at(&mut terminal, "j\r", "not applied yet");
+    at(&mut terminal, "j\r", "preview");
     at(&mut terminal, "v", now);
     // The key that copies means nothing in the window, and the whole screen is drawn once more.
     terminal.press("y\u{c}");

@@ -21,13 +21,13 @@ fn a_service_stands_for_itself_alone_by_any_of_its_names() {
     machine.says("pinnace plan shop_a --pin b=$A:2", 2, "`b` is not only shop_a");
     machine.says("pinnace plan shop_a --pins - </dev/null", 2, "name the group, stack/shop");
     machine.says("pinnace check shop_a --pin $A:nosuch", 1, "image-not-found");
-    machine.says(&format!("pinnace apply shop --pin A=$A:2 --pin {id}=$A:2 --pin b=$A:3 --settle 0s"), 0, "done");
+    machine.says(&format!("pinnace apply shop --pin A=$A:2 --pin {id}=$A:2 --pin b=$A:3 --settle 0s"), 0, "Done in");
     machine.says("pinnace apply shop_b --pin $A:2 --settle 0 --stuck 2m --ack", 0, "Update shop_b to");
     for verb in ["pins", "pins --permanent"] {
         let ended = machine.says(&format!("pinnace {verb} shop_b"), 0, "app:2");
         assert_eq!(ended.out.matches("app:2").count(), 1, "{ended:#?}");
     }
-    machine.says("pinnace apply shop_b --unpin . --settle 0 --ack", 0, "done");
+    machine.says("pinnace apply shop_b --unpin . --settle 0 --ack", 0, "Done in");
     assert_eq!(machine.json("pinnace pins shop --json")["pins"].as_array().unwrap().len(), 1);
     machine.says("pinnace node pause M1 --dry-run", 0, "m1");
 }
@@ -38,7 +38,7 @@ fn an_image_is_taken_as_it_is_printed() {
     let first = machine.image_of("shop_a");
     let digest = first.split_once("sha256:").unwrap().1;
     let printed = format!("{}:1@{}", machine.app, &digest[..8]);
-    machine.says("pinnace apply shop_a --pin $A:2 --settle 0", 0, "done");
+    machine.says("pinnace apply shop_a --pin $A:2 --settle 0", 0, "Done in");
     machine.says("pinnace history shop_a", 0, &printed);
     for form in [printed.clone(), format!("1@{}", &digest[..4]), format!("@{}", &digest[..8])] {
         assert_eq!(
@@ -60,7 +60,7 @@ fn an_image_is_taken_as_it_is_printed() {
 #[test]
 fn a_time_is_taken_as_it_is_printed() {
     let machine = Machine::start();
-    machine.says("pinnace apply shop_a --pin $A:2 --settle 0", 0, "done");
+    machine.says("pinnace apply shop_a --pin $A:2 --settle 0", 0, "Done in");
     let history = machine.says("TZ=JST-9 pinnace history shop", 0, "done").out;
     let at = history.match_indices('-').map(|(at, _)| at - 4).find(|at| history[*at..].starts_with("20")).unwrap();
     for since in [
@@ -91,11 +91,12 @@ fn hints_run_as_they_are_printed() {
         let saved = machine.says(&format!("pinnace plan 'my stack' --pin odd=$A:2 --out {file}"), 0, "saved");
         machine.says(&format!("unset DOCKER_HOST; {} --dry-run --verbose", hints(&saved)[0]), 0, "stack/my stack");
     }
-    machine.says("pinnace apply myplan --settle 0", 0, "done");
+    machine.says("pinnace apply myplan --settle 0", 0, "Done in");
     let stale = machine.says("pinnace apply myplan", 3, "stale");
     machine.says(hints(&stale)[0], 0, "nothing to do");
     machine.says("pinnace apply nosuch.plan", 2, "cannot read nosuch.plan");
-    let failed = machine.says("pinnace apply odd --pin $A:crashes --settle 2 --on-failure stop --ack", 5, "what next");
+    let failed =
+        machine.says("pinnace apply odd --pin $A:crashes --settle 2 --on-failure stop --ack", 5, "is partly applied");
     assert_eq!(hints(&failed).len(), 2, "{failed:#?}");
     machine.says(hints(&failed)[0], 1, "odd");
     machine.says(&format!("{} --dry-run --verbose", hints(&failed)[1]), 0, "stack/my stack");

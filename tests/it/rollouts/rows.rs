@@ -52,9 +52,9 @@ const ROW: Row = Row {
 const ENGINE_WENT_BACK: &str = "the engine rolled it back";
 
 /// A bad new image that pinnace rolls back.
-const BAD: Row = Row { image: "exit:1", outcome: "failed", says: &["non-zero exit (1)"], updates: 2, ..ROW };
+const BAD: Row = Row { image: "exit:1", outcome: "failed", says: &["(exit 1)"], updates: 2, ..ROW };
 /// A bad new image that the engine rolls back.
-const BACK: Row = Row { says: &["non-zero exit (1)", ENGINE_WENT_BACK], updates: 1, ..BAD };
+const BACK: Row = Row { says: &["(exit 1)", ENGINE_WENT_BACK], updates: 1, ..BAD };
 
 /// Returns a health check with slow probes allowed, as on a busy machine; `retries` failed
 /// probes make a task unhealthy.
@@ -105,7 +105,7 @@ pub const ROWS: &[Row] = &[
         over: r#"{"UpdateConfig":{"Monitor":500000000}}"#,
         replicas: 1,
         settle: 25,
-        says: &["non-zero exit (1)", "it was running before"],
+        says: &["(exit 1)", "it was running before"],
         ..BAD
     },
     Row {

@@ -284,7 +284,7 @@ impl Desk {
         self.type_in(&format!("{tag}\""));
         self.wait("the registry's answer", 10, |text| text.contains("linux/amd64") || text.contains("● n1 on")).await;
         self.press("esc P");
-        self.wait("the plan", 10, |text| text.contains("not applied yet")).await;
+        self.wait("the plan", 10, |text| text.contains("preview")).await;
     }
 }
 
@@ -306,7 +306,7 @@ async fn there_and_back_by_keys() {
         desk.wait("the fleet", 30, |text| text.contains("3 shown")).await;
         desk.settled("storefront").await;
         desk.press("R");
-        desk.wait("the plan back", 10, |text| text.contains("not applied yet")).await;
+        desk.wait("the plan back", 10, |text| text.contains("preview")).await;
         desk.press("s a");
         desk.wait("the outcome", 120, |text| text.contains("Done.")).await;
         assert_eq!(swarm.specs(&DATABASE).await, before, "to the letter");
@@ -324,12 +324,12 @@ async fn a_bad_pin_ends_in_a_question() {
     desk.plan("bad").await;
     desk.press("a");
     desk.wait("the task's own error and the question", 30, |text| {
-        text.contains("non-zero exit (3)") && text.contains("K  keep")
+        text.contains("(exit 3)") && text.contains("K  keep")
     })
     .await;
     assert_eq!(swarm.specs(&DATABASE).await, before, "back on the old text");
     desk.press("K");
-    desk.wait("the outcome", 30, |text| text.contains("no service has the new spec")).await;
+    desk.wait("the outcome", 30, |text| text.contains("failed and was rolled back.")).await;
     desk.press("q q");
     assert!(desk.quit, "{}", desk.text());
 }

@@ -9,8 +9,8 @@ use crate::support::terminal::{Reader, SMUDGE, Terminal};
 
 const SOON: Duration = Duration::from_secs(20);
 /// The services that need attention: the API of `shop`, and the clients of the Redis of `support`.
-pub const ON_ARRIVAL: &str = "3 of 16";
-const WITHOUT_SHOP: &str = "2 of 16";
+pub const ON_ARRIVAL: &str = "3 of 18";
+const WITHOUT_SHOP: &str = "2 of 18";
 
 /// Starts the demo in a terminal, with its own folders.
 fn demo(size: (u16, u16)) -> (Terminal, tempfile::TempDir) {
@@ -38,7 +38,7 @@ fn what_is_wrong_on_arrival_goes_back_by_two_keys() {
             && text.contains("R roll back to")
     });
     terminal.press("R");
-    terminal.wait("the plan back", SOON, |text| text.contains("rollback  ") && text.contains("not applied yet"));
+    terminal.wait("the plan back", SOON, |text| text.contains("rollback  ") && text.contains("preview"));
     terminal.choose("apply");
     terminal.wait("the end of the change", 3 * SOON, |text| text.contains("Done."));
     terminal.wait("a healthy shop", SOON, |text| text.contains(WITHOUT_SHOP));
@@ -105,13 +105,13 @@ fn there_and_back(size: (u16, u16), undo: fn(&mut Reader)) {
     let wrong = |text: &str| text.contains(ON_ARRIVAL) && text.contains("ENOTFOUND redsi");
     reader.terminal.wait("what is wrong, with its error", SOON, wrong);
     reader.choose("roll back to");
-    reader.terminal.wait("the plan", SOON, |text| text.contains("not applied yet"));
+    reader.terminal.wait("the plan", SOON, |text| text.contains("preview"));
     reader.choose("apply");
     reader.terminal.wait("the end of the change", 3 * SOON, |text| text.contains("Done."));
     reader.terminal.wait("a healthy shop", SOON, |text| text.contains(WITHOUT_SHOP));
 
     undo(&mut reader);
-    reader.terminal.wait("the plan of the undoing", SOON, |text| text.contains("not applied yet"));
+    reader.terminal.wait("the plan of the undoing", SOON, |text| text.contains("preview"));
     let text = reader.terminal.text();
     assert!(text.contains("2.8.1"), "{text}");
     if text.contains("warning") {
@@ -120,7 +120,7 @@ fn there_and_back(size: (u16, u16), undo: fn(&mut Reader)) {
     reader.choose("apply");
     reader
         .terminal
-        .wait("what was wrong before", 3 * SOON, |text| text.contains(ON_ARRIVAL) && text.contains("exit (1)"));
+        .wait("what was wrong before", 3 * SOON, |text| text.contains(ON_ARRIVAL) && text.contains("(exit 1)"));
     assert!(reader.pressed.len() <= 12, "{:?}", reader.pressed);
 }
 
@@ -217,7 +217,7 @@ fn a_window_that_is_dragged_does_not_end_a_change() {
     let (mut terminal, _folder) = demo((120, 40));
     terminal.wait("the first screen", SOON, |text| text.contains("R roll back to"));
     terminal.press("R");
-    terminal.wait("the plan back", SOON, |text| text.contains("not applied yet"));
+    terminal.wait("the plan back", SOON, |text| text.contains("preview"));
     terminal.choose("apply");
     // A window that is too small ignores keys, and a resize can overtake the key.
     terminal.wait("the change", SOON, |text| text.contains("◐ starting"));
@@ -234,7 +234,7 @@ fn leaving_while_a_change_runs_says_how_it_ended() {
     let (mut terminal, _folder) = demo((120, 40));
     terminal.wait("the first screen", SOON, |text| text.contains("R roll back to"));
     terminal.press("R");
-    terminal.wait("the plan back", SOON, |text| text.contains("not applied yet"));
+    terminal.wait("the plan back", SOON, |text| text.contains("preview"));
     terminal.choose("apply");
     terminal.wait("the change", SOON, |text| text.contains("◐ starting"));
     terminal.press("\u{3}");

@@ -30,7 +30,7 @@ fn pin(terminal: &mut Terminal, group: &Group, old: &str, new: &str) {
     terminal.press("\x1b");
     terminal.wait("reading again", SOON, |text| text.contains("P plan"));
     terminal.press("P");
-    terminal.wait("the plan", SOON, |text| text.contains("not applied yet"));
+    terminal.wait("the plan", SOON, |text| text.contains("preview"));
 }
 
 #[test]
@@ -47,14 +47,14 @@ fn from_a_bad_pin_to_the_question() {
     pin(&mut terminal, &group, "1", "bad");
     terminal.choose("apply");
     terminal.wait("the task's own error, and the question", Duration::from_secs(30), |text| {
-        text.contains("non-zero exit (3)") && text.contains("K  keep")
+        text.contains("(exit 3)") && text.contains("K  keep")
     });
     assert_eq!(group.specs(), specs, "back on the old text");
     assert_eq!(group.tasks()[1], tasks[1], "the other service kept its task");
     terminal.press("K");
     let failed = [("failed".to_owned(), "U-".to_owned(), String::new())];
     wait_for("the outcome in the journal", 10, || (group.slots() == failed).then_some(()));
-    terminal.wait("the outcome on the screen", SOON, |text| text.contains("Failed: no service has the new spec"));
+    terminal.wait("the outcome on the screen", SOON, |text| text.contains("The update failed and was rolled back."));
     terminal.press("\u{3}");
     terminal.end(SOON);
     terminal.assert_given_back();
@@ -97,7 +97,7 @@ pub fn there_and_back(lab: &Lab, kind: &str, open: impl FnOnce((u16, u16), &str)
     });
     terminal.press("gg");
     terminal.press("R");
-    terminal.wait("the plan back", SOON, |text| text.contains("rollback  ") && text.contains("not applied yet"));
+    terminal.wait("the plan back", SOON, |text| text.contains("rollback  ") && text.contains("preview"));
     terminal.press("s");
     terminal.choose("apply");
     terminal.wait("the outcome", Duration::from_secs(60), |text| text.contains("Done."));
@@ -128,7 +128,7 @@ fn a_terminal_that_nobody_reads_holds_no_change_up() {
     terminal.filter(&group.name, |text| text.contains("3 shown") && text.contains("3/3"));
     terminal.press("gg");
     terminal.press("R");
-    terminal.wait("the plan back", SOON, |text| text.contains("not applied yet") && text.contains("3 services"));
+    terminal.wait("the plan back", SOON, |text| text.contains("preview") && text.contains("3 services"));
     terminal.choose("apply");
     wait_for("the claim", 10, || (!group.slots().is_empty()).then_some(()));
     terminal.leave_unread(true);

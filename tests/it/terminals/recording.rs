@@ -27,7 +27,7 @@ fn a_recorded_console_is_played_in_a_smaller_terminal() {
     console.wait("the fleet", SOON, |text| text.contains("R roll back to"));
     console.resize((110, 35));
     console.press("R");
-    console.wait("the plan", SOON, |text| text.contains("not applied yet"));
+    console.wait("the plan", SOON, |text| text.contains("preview"));
     // Each frame is in the file as soon as it was drawn.
     console.wait("the last frame in the file", SOON, |_| std::fs::read_to_string(&path).unwrap().contains("[x]"));
     console.press("\u{3}");
@@ -58,7 +58,7 @@ fn a_recorded_console_is_played_in_a_smaller_terminal() {
     player.wait("the end", SOON, |text| text.contains(" end ") && text.contains("110x35 cut to 80x23"));
     player.resize((120, 40));
     let first = last.trim_end();
-    player.wait("the whole screen", SOON, |text| text.starts_with(first) && text.contains("not applied yet"));
+    player.wait("the whole screen", SOON, |text| text.starts_with(first) && text.contains("preview"));
     player.press("q");
     assert_eq!(player.end(SOON), 0);
     player.assert_given_back();
@@ -109,7 +109,7 @@ fn a_full_disk_ends_recording_and_log_and_the_console_goes_on() {
     console.press("\u{1b}");
     console.wait("the fleet", SOON, |text| !text.contains("program.log") && text.contains("R roll back to"));
     console.press("R");
-    console.wait("the plan", SOON, |text| text.contains("not applied yet"));
+    console.wait("the plan", SOON, |text| text.contains("preview"));
     console.press("\u{3}");
     assert_eq!(console.end(SOON), 0);
     console.assert_given_back();

@@ -114,7 +114,7 @@ impl Diagnosis {
     }
 
     pub fn log_lines(&self) -> Vec<(&'static str, String)> {
-        labelled(self.log_label(), self.excerpt.clone())
+        labelled(if self.main_line == 0 { self.log_label() } else { "last output" }, self.excerpt.clone())
             .chain(self.no_last_words.clone().map(|why| ("log", why)))
             .collect()
     }

@@ -132,7 +132,7 @@ impl Plan {
             if is_idle || finding.severity != Severity::Info {
                 true
             } else if finding.is(Code::WillBeOverwritten) {
-                !std::mem::replace(&mut is_lasting_told, true)
+                self.active().next().is_some() && !std::mem::replace(&mut is_lasting_told, true)
             } else {
                 !BACKGROUND.iter().any(|code| finding.is(*code))
             }

@@ -41,7 +41,8 @@ impl Plan {
             _ if self.kind == PlanKind::Nodes && self.active().next().is_some() => {
                 return capitalised(&clean(&self.describe_nodes()));
             }
-            _ if self.kind == PlanKind::Nodes => return "Nothing to change on the nodes".to_owned(),
+            [] if self.kind == PlanKind::Nodes => return "Nothing to change on the nodes".to_owned(),
+            _ if self.kind == PlanKind::Nodes => return "Change the nodes".to_owned(),
             [] if self.ends_hold.is_some() || !self.accepts.is_empty() => {
                 return capitalised(&self.describe_without_steps());
             }

@@ -80,8 +80,8 @@ impl<'a> DrainForecast<'a> {
         let is_last = has_successor && self.is_last(service);
         if is_last && fate == TaskFate::Moves {
             why = match self.labelled {
-                Some(_) => "restart delay + pull unless cached + start".to_owned(),
-                None => format!("stop ≤ {} + pull unless cached + start", age(service.stop_grace)),
+                Some(_) => "for its restart delay and its start elsewhere".to_owned(),
+                None => format!("for its stop (up to {}) and its start elsewhere", age(service.stop_grace)),
             };
         }
         let was_failing = keeps_failing(self.world, service) || is_next_try(self.world, service, task);

@@ -831,7 +831,11 @@ mod tests {
     /// Returns the numbers of tasks that restart and that stay, and the note about them.
     fn effect(goal: &Goal, world: &World) -> (u64, u64, String) {
         let step = plan(goal, world, &facts(&[(OLD, "1")]), sample::NOW).plan.steps.remove(0);
-        (step.effect.restarts, step.effect.stays, step.effects().next().unwrap().text.clone())
+        (
+            step.effect.restarts,
+            step.effect.stays,
+            step.notes.iter().find(|note| note.code == "restarts").unwrap().text.clone(),
+        )
     }
 
     #[test]

@@ -119,8 +119,8 @@ impl Comparison {
             row("health", &health),
         ];
         rows.extend(asked.has_probe.then(|| row("probe", &Side::probe)));
-        rows.push(row("log lines a minute, each", &|side| side.rate(|log| log.lines)));
-        rows.push(row("on the error stream", &|side| side.rate(|log| log.errors)));
+        rows.push(row("log lines/min per task", &|side| side.rate(|log| log.lines)));
+        rows.push(row("stderr lines/min per task", &|side| side.rate(|log| log.errors)));
         let new = (sides[0].running.len() + sides[0].starting) as u64;
         if new > asked.canaries {
             rows.push([describe_spread(new, asked.canaries), String::new(), String::new()]);

@@ -108,7 +108,7 @@ impl Hint {
 
     /// Names what gives the lines that make a change permanent. The command knows them only once the change is made.
     pub(crate) fn permanent_fix(target: &str) -> Self {
-        Self::from(format!("afterwards, `pinnace pins {target} --permanent` prints"))
+        Self::from(format!("once this has run, `pinnace pins {target} --permanent` prints"))
             .in_console(Self::from(Control::CopyFix) + " copies")
     }
 

@@ -50,7 +50,7 @@ impl CrashSeries {
         let every = match self.every.map(span) {
             None => String::new(),
             Some(every) if self.places == 1 => format!(", about every {every}"),
-            Some(every) => format!(", each of {} tasks every {every}", self.places),
+            Some(every) => format!(", about every {every} per task"),
         };
         format!("{}{every}{}", self.counted(), self.exit())
     }
@@ -234,7 +234,7 @@ mod tests {
                 &service,
                 &[(1, 40, 1), (2, 30, 1), (1, 10, 1), (2, 0, 1)],
                 "",
-                "4 crashes in 60 s, each of 2 tasks every 30 s, exit 1",
+                "4 crashes in 60 s, about every 30 s per task, exit 1",
             ),
             // A run that went well is between two series.
             (&service, &[(1, 330, 1), (1, 310, 1), (1, 29, 1), (1, 9, 1)], "", "4 crashes in 6 min, exit 1"),

@@ -106,6 +106,7 @@ fn any_target(world: &World, name: &str) -> Result<(GroupKey, Scope), NameMatchE
         one(name, world.services.values().filter(|service| has_id(service, name)).collect(), |it| it.name.clone());
     match (found, exact) {
         (Some(service), _) => service.map(|it| (GroupKey::of(it), Scope::Service(it.name.clone()))),
+        (None, _) if name == GroupKey::nodes().name => Ok((GroupKey::nodes(), Scope::Group)),
         (None, Err(NameMatchError::Unknown { name, known, .. })) => {
             Err(NameMatchError::Unknown { nearest: nearest_name(world, &name), name, known })
         }
@@ -281,7 +282,8 @@ mod tests {
         assert!(
             matches!(group(&world, "sho"), Err(NameMatchError::Unknown { known, .. }) if known == ["database/shop", "stack/shop"])
         );
-        assert_eq!(target(&world, "op_web").unwrap_err().hint(), "choose one of: shop_web");
+        assert_eq!(target(&world, "op_web").unwrap_err().hint(), "did you mean `shop_web`?");
+        assert_eq!(target(&world, "nodes").unwrap().0, GroupKey::nodes());
         assert_eq!(target(&world, "shop_web").unwrap().1, Scope::Service("shop_web".into()));
         assert_eq!(target(&world, "stack/shop/web").unwrap().1, Scope::Service("shop_web".into()));
         assert!(

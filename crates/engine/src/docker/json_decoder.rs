@@ -353,7 +353,7 @@ fn update(value: &Value, offset: ClockOffset) -> Option<UpdateStatus> {
 
 // The conversion of the names in a service spec. Values of environment variables are cut off here.
 
-/// Reads the names in a service spec.
+/// Returns the ports with the numbers that Docker chose; `None` if the spec has them all, or none is chosen yet.
 fn assigned_ports(ports: &[PublishedPort], endpoint: &str) -> Option<Box<[PublishedPort]>> {
     if ports.iter().all(|port| port.published.is_some()) {
         return None;
@@ -362,6 +362,7 @@ fn assigned_ports(ports: &[PublishedPort], endpoint: &str) -> Option<Box<[Publis
     (assigned.len() == ports.len()).then(|| assigned.into())
 }
 
+/// Reads the names in a service spec.
 fn spec_names(spec: &Value, endpoint: &str, ports: Vec<PublishedPort>) -> SpecNames {
     let container = member(spec, "/TaskTemplate/ContainerSpec").unwrap_or(&Value::Null);
     let container = |part: &str| list(container, part).iter();
@@ -592,5 +593,14 @@ mod tests {
         );
         assert!(!format!("{names:?}").contains("hunter2"));
         assert_eq!(spec_names(&Value::Null, ""), SpecNames::default());
+    }
+
+    #[test]
+    fn a_port_without_a_number_has_the_one_that_docker_chose() {
+        let wanted = PublishedPort::of_endpoint(&json!({ "Ports": [{ "Protocol": "tcp", "TargetPort": 80 }] }));
+        let endpoint =
+            r#"{"Ports":[{"Protocol":"tcp","TargetPort":80,"PublishedPort":30001,"PublishMode":"ingress"}]}"#;
+        assert_eq!(assigned_ports(&wanted, endpoint).unwrap()[0].to_string(), "30001:80/tcp");
+        assert_eq!(assigned_ports(&wanted, "{}"), None);
     }
 }

@@ -142,7 +142,7 @@ fn a_bad_variable_goes_back_with_its_last_words() {
 #[test]
 #[ignore = "belongs to `tests/run lab-more`"]
 fn a_crashing_build_goes_back() {
-    goes_back(|api| api["image"] = json!("$IMAGE:crash"), "non-zero exit (3)");
+    goes_back(|api| api["image"] = json!("$IMAGE:crash"), "(exit 3)");
 }
 
 #[test]

@@ -6,7 +6,7 @@ pub(super) async fn held(policy: &str) -> (Swarm, [Value; 2]) {
     let swarm = shop(policy);
     let before = policies(&swarm).await;
     let said = apply(&swarm.at("node-1"), "2", &["--canary", "1"]).await.exit(5);
-    for text in ["canary: 1 of 6 tasks first", "log lines a minute", "new task: line ", "stack/shop: held"] {
+    for text in ["canary: 1 of 6 tasks first", "log lines/min", "new task: line ", "Held: the canary runs"] {
         says(&said, text);
     }
     (swarm, before)
@@ -27,7 +27,7 @@ async fn a_hold_is_released_or_taken_back_from_any_manager() {
         let (canary, operator) = (running(&swarm, "2").await, swarm.at("node-2"));
         says(&resume(&operator, "shop", &[]).await.exit(3), "tasks running             1             5");
         says(&resume(&operator, "shop", &["--keep"]).await.exit(5), "held");
-        says(&resume(&operator, "shop", &["--continue"]).await.exit(0), "6 tasks stayed up for 10 s; no health check");
+        says(&resume(&operator, "shop", &["--continue"]).await.exit(0), "shop_web: stayed up for 10 s");
         assert!(running(&swarm, "2").await.contains(&canary[0]) && running(&swarm, "1").await.is_empty());
         assert_eq!(policies(&swarm).await, before);
 

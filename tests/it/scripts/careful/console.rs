@@ -19,13 +19,13 @@ async fn held(swarm: &Swarm) -> Desk {
     desk.press("f");
     desk.wait("the canary", 10, |text| text.contains("canary: 1 of 6 tasks first") && text.contains("a apply")).await;
     desk.press("a");
-    desk.wait("the hold", 60, |text| text.contains("web is held") && text.contains("on the error stream")).await;
+    desk.wait("the hold", 60, |text| text.contains("web is held") && text.contains("stderr lines/min")).await;
     desk
 }
 
 #[tokio::test(start_paused = true)]
 async fn the_footer_leads_to_the_canary_and_out_of_it() {
-    for (key, end, kept) in [("C", "6 tasks started; no health check", 0), ("R", "Rolled back", 5)] {
+    for (key, end, kept) in [("C", "● Done.", 0), ("R", "was rolled back.", 5)] {
         let swarm = shop("");
         let before = running(&swarm, "1").await;
         let mut desk = held(&swarm).await;

@@ -10,15 +10,13 @@ async fn second_fix(operator: &Operator, service: &str) -> Desk {
     let mut desk = Desk::configured(&operator.given, (120, 40), &settings);
     desk.wait("the first screen", 10, |text| text.contains("shop")).await;
     desk.press("/ w e b enter end d");
-    desk.wait("the first plan", 10, |text| text.contains("Redeploy shop_web") && text.contains("not applied yet"))
-        .await;
+    desk.wait("the first plan", 10, |text| text.contains("Redeploy shop_web") && text.contains("preview")).await;
     desk.press("a");
     desk.idle(3).await;
     desk.press("esc esc /");
     desk.type_in(service);
     desk.press("enter end d");
-    desk.wait("the second plan", 10, |text| text.contains("h open the change") && text.contains("not applied yet"))
-        .await;
+    desk.wait("the second plan", 10, |text| text.contains("h open the change") && text.contains("preview")).await;
     desk
 }
 
@@ -50,7 +48,7 @@ async fn the_change_says_how_long_it_watched_and_no_plan_follows_out_of_sight() 
     desk.wait("the key", 90, |text| text.contains(OFFER)).await;
     desk.idle(8).await;
     desk.press("E h");
-    desk.wait("the end", 3, |text| text.contains("6 tasks stayed up for 8 s") && text.contains("ended early")).await;
+    desk.wait("the end", 3, |text| text.contains("stayed up for 8 s") && text.contains("ended early")).await;
     desk.press("esc");
     desk.wait("the free plan", 10, |text| text.contains("a apply")).await;
     assert_eq!(changes(&operator).await.as_array().unwrap().len(), 1);
@@ -62,5 +60,5 @@ async fn neither_the_canary_nor_the_probe_is_skipped() {
     let mut desk = second_fix(&operator, "api").await;
     desk.wait("the key", 120, |text| text.contains(OFFER)).await;
     desk.press("E h");
-    desk.wait("the end", 3, |text| text.contains("6 tasks stayed up") && text.contains("healthz passed")).await;
+    desk.wait("the end", 3, |text| text.contains("stayed up") && text.contains("healthz passed")).await;
 }

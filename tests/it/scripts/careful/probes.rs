@@ -21,7 +21,7 @@ async fn with_a_probe_one_task_goes_first_and_no_key_is_needed() {
 
         let said = apply(&swarm.at("node-1"), "2", options).await.exit(0);
         assert!(
-            said.out.contains("6 tasks stayed up for 10 s; no health check")
+            said.out.contains("shop_web: stayed up for 10 s; no health check")
                 && said.out.contains("8080")
                 && said.out.contains(" passed")
         );

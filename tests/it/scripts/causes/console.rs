@@ -30,7 +30,7 @@ async fn a_lack_of_memory_offers_the_limit() {
     desk.press("e");
     desk.wait("the line", 10, |text| text.contains("the new memory limit")).await;
     desk.key_in("512M\n");
-    desk.wait("the plan", 10, |text| text.contains("64 MiB → 512 MiB") && text.contains("not applied yet")).await;
+    desk.wait("the plan", 10, |text| text.contains("64 MiB → 512 MiB") && text.contains("preview")).await;
     desk.press("w a");
     desk.wait("the outcome", 120, |text| text.contains("Done.")).await;
     operator.run(&["status", "shop_files"]).await.exit(0);
@@ -56,7 +56,7 @@ async fn a_victim_and_its_stack_offer_the_way_back_of_the_root() {
         desk.press(keys);
         wait_for_footer(&mut desk, "R roll back redis").await;
         desk.press("R");
-        desk.wait("the plan", 10, |text| text.contains("not applied yet") && text.contains("acknowledge")).await;
+        desk.wait("the plan", 10, |text| text.contains("preview") && text.contains("acknowledge")).await;
         desk.press("w a");
         desk.wait("the outcome", 120, |text| text.contains("Done.")).await;
         assert_eq!(incident.swarm.tasks(&[REDIS]).await[0].2, incident.swarm.image("redis:1.0.0").1);
@@ -85,7 +85,7 @@ async fn a_victim_shows_its_last_words_and_offers_to_start_a_root_that_was_scale
     desk.wait("the last words", 10, |text| text.contains("ENOTFOUND")).await;
     wait_for_footer(&mut desk, "R start redis").await;
     desk.press("R");
-    desk.wait("the plan", 10, |text| text.contains("not applied yet")).await;
+    desk.wait("the plan", 10, |text| text.contains("preview")).await;
     desk.press("w a");
     desk.wait("the outcome", 120, |text| text.contains("Done.")).await;
     assert_eq!(incident.swarm.tasks(&[REDIS]).await.len(), 1);

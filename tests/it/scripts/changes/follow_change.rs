@@ -39,7 +39,7 @@ async fn what_another_console_does_is_on_screen_and_taken_over_when_it_falls_sil
     assert!(frozen.elapsed() >= Duration::from_secs(27), "{:?}", frozen.elapsed());
     let asked = Instant::now();
     mine.press("R enter");
-    mine.wait("the outcome", 60, |text| text.contains("Rolled back: no service has the new spec")).await;
+    mine.wait("the outcome", 60, |text| text.contains("The update was rolled back.")).await;
     assert!(asked.elapsed() < Duration::from_secs(25), "it was seen to be silent: {:?}", asked.elapsed());
     assert_eq!(swarm.specs(&DATABASE).await, before);
     assert_eq!(newest(&second).await.1, "rolled-back");
@@ -94,7 +94,7 @@ async fn the_tasks_from_before_a_redeploy_do_not_count_as_new() {
     desk.press("/");
     desk.type_in("cron-box");
     desk.press("enter d");
-    desk.wait("the plan", 20, |text| text.contains("not applied yet")).await;
+    desk.wait("the plan", 20, |text| text.contains("preview")).await;
     desk.press("w a");
     desk.wait("the first task", 60, |text| text.contains("0 of 1 tasks run as planned;")).await;
     assert!(desk.text().contains("% · 0 of 1 new tasks run"), "{}", desk.text());

@@ -38,7 +38,7 @@ async fn each_edit_is_planned_applied_and_undone() {
             assert!(has_no_value(&desk));
             desk.press("enter");
         }
-        desk.wait("the plan", 10, |text| text.contains(said) && text.contains("not applied yet")).await;
+        desk.wait("the plan", 10, |text| text.contains(said) && text.contains("preview")).await;
         for (key, answer) in
             [("W", "cannot be saved"), ("S", "keeps the service's update order"), ("Y", "as a docker command: whole")]
         {
@@ -51,7 +51,7 @@ async fn each_edit_is_planned_applied_and_undone() {
         assert!(has_no_value(&desk));
         desk.idle(3).await;
         desk.press("R");
-        desk.wait("the way back", 10, |text| text.contains("not applied yet")).await;
+        desk.wait("the way back", 10, |text| text.contains("preview")).await;
         if let Some((before, after)) = said.split_once(" → ") {
             assert!(desk.text().contains(&format!("{after} → {before}")), "{}", desk.text());
         }
@@ -100,7 +100,7 @@ async fn only_the_selected_value_is_revealed_and_its_edit_starts_with_it() {
         desk.press(moves);
         assert!(!format!("{:?}{}", desk.state(), desk.text()).contains("MARKER"));
         desk.press("+ enter");
-        desk.wait("the plan", 10, |text| text.contains("B changed") && text.contains("not applied yet")).await;
+        desk.wait("the plan", 10, |text| text.contains("B changed") && text.contains("preview")).await;
         desk.idle(1).await;
         desk.press("a");
         desk.wait("the outcome", 120, |text| text.contains("Done.")).await;

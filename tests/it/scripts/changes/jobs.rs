@@ -134,7 +134,7 @@ async fn an_image_that_exits_is_put_back_and_the_others_are_left_alone() {
     assert!(said.took < Duration::from_secs(30), "{:?}", said.took);
     let told = said.json();
     assert_eq!(told["units"], json!(["rolled-back", "untouched", "untouched"]));
-    assert!(told["failures"][0]["why"].as_str().unwrap().contains("non-zero exit (3)"), "{told:#}");
+    assert!(told["failures"][0]["why"].as_str().unwrap().contains("(exit 3)"), "{told:#}");
     assert_eq!(swarm.specs(&ALL).await, specs);
     assert_eq!(swarm.tasks(&ALL[1..]).await, tasks);
     assert_eq!(outcomes(&swarm.at("node-3"), "storefront").await, ["pin failed"]);

@@ -131,7 +131,7 @@ async fn a_finished_unit_that_was_reversed_is_named_and_the_rest_goes_on() {
         let second = swarm.at("node-2");
         let offer = second.run(&["resume", &change]).await.exit(3).out;
         assert!(offer.contains(says), "{offer}");
-        assert!(offer.contains("--roll-back end the change: nothing has the new image"), "{offer}");
+        assert!(offer.contains("--roll-back\n    end the change: nothing has the new image"), "{offer}");
         let resumed = second.run(&["resume", &change, "--continue", "--settle", "0", "--json"]).await.exit(5).json();
         let wanted = json!(["superseded", "done"]);
         assert_eq!((&resumed["outcome"], &resumed["units"]), (&json!("partial"), &wanted), "{resumed:#}");
@@ -149,7 +149,7 @@ async fn a_verb_offers_to_end_the_change_where_a_console_would_ask() {
     swarm.deploy("shop_b", "app:slow");
     let second = swarm.at("node-2");
     let offer = second.run(&["resume", &change]).await.exit(3).out;
-    assert!(offer.contains("--continue  end the change: another client changed b"), "{offer}");
+    assert!(offer.contains("--continue\n    end the change: another client changed b"), "{offer}");
     let resumed = second.run(&["resume", &change, "--continue", "--settle", "0", "--json"]).await.exit(5).json();
     assert_eq!((&resumed["outcome"], &resumed["units"]), (&json!("partial"), &json!(["done", "superseded"])));
 }

@@ -21,7 +21,7 @@ async fn pick(operator: &Operator, tag: &str) -> Desk {
     desk.wait("the tags", 10, |text| text.contains("image of 3 services") && text.contains("5 tags")).await;
     desk.type_in(tag);
     desk.press("enter");
-    desk.wait("the plans", 20, |text| text.contains("2 plans") && text.contains("not applied yet")).await;
+    desk.wait("the plans", 20, |text| text.contains("2 plans") && text.contains("preview")).await;
     desk
 }
 

@@ -164,7 +164,7 @@ async fn the_console_sets_undoes_and_removes_a_label() {
         ("esc o w e b = enter", "Label node-2: no web", json!({ "disk": "yes" })),
     ] {
         desk.press(keys);
-        desk.wait("the plan", 10, |text| text.contains(title) && text.contains("not applied yet")).await;
+        desk.wait("the plan", 10, |text| text.contains(title) && text.contains("preview")).await;
         desk.press("Y");
         assert!(desk.text().contains("as a docker command: node-2"), "{}", desk.text());
         desk.press("w a");

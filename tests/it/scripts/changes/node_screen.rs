@@ -16,7 +16,7 @@ async fn the_maintenance_of_a_node_survives_a_closed_console() {
     })
     .await;
     desk.press("o enter");
-    desk.wait("the plan", 10, |text| text.contains("not applied yet")).await;
+    desk.wait("the plan", 10, |text| text.contains("preview")).await;
     desk.press("e");
     desk.type_in("replace disk");
     desk.press("enter w a");
@@ -44,7 +44,7 @@ async fn the_maintenance_of_a_node_survives_a_closed_console() {
     let why = second.run(&["why", "node-3"]).await;
     assert!(why.out.contains("tasks moved ") && why.out.contains("to node-"), "{}", why.out);
     desk.press("R");
-    desk.wait("the way back", 10, |text| text.contains("not applied yet")).await;
+    desk.wait("the way back", 10, |text| text.contains("preview")).await;
     desk.press("a");
     desk.wait("the outcome", 120, |text| text.contains("Done.")).await;
     let status = second.run(&["status"]).await;

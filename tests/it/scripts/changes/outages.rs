@@ -156,7 +156,7 @@ async fn screens_during(outage: Outage, phase: Phase) -> Vec<String> {
     desk.wait("the tags", 10, |text| text.contains(" tags")).await;
     desk.type_in("2");
     desk.press("enter");
-    desk.wait("the plan", 10, |text| text.contains("not applied yet")).await;
+    desk.wait("the plan", 10, |text| text.contains("preview")).await;
     desk.press("w a");
     let sign = if matches!(phase, Phase::Settle) { "◐ watching" } else { "◐ starting" };
     let screens = RefCell::new(Vec::new());

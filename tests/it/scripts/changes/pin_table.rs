@@ -44,7 +44,7 @@ async fn open(operator: &Operator) -> Desk {
 
 async fn apply(desk: &mut Desk, key: &str) {
     desk.press(key);
-    desk.wait("the plan", 10, |text| text.contains("not applied yet")).await;
+    desk.wait("the plan", 10, |text| text.contains("preview")).await;
     desk.idle(1).await;
     desk.press("a");
     desk.wait("a new task's output", 60, |text| {
@@ -156,7 +156,7 @@ async fn the_row_of_a_blocked_step_says_why_it_was_left_out() {
     let swarm = stack();
     let mut desk = open(&swarm.at("node-1")).await;
     desk.press("u * enter 2 . 8 . 5 enter P");
-    desk.wait("the plan", 10, |text| text.contains("not applied yet")).await;
+    desk.wait("the plan", 10, |text| text.contains("preview")).await;
     for key in ["a", "enter"] {
         desk.idle(1).await;
         desk.press(key);

@@ -57,7 +57,7 @@ async fn a_chosen_image_of_any_depth_by_tag_digest_or_change() {
         ]
     );
     let said = operator.run(&["history", "shop_a"]).await.exit(0);
-    assert!(said.out.contains("rollback candidates of shop_a"), "{}", said.out);
+    assert!(said.out.contains("What shop_a has now, and had before"), "{}", said.out);
     let ids: Vec<String> = {
         let view = operator.run(&["history", "shop_a", "--json"]).await.exit(0).json();
         let changes = view["changes"].as_array().unwrap().iter();
@@ -109,7 +109,7 @@ async fn an_earlier_image_is_chosen_from_a_list_by_keys() {
         desk.press("g g enter");
         desk.wait("why not", 5, |text| text.contains("the service already has this image")).await;
         desk.press("j j enter");
-        desk.wait("the plan", 30, |text| text.contains("not applied yet")).await;
+        desk.wait("the plan", 30, |text| text.contains("preview")).await;
         assert!(desk.text().contains("rollback  "), "{}", desk.text());
         // The change is a rollback, and can be rolled back as well.
         desk.press("a");
@@ -217,7 +217,7 @@ async fn a_digest_that_ran_comes_back_without_its_registry_on_a_second_key() {
     desk.press("enter");
     desk.wait("the service", 10, |text| text.contains("1 shown")).await;
     desk.press("g g j R");
-    desk.wait("the plan back", 60, |text| text.contains("not applied yet")).await;
+    desk.wait("the plan back", 60, |text| text.contains("preview")).await;
     assert!(desk.text().contains("! r.example:5000 cannot be reached"), "{}", desk.text());
     desk.press("a");
     desk.wait("that it waits", 5, |text| text.contains("accept the unverified image")).await;

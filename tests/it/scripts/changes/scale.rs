@@ -97,7 +97,7 @@ async fn up_down_and_back_to_the_letter() {
     assert_eq!(swarm.spec("web").await, before);
     assert_eq!(swarm.tasks(&["web"]).await.len(), 3);
     let down = operator.run(&["scale", "web=1", "--verbose"]).await.exit(0);
-    assert!(down.out.contains("2 tasks end: slots") && down.out.contains("3 replicas → 1 replica"), "{}", down.out);
+    assert!(down.out.contains("2 tasks end: slots") && down.out.contains("replicas  3 → 1"), "{}", down.out);
     // The plan names the slots that end, and the engine ends exactly those.
     let stays = swarm.tasks(&["web"]).await;
     assert_eq!(stays.len(), 1);
@@ -255,17 +255,14 @@ async fn by_keys_there_and_back() {
         desk.press("enter");
         desk.wait("the service alone", 10, |text| text.contains("1 shown")).await;
         desk.press("g g + +");
-        desk.wait("the plan", 10, |text| text.contains("3 replicas → 5 replicas") && text.contains("not applied yet"))
-            .await;
+        desk.wait("the plan", 10, |text| text.contains("3 replicas → 5 replicas") && text.contains("preview")).await;
         desk.press("- a");
         desk.wait("the outcome", 120, |text| text.contains("Done.")).await;
         assert_eq!(replicas(&swarm, "web").await, 4);
         desk.idle(2).await;
         desk.press("R");
-        desk.wait("the plan back", 10, |text| {
-            text.contains("4 replicas → 3 replicas") && text.contains("not applied yet")
-        })
-        .await;
+        desk.wait("the plan back", 10, |text| text.contains("4 replicas → 3 replicas") && text.contains("preview"))
+            .await;
         desk.press("a");
         desk.wait("the outcome", 120, |text| text.contains("Done.")).await;
         assert_eq!(swarm.spec("web").await, before);

@@ -133,7 +133,7 @@ async fn roll_back_the_next(desk: &mut Desk) {
     desk.press("n");
     desk.wait("the way back", 10, |text| text.contains("R roll back to")).await;
     desk.press("R");
-    desk.wait("the plan", 10, |text| text.contains("not applied yet")).await;
+    desk.wait("the plan", 10, |text| text.contains("preview")).await;
     desk.press("w a");
     desk.wait("the outcome", 60, |text| text.contains("Done.")).await;
     desk.press("esc");
@@ -159,7 +159,7 @@ async fn pick(given: &[(&str, &TestContext)], size: (u16, u16), settings: &str) 
     desk.type_in("2");
     desk.press("enter");
     let title = format!("{count} plans");
-    desk.wait("the plans", 20, |text| text.contains(&title) && text.contains("not applied yet")).await;
+    desk.wait("the plans", 20, |text| text.contains(&title) && text.contains("preview")).await;
     desk
 }
 
@@ -299,7 +299,7 @@ async fn an_own_change_does_not_run_elsewhere_for_another_manager_of_its_swarm()
     let mut desk = Desk::over(&[("one", &one.given), ("other", &other.given)], (200, 60), "settle_seconds = 3600\n");
     desk.wait("the first cluster", 10, |text| text.contains("1 service healthy")).await;
     desk.press("G d");
-    desk.wait("the plan", 10, |text| text.contains("not applied yet")).await;
+    desk.wait("the plan", 10, |text| text.contains("preview")).await;
     desk.press("w a");
     desk.idle(20).await;
     desk.press("esc c");

@@ -353,6 +353,5 @@ async fn a_plan_for_a_cluster_that_does_not_answer_says_so_first() {
     desk.press("a");
     assert!(desk.text().contains("apply: cluster sim does not answer"), "{}", desk.text());
     swarm.fault(Fault::QuorumBack);
-    desk.wait("the plan", 60, |text| text.contains("not applied yet") && !text.contains("nothing can be applied"))
-        .await;
+    desk.wait("the plan", 60, |text| text.contains("preview") && !text.contains("nothing can be applied")).await;
 }

@@ -134,8 +134,9 @@ async fn an_image_is_found_in_all_swarms_that_answer_and_the_others_are_named() 
     let row: Vec<&str> =
         text.lines().nth(1).unwrap().split("  ").map(str::trim).filter(|cell| !cell.is_empty()).collect();
 
-    assert_eq!(row[..4], ["eu-1", "stack/shop", "shop_api", "running"], "{text}");
-    assert_eq!(row[5..], ["node-1", &format!("{}, change shop#1", first["by"].as_str().unwrap())], "{text}");
+    assert_eq!(row[..3], ["eu-1", "shop_api", "running"], "{text}");
+    let origin = format!("; on node-1; by {}, change shop#1", first["by"].as_str().unwrap());
+    assert!(text.lines().nth(2).unwrap().ends_with(&origin), "{text}");
     assert!(text.contains("runs in 2 of 12 clusters; "), "{text}");
     assert!(text.contains("no answer from slow-1, slow-2, slow-3, off"), "{text}");
 }

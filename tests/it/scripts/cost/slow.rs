@@ -199,7 +199,7 @@ async fn keys_are_painted_at_once_and_late_answers_stand_nowhere_else() {
         typist.pass(1000).await;
     }
     let below = typist.below("n1");
-    assert!(below.starts_with("error: image \"r.example:5000/pg:arm\""), "{below}");
+    assert!(below.starts_with("error: pg:arm is built for linux/arm64"), "{below}");
     assert!(!typist.below("n2").contains("error"), "{}", typist.below("n2"));
     assert!(!typist.desk.text().contains("pg:none"), "{}", typist.desk.text());
     // An answer for a text that was no longer in the document is used at once when that text is typed again.

@@ -29,14 +29,13 @@ async fn the_difference_comes_first_and_only_that_is_posted() {
         &deploy(&operator, &release(), &["--dry-run", "--prune"]).await.exit(0),
         &[
             "Deploy stack.yml to shop: 2 changed, 1 new, 1 unchanged",
-            "api image 1 → 2",
+            "shop_api · 2 tasks restart, 1 starts image app 1 → 2",
             "environment DB_URL changed, FEATURE_X added",
             "memory none → 512 MiB",
             "StopSignal added",
             "labels auth added",
-            "2 tasks restart, 1 starts",
-            "worker replicas 2 → 4",
-            "mailer new service app:1",
+            "shop_worker · 2 tasks start replicas 2 → 4",
+            "shop_mailer · 2 tasks start new service app:1",
         ],
     );
     assert!(operator.writes().is_empty());
@@ -73,7 +72,7 @@ async fn a_failure_takes_the_rest_back_and_removes_nothing() {
         file.as_object_mut().unwrap().remove("web");
         file[name][key] = value;
         let said = deploy(&operator, &file, &["--prune", "--ack"]).await.exit(1);
-        says(&said, &[&format!("shop_{name}: failed"), "what this deploy created stays: shop_mailer"]);
+        says(&said, &[&format!("✖ shop_{name}: "), "what this deploy created stays: shop_mailer"]);
         let mut after = specs(&swarm).await;
         after.remove("shop_mailer").unwrap();
         assert_eq!(after, before);
@@ -179,7 +178,7 @@ async fn only_a_resume_releases_a_canary() {
     }
     let change = newest_change(&operator, "shop").await.unwrap();
     let release = ["resume", change["id"].as_str().unwrap(), "--continue"];
-    says(&run(&operator, &release).await.exit(5), &["shop_api: done", "run the same `pinnace deploy` again"]);
+    says(&run(&operator, &release).await.exit(5), &["shop_api: stayed up", "run the same `pinnace deploy` again"]);
     says(&deploy(&swarm.at("node-1"), &file, &canary).await.exit(5), &["shop_web: held"]);
     run(&operator, &release).await.exit(0);
     says(&deploy(&operator, &file, &[]).await.exit(0), &["nothing to do"]);
@@ -227,7 +226,7 @@ async fn a_port_is_given_up_before_it_is_taken() {
     }
     for (ports, giver, taker) in [([("a", 82), ("b", 83)], "b", "a"), ([("a", 83), ("b", 81)], "a", "b")] {
         let is_first = |said: Said, one, other| {
-            said.out.find(&format!("shop_{one}: done")) < said.out.find(&format!("shop_{other}: updating"))
+            said.out.find(&format!("shop_{one}: stayed up")) < said.out.find(&format!("shop_{other}: updating"))
         };
         assert!(is_first(deploy(&operator, &with_ports(ports), &["--ack"]).await.exit(0), giver, taker));
         assert!(is_first(run(&operator, &["rollback", "shop", "--ack"]).await.exit(0), taker, giver));

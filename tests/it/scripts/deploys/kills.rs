@@ -78,7 +78,7 @@ fn another_manager_keeps_it() {
         let said = resume(swarm, "--keep").await;
         assert_eq!(templates().await, before);
         // A canary cannot be kept.
-        if said.has("stack/shop: held") {
+        if said.has("Held: the canary") {
             resume(swarm, "--continue").await;
         }
         is_finished_by_the_command(swarm).await;

@@ -93,7 +93,7 @@ async fn no_rollback_runs_the_old_job_unless_it_is_named() {
         let (swarm, operator) = deployed(&release("1", &job("1", 1, 0))).await;
         says(
             &deploy(&operator, &release("late", &job("2", 1, 0)), &[]).await.exit(1),
-            &["api on app:1", "that migration stays"],
+            &["shop_api runs app:1", "that migration stays"],
         );
         deploy(&operator, &release("3", &job("3", 1, 0)), &[]).await.exit(0);
         run(&operator, &["rollback", "shop", "--to", "shop#3"]).await.exit(0);
@@ -122,7 +122,7 @@ async fn a_reverted_commit_deploys_without_its_job() {
             &["did you mean `migrate`"],
         );
         let said = deploy(&operator, &release("3", &job("3", 1, 1)), &["--skip", "migrate"]).await.exit(0);
-        says(&said, &["migrate on app:2"]);
+        says(&said, &["shop_migrate has app:2"]);
         assert_eq!([tag(&swarm, "api").await, tag(&swarm, "migrate").await], ["3", "2"]);
     }
 }

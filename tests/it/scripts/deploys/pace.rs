@@ -24,8 +24,8 @@ async fn a_service_waits_for_one_that_it_uses() {
     meddle(&swarm, "shop_api", |spec| spec["TaskTemplate"]["ContainerSpec"]["Env"] = json!(["URL=tcp://cache:1"]));
     pass(60).await;
     let said = apply(&swarm, &[("api", "2"), ("cache", "2"), ("web", "2")], &["--parallel"]).await.exit(0);
-    says(&said, &["in this order: cache, web together, then api"]);
-    assert!(said.out.find("shop_cache: done").unwrap() < said.out.find("shop_api: updating").unwrap());
+    says(&said, &["in this order: shop_cache, shop_web together, then shop_api"]);
+    assert!(said.out.find("shop_cache: stayed up").unwrap() < said.out.find("shop_api: updating").unwrap());
 }
 
 const MONITORED: &str = "spec.UpdateConfig = { Parallelism = 0, Monitor = 60_000_000_000, Order = 'start-first' }\n";

@@ -19,7 +19,7 @@ async fn wait(swarm: &Swarm, options: &[&str]) -> Said {
 async fn a_good_deploy_is_awaited_and_recorded() {
     let swarm = swarm(&["api", "web"], "");
     update(&swarm, "api", "2", "pause");
-    says(&wait(&swarm, &["--timeout", "2"]).await.exit(1), &["stack/shop: timed-out"]);
+    says(&wait(&swarm, &["--timeout", "2"]).await.exit(1), &["the deploy of shop timed out"]);
     let said = wait(&swarm, &["--json"]).await.exit(0);
     assert!(
         said.took.as_secs() >= 10 && said.json()["recorded"].as_array().unwrap().contains(&json!("shop_api")),
@@ -31,8 +31,8 @@ async fn a_good_deploy_is_awaited_and_recorded() {
 #[tokio::test(start_paused = true)]
 async fn each_failure_is_told_and_taken_back_also_if_it_was_over() {
     let failures = [
-        ("crash", "pause", "non-zero exit"),
-        ("late", "continue", "non-zero exit"),
+        ("crash", "pause", "(exit 1)"),
+        ("late", "continue", "(exit 1)"),
         ("crash", "rollback", "Docker rolled back"),
         ("500", "pause", "status 500"),
     ];

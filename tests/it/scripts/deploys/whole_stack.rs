@@ -33,7 +33,7 @@ async fn an_unchanged_client_has_to_recover() {
         let stack = |db| json!({ "db": db, "web": server("1", &[USES_DB]), "edge": server("1", &["SIM_USES=web:1"]) });
         let (swarm, operator) = deployed(&stack(database("1", 0))).await;
         let said = deploy(&operator, &stack(database("2", start)), &[]).await.exit(exit);
-        assert!(said.took.as_secs() > 50 && said.has("must still work afterwards: edge, web"), "{said:?}");
+        assert!(said.took.as_secs() > 50 && said.has("must still work afterwards: shop_edge, shop_web"), "{said:?}");
         assert_eq!(tag(&swarm, "db").await, db);
     }
 }
@@ -61,7 +61,7 @@ async fn a_new_service_lets_the_job_begin_that_it_needs_without_saying_so() {
     file["migrate"]["environment"].as_array_mut().unwrap().push(json!("SITE=http://web"));
     says(
         &deploy(&swarm(&[], "").at("node-1"), &file, &[]).await.exit(0),
-        &["db, web together, then migrate", "may need shop_migrate"],
+        &["shop_db, shop_web together, then shop_migrate", "may need shop_migrate"],
     );
 }
 

@@ -62,7 +62,7 @@ async fn the_first_screen_names_the_service_that_breaks_two_others_and_its_rollb
     let mut desk = Desk::open(&operator, (120, 40));
     desk.wait("the root", 10, |text| text.contains("likely why api, worker fail")).await;
     operator.run(&["rollback", "support", "--ack"]).await.exit(0);
-    desk.wait("only the shop in trouble", 300, |text| text.contains("1 of 16 services needs attention")).await;
+    desk.wait("only the shop in trouble", 300, |text| text.contains("1 of 18 services needs attention")).await;
     assert_eq!(swarm.specs(&["support_api", "support_worker"]).await, clients);
 }
 
@@ -89,4 +89,13 @@ async fn a_pin_to_the_image_before_restarts_the_tasks_that_a_rollback_restarts()
         effects.push((unit["effect"]["restarts"].as_u64(), unit["effect"]["stays"].as_u64()));
     }
     assert_eq!(effects, [(Some(2), Some(1)); 2]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_rollback_that_a_newcomer_tries_is_known_to_have_worked() {
+    let (_swarm, operator) = demo();
+    let plan = operator.run(&["rollback", "shop_api", "--dry-run", "--json"]).await.exit(0).json();
+    let codes: Vec<_> =
+        plan["findings"].as_array().unwrap().iter().map(|finding| finding["code"].as_str().unwrap()).collect();
+    assert!(plan["units"][0]["action"] == "back" && !codes.contains(&"not-known-to-run"), "{plan:#}");
 }

@@ -87,7 +87,7 @@ async fn a_plan_keeps_its_sources_digests_and_codes_one_key_away() {
     let (_swarm, operator) = demo();
     let mut desk = arrive(&operator, (120, 40)).await;
     desk.press("R");
-    desk.wait("the plan", 10, |text| text.contains("not applied yet")).await;
+    desk.wait("the plan", 10, |text| text.contains("preview")).await;
     let brief = [desk.text(), operator.run(&["rollback", "shop_api", "--dry-run"]).await.out];
     desk.press("D");
     let full = [desk.text(), operator.run(&["rollback", "shop_api", "--dry-run", "--verbose"]).await.out];
@@ -105,7 +105,7 @@ async fn a_second_acknowledgement_says_that_it_takes_the_first_back() {
     let (_swarm, operator) = demo();
     let mut desk = arrive(&operator, (80, 24)).await;
     desk.key_in("/support\nR");
-    desk.wait("the warning", 10, |text| text.contains("not applied yet") && text.contains("to acknowledge")).await;
+    desk.wait("the warning", 10, |text| text.contains("preview") && text.contains("to acknowledge")).await;
     desk.press("w w");
     assert!(desk.text().contains("acknowledgement withdrawn"), "{}", desk.text());
 }
@@ -122,7 +122,7 @@ async fn the_handover_has_the_cause_of_a_failed_change_once_and_status_has_drift
     let report = swarm.at("mgr-2").run(&["report"]).await.out;
     let failed: Vec<_> = report.lines().filter(|line| line.contains("(failed)")).collect();
     assert!(
-        matches!(failed[..], [line] if line.contains("cause: shop_mail: ") && line.contains("exit (1)")),
+        matches!(failed[..], [line] if line.contains("cause: shop_mail: ") && line.contains("(exit 1)")),
         "{report}"
     );
     assert!(report.contains("- scaled to 0: shop_docs"), "{report}");

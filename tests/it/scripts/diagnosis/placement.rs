@@ -183,7 +183,7 @@ async fn the_verb_explains_pending_tasks_and_what_it_cannot_know() {
     assert!(services[1]["notes"][0].as_str().unwrap().contains("pgdata: which nodes can mount it is not known"));
     for (target, code, words) in [
         ("shop_a", 0, "shop_a: ok, 1/1 tasks run"),
-        ("storefront", 0, "database/storefront: no service is in trouble"),
+        ("storefront", 0, "✓ no service of storefront is in trouble"),
         ("nothing", 2, ""),
     ] {
         let said = operator.run(&["why", target]).await;

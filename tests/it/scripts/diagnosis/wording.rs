@@ -150,7 +150,7 @@ async fn a_console_that_was_open_before_a_registry_outage_names_it_in_the_plan()
         let mut desk = console_on_the_service(&operator).await;
         desk.wait("the way back", 10, |text| text.contains("roll back to")).await;
         desk.press("R");
-        desk.wait("the plan", 10, |text| text.contains("not applied yet")).await;
+        desk.wait("the plan", 10, |text| text.contains("preview")).await;
         down(&swarm, HUB);
         if is_plan_open {
             desk.wait("that it is stale", 300, |text| text.contains("stale") && text.contains("cannot be reached"))

@@ -208,7 +208,7 @@ async fn versions(from: From, swarm: &Swarm, folder: &Path) -> VersionManifestLo
 fn in_console(hint: &str) -> regex::Regex {
     const KEYS: [(&str, &str); 14] = [
         ("add `--unverified`", "press!(intheplan)?"),
-        ("afterwards, `pinnace pins ", "ycopies"),
+        ("once this has run, `pinnace pins ", "ycopies"),
         ("`--allow ", "o"),
         ("`--drift=accept`", "a"),
         ("`--order`", "shift-?down"),
@@ -224,7 +224,7 @@ fn in_console(hint: &str) -> regex::Regex {
     ];
     // The console shows the reasons itself.
     let hint = regex::Regex::new(r"^`pinnace why \S+` has the reasons$").unwrap().replace(hint, "");
-    let commands = regex::Regex::new(r"(add |afterwards, )?`(--|pinnace )[^`]*`( prints)?").unwrap();
+    let commands = regex::Regex::new(r"(add |once this has run, )?`(--|pinnace )[^`]*`( prints)?").unwrap();
     let literal = |text: &str| regex::escape(&squeezed(text));
     let mut found = commands.find_iter(&hint).map(|command| command.as_str());
     let mut pattern = Vec::new();
@@ -251,7 +251,7 @@ async fn holds(case: &'static Case) {
     let whole = |text: &str| squeezed(text).contains(&squeezed(&message)) && shown.is_match(&squeezed(text));
     let mut desk = set.open(case).await;
     if matches!(case.at, At::Plan | At::Back) && case.weight == "info" {
-        desk.wait("the plan", 60, |text| text.contains("not applied yet")).await;
+        desk.wait("the plan", 60, |text| text.contains("preview")).await;
         if !whole(&desk.text()) {
             desk.press("D");
         }

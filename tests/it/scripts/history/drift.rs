@@ -120,7 +120,7 @@ async fn drift_is_flagged_within_two_seconds_and_settled_by_keys() {
         desk.press("esc");
         desk.pass(30_000, |_| {}).await;
         desk.press(key);
-        desk.wait("the plan", 30, |text| text.contains("not applied yet")).await;
+        desk.wait("the plan", 30, |text| text.contains("preview")).await;
         assert!(desk.text().contains("pin of a") && desk.text().contains("last matched"), "{}", desk.text());
         desk.press("a");
         desk.wait("the outcome", 120, |text| text.contains("Done.")).await;

@@ -61,7 +61,10 @@ async fn what_others_do_is_in_the_history_from_the_moment_it_is_seen() {
     let words: Vec<String> = events(&operator, &[]).await.into_iter().map(|(word, _)| word).collect();
     assert_eq!(words.len(), 4, "{words:?}");
     let text = operator.run(&["history"]).await.exit(0).out;
-    assert!(text.contains("shop  a: 2 (was bad)") && text.contains("node-3  found drained"), "{text}");
+    assert!(
+        text.contains("shop    deployed  a: 2 (was bad)") && text.contains("node-3  drained   found drained"),
+        "{text}"
+    );
 }
 
 #[tokio::test(start_paused = true)]

@@ -204,7 +204,7 @@ async fn the_row_needs_attention_until_a_key_accepts_it() {
         desk.run_action(Action::NextTrouble);
         desk.wait("the key", 10, |text| text.contains("A accept")).await;
         desk.press("A");
-        desk.wait("the plan", 30, |text| text.contains("not applied yet")).await;
+        desk.wait("the plan", 30, |text| text.contains("preview")).await;
         assert!(desk.text().contains("accepts that 1.1.0 is back"), "{}", desk.text());
         desk.press("a");
         desk.wait("the outcome", 60, |text| text.contains("Done.") && text.contains("4 services healthy")).await;
@@ -302,7 +302,7 @@ async fn a_failing_row_says_what_changed_with_it() {
     assert_eq!((code, &row["changed"]["text"]), (1, &json!(words)), "{row}");
     assert!(row["changed"]["at"].is_string(), "{row}");
     let text = operator.run(&["status"]).await.out;
-    assert!(text.contains(&format!("m ago: {words}")) && !text.contains("exit:1"), "{text}");
+    assert!(text.contains(&format!("{words}, 1m ago")) && !text.contains("exit:1"), "{text}");
     for size in [(80, 24), (120, 40)] {
         let mut desk = Desk::open(&operator, size);
         desk.wait("the difference", 10, |text| text.contains(&format!("changed {words}, ")) && text.contains("m ago"))

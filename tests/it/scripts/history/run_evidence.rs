@@ -67,7 +67,7 @@ async fn an_image_that_crashed_is_never_the_way_back() {
     desk.press("B");
     desk.wait("the list", 30, |text| text.contains("that it had before") && text.contains("failed")).await;
     desk.press("enter");
-    desk.wait("the plan to what ran", 30, |text| text.contains("not applied yet")).await;
+    desk.wait("the plan to what ran", 30, |text| text.contains("preview")).await;
     let text = desk.text();
     let unit = text.lines().find(|line| line.contains("1  rollback ")).unwrap_or_default();
     assert!(unit.contains("→ 1 ") && !unit.contains("bad"), "{text}");
@@ -127,7 +127,7 @@ async fn a_registry_that_answers_again_is_asked_about_the_running_tag() {
     // A look-up that failed just now is not repeated.
     desk.idle(8).await;
     desk.press("R");
-    desk.wait("the plan", 30, |text| text.contains("not applied yet")).await;
+    desk.wait("the plan", 30, |text| text.contains("preview")).await;
     assert!(desk.text().contains("latest → 1 "), "{}", desk.text());
 }
 
@@ -157,10 +157,8 @@ async fn what_is_not_known_to_have_run_is_offered_only_with_a_warning() {
     desk.press("enter");
     assert!(desk.text().contains("already has this image"), "the cursor is on what runs: {}", desk.text());
     desk.press("down enter");
-    desk.wait("the plan", 30, |text| {
-        text.contains("not applied yet") && text.contains("! 1 is not known to have run here")
-    })
-    .await;
+    desk.wait("the plan", 30, |text| text.contains("preview") && text.contains("! 1 is not known to have run here"))
+        .await;
     desk.press("a");
     desk.wait("the warning holds it", 30, |text| text.contains("acknowledge")).await;
     desk.press("w a");

@@ -55,7 +55,7 @@ fn scenario() -> String {
         image(&format!("{HUB}/library/postgres:{tag}"), "20d", "");
     }
 
-    let ports = "spec.EndpointSpec.Ports = [{ TargetPort = 8443, PublishedPort = 443 }, { TargetPort = 9100 }]";
+    let ports = "spec.EndpointSpec.Ports = [{ TargetPort = 8443, PublishedPort = 443 }, { TargetPort = 9100, PublishedPort = 9100 }]";
     for (name, image, replicas, more) in [
         ("checkout-api", &backend(3), 2, ""),
         ("worker-notifications-sms", &backend(3), 2, ""),
@@ -124,7 +124,8 @@ impl Terminal {
 
         assert!(written.contains("\x1b[0m"), "`{line}` has no colour:\n{screen}");
         for row in rows.iter().filter(|row| row.chars().count() > COLUMNS) {
-            let is_to_copy = row.trim().trim_start_matches("hint: ").starts_with(['`', 'p', 'd']) || row.contains(HUB);
+            // A word is never broken.
+            let is_to_copy = row.split(' ').any(|word| word.len() > COLUMNS * 3 / 4);
             assert!(is_to_copy, "`{line}` has a row that is too long: {row}\n{screen}");
         }
         assert_hints_parse(&screen);

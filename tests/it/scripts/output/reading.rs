@@ -88,7 +88,7 @@ async fn report() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn the_json_of_status_has_the_ports_that_docker_chose() {
+async fn the_json_of_status_has_the_ports() {
     let status = Terminal::calm().operator.run(&["status", "storefront-web", "--json"]).await.exit(0).json();
     let ports: Vec<_> = status["services"][0]["ports"]
         .as_array()
@@ -96,7 +96,7 @@ async fn the_json_of_status_has_the_ports_that_docker_chose() {
         .iter()
         .map(|port| (port["published"].as_u64(), port["target"].as_u64()))
         .collect();
-    assert_eq!(ports, [(Some(443), Some(8443)), (Some(30000), Some(9100))]);
+    assert_eq!(ports, [(Some(443), Some(8443)), (Some(9100), Some(9100))]);
 }
 
 #[tokio::test(start_paused = true)]

@@ -56,18 +56,25 @@ async fn set() {
 
 #[tokio::test(start_paused = true)]
 async fn scale() {
-    let mut terminal = Terminal::after_bad_deploy();
+    let stopped =
+        format!("[[service]]\nname = 'reports'\nimage = '{}'\npinned = true\nreplicas = 0\n", backend(BUILDS));
+    let mut terminal = Terminal::on(&(scenario() + &stopped));
     terminal.run("scale docs=2", 0).await;
-    terminal.run("scale postgres=2", 3).await;
-    terminal.run("scale checkout-api=3 --ack", 1).await;
+    terminal.run("scale docs=3 --read-only", 3).await;
+    terminal.run("scale reports=1", 1).await;
     insta::assert_snapshot!(terminal.shown);
 }
 
 #[tokio::test(start_paused = true)]
 async fn node() {
-    let mut terminal = Terminal::calm();
+    let bound = format!(
+        "[[service]]\nname = 'backup'\nimage = '{}'\nspec.TaskTemplate.Placement.Constraints = ['node.hostname==prod-swarm-worker-01']\n",
+        backend(1)
+    );
+    let mut terminal = Terminal::on(&(scenario() + &bound));
     terminal.run("node drain prod-swarm-worker-02 --ack", 0).await;
     terminal.run("node activate prod-swarm-worker-02", 0).await;
+    terminal.run("node drain prod-swarm-worker-01", 3).await;
     terminal.run("node rm prod-swarm-worker-01", 1).await;
     terminal.run("node drain prod-swarm-worker-09", 2).await;
     insta::assert_snapshot!(terminal.shown);
@@ -78,7 +85,7 @@ async fn wait_and_record() {
     let mut terminal = Terminal::after_bad_deploy();
     terminal.run("wait scheduler", 0).await;
     terminal.run("record", 0).await;
-    terminal.run("record --read-only", 3).await;
+    terminal.run("wait schedular", 2).await;
     terminal.run("wait commerce-prod --rollback", 1).await;
     insta::assert_snapshot!(terminal.shown);
 }

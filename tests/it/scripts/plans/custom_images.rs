@@ -244,7 +244,7 @@ async fn an_image_that_is_not_there_and_was_deployed_is_told_and_undone() {
     desk.press("/");
     desk.type_in(OURS[0]);
     desk.press("enter g g R");
-    desk.wait("the plan back", 10, |text| text.contains("not applied yet")).await;
+    desk.wait("the plan back", 10, |text| text.contains("preview")).await;
     assert!(desk.text().contains(" 1 task to start"), "{}", desk.text());
     let back = script.json(&["rollback", "storefront"], 0).await;
     assert_eq!((&back["outcome"], &back["units"]), (&json!("done"), &json!(["done"])));

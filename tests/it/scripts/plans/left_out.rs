@@ -4,7 +4,7 @@ use crate::scripts::keys::{DATABASE, Desk};
 use crate::scripts::*;
 
 async fn apply(desk: &mut Desk) {
-    desk.wait("the shorter plan", 10, |text| text.contains("left out") && text.contains("not applied yet")).await;
+    desk.wait("the shorter plan", 10, |text| text.contains("left out") && text.contains("preview")).await;
     if desk.text().contains("pauses after each") {
         desk.press("s");
     }
@@ -44,7 +44,7 @@ async fn of_a_rollback_and_of_a_redeploy() {
         let mut desk = Desk::open(&operator, (80, 24));
         desk.wait("the list", 10, |text| text.contains("shop")).await;
         desk.key_in(&format!("/shop\n{key}"));
-        desk.wait("the plan", 10, |text| text.contains("not applied yet")).await;
+        desk.wait("the plan", 10, |text| text.contains("preview")).await;
         desk.press("x");
         apply(&mut desk).await;
         assert_eq!(count_changed(&swarm, &["shop_a", "shop_b"], &before).await, 1, "{key}");

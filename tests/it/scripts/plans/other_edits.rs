@@ -59,7 +59,7 @@ async fn the_plan_says_first_what_else_changed() {
     let newer = format!("{HUB}/app:1.2.0");
     for verb in [&["rollback", "web", "--image-only"][..], &["redeploy", "web"], &["apply", "web", "--pin", &newer]] {
         let said = operator.run(verb).await.exit(3);
-        let lines: Vec<&str> = said.out.lines().collect();
+        let lines: Vec<&str> = said.out.lines().map(str::trim).filter(|line| !line.is_empty()).collect();
         assert!(lines[1].starts_with("warning other-edit: web: environment (SIM_BEHAVIOUR) changed"), "{}", said.out);
         assert!(lines[2].contains("`pinnace rollback web`") && !said.out.contains("exit:1"), "{}", said.out);
     }
@@ -163,7 +163,7 @@ async fn a_rollback_without_a_target_names_the_edit() {
     let mut desk = Desk::open(&operator, (80, 24));
     desk_at(&mut desk, "cron-box").await;
     desk.press("R");
-    desk.wait("the edit", 10, |text| text.contains("not applied yet") && text.contains("SIM_BEHAVIOUR")).await;
+    desk.wait("the edit", 10, |text| text.contains("preview") && text.contains("SIM_BEHAVIOUR")).await;
 }
 
 /// Lets something happen to `web` or its nodes; returns what it was.

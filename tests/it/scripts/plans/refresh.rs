@@ -75,7 +75,7 @@ async fn an_update_takes_its_level_and_leaves_data_and_stray_tags_alone() {
 async fn a_registry_that_is_down_is_not_taken_for_one_without_news() {
     let swarm = shop();
     down(&swarm, HUB);
-    says(&swarm.at("node-1").run(&["outdated"]).await.exit(1), "unknown: ");
+    says(&swarm.at("node-1").run(&["outdated"]).await.exit(1), "newer tags are not known: ");
     says(&swarm.at("node-1").run(&["apply", "shop", "--update", "patch"]).await.exit(1), "error not-updated");
 }
 
@@ -115,7 +115,8 @@ async fn marked_rows_become_one_plan() {
     let mut desk = Desk::open(&swarm.at("node-1"), (120, 40));
     desk.wait("the footer", 10, |text| text.contains("u outdated")).await;
     desk.press("u");
-    desk.wait("the rows", 30, |text| text.contains("4 can be updated") && text.contains("built 20")).await;
+    desk.wait("the rows", 30, |text| text.contains("4 of 4 services can be updated") && text.contains("built 20"))
+        .await;
     assert!(desk.text().contains("[1.6.2]") && desk.text().contains("[moved]"), "{}", desk.text());
     desk.press("right");
     desk.wait("the stray tag's age", 30, |text| text.contains("[1.7.0]")).await;

@@ -70,7 +70,7 @@ async fn the_printed_plan_has_its_time_and_a_line_for_each_part() {
     let out = plan(&["--settle", "0"]).await.exit(0).out;
     println!("{out}");
     assert!(has_row(&out, "environment MODE restored (--without environment.MODE)"), "{out}");
-    assert!(has_row(&out, "restores environment MODE, SIM_BEHAVIOUR") && !out.contains("-value"), "{out}");
+    assert!(has_row(&out, "to the earlier environment MODE, SIM_BEHAVIOUR") && !out.contains("-value"), "{out}");
     let time = |out: &str| out.lines().next().unwrap().split_once(" · about ").unwrap().1.to_owned();
     assert_ne!(time(&out), time(&plan(&["--settle", "600"]).await.out));
 
@@ -84,14 +84,14 @@ async fn the_printed_plan_has_its_time_and_a_line_for_each_part() {
     assert!(spec.contains("second-value") && !spec.contains(BROKEN), "{spec}");
     let out = operator.run(&["history", "site"]).await.out;
     assert!(out.contains("web: rollback to the earlier environment SIM_BEHAVIOUR"), "{out}");
-    assert!(has_row(&out, "done site_web restores environment SIM_BEHAVIOUR"), "{out}");
+    assert!(has_row(&out, "site_web: restores environment SIM_BEHAVIOUR"), "{out}");
 }
 
 #[tokio::test(start_paused = true)]
 async fn the_image_alone_leaves_the_other_parts_and_says_so() {
     let (_swarm, operator) = broken("1.1.0").await;
     let out = operator.run(&["rollback", "site_web", "--dry-run", "--image-only"]).await.out;
-    assert!(has_row(&out, "image 1.1.0 → 1.0.0 restored") && has_row(&out, "environment MODE stays"), "{out}");
+    assert!(has_row(&out, "image app 1.1.0 → 1.0.0") && has_row(&out, "environment MODE stays"), "{out}");
 }
 
 #[tokio::test(start_paused = true)]
@@ -143,8 +143,8 @@ async fn the_footer_names_the_parts_and_space_leaves_one_out() {
         desk.wait("the target", 10, |text| text.contains("R undo MODE") && text.contains("s ago)")).await;
         println!("{}", desk.text());
         desk.press("R");
-        row(&mut desk, "not applied yet").await;
-        assert!(has_row(&desk.text(), "s · not applied yet") && has_row(&desk.text(), "[x] environment MODE restored"));
+        row(&mut desk, "preview").await;
+        assert!(has_row(&desk.text(), "s · preview") && has_row(&desk.text(), "[x] environment MODE restored"));
         desk.press("down");
         row(&mut desk, "space leave out").await;
         desk.press("space space space");
@@ -188,7 +188,7 @@ async fn a_healthy_service_is_offered_its_last_deploy_by_parts() {
     row(&mut desk, "[ ] environment MODE stays").await;
     desk.press("space");
     row(&mut desk, "[x] environment MODE restored").await;
-    row(&mut desk, "not applied yet").await;
+    row(&mut desk, "preview").await;
     desk.press("a");
     row(&mut desk, "Done.").await;
     assert!(swarm.spec("site_web").await.contains("first-value"));
@@ -208,13 +208,13 @@ async fn one_key_adds_the_rest_of_the_deploy_and_one_replaces_all_at_once() {
     // A choice in a service that leaves the plan again must not block it.
     desk.press("A");
     row(&mut desk, "2 services").await;
-    row(&mut desk, "not applied yet").await;
+    row(&mut desk, "preview").await;
     for down in ["g g down", "g g down down down down"] {
         desk.press(&format!("{down} space"));
     }
     desk.press("A");
     row(&mut desk, "Roll back site_web").await;
-    row(&mut desk, "not applied yet").await;
+    row(&mut desk, "preview").await;
     assert!(!desk.text().contains("no such part"));
 
     desk.press("esc R");
@@ -282,7 +282,7 @@ async fn the_phases_of_a_step_that_is_taken_back_fit_80_columns() {
     let mut desk = Desk::configured(&operator.given, SIZES[0], "settle_seconds = 30\n");
     desk_at(&mut desk, "site_api").await;
     desk.press("d");
-    row(&mut desk, "not applied yet").await;
+    row(&mut desk, "preview").await;
     desk.press("w a");
     row(&mut desk, "◐ starting").await;
     desk.press("R");

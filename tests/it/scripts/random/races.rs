@@ -65,7 +65,7 @@ async fn planned(desk: &mut Desk) {
     desk.type_in("2\"");
     desk.wait("the registry's answer", 10, |text| text.contains("linux/amd64")).await;
     desk.press("esc P");
-    desk.wait("the plan", 10, |text| text.contains("not applied yet")).await;
+    desk.wait("the plan", 10, |text| text.contains("preview")).await;
 }
 
 async fn consoles(round: u64) {

@@ -47,7 +47,7 @@ async fn an_update_that_was_wholly_undone_fails_and_blames_no_bystander() {
     let pins = [format!("--pin=api={HUB}/app:1.1.0"), format!("--pin=web={HUB}/app:1.2.0")];
     let said = operator.run(&["apply", "shop", &pins[0], &pins[1], "--ack"]).await.exit(1);
     says(&said, "will likely fail with the new image too");
-    says(&said, "stack/shop: failed");
+    says(&said, "error: the update failed and was rolled back");
     assert_eq!([tag(&swarm, "shop_api"), tag(&swarm, "shop_web")], ["1.0.0"; 2]);
     gate(&operator, &[("api", "1.1.0")]).await.exit(0);
     operator.run(&["apply", "shop", &pins[0], &pins[1], "--ack", "--on-failure", "continue"]).await.exit(5);
@@ -75,7 +75,7 @@ async fn the_list_and_the_plan_name_the_same_nodes() {
     let operator = swarm.at("node-1");
     let plan = operator.run(&["rollback", "web", "--to", "1.1.0", "--dry-run", "--json"]).await.json();
     assert_eq!(plan["units"][0]["lands"][0]["ran"], true, "{plan:#}");
-    let list = operator.run(&["history", "web"]).await.out;
+    let list = operator.run(&["history", "web", "--verbose"]).await.out;
     assert!(
         list.lines().any(|line| line.contains("rev-") && line.contains("1.1.0@") && line.contains("node-2")),
         "{list}"

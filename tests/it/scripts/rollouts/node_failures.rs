@@ -45,7 +45,7 @@ async fn what_no_node_takes_is_left_and_not_undone() {
     let told = said.json();
     assert_eq!((&told["outcome"], &told["units"]), (&json!("partial"), &json!(["failed", "untouched"])));
     assert!(why(&told).contains("stuck: no suitable node") && why(&told).contains("--availability active"), "{told:#}");
-    assert!(said.err.contains("pinnace rollback stack/s --to s#1"), "{}", said.err);
+    assert!(said.err.contains("pinnace rollback s#1"), "{}", said.err);
     assert!(swarm.spec("s_a").await.contains("app:new"));
 }
 
@@ -108,7 +108,7 @@ async fn desk_plans(desk: &mut Desk, tag: &str) {
     desk.type_in(&format!("image = \"{HUB}/app:{tag}\""));
     desk.wait("the registry's answer", 10, |text| text.contains("● a on")).await;
     desk.press("esc P");
-    desk.wait("the plan", 10, |text| text.contains("not applied yet")).await;
+    desk.wait("the plan", 10, |text| text.contains("preview")).await;
 }
 
 /// Checks that the console asks about a stuck unit, and that the question closes when the node is back.
@@ -140,7 +140,7 @@ async fn a_question_that_goes_by_itself() {
                 desk.press("R");
                 tokio::time::sleep(Duration::from_secs(2)).await;
                 node(&swarm, "node-3", "active");
-                desk.wait("it to be back", 60, |text| text.contains("Rolled back: no service has the new spec")).await;
+                desk.wait("it to be back", 60, |text| text.contains("The update was rolled back.")).await;
                 until_runs(&swarm, "s_a", &swarm.image("app:1").1, 1).await;
             }
             keys => {

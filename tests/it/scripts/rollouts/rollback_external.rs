@@ -46,7 +46,7 @@ async fn a_bad_deploy_that_pinnace_never_saw_goes_back() {
     let plan = operator.run(&["rollback", "s", "--dry-run", "--json"]).await.exit(0).json();
     assert_eq!(plan["units"][0]["effect"], json!({ "restarts": 1, "stays": 2 }), "{plan:#}");
     let said = operator.run(&["rollback", "s", "--settle", "1"]).await.exit(0);
-    assert!(said.out.contains("1 task to start, 2 tasks stay"), "{}", said.out);
+    assert!(said.out.contains("1 task restarts, 2 stay"), "{}", said.out);
     is_back(&swarm, &tasks).await;
     all_spliced(&operator);
 
@@ -55,7 +55,7 @@ async fn a_bad_deploy_that_pinnace_never_saw_goes_back() {
     let mut desk = Desk::open(&operator, (80, 24));
     desk_at(&mut desk, "s_a").await;
     desk.press("R");
-    desk.wait("the plan back", 10, |text| text.contains("not applied yet") && text.contains("2 tasks stay")).await;
+    desk.wait("the plan back", 10, |text| text.contains("preview") && text.contains("2 tasks stay")).await;
     desk.press("a");
     desk.wait("the outcome", 60, |text| text.contains("Done.")).await;
     is_back(&swarm, &tasks).await;

@@ -198,7 +198,7 @@ async fn opened(desk: &mut Desk, attempt: Attempt) -> &'static str {
         Attempt::Keep => (Action::Rollback, "K"),
     };
     desk.run_action(action);
-    desk.wait("the plan", 30, |text| text.contains("not applied yet") || text.contains("bring b to")).await;
+    desk.wait("the plan", 30, |text| text.contains("preview") || text.contains("bring b to")).await;
     key
 }
 

@@ -99,7 +99,7 @@ async fn undoing_a_rollback_needs_the_name_of_a_protected_cluster_in_verb_and_co
     let writes = operator.writes().len();
     let undo = ["rollback", "shop_a", "--to", &image, "--config", &file];
     let said = operator.run(&undo).await.exit(3);
-    assert!(said.out.contains("undo rollback") && said.err.contains("is protected"), "{said:?}");
+    assert!(said.out.contains("Undo the rollback") && said.err.contains("is protected"), "{said:?}");
 
     let mut desk = Desk::configured(&operator.given, (120, 40), PROTECTED);
     desk.wait("the stack", 10, |text| text.contains("shop")).await;
@@ -109,7 +109,7 @@ async fn undoing_a_rollback_needs_the_name_of_a_protected_cluster_in_verb_and_co
     desk.press("g g j B");
     desk.wait("both images", 30, |text| text.matches("available").count() >= 2).await;
     desk.press("g g j enter");
-    desk.wait("the plan", 20, |text| text.contains("undo rollback") && text.contains("not applied yet")).await;
+    desk.wait("the plan", 20, |text| text.contains("undo rollback") && text.contains("preview")).await;
     desk.press("a");
     assert!(desk.text().contains("is protected: a change needs a reason"), "{}", desk.text());
     assert_eq!(operator.writes().len(), writes);

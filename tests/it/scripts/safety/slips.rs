@@ -50,16 +50,16 @@ async fn a_signed_number_of_replicas_is_a_difference() {
     let swarm = Swarm::start();
     let operator = swarm.at("node-1");
     for (number, code, tasks, words) in [
-        ("+1", 0, 3, "2 replicas → 3 replicas"),
-        ("-2", 0, 1, "3 replicas → 1 replica"),
+        ("+1", 0, 3, "replicas  2 → 3"),
+        ("-2", 0, 1, "replicas  3 → 1"),
         ("-2", 2, 1, "whole: cannot remove 2 of its replicas: it has 1"),
         ("+0", 0, 1, "nothing to do"),
         ("++2", 2, 1, "is not SERVICE=N"),
         ("-+1", 2, 1, "is not SERVICE=N"),
         ("-", 2, 1, "is not SERVICE=N"),
         ("", 2, 1, "is not SERVICE=N"),
-        ("-1", 0, 0, "1 replica → 0 replicas"),
-        ("+2", 0, 2, "0 replicas → 2 replicas"),
+        ("-1", 0, 0, "replicas  1 → 0"),
+        ("+2", 0, 2, "replicas  0 → 2"),
     ] {
         let said = run(&operator, &format!("scale whole={number} --ack")).await.exit(code);
         assert!(format!("{}{}", said.out, said.err).contains(words), "{said:?}");
@@ -212,7 +212,7 @@ async fn a_mistake_in_a_file_is_an_error_with_its_line() {
     for (text, words) in [
         (
             format!("[services.a]\nimage = '{TWO}'\n"),
-            "line 1 of the pins: `services` is not a known section\n  hint: did you mean `service`?",
+            "line 1 of the pins: `services` is not a known section hint: did you mean `service`?",
         ),
         (format!("[service.a]\nimage = '{TWO}'\nfloating\n"), "line 3 of the pins: a key without a value"),
         ("one\ntwo\nthree\nfour\nfive\n".to_owned(), "lines 1, 2, 3 and 2 more of the pins: a key without a value"),
@@ -220,7 +220,8 @@ async fn a_mistake_in_a_file_is_an_error_with_its_line() {
     ] {
         for verb in ["check shop", "apply shop --ack"] {
             let said = run(&operator, &format!("{verb} --pins {}", file(&operator, &text))).await.exit(1);
-            assert!(said.out.contains(words), "{said:?}");
+            let text = said.out.split_whitespace().collect::<Vec<_>>().join(" ");
+            assert!(text.contains(words), "{said:?}");
         }
     }
     assert_eq!(operator.writes().len(), 0);

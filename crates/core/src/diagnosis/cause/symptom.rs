@@ -195,8 +195,8 @@ pub(super) fn of_trouble(trouble: &Trouble<'_>) -> String {
     } else {
         ""
     };
-    let when = if trouble.is_replaced { "with another revision" } else { "lately" };
-    format!("{lead}{} failed {when}: {end}", counted(trouble.failures.len(), "task"))
+    let when = if trouble.is_replaced { "before its last update" } else { "lately" };
+    format!("{lead}{} failed {when}: {}", counted(trouble.failures.len(), "task"), end.trim_start_matches("task: "))
 }
 
 #[cfg(test)]

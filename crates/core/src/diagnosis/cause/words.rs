@@ -234,7 +234,7 @@ impl Trouble<'_> {
     fn own_deploy(&self, deploy: &Write<'_>, link: Option<Link>) -> Worded {
         let name = &self.service.name;
         let (what, next) = if self.is_taken_back {
-            ("the undone update", mend_root(name, None))
+            ("the update", mend_root(name, None))
         } else if self.service.rollback().is_some() {
             ("its rollback", remedy("choose another revision", Remedy::ChooseRevision(name.clone())))
         } else {

@@ -89,7 +89,7 @@ impl Circumstances {
     }
 
     pub fn describe_reach(&self, now: Time) -> Option<String> {
-        Some(format!("Docker's events reach back {}", age(now.since(self.known_since?))))
+        Some(format!("changes more than {} ago are not known", age(now.since(self.known_since?))))
     }
 }
 

@@ -26,7 +26,7 @@ fn undone(input: &Inputs<'_>, service: &Service, proposed: &ProposedService, rew
     let lines = format!("`pinnace pins {} --permanent`", quoted(&service.name));
     if !input.deploys_file() {
         let info = |message| input.finding(Severity::Info, Code::WillBeOverwritten, message);
-        let hint = Hint::from(&lines).in_console(Control::CopyFix) + " gives the lines for it";
+        let hint = Hint::from(&lines).in_console(Control::CopyFix) + " gives the lines to put into that file";
         return match group.kind {
             GroupKind::Stack => vec![info("the next deploy of the stack file undoes this").hint(hint)],
             GroupKind::Database => {

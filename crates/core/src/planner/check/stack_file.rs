@@ -13,6 +13,7 @@ use crate::pinning::stack_file::{Variables, yaml};
 use crate::pins::PinDoc;
 use crate::plan::Scope;
 use crate::planner::check::signatures;
+use crate::reference::apart;
 use crate::reference::{ImageRef, digest_of, image_at, is_equivalent, is_named, without_digest};
 use crate::swarm::GroupKey;
 use crate::text::sanitize::quoted;
@@ -103,7 +104,7 @@ pub fn check(group: &GroupKey, images: &[FileImage], in_force: &PinDoc, world: &
             found.push(finding.hint(if lasting.contains_key(&service.id) {
                 format!("name a build that works; {write} what was restored")
             } else {
-                format!("name a build that works; the service has {} now", image_at(service.image()))
+                format!("name a build that works; the service has {} now", apart(service.image(), &image.text).0)
             }));
         } else if let Some(pin) = pinned
             && is_named(pin, service.image())

@@ -127,7 +127,10 @@ fn note_rollout(input: &Inputs<'_>, draft: &Draft<'_>, step: &mut Step, image: &
     {
         step.note(Note::StopFirstRollback);
     }
-    step.add_notes(image.pace.and_then(|pace| pace.note(&service.policy)));
+    if let Some(pace) = image.pace.filter(|pace| pace.by != PaceMeans::UpdatePolicy) {
+        let skipped_delay = Some(service.policy.delay).filter(|own| *own > Duration::from_nanos(pace.delay));
+        step.note(Note::Pace { by: pace.by, skipped_delay });
+    }
     match end {
         Some(end) => step.note(end),
         // The engine's rollback is off during a hold.

@@ -36,6 +36,8 @@ pub enum NextAction {
     SeeCause(usize),
     /// Undo what the change did, and nothing else in its group.
     RollBack,
+    /// Look for something that works for the service of the step with this index, which still has what failed.
+    ChooseRevision(usize),
     /// Redeploy again, so that all tasks are new.
     RestartAll,
     KeepWatching,
@@ -115,6 +117,7 @@ impl EndedChange<'_> {
                 format!("the {noun} failed")
             }
             Verdict::Failed => format!("the {noun} failed, and no {} was changed", self.plan.noun()),
+            Verdict::Partial if has_failed && self.plan.kind == PlanKind::Redeploy => format!("the {noun} failed"),
             Verdict::Partial if has_failed => {
                 format!("the {noun} failed, and is partly applied: {}", self.what_is_left(naming))
             }
@@ -180,15 +183,17 @@ impl EndedChange<'_> {
         }
 
         let mut next = Vec::new();
-        if verdict != Verdict::Done {
-            next.extend(self.progress.steps.iter().position(|step| step.failure.is_some()).map(NextAction::SeeCause));
-        }
+        let failed =
+            self.progress.steps.iter().position(|step| step.failure.is_some()).filter(|_| verdict != Verdict::Done);
+        next.extend(failed.map(NextAction::SeeCause));
         // The way back from a rollback would bring what failed, and a restart has none.
         let can_be_undone = !plan.goes_back() && plan.kind != PlanKind::Redeploy && !plan.is_irreversible();
         if can_be_undone && verdict != Verdict::Failed && self.progress.has_way_back(plan) {
             next.push(NextAction::RollBack);
-        }
-        if verdict == Verdict::Partial && plan.kind == PlanKind::Redeploy {
+        } else if let Some(failed) = failed {
+            let is_left = self.edits_left().any(|(at, step)| at == failed && step.image().is_some());
+            next.extend((is_left && !plan.is_irreversible()).then_some(NextAction::ChooseRevision(failed)));
+        } else if verdict == Verdict::Partial && plan.kind == PlanKind::Redeploy {
             next.push(NextAction::RestartAll);
         }
         next

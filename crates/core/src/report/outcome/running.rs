@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use crate::change::Progress;
 use crate::plan::{Plan, PlanKind, Step, StepState};
-use crate::reference::short_named;
+use crate::reference::{apart, short_named};
 use crate::swarm::{HealthState, Naming, Service};
 use crate::text::{clean, join_names};
 use crate::timeline::{Health, JobState, Workload};
@@ -24,12 +24,34 @@ fn nodes(world: &World, plan: &Plan) -> Vec<String> {
     let mut parts = Vec::new();
     for (_, step) in plan.active() {
         let part = match step.node().and_then(|edited| world.nodes.get(&edited.node)) {
-            Some(node) => format!("{} is a {} with availability {}", step.member, node.role, node.availability),
+            Some(node) => format!("{}, a {}, is {}", step.member, node.role, node.availability.label()),
             None => format!("{} is not in the swarm", step.member),
         };
         if !parts.contains(&part) {
             parts.push(part);
         }
+    }
+    parts.extend(moved_services(world, plan));
+    parts
+}
+
+/// Describes the services whose tasks a change of nodes has moved or started.
+fn moved_services(world: &World, plan: &Plan) -> Vec<String> {
+    let tasks = plan.active().flat_map(|(_, step)| step.forecast());
+    let services: BTreeMap<_, _> = tasks.map(|task| (&task.service, &task.service_id)).collect();
+    let mut running = Vec::new();
+    let mut parts = Vec::new();
+    for (name, id) in services {
+        match world.health(id) {
+            Some(health) if health.state == HealthState::Ok => running.push(name),
+            Some(health) if health.state != HealthState::Finished => {
+                parts.push(format!("{name}{}", state(health, true)));
+            }
+            _ => {}
+        }
+    }
+    if !running.is_empty() {
+        parts.push(format!("all tasks of {} run", join_names(&running, NAMED)));
     }
     parts
 }
@@ -52,7 +74,11 @@ fn services(world: &World, plan: &Plan, progress: &Progress, naming: Naming) -> 
         let is_skipped = plan.deploy.as_ref().is_some_and(|source| source.skipped.contains(&service.name));
         if is_changed || is_skipped || (plan.deploys_file() && health.state.is_trouble()) {
             let counts_tasks = step.is_some_and(|(_, step)| step.replicas().is_some());
-            let what = short_named(service.image()) + &state(health, counts_tasks);
+            let before = step.and_then(|(_, step)| step.image()).filter(|_| health.state == HealthState::Held);
+            let what = match before.map(|image| apart(service.image(), &image.from.image)) {
+                Some((new, old)) if new != old => format!("{new} as a canary, and {old} in the other tasks"),
+                _ => short_named(service.image()) + &state(health, counts_tasks),
+            };
             servers.entry((health.state != HealthState::Ok, what)).or_default().push(naming.of(service));
         }
     }

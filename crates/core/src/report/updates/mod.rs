@@ -226,9 +226,18 @@ impl Outdated {
 
     /// Returns all that is to be said beside the offers.
     pub fn remarks(&self) -> Vec<String> {
-        let mut all: Vec<_> = self.unknown.iter().map(|why| format!("unknown: {why}")).collect();
+        self.describe_unknown().into_iter().chain(self.known_remarks()).collect()
+    }
+
+    pub fn describe_unknown(&self) -> Option<String> {
+        self.unknown.as_ref().map(|why| format!("newer tags are not known: {why}"))
+    }
+
+    /// Returns the remarks without that on what is not known.
+    pub fn known_remarks(&self) -> Vec<String> {
+        let mut all = Vec::new();
         let risky = self.offers.iter().find(|offer| offer.changes_data);
-        all.extend(risky.map(|offer| format!("{} changes the data", offer.tag)));
+        all.extend(risky.map(|offer| format!("{} changes the format of the data", offer.tag)));
         all.extend((self.base_is_old == Some(true)).then(|| "its base image is outdated".to_owned()));
         all.extend_from_slice(&self.offer_notes);
         all.extend_from_slice(&self.notes);
@@ -272,6 +281,9 @@ pub fn summary(rows: &[Outdated]) -> String {
     )];
     if unchecked > 0 {
         parts.push(format!("{unchecked} could not be checked"));
+    }
+    if let current @ 1.. = others.len() - pending - unchecked {
+        parts.push(format!("{current} {} up to date", if current == 1 { "is" } else { "are" }));
     }
     if pending > 0 {
         parts.push(format!("{pending} being looked up"));

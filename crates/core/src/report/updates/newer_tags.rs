@@ -59,7 +59,7 @@ impl NewerTags {
         match pattern {
             Some(pattern) => Self::by_pattern(tag, tags, &whole_tag(pattern)?),
             None => {
-                Self::by_form(image, &Release::parse(tag).ok_or_else(|| format!("`{tag}` names no version"))?, tags)
+                Self::by_form(image, &Release::parse(tag).ok_or_else(|| "the tag names no version".to_owned())?, tags)
             }
         }
     }

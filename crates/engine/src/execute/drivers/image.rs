@@ -215,9 +215,9 @@ pub(super) fn checked(has_health_check: Option<bool>, watch: &Watch<'_>, seen: &
     let up =
         if watch.settle.is_zero() { "started".to_owned() } else { format!("stayed up for {}", span(watch.settle)) };
     let health = match has_health_check {
-        Some(true) => "health check passed",
-        Some(false) => "no health check",
-        None => "no health check known",
+        Some(true) => "; health check passed",
+        Some(false) => "; no health check",
+        None => "",
     };
     let probe = match watch.turn.step.probe() {
         Some(probe) if proof.is_probed => format!(", probe {probe} passed"),
@@ -225,7 +225,7 @@ pub(super) fn checked(has_health_check: Option<bool>, watch: &Watch<'_>, seen: &
         None => String::new(),
     };
     let ready = if proof.is_ready { format!(", `{READY_LABEL}` passed") } else { String::new() };
-    format!("{up}; {health}{probe}{ready}")
+    format!("{up}{health}{probe}{ready}")
 }
 
 /// Reads the copy of the revision that a step restores.

@@ -401,7 +401,7 @@ fn image_and_marks(pen: &mut LineBuilder<'_>, row: &ServiceRow, cells: usize, by
     } else {
         let note_role = if only_by_tag { StyleRole::Dim } else { StyleRole::Waiting };
         let cells = cells.saturating_sub(note_cells);
-        pen.put(text_role(row), &left_middle(&text, cells)).gap(2).put(note_role, &note);
+        pen.put(text_role(row), &left_middle(&in_column(row, cells), cells)).gap(2).put(note_role, &note);
     }
 }
 

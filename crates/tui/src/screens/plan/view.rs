@@ -1,7 +1,7 @@
 //! The view of a plan: the difference, then the risk, then what else is special about it. The details have the rest.
 //!
 //! ```text
-//!  Roll back shop_web to web:1.6                              about 16 s · not applied yet
+//!  Roll back shop_web to web:1.6                                      about 16 s · preview
 //!  2 tasks to start · 1 warning to acknowledge
 //!
 //!    1  rollback  web  1.7 → 1.6

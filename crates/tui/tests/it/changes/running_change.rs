@@ -332,7 +332,7 @@ fn a_pause_names_what_else_needs_attention() {
         let learned = FactUpdate::Exists(asked, Fact::Known { value: true, at: NOW, via: FactSource::Engine });
         send(&mut state, Msg::QueryAnswered { cluster: ClusterId::FIRST, learned });
         let text = lines_of(&state).join("\n");
-        assert!(text.contains("the build that runs is not known") && text.contains("not applied yet"), "{text}");
+        assert!(text.contains("the build that runs is not known") && text.contains("preview"), "{text}");
         press(&mut state, "w");
         state = scenario::applied(state);
         event(&mut state, ChangeEventKind::Unit { unit: 0, state: StepState::Done });
@@ -385,7 +385,7 @@ fn a_failure_that_another_client_mended_is_not_offered_to_be_rolled_back() {
     assert_eq!(orders(&press(&mut state, "K")), [OperatorCommand::KeepAsIs]);
     event(&mut state, ChangeEventKind::Ended { state: ChangeState::Partial, text: "partial: n1".into() });
     let text = lines_of(&state).join("\n");
-    assert!(text.contains("Ended: no service has the new spec.") && text.contains(now), "{text}");
+    assert!(text.contains("another client has replaced what it changed.") && text.contains(now), "{text}");
 }
 
 #[test]
@@ -398,7 +398,7 @@ fn every_outcome_names_what_needs_attention() {
     event(&mut state, ChangeEventKind::Unit { unit: 1, state: StepState::Superseded });
     event(&mut state, ChangeEventKind::Ended { state: ChangeState::RolledBackByUser, text: String::new() });
     let text = lines_of(&state).join("\n");
-    assert!(text.contains("Ended: no service has the new spec."), "nothing was rolled back: {text}");
+    assert!(text.contains("The update was called off."), "nothing was rolled back: {text}");
 }
 
 #[test]
@@ -407,7 +407,7 @@ fn a_change_that_was_rolled_back_names_what_runs_now() {
     let text = "rolled-back: undo rollback, to pgedge-postgres:18.3-spock5.0.6-standard-2 on 1 service of n1";
     event(&mut state, ChangeEventKind::Ended { state: ChangeState::RolledBackByUser, text: text.into() });
     let text = lines_of(&state).join("\n");
-    assert!(text.contains("storefront-n1-host-2 has my-custom-image again."), "{text}");
+    assert!(text.contains("Now storefront-n1-host-2 has pgedge-postgres:my-custom-image"), "{text}");
     assert!(!text.contains("undo rollback, to"), "{text}");
 }
 
@@ -813,6 +813,6 @@ fn a_partial_change_names_the_services_that_have_the_new_spec() {
     }
     send(&mut state, Msg::Observed { cluster: ClusterId::FIRST, seen });
     let shown = lines_of(&state).join("\n");
-    assert!(shown.contains("Partial: storefront-n1-host-1 has the new spec; "), "{shown}");
+    assert!(shown.contains("is partly applied: storefront-n1-host-1 has the new"), "{shown}");
     assert!(shown.contains("storefront-n2-host-3 do not") && !shown.contains("may have"), "{shown}");
 }

@@ -91,7 +91,8 @@ async fn an_image_that_only_events_know_can_be_chosen() {
     let said = run(&operator, &["rollback", "shop"]).await.exit(3);
     run(&operator, &["rollback", "shop", "--to=2", "--dry-run"]).await.exit(0);
     let hint = said.out.split('`').find_map(|text| text.strip_prefix("pinnace ")).unwrap();
-    run(&operator, &hint.split_whitespace().collect::<Vec<_>>()).await.exit(0);
+    let words: Vec<&str> = hint.split_whitespace().chain(["--ack=not-known-to-run"]).collect();
+    run(&operator, &words).await.exit(0);
     assert_eq!(tag(&swarm, "api").await, "2");
 }
 

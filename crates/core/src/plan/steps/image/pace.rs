@@ -7,7 +7,6 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use crate::plan::Note;
 use crate::swarm::{Database, FailureAction, PublishMode, Service, ServiceMode, StartFirst, UpdatePolicy, UpdateState};
 
 /// How fast a rollback replaces the tasks of a service.
@@ -108,12 +107,6 @@ impl Pace {
             explicit: true,
             ..own.in_rollback()
         }
-    }
-
-    /// Says how the pace is kept, if not by the service's update policy.
-    pub(crate) fn note(self, own: &UpdatePolicy) -> Option<Note> {
-        let skipped_delay = (own.delay > Duration::from_nanos(self.delay)).then_some(own.delay);
-        (self.by != PaceMeans::UpdatePolicy).then_some(Note::Pace { by: self.by, skipped_delay })
     }
 }
 

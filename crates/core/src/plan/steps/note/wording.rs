@@ -19,8 +19,8 @@ const NAMED: usize = 6;
 impl Note {
     pub(super) fn text(&self) -> String {
         match self {
-            Self::Pinned(key) => format!("pinned by {key}"),
-            Self::PinnedToManifest(key, version) => format!("pinned by {key}: the manifest's image for {version}"),
+            Self::Pinned(key) => format!("by {key}"),
+            Self::PinnedToManifest(key, version) => format!("by {key}: the manifest's image for {version}"),
             Self::FallsBackToManifest(version) => format!("no longer pinned: falls back to the manifest's image for {version}"),
             Self::Unpinned => "no longer pinned: keeps its image".into(),
             Self::HasImage => "already has this image".into(),

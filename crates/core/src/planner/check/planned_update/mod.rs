@@ -211,7 +211,7 @@ pub(crate) fn owner(group: &GroupKey, service: &Service, target: &EditableFields
         GroupKind::Database => info("the pgEdge control plane may bring back its spec's image at its next update")
             .hint(Hint::permanent_fix(&quoted(&group.name)) + " the `orchestrator_opts.swarm.image` for its spec"),
         GroupKind::Stack => info("the next `docker stack deploy` may bring back the stack file's image")
-            .hint(format!("`pinnace pins {} --write FILE` makes the change permanent", quoted(&group.name))),
+            .hint(format!("`pinnace pins {} --write FILE` updates that file", quoted(&group.name))),
         GroupKind::Service | GroupKind::Nodes => return None,
     })
 }

@@ -371,7 +371,7 @@ fn check_revision(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service, 
         }
         let message = "it is not known whether this revision worked";
         let is_enabled = input.world.keeps_releases() || input.world.release_loss().is_some();
-        let hint = if is_enabled { "" } else { "`pinnace releases enable` keeps what worked from now on" };
+        let hint = if is_enabled { "" } else { "`pinnace releases enable` records from now on which ones work" };
         return draft.findings.push(about(service, Severity::Info, Code::NotKnownToRun, message).hint(hint));
     }
     let (code, message) = match way.revision.as_ref().map(|revision| revision.verdict) {

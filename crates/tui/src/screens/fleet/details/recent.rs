@@ -74,7 +74,7 @@ fn in_view(found: &Postmortem, rows: usize) -> &[OutputLine] {
     &lines[first..lines.len().min(first + rows)]
 }
 
-/// Returns whether the pane has these last words  in view, and whole.
+/// Returns whether the pane has these last words in view, and whole.
 pub(super) fn has_words(model: &Model, fleet: &FleetState, words: &str) -> bool {
     let Some(Recent::Output(found)) = shown(model, fleet) else { return false };
     let area = parts(model, fleet).recent;

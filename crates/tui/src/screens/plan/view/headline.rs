@@ -160,7 +160,7 @@ impl PlanView<'_> {
                 Some(heard) if world.link != ConnectionState::Live => {
                     (format!("matched the swarm {} ago", age(self.model.now.since(heard))), StyleRole::Waiting)
                 }
-                _ => ("not applied yet".to_owned(), StyleRole::Dim),
+                _ => ("preview".to_owned(), StyleRole::Dim),
             },
             Freshness::Checking => ("something changed, checking …".to_owned(), StyleRole::Waiting),
             Freshness::Stale(moved) => (format!("stale: {moved}"), StyleRole::Failing),
