@@ -8,6 +8,8 @@ const GAP: usize = 2;
 const NARROWEST: usize = 12;
 /// The fewest cells in which prose stays beside the other columns.
 const NARROWEST_PROSE: usize = 22;
+/// The fewest cells to which an image is cut for prose.
+const NARROWEST_IMAGE: usize = 22;
 /// How far a line below a row is indented.
 const BELOW: usize = 4;
 /// The most cells of a column: one hostile label must not push all others away.
@@ -113,8 +115,12 @@ impl Table {
         if let Some(last) = self.columns.iter().position(|(_, fit)| *fit == Fit::Wrap)
             && excess(&widths) > 0
         {
-            let left = widths[last].saturating_sub(excess(&widths));
-            widths[last] = if left < NARROWEST_PROSE { 0 } else { left };
+            // Images are cut to keep the prose beside them.
+            let images = widths.iter().zip(&self.columns).filter(|(_, (_, fit))| *fit == Fit::Image);
+            let spare: usize = images.map(|(width, _)| width.saturating_sub(NARROWEST_IMAGE)).sum();
+            let least = widths[last].min(NARROWEST_PROSE);
+            let can_stay = widths[last] + spare >= least + excess(&widths);
+            widths[last] = if can_stay { widths[last].saturating_sub(excess(&widths)).max(least) } else { 0 };
         }
         for fits in [&[Fit::Cut, Fit::Image][..], &[Fit::Name]] {
             while excess(&widths) > 0 {

@@ -126,7 +126,7 @@ fn verdict(session: &Session, result: &ChangeResult<'_>) -> (Stream, Document) {
                 Some(action) => format!("{took}{kept}; {}", command(session, result, *action)),
                 None => format!("{took}{kept} ({change})"),
             };
-            document.paragraph("", Tone::Good.of("Done") + Tone::Plain.prose(rest));
+            document.paragraph(Tone::Good.of("Done") + " ", Tone::Plain.prose(rest.trim_start()));
             Stream::Output
         }
         Verdict::Undone => {

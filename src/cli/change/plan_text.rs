@@ -130,8 +130,13 @@ impl PlanView<'_> {
         let steps: Vec<&Step> = finding.services.iter().map(step_of).collect::<Option<_>>().unwrap_or_default();
         let begins = |name: &String| !name.is_empty() && finding.subject.starts_with(name);
         let is_about_steps = steps.iter().any(|step| begins(&step.member) || begins(&step.name));
-        if self.naming == Naming::Full || self.detail == Detail::Full || !is_about_steps {
+        if self.naming == Naming::Full || self.detail == Detail::Full {
             return finding.subject.clone();
+        }
+        if !is_about_steps {
+            let group = &self.plan.group;
+            let member = finding.subject.strip_prefix(&format!("{}_", group.name)).unwrap_or(&finding.subject);
+            return self.naming.choose(group, member, &finding.subject);
         }
         join_names(&steps.iter().map(|step| step.named(self.naming)).collect::<Vec<_>>(), NAMED)
     }

@@ -9,6 +9,7 @@ use pinnace_core::rollout;
 use pinnace_core::rollout::{CommandContext, contradicted, contradiction_note, edited_by_others};
 use pinnace_core::swarm::Service;
 use pinnace_core::wire::without_spec_hashes;
+use pinnace_core::world::selector::NameMatchError;
 use pinnace_core::world::{World, selector};
 use pinnace_engine::execute::{StartRefusal, TakeoverRefusal};
 use pinnace_engine::journal::is_given_up;
@@ -49,10 +50,15 @@ pub async fn run(
         let (group, _) = selector::target(&world, change).ok()?;
         world.history(&group).unfinished().or(world.history(&group).newest())
     };
-    let entry = found
-        .or_else(of_target)
-        .cloned()
-        .ok_or_else(|| usage(format!("unknown change `{change}`"), "run `pinnace history` to list the changes"))?;
+    let unknown = || match selector::target(&world, change) {
+        Err(error @ (NameMatchError::Ambiguous { .. } | NameMatchError::Unknown { nearest: Some(_), .. }))
+            if !change.contains('#') =>
+        {
+            usage(error.to_string(), error.hint())
+        }
+        _ => usage(format!("unknown change `{change}`"), "run `pinnace history` to list the changes"),
+    };
+    let entry = found.or_else(of_target).cloned().ok_or_else(unknown)?;
     let slot = entry.slot.clone();
     if slot.labels.state.is_terminal() {
         let state = slot.labels.state.label();

@@ -133,9 +133,14 @@ pub async fn run(cli: &CliContext, args: &WaitArgs) -> Result<Exit, Failure> {
     }
     rows.retain(|_, row| row.outcome == outcome);
     let mut release = None;
+    let mut is_back = false;
     let ids: Vec<ServiceId> = rows.keys().cloned().collect();
     let mut report =
         json!({ "group": group, "outcome": outcome.label(), "failures": [], "recorded": [], "rollback": null });
+    if outcome == Outcome::Failed && stores_releases(&session).await {
+        // What crashes may be a release already.
+        releases::mark_crashes(&session, &world, &group).await;
+    }
     if outcome == Outcome::Done {
         let watched = rows.values().map(|row| row.name.clone()).collect();
         if stores_releases(&session).await
@@ -168,7 +173,8 @@ pub async fn run(cli: &CliContext, args: &WaitArgs) -> Result<Exit, Failure> {
             }
         }
         if args.rollback && outcome != Outcome::TooEarly && !failed.is_empty() {
-            report["rollback"] = Box::pin(roll_back(cli, &session, group.clone(), scope, failed, args)).await?;
+            (report["rollback"], is_back) =
+                Box::pin(roll_back(cli, &session, group.clone(), scope, failed, args)).await?;
         }
         // A pipeline shows the last lines, so the error comes after the rollback.
         if !args.json {
@@ -179,7 +185,7 @@ pub async fn run(cli: &CliContext, args: &WaitArgs) -> Result<Exit, Failure> {
     if args.json {
         session.out.json(&report);
     } else {
-        conclude(&session, &args.target, outcome, &rows, release);
+        conclude(&session, &args.target, outcome, &rows, release, is_back);
     }
     Ok(match outcome {
         Outcome::Done => Exit::Done,
@@ -196,8 +202,16 @@ fn live_line(rows: &BTreeMap<ServiceId, Row>) -> Text {
 }
 
 /// Prints the verdict; `rows` are those that decided it.
-fn conclude(session: &Session, target: &str, outcome: Outcome, rows: &BTreeMap<ServiceId, Row>, release: Option<u64>) {
+fn conclude(
+    session: &Session,
+    target: &str,
+    outcome: Outcome,
+    rows: &BTreeMap<ServiceId, Row>,
+    release: Option<u64>,
+    is_back: bool,
+) {
     let out = &session.out;
+    let back = if is_back { " and was rolled back" } else { "" };
     match outcome {
         Outcome::Done => {
             let mut document = Document::default();
@@ -211,8 +225,8 @@ fn conclude(session: &Session, target: &str, outcome: Outcome, rows: &BTreeMap<S
             out.print(&document);
         }
         Outcome::TooEarly => out.warn(&format!("too early to tell whether the deploy of {target} works"), ""),
-        Outcome::Open => out.failure(&format!("the deploy of {target} timed out"), ""),
-        Outcome::Failed => out.failure(&format!("the deploy of {target} failed"), ""),
+        Outcome::Open => out.failure(&format!("the deploy of {target} timed out{back}"), ""),
+        Outcome::Failed => out.failure(&format!("the deploy of {target} failed{back}"), ""),
     }
 }
 
@@ -303,7 +317,7 @@ async fn record_what_worked(
     Ok(found.into_iter().map(|seen| seen.service).collect())
 }
 
-/// Takes the whole deploy back; with `--json`, returns what `rollback` would have printed.
+/// Takes the whole deploy back; with `--json`, returns what `rollback` would have printed, and whether it went back.
 async fn roll_back(
     cli: &CliContext,
     session: &Session,
@@ -311,7 +325,7 @@ async fn roll_back(
     scope: Scope,
     failed: Vec<String>,
     args: &WaitArgs,
-) -> Result<serde_json::Value, Failure> {
+) -> Result<(serde_json::Value, bool), Failure> {
     let kept = std::sync::Arc::default();
     let out = if args.json { Out::Kept(std::sync::Arc::clone(&kept)) } else { session.out.clone() };
     let inner = Session::configured(&CliContext { out, ..cli.clone() }, session.config.clone())?;
@@ -327,10 +341,13 @@ async fn roll_back(
         reason: args.reason.clone(),
         ..SharedApplyArgs::default()
     };
-    if let Err(failure) = apply::show_or_apply(&inner, drawn, &how, false, None, args.json).await {
+    let has_steps = drawn.draft.plan.active().next().is_some();
+    let ended = apply::show_or_apply(&inner, drawn, &how, false, None, args.json).await;
+    let is_back = has_steps && matches!(ended, Ok(Exit::Done));
+    if let Err(failure) = ended {
         failure.report(&session.out);
     }
     let (printed, notes) = kept.lock().map(|texts| texts.clone()).unwrap_or_default();
     notes.lines().for_each(|note| session.out.note(note));
-    Ok(serde_json::from_str(&printed).unwrap_or_default())
+    Ok((serde_json::from_str(&printed).unwrap_or_default(), is_back))
 }

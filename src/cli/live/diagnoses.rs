@@ -1,16 +1,14 @@
-//! Reads and prints diagnoses, for `why`, `status`, `report` and a failed change. A crash loop that they see marks its release.
-
-use std::collections::BTreeSet;
+//! Reads and prints diagnoses, for `why`, `status`, `report` and a failed change.
 
 use pinnace_core::diagnosis::Diagnosis;
 use pinnace_core::diagnosis::cause::diagnose;
 use pinnace_core::image::registry::{FactQuery, Facts};
 use pinnace_core::swarm::id::ServiceId;
-use pinnace_core::swarm::{GroupKey, HealthState, Service};
+use pinnace_core::swarm::{HealthState, Service};
 use pinnace_core::world::World;
 
 use crate::cli::connect::session::Session;
-use crate::cli::releases;
+
 use crate::out::{Document, Tone};
 
 /// The indentation below the name of a service.
@@ -21,13 +19,7 @@ pub async fn read(session: &Session, world: &mut World, is_chosen: impl Fn(&Serv
     let chosen = world.afflicted().filter(|service| is_chosen(service) && world.state(&service.id).is_trouble());
     let (ids, mut facts): (Vec<ServiceId>, _) = (chosen.map(|service| service.id.clone()).collect(), Facts::default());
     session.cluster.learn_causes(&ids, world, &mut facts).await;
-    mark_crashes(session, world, &ids).await;
     facts
-}
-
-async fn mark_crashes(session: &Session, world: &World, ids: &[ServiceId]) {
-    let groups: BTreeSet<GroupKey> = ids.iter().filter_map(|id| world.services.get(id)).map(GroupKey::of).collect();
-    Box::pin(releases::mark_crashes(session, world, &Vec::from_iter(groups))).await;
 }
 
 /// Reads the same for services that may be well again.
@@ -36,7 +28,6 @@ pub async fn read_named(session: &Session, world: &mut World, ids: &[ServiceId])
     let unread = ids.iter().filter(|id| !world.knows_history(id)).cloned().map(FactQuery::Tasks).collect();
     if session.cluster.learn(&unread, world, &mut facts).await.is_ok() {
         session.cluster.learn_causes(ids, world, &mut facts).await;
-        mark_crashes(session, world, ids).await;
     }
     facts
 }

@@ -19,6 +19,9 @@ use crate::cli::releases::tell_loss;
 use crate::cli::service_table::ServiceTable;
 use crate::out::{Document, Fit, Table, Text, Tone};
 
+/// The most ports of a service that a terminal gets.
+const PORTS: usize = 2;
+
 /// `conditions` are sentences about nodes.
 pub(super) fn print(
     session: &Session,
@@ -73,7 +76,7 @@ pub(super) fn ago(at: Time, now: Time) -> String {
 
 fn services(session: &Session, world: &World, rows: &[(&Service, &StatusService)], now: Time) -> Table {
     let naming = session.out.naming();
-    let columns = [("STATE", Fit::Whole), ("TASKS", Fit::Whole), ("IMAGE", Fit::Image), ("PORTS", Fit::Cut)];
+    let columns = [("STATE", Fit::Whole), ("TASKS", Fit::Whole), ("IMAGE", Fit::Image), ("PORTS", Fit::Whole)];
     let mut list = ServiceTable::new(naming, "SERVICE", &columns);
     // The rows come worst first, and so do their groups.
     let by_group = rows.iter().map(|(service, row)| ((naming == Naming::Short).then_some(&row.group), (service, row)));
@@ -86,7 +89,7 @@ fn services(session: &Session, world: &World, rows: &[(&Service, &StatusService)
             tone.of(&row.state),
             tasks.into(),
             session.out.image(&row.image).into(),
-            ports(service, naming).into(),
+            ports(service, naming == Naming::Short && !session.is_verbose).into(),
         ]);
 
         if let Some(pinned) = &row.drifted_from {
@@ -109,17 +112,19 @@ fn services(session: &Session, world: &World, rows: &[(&Service, &StatusService)
     list.table
 }
 
-/// A terminal gets only the numbers that clients connect to.
-fn ports(service: &Service, naming: Naming) -> String {
-    if naming == Naming::Full {
+/// The brief form has only the numbers that clients connect to.
+fn ports(service: &Service, is_brief: bool) -> String {
+    if !is_brief {
         return service.describe_ports();
     }
     let number = |port: &PublishedPort| match port.published {
         Some(number) if port.protocol == "tcp" => number.to_string(),
         Some(number) => format!("{number}/{}", port.protocol),
-        None => format!("{port:#}"),
+        None => "auto".to_owned(),
     };
-    service.published_ports().iter().map(number).collect::<Vec<_>>().join(", ")
+    let ports = service.published_ports();
+    let more = if ports.len() > PORTS { format!(" +{}", ports.len() - PORTS) } else { String::new() };
+    ports.iter().take(PORTS).map(number).collect::<Vec<_>>().join(", ") + &more
 }
 
 fn is_usual(node: &StatusNode) -> bool {
@@ -169,7 +174,7 @@ fn add_problem(document: &mut Document, session: &Session, world: &World, servic
     document.gap();
     let (_, tone) = look(world.state(&service.id));
     let tone = if tone == Tone::Bad { tone } else { Tone::Strong };
-    document.paragraph("", tone.of(session.out.naming().of(service) + ":") + " " + symptom);
+    document.paragraph("", tone.of(format!("{}:", service.name)) + " " + symptom);
 
     let mut lines = Vec::new();
     let suspect = row.diagnosis.as_ref().filter(|found| found.is_wrong).and_then(|found| found.suspects.first());

@@ -13,7 +13,7 @@ use crate::cli::connect::session::{Session, offset};
 use crate::out::{self, Document, Fit, Table, Text, Tone};
 
 const COLUMNS: [(&str, Fit); 4] =
-    [("WHEN", Fit::Whole), ("CHANGE", Fit::Name), ("RESULT", Fit::Whole), ("WHAT", Fit::Wrap)];
+    [("WHEN", Fit::Whole), ("CHANGE", Fit::Name), ("EVENT", Fit::Whole), ("WHAT", Fit::Wrap)];
 
 /// If `names_groups`, an entry that is no change has its group in place of a change's name.
 pub(super) fn add(

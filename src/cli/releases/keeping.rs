@@ -7,7 +7,6 @@ use pinnace_core::swarm::{GroupKey, HealthState, Probe};
 use pinnace_core::world::World;
 use pinnace_engine::docker::KeptRelease;
 
-use crate::cli::connect::cluster_guard::stores_releases;
 use crate::cli::connect::session::Session;
 
 /// `watched` names the services that the verb has seen work, and pass their probes.
@@ -47,19 +46,11 @@ pub async fn probe_and_keep(session: &Session, world: &World, group: &GroupKey) 
     keep(session, world, group, &passed).await
 }
 
-/// Marks the releases of these groups whose specs are in a crash loop, and stores none. A verb that only reads does so too, where it
-/// may write: it is often the only witness. So a refusal is only logged.
-pub async fn mark_crashes(session: &Session, world: &World, groups: &[GroupKey]) {
-    if !world.keeps_releases() {
-        return;
-    }
-    let captures: Vec<Capture> = groups.iter().filter_map(|group| Capture::of_crashes(world, group)).collect();
-    if captures.is_empty() || !stores_releases(session).await {
-        return;
-    }
-    for capture in captures {
-        if let Err(error) = Box::pin(session.cluster.docker.keep_release(&capture)).await {
-            tracing::warn!(%error, "cannot mark the releases of {}", capture.group);
-        }
+/// Marks the releases whose specs are in a crash loop, and stores none.
+pub async fn mark_crashes(session: &Session, world: &World, group: &GroupKey) {
+    if let Some(capture) = Capture::of_crashes(world, group)
+        && let Err(error) = Box::pin(session.cluster.docker.keep_release(&capture)).await
+    {
+        session.out.warn(&format!("{group}: {error}"), "");
     }
 }

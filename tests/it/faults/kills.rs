@@ -138,7 +138,8 @@ fn disturbed(lab: &Lab, images: &Images, writes: &[String], kill: Kill) -> Strin
                 if kill.nth % 2 == 1 { ("--continue", "done") } else { ("--roll-back", "rolled-back") };
             let resumed =
                 Program::new(&other.socket()).run(&["resume", &changes[0].0, choice, "--settle", "0"]).exit(0);
-            assert!(resumed.out.contains(outcome), "{}", resumed.out);
+            let verdict = if outcome == "done" { "Done in " } else { "Done: the update was " };
+            assert!(resumed.out.contains(verdict), "{}", resumed.out);
             end(lab, &group, images, &specs, &[first, landed(&other.calls())].concat(), outcome)
         }
         Stage::Done => {

@@ -73,8 +73,8 @@ fn landed(proxies: &[&Proxy]) -> usize {
 }
 
 /// The choices of the other manager: the flag of `resume`, the outcome it prints, and the state in the slot.
-const CONTINUES: (&str, &str, &str) = ("--continue", "done", "done");
-const ROLLS_BACK: (&str, &str, &str) = ("--roll-back", "rolled-back", "undone");
+const CONTINUES: (&str, &str, &str) = ("--continue", "Done in ", "done");
+const ROLLS_BACK: (&str, &str, &str) = ("--roll-back", "Done: the update was ", "undone");
 
 fn tried(lab: &Lab, images: &Images, case: Case) -> String {
     let group = group(lab, images);

@@ -85,7 +85,9 @@ fn a_recording_that_was_cut_off_is_played_as_far_as_it_can_be_read() {
     std::fs::write(&path, "no recording\n").unwrap();
     let mut refused = start(folder.path(), &["replay", path.to_str().unwrap()], (80, 24));
     assert_eq!(refused.end(SOON), 2);
-    assert!(refused.text().contains("line 1 is not a recording's header"), "{}", refused.text());
+    // The message is wrapped after a path of any length.
+    let text = refused.text().split_whitespace().collect::<Vec<_>>().join(" ");
+    assert!(text.contains("line 1 is not a recording's header"), "{text}");
 }
 
 #[test]

@@ -353,7 +353,7 @@ impl Progress {
                 // The first failure stays visible when the rollback fails as well.
                 let why = match step.failure.take() {
                     Some(Problem { why: first, .. }) if step.direction == Direction::Back => {
-                        format!("{first}; putting it back failed too: {why}")
+                        format!("{first}; what it had before this change fails too: {why}")
                     }
                     _ => why.clone(),
                 };

@@ -260,7 +260,7 @@ codes! {
         "moby/swarmkit issue 2509; confirmed on Docker Engine 28.5.2";
     RolloutActive = "rollout-active", "warning; info for a rollback; error for a new replica count":
         "The service's rollout is running or paused; any edit resumes it. A one-shot that has completed has none, although Docker says `paused`.";
-        "its rollout is paused; this plan replaces it";
+        "the rollout of its last update is paused; this plan replaces it";
         "Wait for it to end, or roll back; otherwise the engine compares all its tasks with the new spec.";
         "observed on Docker Engine 20.10";
     WillRunAgain = "will-run-again", "warning; info for a rollback, unless that stops a run":
@@ -377,7 +377,7 @@ codes! {
         "the diagnosis";
     MayNotHelp = "may-not-help", "info":
         "Something speaks against the last deploy of this service as the cause of its trouble.";
-        "the rollback may not help: its last deploy ran for 5 min before the trouble began";
+        "the rollback may not help: the first known failure came 5 min after its last deploy";
         "Read `pinnace why SERVICE` first.";
         "the diagnosis";
     AlreadyFailing = "already-failing", "info":

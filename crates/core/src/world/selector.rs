@@ -43,6 +43,7 @@ impl NameMatchError {
     pub fn hint(&self) -> String {
         match self {
             Self::Unknown { nearest: Some(name), .. } => format!("did you mean `{name}`?"),
+            Self::Unknown { known, .. } if known.is_empty() => String::new(),
             Self::Unknown { known, .. } | Self::UnknownNode { known, .. } => {
                 format!("choose one of: {}", known.join(", "))
             }
@@ -208,17 +209,22 @@ fn unknown(world: &World, name: &str) -> NameMatchError {
     NameMatchError::Unknown { name: name.to_owned(), known, nearest: None }
 }
 
-/// Finds the group or service whose name, or short name, a text may be a typo of.
+/// Finds the group or service whose name, or short name, a text may be a typo of. It stays in the group that the text names, and
+/// does not choose among services with the same short name.
 fn nearest_name(world: &World, typed: &str) -> Option<String> {
+    let (within, typed) = typed.rsplit_once('/').map_or((None, typed), |(left, name)| (group(world, left).ok(), name));
     let mut meanings = BTreeMap::new();
-    for service in world.services.values() {
-        meanings.entry(member_of(service)).or_insert(&service.name);
-        meanings.insert(service.name.clone(), &service.name);
+    for service in
+        world.services.values().filter(|service| within.as_ref().is_none_or(|key| GroupKey::of(service) == *key))
+    {
+        let member = member_of(service);
+        meanings.entry(member.clone()).and_modify(|meant| *meant = member).or_insert_with(|| service.name.clone());
+        meanings.insert(service.name.clone(), service.name.clone());
     }
-    for (group, _) in world.groups() {
-        meanings.insert(group.name.clone(), &group.name);
+    if within.is_none() {
+        meanings.extend(world.groups().map(|(group, _)| (group.name.clone(), group.name.clone())));
     }
-    let found = nearest(typed.rsplit('/').next()?, meanings.keys().map(String::as_str))?;
+    let found = nearest(typed, meanings.keys().map(String::as_str))?;
     Some(meanings[found].clone())
 }
 
@@ -283,6 +289,10 @@ mod tests {
             matches!(group(&world, "sho"), Err(NameMatchError::Unknown { known, .. }) if known == ["database/shop", "stack/shop"])
         );
         assert_eq!(target(&world, "op_web").unwrap_err().hint(), "did you mean `shop_web`?");
+        for (typed, meant) in [("stack/shop/webb", "shop_web"), ("other/webb", "other_web"), ("webb", "web")] {
+            assert_eq!(target(&world, typed).unwrap_err().hint(), format!("did you mean `{meant}`?"));
+        }
+        assert_eq!(target(&World::default(), "shop").unwrap_err().hint(), "");
         assert_eq!(target(&world, "nodes").unwrap().0, GroupKey::nodes());
         assert_eq!(target(&world, "shop_web").unwrap().1, Scope::Service("shop_web".into()));
         assert_eq!(target(&world, "stack/shop/web").unwrap().1, Scope::Service("shop_web".into()));

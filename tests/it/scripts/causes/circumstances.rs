@@ -45,7 +45,7 @@ async fn a_rollback_says_what_speaks_against_it() {
     let operator = incident.swarm.at("node-1");
     assert_eq!(first_suspect(&diagnosis(&operator, "shop_docs").await)[0], "unknown");
     let said = operator.run(&["rollback", "shop_docs", "--dry-run"]).await.exit(0);
-    assert!(said.has("may not help: its last deploy ran for 5 min"), "{said:?}");
+    assert!(said.has("may not help: the first known failure came 5 min after"), "{said:?}");
 }
 
 #[tokio::test(start_paused = true)]

@@ -97,6 +97,6 @@ async fn an_image_picked_for_the_stack_goes_to_its_members_alone() {
     desk.press("enter");
     desk.wait("the plan", 30, |text| text.contains("Update 3 services of db to patroni:2") && text.contains("a apply"))
         .await;
-    assert!(!desk.text().contains("is down until") && !desk.text().contains("more line"), "{}", desk.text());
+    assert!(!desk.text().contains("down until") && !desk.text().contains("more line"), "{}", desk.text());
     println!("{}", desk.text());
 }

@@ -32,7 +32,7 @@ async fn a_rollback_never_waits_for_the_update_delay() {
         let operator = swarm.at("node-1");
         let said = roll_back(&operator, &[&["web"], options].concat()).await.exit(0);
         assert!(said.out.contains("without the update delay of 20 s") && said.out.contains("about "), "{}", said.out);
-        assert_eq!(said.out.contains("the service is down until"), !options.is_empty(), "{}", said.out);
+        assert_eq!(said.out.contains("the service will be down until"), !options.is_empty(), "{}", said.out);
         let now = service(&swarm, "web").await;
         assert_eq!((&now["Spec"], &now["PreviousSpec"]["UpdateConfig"]), (&good, &good["UpdateConfig"]));
         assert_eq!(is_by_engine(&swarm, "web").await, by_engine);

@@ -100,6 +100,9 @@ pub fn check(group: &GroupKey, images: &[FileImage], in_force: &PinDoc, world: &
         }
         let reversal = RolledBack::of(world, group, service).find(image, digest.as_ref());
         if !is_it(service.image()) && matches!(reversal, Some(Reversal::Ordered | Reversal::AfterFailure)) {
+            // Unless the tag is the same, it tells the builds apart.
+            let is_same_tag = is_equivalent(image.without_digest(), without_digest(service.image()));
+            let has = if is_same_tag { has } else { format!("{place} has {}", image.short(true)) };
             let finding = about(Severity::Error, Code::BringsBack, format!("{has}, which was rolled back"));
             found.push(finding.hint(if lasting.contains_key(&service.id) {
                 format!("name a build that works; {write} what was restored")

@@ -51,7 +51,7 @@ fn moved_services(world: &World, plan: &Plan) -> Vec<String> {
         }
     }
     if !running.is_empty() {
-        parts.push(format!("all tasks of {} run", join_names(&running, NAMED)));
+        parts.push(format!("all tasks run in {}", join_names(&running, NAMED)));
     }
     parts
 }

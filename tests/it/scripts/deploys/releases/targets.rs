@@ -15,7 +15,7 @@ async fn fail_twice(swarm: &Swarm) {
 
 #[tokio::test(start_paused = true)]
 async fn a_release_that_crashes_later_is_marked_and_passed_over() {
-    for witness in [&["record"][..], &["wait", "shop"], &["status"], &["why", "shop_api"], &[]] {
+    for witness in [&["record"][..], &["wait", "shop"], &[]] {
         let (swarm, operator) = enabled().await;
         let good = specs(&swarm).await;
         run(&operator, &["set", "shop_api", "--env-add=SIM_BEHAVIOUR=exit-after:25:1"]).await.exit(0);
@@ -39,12 +39,12 @@ async fn a_release_that_crashes_later_is_marked_and_passed_over() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_read_only_witness_marks_nothing() {
+async fn a_verb_that_reads_marks_nothing() {
     let (swarm, operator) = enabled().await;
     run(&operator, &["set", "shop_api", "--env-add=SIM_BEHAVIOUR=exit-after:25:1"]).await.exit(0);
     pass(100).await;
     let witness = swarm.at("node-2");
-    says(&run(&witness, &["status", "--read-only"]).await, &["crashes in"]);
+    says(&run(&witness, &["status"]).await, &["crashes in"]);
     assert!(witness.writes().is_empty());
 }
 

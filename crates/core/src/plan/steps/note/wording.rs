@@ -49,7 +49,7 @@ impl Note {
 
             Self::Restarts { effect, restarting_on, staying_on } => restarts(*effect, restarting_on, staying_on),
             Self::StartsFromNone(count) => format!("{}, none was running", counted(*count, "task starts", "tasks start")),
-            Self::Outage => "the service is down until a new task runs".into(),
+            Self::Outage => "the service will be down until a new task runs".into(),
             Self::StartFirst => "old tasks stop after new ones are running".into(),
             Self::TaskDowntime { stop, pull_bytes, last_start, is_only_task } => {
                 let of = if *is_only_task { "" } else { " of each task" };
@@ -241,7 +241,7 @@ fn all_at_once(cost: AllAtOnceCost) -> String {
         AllAtOnceCost::Room(tasks) => {
             format!("all at once needs room for {tasks} more until the old tasks have stopped")
         }
-        AllAtOnceCost::Outage => "all at once: the service is down until the restored tasks run".into(),
+        AllAtOnceCost::Outage => "all at once: the service will be down until the restored tasks run".into(),
         AllAtOnceCost::FewerTasks { stays, running } => {
             format!("all at once: only {stays} of {running} run until the restored tasks do")
         }

@@ -150,7 +150,7 @@ pub(crate) fn rollout(service: &Service, tasks: &[Task], back: bool, now: Time) 
         UpdateState::Paused | UpdateState::RollbackPaused => ("is paused", ""),
         _ => return None,
     };
-    let message = format!("its rollout {what}; this plan replaces it");
+    let message = format!("the rollout of its last update {what}; this plan replaces it");
     let severity = if back { Severity::Info } else { Severity::Warning };
     Some(FindingWithoutSubject::new(severity, Code::RolloutActive, message, hint))
 }

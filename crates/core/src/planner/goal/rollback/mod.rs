@@ -369,7 +369,7 @@ fn check_revision(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service, 
         if !is_last_resort(way) {
             return;
         }
-        let message = "it is not known whether this revision worked";
+        let message = "it is not known whether the target worked";
         let is_enabled = input.world.keeps_releases() || input.world.release_loss().is_some();
         let hint = if is_enabled { "" } else { "`pinnace releases enable` records from now on which ones work" };
         return draft.findings.push(about(service, Severity::Info, Code::NotKnownToRun, message).hint(hint));
