@@ -168,7 +168,7 @@ async fn each_state_is_told_apart_with_what_to_do() {
                 .replace("memory", "unix:///var/run/docker.sock")
                 .replace('|', "\\|")
         };
-        let _ = writeln!(table, "| {name} | {} | {} |", cell(error, "pinnace:"), cell(hint, "hint:"));
+        let _ = writeln!(table, "| {name} | {} | {} |", cell(error, "error:"), cell(hint, "hint:"));
     }
     block("docs/connections.md", "states", &table);
 }
