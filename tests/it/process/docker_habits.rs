@@ -3,8 +3,7 @@
 use std::io::Write as _;
 
 use super::machine::{Machine, WORLD};
-use crate::lab::Group;
-use crate::lab::Lab;
+use crate::lab::{Group, Lab};
 
 #[test]
 fn an_engine_is_named_as_for_docker() {
