@@ -20,6 +20,7 @@ mod help;
 mod merged_lines;
 mod service_table;
 mod several_clusters;
+mod usage_error;
 
 use std::path::PathBuf;
 use std::process::ExitCode;
@@ -53,10 +54,7 @@ pub fn run() -> ExitCode {
     completion::complete();
     let args = match Args::read(std::env::args_os()) {
         Ok(args) => args,
-        Err(error) if error.use_stderr() => {
-            let _ = error.print();
-            return Exit::Usage.into();
-        }
+        Err(error) if error.use_stderr() => return usage_error::report(&error, &Out::Standard).into(),
         Err(help) => {
             standard_output::write_help(&help);
             return with_output(Exit::Done, &Out::Standard).into();
@@ -93,8 +91,9 @@ pub async fn run_on(args: &[&str], out: Out, given: TestContext) -> Exit {
 pub async fn run_on_several(args: &[&str], out: Out, given: Vec<(String, TestContext)>) -> Exit {
     match Args::read(args.iter().map(Into::into)) {
         Ok(args) => run_and_report(args, out, given).await,
-        Err(error) => {
-            out.note(&error.to_string());
+        Err(error) if error.use_stderr() => usage_error::report(&error, &out),
+        Err(help) => {
+            out.note(&help.to_string());
             Exit::Usage
         }
     }

@@ -21,7 +21,7 @@ pub enum Fit {
     /// It is wrapped, or goes below its row; only for the last column.
     Wrap,
     Cut,
-    /// It is cut like `Cut`, but keeps its end, which has the tag.
+    /// It is cut like `Cut`, but its name gives way before its tag.
     Image,
     /// It names a service or a node, and is cut last.
     Name,
@@ -141,7 +141,7 @@ impl Table {
                 (Fit::Wrap, 0) => return [vec![line], hanging(&Text::blank(self.indent + BELOW), cell, room)].concat(),
                 (Fit::Wrap, _) => return hanging(&line, cell, room),
                 _ => {
-                    let cell = if *fit == Fit::Image { cell.cut_start(*width) } else { cell.cut(*width) };
+                    let cell = if *fit == Fit::Image { cell.cut_image(*width) } else { cell.cut(*width) };
                     let padding = Text::blank((width + GAP).saturating_sub(cell.width()));
                     line = line + cell + padding;
                 }

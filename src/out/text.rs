@@ -4,9 +4,12 @@ use std::ops::Add;
 
 use anstyle::{AnsiColor, Style};
 use pinnace_core::text::sanitize::clean;
-use pinnace_tui::wrap::{middle, width};
+use pinnace_tui::wrap::{end, middle, width};
 use textwrap::core::Fragment;
 use textwrap::wrap_algorithms::wrap_first_fit;
+
+/// The fewest cells to which the name of an image is cut.
+const SHORTEST_NAME: usize = 5;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Tone {
@@ -114,16 +117,18 @@ impl Text {
         cut
     }
 
-    /// Takes cells from the beginning of its first part.
-    pub(super) fn cut_start(&self, cells: usize) -> Self {
+    /// Takes cells from the name of an image, and only then from its tag.
+    pub(super) fn cut_image(&self, cells: usize) -> Self {
         let excess = self.width().saturating_sub(cells);
         let mut cut = self.clone();
-        if let Some(first) = cut.0.first_mut().filter(|_| excess > 0) {
-            let kept = width(&first.text).saturating_sub(excess + 1);
-            let mut tails = first.text.char_indices().map(|(at, _)| &first.text[at..]);
-            first.text = format!("…{}", tails.find(|tail| width(tail) <= kept).unwrap_or_default());
+        if let Some(first) = cut.0.first_mut()
+            && let Some((name, tag)) = first.text.split_once(':')
+        {
+            let room = width(&first.text).saturating_sub(excess);
+            let name = end(name, width(name).saturating_sub(excess).max(SHORTEST_NAME));
+            first.text = format!("{name}:{}", middle(tag, room.saturating_sub(width(&name) + 1)));
         }
-        cut
+        cut.cut(cells)
     }
 
     /// Breaks it at blanks. A word that is wider than a line stays whole, and such a command goes on after a backslash.

@@ -9,7 +9,7 @@ pub use acknowledgement::Acknowledgement;
 
 use crate::change::{OperatorCommand, Progress};
 use crate::finding::{Code, Severity};
-use crate::plan::{ImageStep, Plan, StepAction};
+use crate::plan::{ImageStep, ObjectStep, Plan, StepAction};
 use crate::planner::{PlanDraft, moved};
 use crate::settings::{ConfigWarning, Settings, WriteProtection};
 use crate::swarm::ChangeId;
@@ -245,7 +245,10 @@ impl Request<'_> {
 /// Returns what a plan needs by itself, on whichever cluster.
 pub fn plan_needs(draft: &PlanDraft, consent: &Consent) -> Vec<Need> {
     let plan = &draft.plan;
-    let active = plan.active().filter(|(_, step)| !step.only_watches()).count();
+    // The networks of a release are no part that is worth restoring alone.
+    let only_prepares = plan.restored_release().is_some()
+        && plan.active().all(|(_, step)| matches!(step.object(), Some(ObjectStep::Create { .. })));
+    let active = if only_prepares { 0 } else { plan.active().filter(|(_, step)| !step.only_watches()).count() };
     let blocked = plan.steps.iter().filter(|step| step.action == StepAction::Blocked && !step.only_watches()).count();
     let is_blocked =
         plan.findings.iter().any(|finding| finding.severity == Severity::Error && finding.services.is_empty());

@@ -123,7 +123,11 @@ fn key(world: &World, (group, scope): (&GroupKey, &Scope), member: Option<&str>)
             Err(usage(format!("{group} has one image for each service: name one, `--pin SERVICE=REF`"), known()))
         }
         None => Ok(PinScope::Group),
-        Some(member) => pinning::key_for(world, group, member)
-            .ok_or_else(|| usage(format!("{group} has no member or service `{member}`"), known())),
+        Some(member) => pinning::key_for(world, group, member).ok_or_else(|| {
+            usage(
+                format!("{group} has no member or service `{member}`"),
+                selector::suggest_member(world, group, member),
+            )
+        }),
     }
 }

@@ -5,8 +5,7 @@ use std::time::Duration;
 
 use pinnace_core::finding::{Finding, Severity};
 use pinnace_core::plan::{
-    Detail, Difference, NodeAction, ObjectStep, Plan, PlanDocument, PlannedPart, Rank, Step, StepAction, StepEntry,
-    TaskImpact,
+    Detail, Difference, ObjectStep, Plan, PlanDocument, PlannedPart, Rank, Step, StepAction, StepEntry, TaskImpact,
 };
 use pinnace_core::swarm::Naming;
 use pinnace_core::text::grouped_as_met;
@@ -89,12 +88,8 @@ impl PlanView<'_> {
     }
 
     fn add_notes(&self, content: &PlanDocument<'_>, document: &mut Document) {
-        let bullet = Tone::Quiet.of("  · ");
         for note in &content.notes {
-            match note.rank {
-                Rank::Risk => document.paragraph(Tone::Warning.of("  ! "), Tone::Warning.prose(&note.text)),
-                _ => document.paragraph(bullet.clone(), Tone::Plain.prose(&note.text)),
-            }
+            add_note(document, note.rank == Rank::Risk, &note.text);
         }
         for text in self
             .plan
@@ -102,7 +97,7 @@ impl PlanView<'_> {
             .into_iter()
             .chain(self.plan.describe_clients(self.naming))
         {
-            document.paragraph(bullet.clone(), text);
+            add_note(document, false, &text);
         }
         let infos = content.findings.iter().filter(|finding| finding.severity == Severity::Info && !finding.leads());
         if self.detail == Detail::Full {
@@ -110,13 +105,13 @@ impl PlanView<'_> {
         }
         let infos = infos.map(|info| {
             let hint = if info.hint.is_empty() { String::new() } else { format!("; {}", info.hint) };
-            (format!("{}{hint}", info.message), info)
+            ((info.is_risk(), format!("{}{hint}", info.message)), info)
         });
-        for (text, infos) in grouped_as_met(infos) {
+        for ((is_risk, text), infos) in grouped_as_met(infos) {
             let named = infos.into_iter().filter(|info| !self.plan.implies_subject(info));
             let subjects: Vec<String> = named.map(|info| self.subject(info)).collect();
             let text = if subjects.is_empty() { text } else { format!("{}: {text}", subjects.join(", ")) };
-            document.paragraph(bullet.clone(), Tone::Plain.prose(text));
+            add_note(document, is_risk, &text);
         }
     }
 
@@ -124,21 +119,8 @@ impl PlanView<'_> {
         document.finding(2, &Finding { subject: self.subject(finding), ..finding.clone() });
     }
 
-    /// The brief plan in a terminal names services as its steps do, without the nodes that they run on.
     fn subject(&self, finding: &Finding) -> String {
-        let step_of = |name: &String| self.plan.steps.iter().find(|step| step.name == *name && step.node().is_none());
-        let steps: Vec<&Step> = finding.services.iter().map(step_of).collect::<Option<_>>().unwrap_or_default();
-        let begins = |name: &String| !name.is_empty() && finding.subject.starts_with(name);
-        let is_about_steps = steps.iter().any(|step| begins(&step.member) || begins(&step.name));
-        if self.naming == Naming::Full || self.detail == Detail::Full {
-            return finding.subject.clone();
-        }
-        if !is_about_steps {
-            let group = &self.plan.group;
-            let member = finding.subject.strip_prefix(&format!("{}_", group.name)).unwrap_or(&finding.subject);
-            return self.naming.choose(group, member, &finding.subject);
-        }
-        join_names(&steps.iter().map(|step| step.named(self.naming)).collect::<Vec<_>>(), NAMED)
+        self.plan.subject_of(finding, self.detail, self.naming)
     }
 
     fn steps(&self, content: &PlanDocument<'_>) -> Table {
@@ -199,13 +181,7 @@ impl PlanView<'_> {
             // A step that changes other parts need not name the image that stays.
             let is_alone = step.parts().is_empty() && entry.changes.is_empty();
             if difference.from != difference.to || is_alone {
-                let word = match step.node_action() {
-                    Some(NodeAction::Drain | NodeAction::Pause | NodeAction::Activate) => "availability",
-                    Some(NodeAction::Promote | NodeAction::Demote) => "role",
-                    Some(NodeAction::Remove) => "node",
-                    None => difference.word,
-                };
-                add(word, self.difference(step, difference));
+                add(difference.word, self.difference(step, difference));
             }
         }
         for part in step.parts().iter().filter(|part| !(part.is_image() && part.is_taken)) {
@@ -249,6 +225,14 @@ impl PlanView<'_> {
         };
         let name = Text::from(if name.is_empty() { name } else { name + " " });
         if from == to { name + to } else { name + from + " → " + Tone::Strong.of(to) }
+    }
+}
+
+fn add_note(document: &mut Document, is_risk: bool, text: &str) {
+    if is_risk {
+        document.paragraph(Tone::Warning.of("  ! "), Tone::Warning.prose(text));
+    } else {
+        document.paragraph(Tone::Quiet.of("  · "), Tone::Plain.prose(text));
     }
 }
 

@@ -174,8 +174,7 @@ pub fn options(world: &World, group: &GroupKey, ways: &PlanArgs) -> Result<PlanO
     };
     let mut order = Vec::new();
     for name in &ways.order {
-        let names = || world.members(group).map(|service| service.name.clone()).collect::<Vec<_>>().join(", ");
-        let none = || usage(format!("{group} has no service `{name}`"), format!("choose one of: {}", names()));
+        let none = || usage(format!("{group} has no service `{name}`"), selector::suggest_member(world, group, name));
         let scope = selector::scope(world, group, name).ok_or_else(none)?;
         order.extend(world.members(group).filter(|service| scope.holds(service)).map(|service| service.id.clone()));
     }

@@ -190,7 +190,7 @@ impl Printer<'_> {
             // Only the end of a hold comes before the claim, and the plan has shown it.
             ChangeEventKind::Trouble { text } if progress.begun.is_none() => format!("{text} …"),
             ChangeEventKind::Trouble { text } => format!("problem: {text}"),
-            ChangeEventKind::Noted { unit, text } => self.about(*unit, &format!("note: {text}")),
+            ChangeEventKind::Noted { unit, text } => self.about(*unit, text),
             ChangeEventKind::Ordered { order: OperatorCommand::Detach } if progress.held().is_some() => return None,
             ChangeEventKind::Ordered { order: OperatorCommand::Detach } => "leaving the change unfinished".to_owned(),
             ChangeEventKind::Ordered { order: OperatorCommand::Stop } => "no further step will start".to_owned(),

@@ -8,7 +8,7 @@ use std::time::Duration;
 use futures_util::stream::{FuturesUnordered, StreamExt as _};
 use pinnace_core::admission::{Acknowledgement, Admitted, Consent, Guard, Need, Request, admit};
 use pinnace_core::finding::{Code, Severity};
-use pinnace_core::plan::{ObjectStep, Plan};
+use pinnace_core::plan::Plan;
 use pinnace_core::planner::PlanDraft;
 use pinnace_core::settings::WriteProtection;
 use pinnace_core::text::sanitize::quoted;
@@ -94,15 +94,11 @@ fn plan_refusal(need: &Need, plan: &Plan, how: &SharedApplyArgs) -> Failure {
         _ => quoted(&Acknowledgement::list_for(plan)),
     };
     let step = if roles_unknown && !how.step { ", and `--step` to pause after each service" } else { "" };
-    let acknowledge = format!("read the warnings; add `--ack={list}` to acknowledge them{step}");
-    // The networks of a release are no part that is worth restoring alone.
-    let restores_nothing = plan.restored_release().is_some()
-        && plan.active().all(|(_, step)| matches!(step.object(), Some(ObjectStep::Create { .. })));
+    let acknowledge = format!("to go ahead anyway, add `--ack={list}`{step}");
     let (hint, exit) = match need {
-        Need::Partial { .. } if !restores_nothing => {
-            ("read the errors: each says what to do first; `--partial` applies the others", Exit::Choice)
-        }
-        _ if plan.count(Severity::Error) > 0 => ("read the errors: each says what to do first", Exit::Trouble),
+        Need::Partial { .. } => ("correct the errors above; `--partial` applies the other steps", Exit::Choice),
+        // Each error has its own hint.
+        _ if plan.count(Severity::Error) > 0 => ("", Exit::Trouble),
         Need::Unverified(_) => {
             ("read where the image is known to be; add `--unverified` to continue without its registry", Exit::Choice)
         }

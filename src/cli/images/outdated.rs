@@ -119,7 +119,7 @@ fn print(session: &Session, rows: &[Outdated], world: &World) {
                 Level::Minor => "minor ",
                 Level::Major => "major ",
             };
-            let word = if level == Level::Digest { "new build of this tag" } else { &offer.tag };
+            let word = if level == Level::Digest { "new build (tag moved)" } else { &offer.tag };
             available = available + comma + Tone::Quiet.of(kind) + aged(word, offer.built);
         }
         let why = row.describe_unknown().filter(|_| available.is_empty() || row.has_failed);

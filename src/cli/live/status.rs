@@ -135,7 +135,7 @@ fn row(world: &World, service: &Service, health: &Health) -> StatusService {
         running: health.running,
         desired: health.desired,
         state: health.state.label().to_owned(),
-        ports: service.published_ports().iter().map(StatusPort::from).collect(),
+        ports: service.published_ports(world.tasks(&service.id)).iter().map(StatusPort::from).collect(),
         // A rollout that is not stuck yet may already have the engine's reason why it will be.
         error: error.filter(|_| health.state.is_trouble() || health.error.is_some() || service.is_held()),
         crashes: health.crashes.as_ref().map(|crashes| StatusCrashes {

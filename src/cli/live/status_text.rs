@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use pinnace_core::diagnosis::SuspectKind;
 use pinnace_core::diagnosis::cause::blame;
 use pinnace_core::journal::ReleaseLoss;
-use pinnace_core::swarm::{GroupKey, Naming, PublishedPort, Service};
+use pinnace_core::swarm::{GroupKey, Naming, PublishedPort, Service, Task};
 use pinnace_core::text::grouped_as_met;
 use pinnace_core::text::name_list::counted;
 use pinnace_core::text::sanitize::quoted;
@@ -89,7 +89,7 @@ fn services(session: &Session, world: &World, rows: &[(&Service, &StatusService)
             tone.of(&row.state),
             tasks.into(),
             session.out.image(&row.image).into(),
-            ports(service, naming == Naming::Short && !session.is_verbose).into(),
+            ports(service, world.tasks(&service.id), naming == Naming::Short && !session.is_verbose).into(),
         ]);
 
         if let Some(pinned) = &row.drifted_from {
@@ -113,16 +113,16 @@ fn services(session: &Session, world: &World, rows: &[(&Service, &StatusService)
 }
 
 /// The brief form has only the numbers that clients connect to.
-fn ports(service: &Service, is_brief: bool) -> String {
+fn ports(service: &Service, tasks: &[Task], is_brief: bool) -> String {
     if !is_brief {
-        return service.describe_ports();
+        return service.describe_ports(tasks);
     }
     let number = |port: &PublishedPort| match port.published {
         Some(number) if port.protocol == "tcp" => number.to_string(),
         Some(number) => format!("{number}/{}", port.protocol),
         None => "auto".to_owned(),
     };
-    let ports = service.published_ports();
+    let ports = service.published_ports(tasks);
     let more = if ports.len() > PORTS { format!(" +{}", ports.len() - PORTS) } else { String::new() };
     ports.iter().take(PORTS).map(number).collect::<Vec<_>>().join(", ") + &more
 }

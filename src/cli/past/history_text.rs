@@ -15,7 +15,7 @@ use crate::out::{self, Document, Fit, Table, Text, Tone};
 const COLUMNS: [(&str, Fit); 4] =
     [("WHEN", Fit::Whole), ("CHANGE", Fit::Name), ("EVENT", Fit::Whole), ("WHAT", Fit::Wrap)];
 
-/// If `names_groups`, an entry that is no change has its group in place of a change's name.
+/// If `names_groups`, the entries are of several groups.
 pub(super) fn add(
     document: &mut Document,
     session: &Session,
@@ -28,17 +28,15 @@ pub(super) fn add(
     }
     let mut table = Table::new(0, &COLUMNS);
     for entry in entries {
-        let name = match entry.change() {
-            Some(change) => change.slot.name(),
-            None if names_groups => entry.group_name(),
-            None => String::new(),
-        };
-        let by = if entry.by().is_empty() { String::new() } else { format!(" · by {}", entry.by()) };
+        let name = entry.change().map(|change| change.slot.name()).unwrap_or_default();
+        let is_in_full = session.out.naming() == Naming::Full || (names_groups && name.is_empty());
+        let what = if is_in_full { entry.describe_in_full() } else { entry.describe() };
+        let by = if entry.by().is_empty() { String::new() } else { format!(" · {}", entry.describe_author()) };
         table.row([
             when(session, entry.at()).into(),
             name.into(),
             result(entry.outcome()),
-            Text::from(entry.describe()) + Tone::Quiet.of(by),
+            Text::from(what) + Tone::Quiet.of(by),
         ]);
         if let Some(entry) = entry.change() {
             add_details(&mut table, session, &change(entry));
@@ -69,7 +67,7 @@ pub(super) fn add(
         table.row([when(session, seen.at), seen.service.clone(), session.out.image(&seen.image), seen.by.clone()]);
     }
     if !table.is_empty() {
-        document.title("Deploys by other tools that were recorded as working");
+        document.title("Images that were recorded as working");
         document.table(table);
     }
 }

@@ -105,7 +105,7 @@ pub const ROWS: &[Row] = &[
         over: r#"{"UpdateConfig":{"Monitor":500000000}}"#,
         replicas: 1,
         settle: 25,
-        says: &["(exit 1)", "it was running before"],
+        says: &["(exit 1)", "after it had started"],
         ..BAD
     },
     Row {

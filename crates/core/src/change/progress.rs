@@ -353,7 +353,11 @@ impl Progress {
                 // The first failure stays visible when the rollback fails as well.
                 let why = match step.failure.take() {
                     Some(Problem { why: first, .. }) if step.direction == Direction::Back => {
-                        format!("{first}; what it had before this change fails too: {why}")
+                        if first == *why {
+                            format!("{first}, also after it was rolled back")
+                        } else {
+                            format!("{first}; after it was rolled back: {why}")
+                        }
                     }
                     _ => why.clone(),
                 };

@@ -377,7 +377,7 @@ codes! {
         "the diagnosis";
     MayNotHelp = "may-not-help", "info":
         "Something speaks against the last deploy of this service as the cause of its trouble.";
-        "the rollback may not help: the first known failure came 5 min after its last deploy";
+        "the rollback may not help: the first known failure came 5 min after its last deploy, too late to blame that";
         "Read `pinnace why SERVICE` first.";
         "the diagnosis";
     AlreadyFailing = "already-failing", "info":

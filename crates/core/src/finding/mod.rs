@@ -96,6 +96,11 @@ impl Finding {
         self.code == code.name()
     }
 
+    /// Returns whether it is shown as a risk, also where it needs no acknowledgement.
+    pub fn is_risk(&self) -> bool {
+        self.severity != Severity::Info || self.is(Code::DataStays)
+    }
+
     /// Returns whether a plan shows it above its services: it questions the plan as a whole.
     pub fn leads(&self) -> bool {
         self.severity != Severity::Info && (self.is(Code::OtherEdit) || self.is(Code::NotTheImage))

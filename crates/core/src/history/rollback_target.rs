@@ -3,7 +3,10 @@
 use crate::history::{CandidateSource, Revision, is_revision_id};
 use crate::journal::GroupHistory;
 use crate::plan::RollbackChoice;
+use crate::reference::apart;
+use crate::swarm::Service;
 use crate::swarm::{ChangeId, EditableFields};
+use crate::text::clean;
 use crate::time::Time;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -25,6 +28,14 @@ impl RollbackTarget {
         self.revision.as_ref().and_then(|revision| revision.last).or(self.at)
     }
 
+    /// Names it as a plan's difference does.
+    pub(crate) fn name_beside(&self, service: &Service) -> String {
+        if self.places.image == service.image() {
+            return "the earlier revision".to_owned();
+        }
+        clean(&apart(&self.places.image, service.image()).0)
+    }
+
     /// Creates a target that restores an image alone, and undoes no change.
     pub(crate) fn of_image(places: EditableFields, source: CandidateSource, at: Option<Time>) -> Self {
         Self { places, source, undoes: None, at, revision: None }
@@ -39,10 +50,11 @@ impl From<&Revision> for RollbackTarget {
 }
 
 impl RollbackChoice {
-    /// Parses an operator's input: the id of a change in this history or of a revision, otherwise an image.
+    /// Parses an operator's input: the id of a change or of a revision, otherwise an image.
     pub fn read(text: &str, history: &GroupHistory) -> Self {
         match history.find(text) {
             Some(entry) => Self::Change(entry.slot.change.clone()),
+            None if text.contains('#') => Self::Change(text.into()),
             None if is_revision_id(text) => Self::Revision(text.to_owned()),
             None => Self::Image(text.to_owned()),
         }

@@ -12,7 +12,7 @@ use crate::journal::{
 };
 use crate::plan::{PlanKind, Scope, Step, StepAction, Values};
 use crate::reference::{apart, short, without_digest};
-use crate::swarm::{GroupKey, GroupKind};
+use crate::swarm::{GroupKey, GroupKind, Naming};
 use crate::text::clean;
 use crate::text::name_list::counted;
 use crate::time::Time;
@@ -172,6 +172,15 @@ impl<'a> TimelineEntry<'a> {
         })
     }
 
+    /// Says who did it, for people: `by ops`. Empty where that is never known.
+    pub fn describe_author(&self) -> String {
+        match (self, self.by()) {
+            (_, by) if by.is_empty() => by,
+            (Self::Event(event), _) if event.by.is_empty() => "outside pinnace".to_owned(),
+            (_, by) => format!("by {by}"),
+        }
+    }
+
     /// Describes each edit that another client made beside the image, with the names of all variables and labels.
     pub fn edits(&self) -> Vec<String> {
         let Self::Event(event) = self else { return Vec::new() };
@@ -200,8 +209,28 @@ impl<'a> TimelineEntry<'a> {
         self.describe_beside(None)
     }
 
+    /// Like [`Self::describe`], for a place that does not name the group: a service has its full name.
+    pub fn describe_in_full(&self) -> String {
+        match self {
+            Self::Event(event) => match event.service() {
+                Some(service) => self.describe_with(|_| format!("{}: ", service.name)),
+                None => format!("{}: {}", self.group_name(), self.describe()),
+            },
+            Self::Change(entry) => self.describe_with(|member| {
+                let steps = entry.record.iter().flat_map(|record| record.plan.active());
+                let step = steps.map(|(_, step)| step).find(|step| step.member == member);
+                format!("{}: ", step.map_or_else(|| member.to_owned(), |step| step.named(Naming::Full)))
+            }),
+            Self::Gap(_) => self.describe(),
+        }
+    }
+
     fn describe_beside(&self, group: Option<&str>) -> String {
-        let of = |member: &str| if Some(member) == group { String::new() } else { format!("{member}: ") };
+        self.describe_with(|member| if Some(member) == group { String::new() } else { format!("{member}: ") })
+    }
+
+    /// `of` gives the words that lead in what is said of a member.
+    fn describe_with(&self, of: impl Fn(&str) -> String) -> String {
         let is_least = matches!(self, Self::Event(event) if event.may_be_earlier());
         let earlier = if is_least { " (maybe earlier)" } else { "" };
         match self {

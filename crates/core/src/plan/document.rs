@@ -1,9 +1,9 @@
 //! What a reader is shown of a plan. Verbs and the console only lay it out, and the brief view is a selection from the full one.
 
-use super::{ChangeRow, ForecastLine, ImageStep, Plan, Rank, Step, StepAction, StepKind, StepNote, Values};
+use super::{ChangeRow, ForecastLine, ImageStep, NodeAction, Plan, Rank, Step, StepAction, StepKind, StepNote, Values};
 use crate::finding::{Code, Finding, Severity};
 use crate::reference::{ImageRef, apart, short, without_digest};
-use crate::swarm::{IMAGE, Naming};
+use crate::swarm::{GroupKind, IMAGE, Naming};
 use crate::text::{clean, grouped_as_met, join_names, plural};
 use crate::timeline::Workload;
 
@@ -139,6 +139,25 @@ impl Plan {
         })
     }
 
+    /// Returns the subject of a finding. Except in the full view, services are named as their steps are, without their nodes.
+    pub fn subject_of(&self, finding: &Finding, detail: Detail, naming: Naming) -> String {
+        let step_of = |name: &String| self.steps.iter().find(|step| step.name == *name && step.node().is_none());
+        let steps: Vec<&Step> = finding.services.iter().map(step_of).collect::<Option<_>>().unwrap_or_default();
+        let begins = |name: &String| !name.is_empty() && finding.subject.starts_with(name);
+        let is_about_steps = steps.iter().any(|step| begins(&step.member) || begins(&step.name));
+        let names: Vec<String> = steps.iter().map(|step| step.named(naming)).collect();
+        match naming {
+            _ if detail == Detail::Full => finding.subject.clone(),
+            Naming::Short if is_about_steps => join_names(&names, NAMED),
+            Naming::Short => {
+                let member = finding.subject.strip_prefix(&format!("{}_", self.group.name)).unwrap_or(&finding.subject);
+                naming.choose(&self.group, member, &finding.subject)
+            }
+            Naming::Full if is_about_steps && self.group.kind == GroupKind::Stack => names.join(", "),
+            Naming::Full => finding.subject.clone(),
+        }
+    }
+
     /// Returns whether a finding needs no subject beside this plan, because nothing else could be meant.
     pub fn implies_subject(&self, finding: &Finding) -> bool {
         let is_only_step = matches!(&self.steps[..], [step] if step.node().is_none() && finding.services == std::slice::from_ref(&step.name));
@@ -154,9 +173,18 @@ impl Step {
         let (word, Values { from, to }) = match (&self.kind, self.replicas()) {
             (StepKind::Object(_), _) => return None,
             (_, Some(count)) => ("replicas", Values { from: count.from.to_string(), to: count.to.to_string() }),
-            _ => (self.label(), self.values(clean)),
+            _ => (self.setting(), self.values(clean)),
         };
         Some(Difference { word, name: String::new(), from, to })
+    }
+
+    fn setting(&self) -> &'static str {
+        match self.node_action() {
+            Some(NodeAction::Drain | NodeAction::Pause | NodeAction::Activate) => "availability",
+            Some(NodeAction::Promote | NodeAction::Demote) => "role",
+            Some(NodeAction::Remove) => "node",
+            None => self.label(),
+        }
     }
 }
 

@@ -210,7 +210,7 @@ impl<'a> NodeObservation<'a> {
 
     /// Describes what is left on a drained node, as far as the swarm knows.
     pub fn describe_rest(&self) -> String {
-        const OUTSIDE: &str = "containers outside of the swarm are not seen";
+        const OUTSIDE: &str = "containers that were started without Swarm are not checked";
         if self.node.state != NodeState::Ready {
             let state = &self.node.state;
             return format!("the node is {state}: its containers may still run, and {OUTSIDE}");

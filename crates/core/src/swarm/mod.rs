@@ -3,6 +3,7 @@
 //! All words are Docker's. An enum value that the engine adds later is kept as `Other`, never refused.
 
 mod api_enums;
+mod assigned_ports;
 mod checkup;
 mod comparison;
 mod database;

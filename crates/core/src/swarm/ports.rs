@@ -1,7 +1,5 @@
 //! The ports that a service publishes.
 
-use super::Service;
-use crate::text::clean;
 use std::collections::BTreeMap;
 use std::fmt;
 
@@ -62,18 +60,6 @@ impl PublishedPort {
     pub fn claim(&self, mode: PublishMode) -> Option<Port> {
         let number = self.published.filter(|_| self.mode == mode)?;
         Some(Port { number: number.into(), protocol: self.protocol.clone() })
-    }
-}
-
-impl Service {
-    /// Lists its published ports for a column: `443:8443, 53:53/udp`.
-    pub fn describe_ports(&self) -> String {
-        clean(&self.published_ports().iter().map(|port| format!("{port:#}")).collect::<Vec<_>>().join(", "))
-    }
-
-    /// Returns the ports that it publishes, with the numbers that Docker chose for those that name none.
-    pub fn published_ports(&self) -> &[PublishedPort] {
-        self.names.assigned_ports.as_deref().unwrap_or(&self.names.ports)
     }
 }
 

@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use arcstr::ArcStr;
 
+use super::PublishedPort;
 use super::reason::{Reason, reports_exit, reports_failed_start};
 use super::{
     EditableFields, NodeId, Resources, Service, ServiceId, ServiceMode, TaskState, TemplateParts, UntouchedHash,
@@ -53,6 +54,8 @@ pub struct Task {
     pub exit_code: Option<i64>,
     /// The short id of its container, once it has one.
     pub container: Option<ArcStr>,
+    /// The ports that its node publishes for it alone; `None` for none.
+    pub host_ports: Option<Arc<[PublishedPort]>>,
     /// The time of creation, by the engine's clock.
     pub created: Option<Time>,
     /// The time at which the task entered its state.

@@ -6,6 +6,7 @@ use crate::journal::find_change;
 use crate::plan::Scope;
 use crate::swarm::{GroupKey, GroupKind, Node, NodeId, Service, member_of};
 use crate::text::fuzzy::nearest;
+use crate::text::name_list::first_names;
 use crate::world::World;
 
 /// The error for a name that does not identify exactly one thing.
@@ -226,6 +227,16 @@ fn nearest_name(world: &World, typed: &str) -> Option<String> {
     }
     let found = nearest(typed, meanings.keys().map(String::as_str))?;
     Some(meanings[found].clone())
+}
+
+/// Returns the hint for a name that no member or service of a group has.
+pub fn suggest_member(world: &World, group: &GroupKey, typed: &str) -> String {
+    let members: BTreeSet<String> = world.members(group).map(member_of).collect();
+    let services = world.members(group).map(|service| service.name.as_str());
+    match nearest(typed, members.iter().map(String::as_str).chain(services)) {
+        Some(name) => format!("did you mean `{name}`?"),
+        None => format!("choose one of: {}", first_names(&Vec::from_iter(members))),
+    }
 }
 
 /// Resolves a name like [`target`], or that of a change, `shop#3`, to its group. For commands that only read.

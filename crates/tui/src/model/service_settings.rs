@@ -147,7 +147,10 @@ pub(crate) fn spec_names(world: &World, service: &Service) -> Vec<(&'static str,
         None => "reading its name …".to_owned(),
     };
     let all = [
-        ("ports", service.published_ports().iter().map(ToString::to_string).collect::<Vec<_>>()),
+        (
+            "ports",
+            service.published_ports(world.tasks(&service.id)).iter().map(ToString::to_string).collect::<Vec<_>>(),
+        ),
         ("mounts", names.mounts.iter().map(str::to_owned).collect()),
         ("networks", names.networks.iter().map(network).collect()),
         ("secrets", names.secrets.iter().map(str::to_owned).collect()),

@@ -14,8 +14,10 @@ use crate::widgets::{hint, symbols};
 
 /// Builds the lines of a finding; long text is wrapped, never cut.
 pub(crate) fn lines(finding: &Finding, model: &Model, here: KeyContext, room: usize) -> Vec<Line<'static>> {
-    let (sign, role) = symbols::severity(finding.severity, ascii(model));
-    let role = if finding.severity == Severity::Info { StyleRole::Text } else { role };
+    let severity =
+        if finding.severity == Severity::Info && finding.is_risk() { Severity::Warning } else { finding.severity };
+    let (sign, role) = symbols::severity(severity, ascii(model));
+    let role = if finding.is_risk() { role } else { StyleRole::Text };
     let mut parts = vec![(role, statement(finding))];
     let mut hint = hint::parts(&finding.hint, &model.config.keymap, here);
     if let Some((_, first)) = hint.first_mut() {

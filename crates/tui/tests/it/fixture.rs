@@ -172,6 +172,7 @@ impl One {
             error: error.into(),
             exit_code: None,
             container: None,
+            host_ports: None,
             created: ago(seconds + 2),
             since: ago(seconds),
         });

@@ -36,7 +36,11 @@ pub(super) fn explain(writes: Result<StackWrites, StackError>, input: &StackInpu
             format!("`docker` cannot read your registry login: {why}"),
             "install that helper, or remove it from `credsStore` and `credHelpers` in Docker's config.json",
         ),
-        Err(StackError::Refused(why)) => in_file(format!("Docker refuses the file: {why}")),
+        Err(StackError::Refused(why)) => {
+            // Docker does not say which line or variable it stumbled over.
+            let place = input.image_mistake().map(|mistake| format!("; {mistake}")).unwrap_or_default();
+            in_file(format!("Docker refuses the file: {why}{place}"))
+        }
         Err(StackError::Engine(fault)) => fault.into(),
     })
 }

@@ -129,7 +129,7 @@ async fn a_canary_is_refused_with_the_reason() {
     {
         let operator = shop(more).at("node-1");
         let said = apply(&operator, "2", &["--canary", count]).await.exit(1);
-        says(&said, &format!("error no-canary: web: {why}"));
+        says(&said, &format!("error no-canary: shop_web: {why}"));
         assert!(operator.writes().is_empty());
     }
     let operator = shop("").at("node-1");

@@ -62,11 +62,11 @@ async fn a_probe_that_decides_nothing_holds() {
 async fn a_probe_that_cannot_work_is_named_in_the_plan() {
     says(
         &apply(&shop("").at("node-1"), "2", &PROBE).await.exit(1),
-        "error no-probe: web: http://:8080/healthz cannot be reached",
+        "error no-probe: shop_web: http://:8080/healthz cannot be reached",
     );
     says(&apply(&shop("").at("node-1"), "2", &["--probe", "web:80"]).await.exit(2), "is neither");
     let operator = shop("labels = { 'pinnace.probe' = 'http://:80a/' }\n").at("node-1");
-    says(&apply(&operator, "2", &[]).await.exit(0), "warning no-probe: web: `pinnace.probe`: `80a` is not a port");
+    says(&apply(&operator, "2", &[]).await.exit(0), "warning no-probe: shop_web: `pinnace.probe`: `80a` is not a port");
     assert!(!apply(&operator, "1", &["--probe", "off"]).await.exit(0).out.contains("no-probe"));
 }
 

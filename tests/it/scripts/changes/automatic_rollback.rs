@@ -42,7 +42,7 @@ async fn a_repaired_service_stays_repaired() {
     let swarm = Swarm::of(&format!("{WORLD}{STACK}"));
     let said = apply(&swarm.at("node-1"), &[]).await.exit(5);
     assert!(said.out.contains("once it runs, it keeps the new image, even if a later service fails"), "{}", said.out);
-    let ended = "till_a: note: not rolled back, because the previous image was failing";
+    let ended = "till_a: not rolled back, because the previous image was failing";
     assert!(said.out.contains(ended), "{}", said.out);
     assert!(said.err.contains("is partly applied") && !said.err.contains("pinnace rollback"), "{}", said.err);
     assert_eq!(images(&swarm).await, [format!("{HUB}/app:2"), format!("{HUB}/app:1")]);

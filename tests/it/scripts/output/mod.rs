@@ -101,6 +101,14 @@ impl Terminal {
         Self::on(&(scenario() + &change))
     }
 
+    /// From now on, a proxy refuses the writes to a path.
+    fn refuse_writes(&mut self, path: &'static str) {
+        let refusal = (403, r#"{"message":"authorization denied by plugin"}"#);
+        self.operator = self.swarm.filtered("prod-swarm-manager-01", move |call| {
+            (call.is_write() && call.path.contains(path)).then_some(refusal)
+        });
+    }
+
     /// Runs a command that is not shown.
     async fn prepare(&self, line: &str) {
         self.operator.run(&line.split(' ').collect::<Vec<_>>()).await.exit(0);

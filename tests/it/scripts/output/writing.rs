@@ -31,6 +31,7 @@ async fn rollback() {
     let bad = short_commit(BUILDS);
     terminal.run("rollback checkout-api", 0).await;
     terminal.run("rollback checkout-api", 0).await;
+    terminal.run("rollback commerce-prod#99", 1).await;
     terminal.run(&format!("rollback checkout-api --to {bad}"), 3).await;
     terminal.run(&format!("rollback checkout-api --to {bad} --ack"), 5).await;
     insta::assert_snapshot!(terminal.shown);
@@ -77,6 +78,8 @@ async fn node() {
     terminal.run("node drain prod-swarm-worker-01", 3).await;
     terminal.run("node rm prod-swarm-worker-01", 1).await;
     terminal.run("node drain prod-swarm-worker-09", 2).await;
+    terminal.refuse_writes("/nodes/");
+    terminal.run("node pause prod-swarm-worker-02", 1).await;
     insta::assert_snapshot!(terminal.shown);
 }
 
@@ -84,6 +87,10 @@ async fn node() {
 async fn wait_and_record() {
     let mut terminal = Terminal::after_bad_deploy();
     terminal.run("wait scheduler", 0).await;
+    terminal.run("record --read-only", 3).await;
+    terminal.refuse_writes("/configs");
+    terminal.run("record", 4).await;
+    terminal.operator = terminal.swarm.at("prod-swarm-manager-01");
     terminal.run("record", 0).await;
     terminal.run("wait schedular", 2).await;
     terminal.run("wait commerce-prod --rollback", 1).await;
@@ -100,6 +107,23 @@ async fn releases() {
     terminal.run("rollback commerce-prod --release 1", 0).await;
     terminal.run("rollback commerce-prod --release 9", 2).await;
     terminal.run("releases disable", 3).await;
+    insta::assert_snapshot!(terminal.shown);
+}
+
+#[tokio::test(start_paused = true)]
+async fn mistakes_in_the_command_line() {
+    let mut terminal = Terminal::calm();
+    for line in [
+        "rollback",
+        "rolback scheduler",
+        "rollback scheduler --dryrun",
+        "apply scheduler --settle soon",
+        "apply commerce-prod --pin schedular=1.0",
+        "redeploy commerce-prod --order schedular",
+        "service rm scheduler",
+    ] {
+        terminal.run(line, 2).await;
+    }
     insta::assert_snapshot!(terminal.shown);
 }
 

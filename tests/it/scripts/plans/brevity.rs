@@ -97,7 +97,7 @@ fn verbs_print_short_lines_and_the_rest_when_asked() {
     let machine = Machine::start();
     let short = machine.says("pinnace apply shop_a --pin $A:2 --settle 0", 0, "Update shop_a to app:2 · about").out;
     assert!(short.lines().count() < 16, "{short}");
-    assert!(short.contains("no health check: a bad image can stop 2 of 3 tasks"), "{short}");
+    assert!(short.contains("no health check, so Docker may replace 2 of 3 tasks"), "{short}");
     assert!(!ROUTINE.iter().chain(&["starting …", "\x1b"]).any(|noise| short.contains(noise)), "{short}");
     let long = machine.says("pinnace apply shop_b --pin $A:2 --settle 0 --verbose", 0, "shop_b: starting …").out;
     assert!(ROUTINE.iter().all(|note| long.split_whitespace().collect::<Vec<_>>().join(" ").contains(note)), "{long}");

@@ -110,7 +110,7 @@ async fn without_a_good_task_it_goes_to_the_previous_spec_unless_that_failed() {
                 said.out
             );
         } else {
-            assert!(said.out.contains("it is not known whether the target worked"), "{}", said.out);
+            assert!(said.out.contains("it is not known whether 1.0.0 worked"), "{}", said.out);
             assert_eq!(spec(&swarm, "web").await, good);
         }
     }

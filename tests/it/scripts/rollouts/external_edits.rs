@@ -50,7 +50,7 @@ async fn a_label_edit_is_told_and_stays() {
     let operator = swarm.behind("node-1", at_first_look(label));
     let pin = format!("a={HUB}/app:new");
     let said = operator.run(&["apply", "s", "--pin", &pin, "--settle", "0"]).await.exit(0);
-    assert!(said.out.contains("note: another client edited other parts of it meanwhile (Labels)"), "{}", said.out);
+    assert!(said.out.contains("s_a: another client edited other parts of it meanwhile (Labels)"), "{}", said.out);
     assert!(swarm.spec("s_a").await.contains("\"owner\":\"somebody\""));
     until_runs(&swarm, "s_a", &swarm.image("app:new").1, 3).await;
 }

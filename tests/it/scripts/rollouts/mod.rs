@@ -297,7 +297,7 @@ async fn the_image_is_verified_before_each_unit() {
     let operator = swarm.behind("node-1", once(When::After, "s_a", move || fault(&other, hangs.clone())));
     let pins = ["a", "b"].map(|part| format!("{part}={HUB}/app:new"));
     let said = operator.run(&["apply", "s", "--pin", &pins[0], "--pin", &pins[1], "--settle", "0"]).await.exit(0);
-    assert!(said.out.contains("s_b: note: its image could not be verified again"), "{}", said.out);
+    assert!(said.out.contains("s_b: its image could not be verified again"), "{}", said.out);
 }
 
 /// Tries services whose tasks exit, and global services.

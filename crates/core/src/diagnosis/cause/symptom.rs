@@ -188,14 +188,14 @@ pub(super) fn of_trouble(trouble: &Trouble<'_>) -> String {
     } else {
         on_node(world, task.node.as_ref(), short_error(&task.error, &task.image))
     };
-    let lead = if health.is_up_again() {
-        "too early to tell; "
-    } else if health.has_recovered() || (trouble.is_replaced && trouble.is_over()) {
-        "recovered; "
-    } else {
-        ""
-    };
+    let has_recovered = health.has_recovered() || (trouble.is_replaced && trouble.is_over());
     let when = if trouble.is_replaced { "before its last update" } else { "lately" };
+    let (lead, when) = match (health.is_up_again(), has_recovered) {
+        (true, _) => ("too early to tell; ", when),
+        (false, true) if trouble.is_replaced => ("recovered since its last update; ", "before that"),
+        (false, true) => ("recovered; ", when),
+        (false, false) => ("", when),
+    };
     format!("{lead}{} failed {when}: {}", counted(trouble.failures.len(), "task"), end.trim_start_matches("task: "))
 }
 

@@ -92,7 +92,9 @@ pub(super) fn doubt(suspect: &Suspect<'_>) -> Option<String> {
     Some(match (&suspect.cause, suspect.objection?) {
         (Cause::Service(used), Objection::WorksForOthers) => format!("{} changed, but works for others", used.name),
         (Cause::Service(_), _) => return None,
-        (_, Objection::RanWell(time)) => format!("the first known failure came {} after its last deploy", span(time)),
+        (_, Objection::RanWell(time)) => {
+            format!("the first known failure came {} after its last deploy, too late to blame that", span(time))
+        }
         (_, Objection::PassedMonitor) => "Docker completed its last deploy without a failure".to_owned(),
         (_, Objection::WorksForOthers) => "other tasks of its revision work".to_owned(),
         (_, Objection::OtherHost) => "its error is about another host".to_owned(),

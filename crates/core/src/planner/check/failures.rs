@@ -102,7 +102,7 @@ fn is_to_blame(world: &World, service: &Service) -> bool {
 fn name_in(group: &GroupKey, service: &Service) -> String {
     let other = GroupKey::of(service);
     match other.kind {
-        GroupKind::Service => service.name.clone(),
+        GroupKind::Service | GroupKind::Stack => service.name.clone(),
         _ if other == *group => member_of(service),
         _ => format!("{} of {other}", member_of(service)),
     }

@@ -51,7 +51,8 @@ fn moved_services(world: &World, plan: &Plan) -> Vec<String> {
         }
     }
     if !running.is_empty() {
-        parts.push(format!("all tasks run in {}", join_names(&running, NAMED)));
+        let has = if running.len() == 1 { "has all its" } else { "have all their" };
+        parts.push(format!("{} {has} tasks running", join_names(&running, NAMED)));
     }
     parts
 }
@@ -77,7 +78,10 @@ fn services(world: &World, plan: &Plan, progress: &Progress, naming: Naming) -> 
             let before = step.and_then(|(_, step)| step.image()).filter(|_| health.state == HealthState::Held);
             let what = match before.map(|image| apart(service.image(), &image.from.image)) {
                 Some((new, old)) if new != old => format!("{new} as a canary, and {old} in the other tasks"),
-                _ => short_named(service.image()) + &state(health, counts_tasks),
+                _ => {
+                    let settings = step.map_or("", |(at, step)| settings(plan, step, progress.state(*at)));
+                    short_named(service.image()) + settings + &state(health, counts_tasks)
+                }
             };
             servers.entry((health.state != HealthState::Ok, what)).or_default().push(naming.of(service));
         }
@@ -97,6 +101,17 @@ fn services(world: &World, plan: &Plan, progress: &Progress, naming: Naming) -> 
     jobs.sort();
     parts.extend(jobs);
     parts
+}
+
+/// Says which settings a service has after a hotfix, since its image does not tell.
+fn settings(plan: &Plan, step: &Step, state: StepState) -> &'static str {
+    let keeps_image = step.image().is_some_and(|image| image.from.image == image.to.image);
+    match state {
+        _ if plan.deploys_file() || plan.goes_back() || step.rewrite().is_none() || !keeps_image => "",
+        StepState::Done => " with the new settings",
+        StepState::RolledBack => " with its earlier settings",
+        _ => "",
+    }
 }
 
 fn state(health: &Health, counts_tasks: bool) -> String {

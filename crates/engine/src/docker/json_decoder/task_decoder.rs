@@ -13,7 +13,9 @@ use super::super::clock_offset::entered;
 use super::placement_inputs;
 use crate::docker::spec_fields;
 use pinnace_core::swarm::id::{NodeId, ServiceId};
-use pinnace_core::swarm::{EditableFields, Resources, RestartLimit, Task, TaskState, TemplateParts, UntouchedHash};
+use pinnace_core::swarm::{
+    EditableFields, PublishedPort, Resources, RestartLimit, Task, TaskState, TemplateParts, UntouchedHash,
+};
 use pinnace_core::text::sanitize::clean;
 use pinnace_core::time::{ClockOffset, SwarmTime};
 
@@ -76,6 +78,7 @@ struct TaskStatusJson<'a> {
     message: LenientMember<'a>,
     err: LenientMember<'a>,
     container_status: LenientMember<'a>,
+    port_status: LenientMember<'a>,
 }
 
 #[derive(Default, Deserialize)]
@@ -103,6 +106,13 @@ struct TaskSpec {
 struct ContainerSpec {
     #[serde(rename = "Image", default)]
     image: Option<String>,
+}
+
+fn host_ports(status: LenientMember<'_>) -> Option<Arc<[PublishedPort]>> {
+    // Most tasks have none.
+    let status = status.0.filter(|raw| raw.get() != "{}")?;
+    let ports = PublishedPort::of_endpoint(&serde_json::from_str(status.get()).ok()?);
+    (!ports.is_empty()).then(|| ports.into())
 }
 
 /// Reads the tasks of one list, and each template in it once.
@@ -181,6 +191,7 @@ impl<'a> TaskDecoder<'a> {
             message: self.shared(status.message),
             error: self.shared(status.err),
             container: container.as_ref().and_then(|it| it.id.text().get(..12).map(|id| clean(id).into())),
+            host_ports: host_ports(status.port_status),
             exit_code: container
                 .filter(|it| state.is_over() && !it.id.text().is_empty())
                 .and_then(|it| it.exit_code.read()),

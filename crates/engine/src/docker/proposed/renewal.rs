@@ -40,12 +40,12 @@ impl<'a> Renewal<'a> {
         {
             for entry in objects(spec, path) {
                 let id = entry[member].as_str().unwrap_or_default().to_owned();
-                if in_use.contains(&id) || self.exists(resource, &id).await? {
+                let name = entry["SecretName"].as_str().or(entry["ConfigName"].as_str());
+                if in_use.contains(&id) || self.exists(resource, &id, name).await? {
                     continue;
                 }
                 let network_name = self.releases.contents().find_map(|content| content.networks.get(&id));
                 let request = self.releases.contents().find_map(|content| content.own_networks.get(&id));
-                let name = entry["SecretName"].as_str().or(entry["ConfigName"].as_str());
                 let name = name.unwrap_or(network_name.unwrap_or(&id)).to_owned();
                 let successor = self.docker.resource(resource, &name).await?;
                 if let Some(found) = &successor {
@@ -73,10 +73,12 @@ impl<'a> Renewal<'a> {
         Ok(())
     }
 
-    async fn exists(&self, resource: Resource, id: &str) -> Result<bool, DockerError> {
+    /// What has that id and another name is not what the release had.
+    async fn exists(&self, resource: Resource, id: &str, name: Option<&str>) -> Result<bool, DockerError> {
         let word = resource.word();
-        let read = self.docker.get_bytes(&format!("reading a {word}"), &format!("/{word}s/{}", encoded(id))).await;
-        Ok(if_found(read)?.is_some())
+        let read = self.docker.get(&format!("reading a {word}"), &format!("/{word}s/{}", encoded(id))).await;
+        let found: Option<Value> = if_found(read)?;
+        Ok(found.is_some_and(|found| name.is_none_or(|name| found["Spec"]["Name"] == name)))
     }
 
     /// Adds the steps that create networks, and returns the names of those that get another subnet.

@@ -64,6 +64,11 @@ impl StackInput {
         Ok(input)
     }
 
+    /// Says why the image of a service is not what its line seems to say.
+    pub fn image_mistake(&self) -> Option<&str> {
+        self.dropped.image_mistake()
+    }
+
     /// Returns the path of a `.env` that has a variable of this message.
     pub fn unread_file_for(&self, message: &str) -> Option<&str> {
         let mut words = message.split(|c: char| !c.is_alphanumeric() && c != '_');

@@ -312,7 +312,7 @@ impl ServiceMemory {
             Verdict::Failed { cause, sequel } => {
                 let mut problem = self.failure(cause, sequel);
                 if watch.has_arrived() {
-                    problem.why.push_str("; it was running before");
+                    problem.why.push_str(", after it had started");
                 }
                 Some(WatchEnd::Failed(problem))
             }

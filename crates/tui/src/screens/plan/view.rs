@@ -245,7 +245,7 @@ impl<'a> PlanView<'a> {
         let mut findings = |is_wanted: &dyn Fn(&Finding) -> bool, lines: &mut Vec<Line<'static>>| {
             for (finding, item) in document.findings.iter().zip(&mut *of_findings).filter(|(one, _)| is_wanted(one)) {
                 let (from, finding) = (lines.len(), self.shortened(finding));
-                if is_tight && finding.severity == Severity::Info {
+                if is_tight && !finding.is_risk() {
                     lines.push(finding::beginning(&finding, self.model, self.room));
                 } else {
                     lines.extend(finding::lines(&finding, self.model, KeyContext::Plan, self.room));

@@ -115,7 +115,8 @@ pub(crate) enum Note {
     },
     /// With the versions behind a moving tag.
     TagMoved(String),
-    TargetLastUsed(Duration),
+    /// With the name of the target.
+    TargetLastUsed(String, Duration),
     ReleaseAge(u64, Duration),
     HeadStart,
     LedLast,
@@ -327,7 +328,7 @@ impl Note {
             | Self::Credentials { is_usual: false, .. }
             | Self::SameBuild { .. }
             | Self::TagMoved(_)
-            | Self::TargetLastUsed(_)
+            | Self::TargetLastUsed(..)
             | Self::ReleaseAge(..)
             | Self::HeadStart
             | Self::LedLast

@@ -77,14 +77,14 @@ impl Note {
             Self::NotPulledFirst(why) => format!("the image is not pulled first: {why}"),
             Self::Credentials { choice, host, .. } => format!("credentials: {}", credentials(*choice, host)),
             Self::SameBuild { old_tag, tag } => format!("`{tag}` is the same image as `{old_tag}`: only the name changes"),
-            Self::TargetLastUsed(ago) => format!("the target was last in use {} ago", age(*ago)),
+            Self::TargetLastUsed(target, ago) => format!("{target} was last in use {} ago", age(*ago)),
             Self::ReleaseAge(number, ago) => format!("release {number} was stored {} ago", age(*ago)),
             Self::HeadStart => "it has no health check, and a job behind it is not retried: unless `--settle` is given, it gets the stuck time to start".into(),
             Self::LedLast => "it led last, so it starts first".into(),
 
             Self::NoHealthCheck { is_certain, lost, restarts } => {
                 let known = if *is_certain { "" } else { " known" };
-                format!("no health check{known}: a bad image can stop {lost} of {restarts} tasks before Docker notices")
+                format!("no health check{known}, so Docker may replace {lost} of {restarts} tasks before it notices a broken image")
             }
             Self::FailurePolicy(policy) => failure_policy(policy),
             Self::EarlyEndFails { monitor, then } => {
@@ -156,7 +156,8 @@ impl Note {
             Self::ReturnsToReplicas(count) => format!("if a new task fails, pinnace returns it to {}", counted_replicas(*count)),
 
             Self::PausedFirst => "first paused, so that it takes no tasks of the other nodes".into(),
-            Self::TasksRunOn(count) => format!("{} on; the node takes no new ones", counted(*count as u64, "task runs", "tasks run")),
+            Self::TasksRunOn(0) => "the node has no tasks, and takes no new ones".into(),
+            Self::TasksRunOn(count) => format!("{} running; the node takes no new ones", counted(*count as u64, "task keeps", "tasks keep")),
             Self::GlobalTasksWait => "a global task that ends there is replaced only when the node is active".into(),
             Self::NoNodeLeft => "no node of the swarm takes tasks then: nothing that stops starts again".into(),
             Self::NodeUnreachable(state) => format!("the node is {state}: nothing is stopped there, and its containers may still run"),

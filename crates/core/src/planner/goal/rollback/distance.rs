@@ -12,17 +12,17 @@ use crate::text::{Control, Hint, clean, quoted};
 use crate::time::age;
 
 /// Gives the last step the age of its target.
-pub(super) fn tell_age(input: &Inputs<'_>, draft: &mut Draft<'_>, way: &RollbackTarget) {
-    if let Some((step, age)) = draft.steps.last_mut().zip(age_note(input, way)) {
+pub(super) fn tell_age(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service, way: &RollbackTarget) {
+    if let Some((step, age)) = draft.steps.last_mut().zip(age_note(input, service, way)) {
         step.note(age);
     }
 }
 
-fn age_note(input: &Inputs<'_>, way: &RollbackTarget) -> Option<Note> {
+fn age_note(input: &Inputs<'_>, service: &Service, way: &RollbackTarget) -> Option<Note> {
     match way.revision.as_ref().map_or(&way.source, |revision| &revision.source) {
         CandidateSource::Release(number) => release_age(input, *number),
         CandidateSource::Registry => None,
-        _ => Some(Note::TargetLastUsed(input.now.since(way.last_use()?))),
+        _ => Some(Note::TargetLastUsed(way.name_beside(service), input.now.since(way.last_use()?))),
     }
 }
 

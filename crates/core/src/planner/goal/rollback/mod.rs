@@ -197,7 +197,7 @@ fn explain_left_out(input: &Inputs<'_>, draft: &mut Draft<'_>, scope: &Scope, wa
             let reasons = stays(&chosen.parts).into_iter().collect();
             push_step(input, draft, service, &chosen.places.clone(), StepAction::Rollback, reasons, Some(chosen));
             if let Some(before) = before_last_edit(world, input.group, service) {
-                distance::tell_age(input, draft, &(&before).into());
+                distance::tell_age(input, draft, service, &(&before).into());
             }
         }
     }
@@ -288,7 +288,7 @@ pub(crate) fn roll_back(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Ser
     push_step(input, draft, service, &places, action, reasons, chosen);
     restore_settings(input, draft, service, way);
     restore_stack_image(input, draft, service, way);
-    distance::tell_age(input, draft, way);
+    distance::tell_age(input, draft, service, way);
     if let Some(step) = draft.steps.last_mut().filter(|step| step.action != StepAction::None).and_then(Step::image_mut)
     {
         let undoes_image = !keeps_image && undoes_rollback(input.world, input.group, service, &places.image);
@@ -369,7 +369,7 @@ fn check_revision(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service, 
         if !is_last_resort(way) {
             return;
         }
-        let message = "it is not known whether the target worked";
+        let message = format!("it is not known whether {} worked", way.name_beside(service));
         let is_enabled = input.world.keeps_releases() || input.world.release_loss().is_some();
         let hint = if is_enabled { "" } else { "`pinnace releases enable` records from now on which ones work" };
         return draft.findings.push(about(service, Severity::Info, Code::NotKnownToRun, message).hint(hint));

@@ -71,7 +71,7 @@ fn replaced_revision(
 pub(crate) fn before_change(input: &Inputs<'_>, draft: &mut Draft<'_>, scope: &Scope, change: &ChangeId) -> Targets {
     let history = input.history;
     let Some(entry) = history.find(change) else {
-        let message = format!("{} has no change with this id", input.group);
+        let message = format!("{} has no such change", input.group);
         let finding = Finding::new(Severity::Error, Code::NoWayBack, change.to_string(), message);
         draft.findings.push(finding.hint("run `pinnace history` to list the changes"));
         return Vec::new();

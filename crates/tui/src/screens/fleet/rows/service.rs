@@ -29,7 +29,7 @@ pub(crate) fn row(view: &FleetRowsInput<'_>, group: &GroupKey, pins: Option<&Pin
     let mut row = bare_row(view, group, &service.name, member_of(service));
     row.service = Some(service.id.clone());
     row.image = clean(service.image());
-    row.ports = service.describe_ports();
+    row.ports = service.describe_ports(view.world.tasks(&service.id));
     if group.kind == GroupKind::Database
         && let [host] = view.world.hosts(service).as_slice()
     {
