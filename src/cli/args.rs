@@ -114,6 +114,9 @@ pub struct PinArgs {
     /// Pin the newest image of each service up to this level, unless it changes a database's data
     #[arg(long, value_enum, value_name = "LEVEL", conflicts_with_all = ["pin", "unpin", "pins", "drift"])]
     pub update: Option<UpdateLevel>,
+    /// Leave this service out of the update; can be repeated
+    #[arg(long, value_name = "SERVICE", requires = "update", value_delimiter = ',')]
+    pub skip: Vec<String>,
 }
 
 impl PinArgs {

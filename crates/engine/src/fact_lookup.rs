@@ -245,7 +245,11 @@ impl Cluster {
                 let found = Box::pin(self.checkup(task)).await;
                 learned(FactUpdate::Checkup(task.clone(), found, self.docker.clock().now()))
             }
-            FactQuery::Digest(text) => learned(FactUpdate::Digest(text.clone(), Box::pin(self.digest(text)).await)),
+            FactQuery::Digest(text) => learned(Box::pin(self.digest(text)).await),
+            FactQuery::Date(text) => {
+                let build = Box::pin(self.ask_registry(text, async |registry, image| registry.build(image).await));
+                learned(FactUpdate::Date(text.clone(), build.await))
+            }
             FactQuery::Signature(query) => {
                 let signed = Box::pin(crate::signatures::signer(self.registry().await, query)).await;
                 learned(FactUpdate::Signature(query.clone(), self.learned(signed, FactSource::Registry)))
@@ -258,8 +262,8 @@ impl Cluster {
                 learned(FactUpdate::Build(task.clone(), self.learned(names, FactSource::Engine)))
             }
             FactQuery::Local(text) => {
-                let has = self.docker.has_image(text).await.map_err(|fault| LookupError::Other(fault.to_string()));
-                learned(FactUpdate::Exists(want.clone(), self.learned(has, FactSource::Engine)))
+                let image = self.docker.local_image(text).await.map_err(|fault| LookupError::Other(fault.to_string()));
+                learned(FactUpdate::Local(text.clone(), self.learned(image, FactSource::Engine)))
             }
             FactQuery::Public(text) => learned(FactUpdate::Exists(want.clone(), self.is_public(text).await)),
             FactQuery::Secret { kind, id, .. } => {
@@ -313,8 +317,15 @@ impl Cluster {
         self.ask_registry(text, async |registry, image| registry.image_info(image).await.map(Arc::new)).await
     }
 
-    async fn digest(&self, text: &str) -> Fact<pinnace_core::reference::Digest> {
-        self.ask_registry(text, async |registry, image| registry.digest(image).await).await
+    async fn digest(&self, text: &str) -> FactUpdate {
+        let mut allowance = None;
+        let digest = self.ask_registry(text, async |registry, image| {
+            let (digest, told) = registry.digest(image).await?;
+            allowance = told;
+            Ok(digest)
+        });
+        let digest = digest.await;
+        FactUpdate::Digest(text.to_owned(), digest, allowance)
     }
 
     /// Lists the packages of an image, given as `repository@digest`.
@@ -322,8 +333,16 @@ impl Cluster {
         self.ask_registry(text, async |registry, image| registry.packages(image).await.map(Arc::new)).await
     }
 
+    /// Lists the tags of a repository. Of one that no registry serves, those are the images that the connected engine has built.
     pub async fn tags(&self, text: &str) -> Fact<Arc<Tags>> {
-        self.ask_registry(text, async |registry, image| registry.tags(image).await.map(Arc::new)).await
+        let listed = self.ask_registry(text, async |registry, image| registry.tags(image).await.map(Arc::new)).await;
+        if listed.failed().is_some_and(|why| *why != LookupError::RateLimited)
+            && let Ok(Ok(names)) = tokio::time::timeout(PATIENCE, Box::pin(self.docker.built_tags(text))).await
+            && !names.is_empty()
+        {
+            return self.learned(Ok(Arc::new(Tags { names, cut: false })), FactSource::Engine);
+        }
+        listed
     }
 
     /// Asks the engine what a reference names, which is what the nodes would get.

@@ -107,7 +107,7 @@ actions! {
     Complete, "complete", "complete", "Lists images to insert: those of the version manifest, and tags of the repository.";
     SelectTag, "select-tag", "select tag", "Selects the tag of the image in this line, which becomes a pin if it is a comment: what you type next replaces it.";
     Edit, "edit", "edit", "Edits the selected pin in the table, or moves the cursor into the text.";
-    PinNewest, "pin-newest", "newest", "Pins the newest version that does not change a database's data.";
+    PinNewest, "pin-newest", "newest", "Pins the newest version that does not change a database's data, the newest commit, or the new build of the tag.";
     Unpin, "unpin", "unpin", "Removes the selected pin.";
     PinSameTag, "pin-same-tag", "same for all", "Gives the selected tag to all services of the group that run from its repository.";
     PinView, "pin-view", "table or text", "Switches between the table of the pins and their text.";
@@ -146,7 +146,7 @@ actions! {
     Tour, "tour", "tour", "Shows or hides the tour of the demo.";
     Mouse, "mouse", "mouse", "Turns the mouse on or off. On: a click selects, a double click opens, the wheel moves, and the keys in the footer can be clicked. Off: the terminal selects text.";
     ThemePicker, "theme-picker", "theme", "Lists the themes to choose from.";
-    Refresh, "refresh", "refresh", "Refreshes the swarm's state now.";
+    Refresh, "refresh", "refresh", "Refreshes the swarm's state now. Where commits are listed, it reads the dates of all.";
     Redraw, "redraw", "redraw", "Redraws the screen.";
     Quit, "quit", "quit", "Quits the console; asks first while a change is running.";
     ForceQuit, "force-quit", "quit now", "Quits the console from anywhere, also from a text; asks first while a change is running.";

@@ -2,13 +2,13 @@
 
 use pinnace_core::finding::{Code, Finding, Guess, Severity, gathered};
 use pinnace_core::image::registry::Facts;
-use pinnace_core::pins;
 use pinnace_core::plan::{Goal, PlanOptions, Scope};
 use pinnace_core::planner::{check, data_at_stake, ignored_labels};
 use pinnace_core::reference::ImageRef;
 use pinnace_core::swarm::GroupKey;
 use pinnace_core::text::name_list::counted;
 use pinnace_core::world::{World, selector};
+use pinnace_core::{pinning, pins};
 use serde_json::json;
 
 use super::pin_edit::{self, EditedPinDoc};
@@ -29,11 +29,14 @@ pub async fn run(
     let session = Session::open(cli)?;
     let mut world = session.world().await?;
     let (group, scope) = selector::target(&world, group)?;
-    let edited = pin_edit::edited(&session, &mut world, (&group, &scope), edit).await?;
+    let mut edited = pin_edit::edited(&session, &mut world, (&group, &scope), edit).await?;
+    let mut facts = session.facts();
+    session.cluster.learn_document(&group, &pins::read(&edited.text), &mut world, &mut facts).await?;
+    edited.text = pinning::with_whole_commits(&group, edited.text, &world, &facts);
     let pins = pins::read(&edited.text).pins;
     let checked = Checked { what: counted(pins.len(), "pin"), trust: Vec::new() };
     warn_of_idle_rules(&session, &world, pins.values().filter_map(|pin| ImageRef::parse(pin).ok()).collect());
-    let mut findings = findings(&session, &mut world, &mut session.facts(), &group, edited).await?;
+    let mut findings = findings(&session, &mut world, &mut facts, &group, edited).await?;
     let is_meant = |name: &String| world.members(&group).any(|service| service.name == *name && scope.holds(service));
     findings.retain(|finding| {
         scope == Scope::Group || finding.services.is_empty() || finding.services.iter().any(is_meant)

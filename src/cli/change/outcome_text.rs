@@ -1,8 +1,8 @@
 //! Lays out the end of a change: what became of each service, the verdict, what runs now, and the next commands.
 
-use pinnace_core::change::StepProgress;
+use pinnace_core::change::{READ_THE_LOGS, StepProgress};
 use pinnace_core::diagnosis::Diagnosis;
-use pinnace_core::plan::{Step, StepState, Target};
+use pinnace_core::plan::{NodeAction, Step, StepState, Target};
 use pinnace_core::report::outcome::{NextAction, Verdict};
 use pinnace_core::text::grouped_as_met;
 use pinnace_core::text::name_list::join_names;
@@ -43,9 +43,12 @@ pub fn print(session: &Session, result: &ChangeResult<'_>, json: bool) {
         return;
     }
     // The program's own error says more than the advice for its kind of failure.
-    let is_quoted = |step: &Step| result.diagnosis(&step.name).is_some_and(|found| found.quotes_error);
-    let failures = result.plan.steps.iter().zip(&result.progress.steps).filter(|(step, _)| !is_quoted(step));
-    let advice = failures.filter_map(|(_, step)| step.failure.as_ref()).find(|failure| !failure.hint.is_empty());
+    let is_needless = |step: &Step, hint: &str| {
+        let says_more = |found: &Diagnosis| found.quotes_error || (hint == READ_THE_LOGS && !found.excerpt.is_empty());
+        hint.is_empty() || result.diagnosis(&step.name).is_some_and(says_more)
+    };
+    let mut steps = result.plan.steps.iter().zip(&result.progress.steps);
+    let advice = steps.find_map(|(step, progress)| progress.failure.as_ref().filter(|it| !is_needless(step, &it.hint)));
     if let Some(failure) = advice.filter(|_| !json) {
         out.hint(&failure.hint);
     }
@@ -163,6 +166,9 @@ fn command(session: &Session, result: &ChangeResult<'_>, action: NextAction) -> 
                 }
                 _ => format!("`pinnace why {}{cluster}` has more details", quoted(&step.name)),
             }
+        }
+        NextAction::RollBack if plan.active().all(|(_, step)| step.node_action() == Some(NodeAction::Drain)) => {
+            format!("`pinnace rollback {change}{cluster}` ends the drain, and moves no task back")
         }
         NextAction::RollBack => format!("`pinnace rollback {change}{cluster}` undoes it"),
         NextAction::RestartAll => match &plan.steps[..] {

@@ -39,7 +39,7 @@ pub async fn of_pins(
 ) -> Result<PlanWithInput, Failure> {
     let (group, scope) = selector::target(world, target)?;
     if let Some(level) = pin_args.update {
-        return Box::pin(update::plan(session, world, (&group, &scope), level, ways)).await;
+        return Box::pin(update::plan(session, world, (&group, &scope), (level, &pin_args.skip), ways)).await;
     }
     if let Some(drift) = pin_args.drift {
         let how = if drift == DriftChoice::ToPin { DriftResolution::Back } else { DriftResolution::Accept };

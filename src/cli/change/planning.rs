@@ -8,6 +8,7 @@ use pinnace_core::finding::Severity;
 use pinnace_core::plan::{CredentialPolicy, Goal, PlanOptions, SavedPlan, UpdateOrderOption, Via};
 use pinnace_core::planner::{PlanDraft, moved};
 use pinnace_core::swarm::GroupKey;
+use pinnace_core::swarm::id::ServiceId;
 use pinnace_core::text::sanitize::quoted_path;
 use pinnace_core::wire::without_spec_hashes;
 use pinnace_core::world::{World, selector};
@@ -172,12 +173,7 @@ pub fn options(world: &World, group: &GroupKey, ways: &PlanArgs) -> Result<PlanO
         (_, true) => UpdateOrderOption::StopFirst,
         _ => UpdateOrderOption::AsItIs,
     };
-    let mut order = Vec::new();
-    for name in &ways.order {
-        let none = || usage(format!("{group} has no service `{name}`"), selector::suggest_member(world, group, name));
-        let scope = selector::scope(world, group, name).ok_or_else(none)?;
-        order.extend(world.members(group).filter(|service| scope.holds(service)).map(|service| service.id.clone()));
-    }
+    let order = services_named(world, group, &ways.order)?;
     let via = ways.via.map(|via| if via == ViaArg::Direct { Via::Direct } else { Via::ControlPlane });
     // Whoever resumes the change may be in another folder.
     let spec_file =
@@ -193,4 +189,18 @@ pub fn options(world: &World, group: &GroupKey, ways: &PlanArgs) -> Result<PlanO
         parallel: ways.parallel,
         ..PlanOptions::default()
     })
+}
+
+/// Resolves the names of members or services of a group, in their order.
+///
+/// # Errors
+/// If one is unknown.
+pub fn services_named(world: &World, group: &GroupKey, names: &[String]) -> Result<Vec<ServiceId>, Failure> {
+    let mut services = Vec::new();
+    for name in names {
+        let none = || usage(format!("{group} has no service `{name}`"), selector::suggest_member(world, group, name));
+        let scope = selector::scope(world, group, name).ok_or_else(none)?;
+        services.extend(world.members(group).filter(|service| scope.holds(service)).map(|service| service.id.clone()));
+    }
+    Ok(services)
 }

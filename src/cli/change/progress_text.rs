@@ -276,7 +276,7 @@ pub fn compare(out: &Out, comparison: &Comparison) {
         document.paragraph("    ", line);
     }
     for line in &comparison.last_lines {
-        document.paragraph(Tone::Quiet.of("    new task: "), line);
+        document.paragraph(Tone::Quiet.of("    canary's log: "), line);
     }
     out.print(&document);
 }

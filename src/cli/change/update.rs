@@ -1,12 +1,13 @@
 //! `--update`: the plan that takes the newest safe image of each service.
 
 use pinnace_core::finding::{Code, Finding, Severity};
+use pinnace_core::image::registry::tags::DateReach;
 use pinnace_core::plan::Scope;
 use pinnace_core::report::updates::{self, Level, Outdated};
 use pinnace_core::swarm::GroupKey;
 use pinnace_core::world::World;
 
-use super::planning::PlanWithInput;
+use super::planning::{self, PlanWithInput};
 use crate::cli::Failure;
 use crate::cli::args::{PlanArgs, UpdateLevel};
 use crate::cli::connect::session::Session;
@@ -17,7 +18,7 @@ pub(super) async fn plan(
     session: &Session,
     world: &mut World,
     (group, scope): (&GroupKey, &Scope),
-    level: UpdateLevel,
+    (level, skip): (UpdateLevel, &[String]),
     ways: &PlanArgs,
 ) -> Result<PlanWithInput, Failure> {
     let level = match level {
@@ -25,9 +26,17 @@ pub(super) async fn plan(
         UpdateLevel::Patch => Level::Patch,
         UpdateLevel::Minor => Level::Minor,
     };
-    let mut rows = survey(session, world, Some((group, scope)), |row| row.best(level).map(|offer| vec![offer])).await?;
+    let skipped = planning::services_named(world, group, skip)?;
+    let is_skipped = |row: &Outdated| skipped.contains(&row.service);
+    let rows = survey(session, world, Some((group, scope)), DateReach::None, |row| {
+        row.best(level).filter(|_| !is_skipped(row)).map(|offer| vec![offer])
+    });
+    let (skipped, mut rows): (Vec<Outdated>, Vec<Outdated>) = rows.await?.into_iter().partition(is_skipped);
     let in_force = session.pins_in_force(world, group).await?;
     let mut remarks: Vec<Finding> = rows.iter().flat_map(|row| remarks(row, level)).collect();
+    remarks.extend(
+        skipped.iter().map(|row| Finding::new(Severity::Info, Code::LeftOut, row.name.clone(), "left out by `--skip`")),
+    );
     loop {
         let images = rows.iter().filter_map(|row| Some((row.name.as_str(), row.best(level)?.image.as_str())));
         let goal = updates::pinning(world, group, &in_force, images);

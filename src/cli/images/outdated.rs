@@ -5,6 +5,7 @@ use std::sync::{Mutex, PoisonError};
 
 use pinnace_core::history::RolledBack;
 use pinnace_core::image::registry::Facts;
+use pinnace_core::image::registry::tags::DateReach;
 use pinnace_core::plan::Scope;
 use pinnace_core::reference::short_named;
 use pinnace_core::report::updates::{self, Level, Offer, Outdated, Survey};
@@ -37,6 +38,7 @@ pub async fn survey(
     session: &Session,
     world: &mut World,
     only: Option<(&GroupKey, &Scope)>,
+    reach: DateReach,
     detailed: impl Fn(&Outdated) -> Option<Vec<&Offer>>,
 ) -> Result<Vec<Outdated>, Failure> {
     session.need_journal(world).await?;
@@ -44,14 +46,15 @@ pub async fn survey(
     let groups: BTreeSet<GroupKey> = services(world, only).into_iter().map(GroupKey::of).collect();
     let records = groups.iter().flat_map(|group| RolledBack::queries(world, group)).collect();
     session.cluster.learn(&records, world, &mut facts).await?;
-    let (all, survey) = (services(world, only), Mutex::new(Survey::default()));
+    let (all, survey) = (services(world, only), Mutex::new(Survey::reaching(reach)));
     session
         .cluster
-        .learn_all(&mut facts, |facts| all.iter().flat_map(|service| updates::queries(service, facts)).collect())
+        .learn_all(&mut facts, |facts| all.iter().flat_map(|service| updates::queries(service, world, facts)).collect())
         .await;
     let mut tasks = BTreeSet::new();
     for service in all {
-        if !survey.lock().unwrap_or_else(PoisonError::into_inner).of(service, world, &facts).offers.is_empty() {
+        let row = survey.lock().unwrap_or_else(PoisonError::into_inner).of(service, world, &facts);
+        if !row.offers.is_empty() || row.is_pending {
             tasks.extend(RolledBack::task_query(world, service));
         }
     }
@@ -65,7 +68,7 @@ pub async fn survey(
     let details = |facts: &Facts| {
         let of_row = |row: &Outdated| {
             let details = detailed(row).map(|offers| row.detail_queries(offers.into_iter(), facts));
-            details.into_iter().flatten().chain(row.version_queries.clone())
+            details.into_iter().flatten().chain(row.version_queries.clone()).chain(row.date_queries.clone())
         };
         rows(facts).iter().flat_map(of_row).collect()
     };
@@ -79,7 +82,9 @@ pub async fn run(cli: &CliContext, asked: &SurveyArgs) -> Result<Exit, Failure> 
     let mut world = session.world().await?;
     let only = asked.group.as_deref().map(|name| selector::target(&world, name)).transpose()?;
     let only = only.as_ref().map(|(group, scope)| (group, scope));
-    let rows = survey(&session, &mut world, only, |row| asked.details.then(|| row.offers.iter().collect())).await?;
+    let reach = if asked.details { DateReach::All } else { DateReach::Usual };
+    let rows =
+        survey(&session, &mut world, only, reach, |row| asked.details.then(|| row.offers.iter().collect())).await?;
     if asked.json {
         let services: Vec<Value> = rows.iter().map(|row| as_json(row, &world)).collect();
         session.out.json(&json!({ "cluster": session.name, "services": services }));
@@ -91,20 +96,21 @@ pub async fn run(cli: &CliContext, asked: &SurveyArgs) -> Result<Exit, Failure> 
 
 fn as_json(row: &Outdated, world: &World) -> Value {
     let tag = |level| row.offer(level).map(|offer| &offer.tag);
-    let offer = |offer: &Offer| json!({ "level": offer.level, "image": offer.image, "built": offer.built, "changes_data": offer.changes_data });
+    let offer = |offer: &Offer| json!({ "level": offer.level, "image": offer.image, "built": offer.built, "commit": offer.commit, "changes_data": offer.changes_data });
     let notes: Vec<_> = row.notes.iter().chain(&row.offer_notes).collect();
     json!({
         "name": row.name, "group": world.services.get(&row.service).map(GroupKey::of), "image": row.image, "moved": row.moved,
         "patch": tag(Level::Patch), "minor": tag(Level::Minor), "major": tag(Level::Major),
         "offers": row.offers.iter().map(offer).collect::<Vec<_>>(),
-        "unknown": row.unknown, "notes": notes, "built": row.built, "base_outdated": row.base_is_old,
+        "unknown": row.unknown, "notes": notes, "built": row.built, "commit": row.commit, "base_outdated": row.base_is_old,
     })
 }
 
 fn print(session: &Session, rows: &[Outdated], world: &World) {
     let (out, now) = (&session.out, session.cluster.docker.clock().now());
-    let aged = |text: &str, built: Option<Time>| {
-        built.map_or_else(|| text.to_owned(), |at| format!("{text} ({})", age(now.since(at))))
+    let aged = |text: &str, commit: Option<&String>, built: Option<Time>| {
+        let parts: Vec<String> = commit.cloned().into_iter().chain(built.map(|at| age(now.since(at)))).collect();
+        if parts.is_empty() { text.to_owned() } else { format!("{text} ({})", parts.join(", ")) }
     };
     let mut list = ServiceTable::new(out.naming(), "SERVICE", &[("RUNS", Fit::Image), ("AVAILABLE", Fit::Wrap)]);
     let mut unknown = Vec::new();
@@ -114,13 +120,14 @@ fn print(session: &Session, rows: &[Outdated], world: &World) {
         for (level, offer) in Level::ALL.into_iter().filter_map(|level| Some((level, row.offer(level)?))) {
             let comma = if available.is_empty() { "" } else { ", " };
             let kind = match level {
-                Level::Digest => "",
+                Level::Digest => "tag moved: ",
                 Level::Patch => "patch ",
                 Level::Minor => "minor ",
                 Level::Major => "major ",
+                Level::Commit => "commit ",
             };
-            let word = if level == Level::Digest { "new build (tag moved)" } else { &offer.tag };
-            available = available + comma + Tone::Quiet.of(kind) + aged(word, offer.built);
+            let word = if level == Level::Digest { "new build".to_owned() } else { offer.word() };
+            available = available + comma + Tone::Quiet.of(kind) + aged(&word, offer.commit.as_ref(), offer.built);
         }
         let why = row.describe_unknown().filter(|_| available.is_empty() || row.has_failed);
         if available.is_empty() && why.is_some() {
@@ -128,7 +135,7 @@ fn print(session: &Session, rows: &[Outdated], world: &World) {
         }
         unknown.extend(why.map(|why| (why, out.naming().of(service))));
         let name = list.name_cell(service, Text::default());
-        list.table.row([name, aged(&short_named(&row.image), row.built).into(), available]);
+        list.table.row([name, aged(&short_named(&row.image), row.commit.as_ref(), row.built).into(), available]);
         for remark in row.known_remarks() {
             list.table.below(Tone::Quiet.prose(format!("↳ {remark}")));
         }
@@ -141,13 +148,22 @@ fn print(session: &Session, rows: &[Outdated], world: &World) {
     }
     document.title(&updates::summary(rows));
     out.print(&document);
-    if let Some(service) =
-        rows.iter().find(|row| row.best(Level::Patch).is_some()).and_then(|row| world.services.get(&row.service))
-    {
+    hints(session, rows, world);
+}
+
+fn hints(session: &Session, rows: &[Outdated], world: &World) {
+    let (out, cluster) = (&session.out, session.option());
+    let fixable = rows.iter().find(|row| row.best(Level::Patch).is_some());
+    if let Some(service) = fixable.and_then(|row| world.services.get(&row.service)) {
         let group = quoted(&GroupKey::of(service).to_string());
         out.hint(&format!(
-            "`pinnace plan {group} --update patch{}` plans the updates that only fix bugs",
-            session.option()
+            "`pinnace plan {group} --update patch{cluster}` plans the fixes and the new builds of moved tags"
         ));
+    }
+    if let Some((row, offer)) = rows.iter().find_map(|row| Some((row, row.offer(Level::Commit)?))) {
+        out.hint(&format!("`pinnace plan {} --pin {}{cluster}` plans a later commit", quoted(&row.name), offer.word()));
+    }
+    if rows.iter().any(|row| row.unread.contains(&updates::Unread::Dates)) {
+        out.hint("`--details` reads the dates of all commits");
     }
 }

@@ -4,8 +4,9 @@ use std::collections::BTreeSet;
 
 use pinnace_core::history::{earlier, queries};
 use pinnace_core::image::registry::{FactQuery, Facts};
+use pinnace_core::image::typed_tag::TypedTag;
 use pinnace_core::pins::{PinScope, covers};
-use pinnace_core::reference::commit::{may_be_shortened, names_tag};
+use pinnace_core::reference::commit::{is_short_form, may_be_shortened};
 use pinnace_core::reference::{Digest, ImageRef, digest_of, is_shown_as, with_short_digest};
 use pinnace_core::swarm::{GroupKey, Service};
 use pinnace_core::text::name_list::first_names;
@@ -48,27 +49,32 @@ pub fn may_be_short(text: &str) -> bool {
 async fn complete_tag(session: &Session, known: &[String], text: &str) -> Result<String, Failure> {
     let (name, typed) = text.rsplit_once(':').map_or((None, text), |(name, tag)| (Some(name), tag));
     let mut images: Vec<ImageRef> = known.iter().filter_map(|image| ImageRef::parse(image).ok()).collect();
-    images.retain(|image| name.is_none_or(|name| [image.name(), image.repository()].contains(&name)));
+    images.retain(|image| !image.is_id() && name.is_none_or(|name| [image.name(), image.repository()].contains(&name)));
+    let repositories: BTreeSet<&str> = images.iter().map(ImageRef::repository).collect();
 
-    let mut found = BTreeSet::new();
-    for repository in images.iter().map(ImageRef::repository).collect::<BTreeSet<_>>() {
-        let own = images.iter().filter(|image| image.repository() == repository);
-        let mut tags: Vec<String> = own.filter_map(|image| image.tag.clone()).collect();
-        if let Some(listed) = session.cluster.tags(repository).await.known() {
-            tags.extend(listed.names.iter().cloned());
-        }
-        let is_exact = tags.iter().any(|tag| tag == typed);
-        tags.retain(|tag| if is_exact { tag == typed } else { names_tag(typed, tag) });
+    let mut found = Vec::new();
+    for repository in &repositories {
+        let had =
+            images.iter().filter(|image| image.repository() == *repository).filter_map(|image| image.tag.as_deref());
+        let listed = session.cluster.tags(repository).await;
+        let tags = match TypedTag::read(typed, had, listed.known().map(AsRef::as_ref)) {
+            TypedTag::Is(tag) => vec![tag],
+            TypedTag::Ambiguous(tags) => tags,
+            // The plan says why it is no image, unless the registry has exactly this tag.
+            _ if repositories.len() == 1 && may_be_shortened(typed) => vec![typed.to_owned()],
+            TypedTag::Unsure(_) | TypedTag::Unknown => Vec::new(),
+        };
         found.extend(tags.iter().map(|tag| format!("{repository}:{tag}")));
     }
-    let is_shortened = found.iter().any(|image| !image.ends_with(&format!(":{typed}")));
-    if found.is_empty()
-        || found.contains(text)
-        || (!is_shortened && session.cluster.image(text).await.known().is_some())
-    {
-        return Ok(text.to_owned());
+    // Several repositories have builds of one commit; that is meant whose tag is shown as it was typed.
+    let is_shown_so = |image: &String| image.rsplit(':').next().is_some_and(|tag| is_short_form(typed, tag));
+    if repositories.len() > 1 && found.iter().any(is_shown_so) {
+        found.retain(is_shown_so);
     }
-    match &Vec::from_iter(found)[..] {
+    let may_be_own = name.is_some() && found.iter().all(|image| image != text && image.ends_with(&format!(":{typed}")));
+    match &found[..] {
+        [] => Ok(text.to_owned()),
+        _ if may_be_own && session.cluster.image(text).await.known().is_some() => Ok(text.to_owned()),
         [image] => Ok(image.clone()),
         several => {
             Err(usage(format!("several images fit `{text}`"), format!("choose one of: {}", first_names(several))))

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use pinnace_core::image::registry::tags::{CandidateInput, TagCandidate, candidates};
+use pinnace_core::image::registry::tags::{CandidateInput, CommitTags, DateReach, TagCandidate, candidates};
 use pinnace_core::image::registry::{FEW_PULLS, Fact, FactQuery, Facts};
 use pinnace_core::reference::ImageRef;
 use pinnace_core::time::age;
@@ -39,21 +39,36 @@ pub(super) async fn run(session: &Session, image: &ImageRef, asked: &InspectArgs
     if !is_spared {
         cluster.learn_all(&mut facts, |facts| queries(tags_of(image, facts).into_iter().take(LOOKED_UP), facts)).await;
     }
+    let commits = facts
+        .tags(image.repository())
+        .known()
+        .map(|tags| CommitTags::of(image, &tags.names, &facts))
+        .unwrap_or_default();
+    let reach = if asked.details { DateReach::All } else { DateReach::Usual };
+    cluster.learn_all(&mut facts, |facts| commits.queries(reach, facts)).await;
     let (all, now) = (tags_of(image, &facts), cluster.docker.clock().now());
     let is_cut = facts.tags(image.repository()).known().is_some_and(|tags| tags.cut);
     if asked.json {
-        let tag = |one: &TagCandidate| json!({ "tag": one.tag, "created": one.created, "digest": one.digest, "also": one.also });
+        let tag = |one: &TagCandidate| json!({ "tag": one.tag, "created": one.created(), "digest": one.digest, "also": one.also });
         let tags: Vec<_> = all.iter().map(tag).collect();
         session.out.json(&json!({ "repository": image.repository(), "tags": tags, "is_complete": !is_cut }));
     } else {
         let mut table =
             Table::new(0, &[("TAG", Fit::Name), ("AGE", Fit::Whole), ("DIGEST", Fit::Whole), ("ALSO", Fit::Wrap)]);
         for tag in &all {
-            let created = tag.created.map(|at| age(now.since(at))).unwrap_or_default();
+            let created = tag.created().map(|at| age(now.since(at))).unwrap_or_default();
             let digest = tag.digest.as_ref().map(|digest| digest.short().to_owned()).unwrap_or_default();
             table.row([tag.tag.clone(), created, digest, tag.also.join(", ")]);
         }
         session.out.print_table(table);
+    }
+    if let Some(coverage) = commits.coverage(&facts) {
+        let more = if facts.reads_dates(&image.host) && !asked.details { "; `--details` reads all" } else { "" };
+        session.out.remark(&format!(
+            "the first commit is the {}, out of {}{more}",
+            coverage.describe(),
+            coverage.listed
+        ));
     }
     if is_cut {
         session.out.remark("the registry has more tags than these");

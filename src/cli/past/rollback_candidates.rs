@@ -1,16 +1,19 @@
 //! The rollback candidates of a service, as `pinnace history SERVICE` lists them.
 
+use std::collections::BTreeMap;
+
 use pinnace_core::history::{
-    CandidateSource, ImageRunOutcome, ListedRevision, Pullable, RollbackCandidate, earlier, queries, revision_list,
-    wants_of,
+    CandidateSource, ImageRunOutcome, ListedRevision, Pullable, RollbackCandidate, date_queries, earlier, newest_first,
+    queries, revision_list, wants_of,
 };
-use pinnace_core::image::registry::{FEW_PULLS, Facts};
+use pinnace_core::image::registry::{Build, FEW_PULLS, Facts, builds_apart};
 use pinnace_core::plan::SpecImage;
-use pinnace_core::reference::{digest_of, short_named};
+use pinnace_core::reference::commit::commit_in;
+use pinnace_core::reference::{Digest, ImageRef, digest_of, short_named};
 use pinnace_core::swarm::{GroupKey, Naming};
 use pinnace_core::text::name_list::counted;
 use pinnace_core::text::sanitize::quoted;
-use pinnace_core::time::age;
+use pinnace_core::time::{Time, age};
 use pinnace_core::wire::v1::{HistoryCandidate, HistoryRevision};
 use pinnace_core::world::World;
 
@@ -29,6 +32,8 @@ pub struct Candidates {
     /// One for each revision, and for each image without one.
     rows: Vec<RollbackCandidate>,
     facts: Facts,
+    /// By their images.
+    builds: BTreeMap<String, Build>,
 }
 
 impl Candidates {
@@ -47,15 +52,26 @@ impl Candidates {
             let asked = |facts: &Facts| {
                 let rows = list(world, facts).into_iter().take(most).enumerate();
                 let rows = rows.filter(|(at, one)| *at < FEW_PULLS || !facts.counts_pulls(&one.places.image));
-                rows.flat_map(|(_, one)| wants_of(&one, facts)).collect()
+                // Commits that it never had are shown only with all details, and are not worth a pull.
+                let is_wanted = |one: &RollbackCandidate| {
+                    let is_commit = ImageRef::parse(&one.places.image)
+                        .is_ok_and(|image| commit_in(image.tag_or_latest()).is_some());
+                    one.source != CandidateSource::Registry || !is_commit
+                };
+                rows.filter(|(_, one)| is_wanted(one)).flat_map(|(_, one)| wants_of(&one, facts)).collect()
             };
             session.cluster.learn_all(&mut facts, asked).await;
         }
-        Ok(Self { images: list(world, &facts), rows: revision_list(world, group, &service, &facts, now), facts })
+        if session.is_verbose {
+            session.cluster.learn_all(&mut facts, |facts| date_queries(&service, facts)).await;
+        }
+        let images = list(world, &facts);
+        let builds = builds_apart(images.iter().map(|one| one.places.image.as_str()), &facts);
+        Ok(Self { images, rows: revision_list(world, group, &service, &facts, now), facts, builds })
     }
 
     pub fn images(&self) -> Vec<HistoryCandidate> {
-        self.images.iter().map(|one| image(one, &self.facts)).collect()
+        self.images.iter().map(|one| self.image(one)).collect()
     }
 
     pub fn revisions(&self) -> Vec<HistoryRevision> {
@@ -83,17 +99,23 @@ impl Candidates {
         let columns = [
             ("IMAGE", Fit::Image),
             ("REVISION", Fit::Whole),
+            ("COMMIT", Fit::Whole),
+            ("BUILT", Fit::Whole),
             ("LAST USED", Fit::Whole),
             ("RESULT", Fit::Whole),
             ("NOTES", Fit::Wrap),
         ];
         let mut table = Table::new(0, &columns);
-        for row in self.rows.iter().filter(is_listed) {
+        let ago = |at: Option<Time>| at.map(|at| format!("{} ago", age(now.since(at)))).unwrap_or_default();
+        for row in newest_first(self.rows.clone()).iter().filter(is_listed) {
+            let HistoryCandidate { commit, built, .. } = self.image(row);
             let revision = row.copy.revision().filter(|_| has_revisions || session.is_verbose);
-            let last = row.last.map(|at| format!("{} ago", age(now.since(at)))).unwrap_or_default();
+            let last = ago(row.last.filter(|_| row.source != CandidateSource::Registry));
             table.row([
                 self.name(row, session).into(),
                 revision.map(|revision| revision.id.as_str()).unwrap_or_default().into(),
+                commit.unwrap_or_default().into(),
+                ago(built).into(),
                 if row.is_now { Tone::Strong.of("now") } else { last.into() },
                 result(row),
                 self.notes(row, session.is_verbose).into(),
@@ -119,6 +141,25 @@ impl Candidates {
         }
     }
 
+    fn image(&self, one: &RollbackCandidate) -> HistoryCandidate {
+        let pullable = Pullable::of(&self.facts, &one.places.image);
+        let build = one.build(&self.builds);
+        let tag = ImageRef::parse(&one.places.image).ok().and_then(|image| image.tag).unwrap_or_default();
+        HistoryCandidate {
+            image: SpecImage::new(&one.places.image),
+            is_now: one.is_now,
+            last: one.last,
+            result: one.fared.label().to_owned(),
+            ran_seconds: one.fared.span().map(|span| span.as_secs()),
+            available: if pullable == Pullable::Pending { "unknown".to_owned() } else { pullable.label().to_owned() },
+            nodes: one.nodes.clone(),
+            source: one.source.label().to_owned(),
+            change: one.source.change().cloned(),
+            built: build.and_then(|build| build.time),
+            commit: build.and_then(|build| build.commit_beside(&tag)).map(str::to_owned),
+        }
+    }
+
     /// Adds the digest where the tag does not tell two builds apart.
     fn name(&self, row: &RollbackCandidate, session: &Session) -> String {
         let image = &row.places.image;
@@ -133,9 +174,9 @@ impl Candidates {
     }
 
     fn notes(&self, row: &RollbackCandidate, is_verbose: bool) -> String {
-        let candidate = image(row, &self.facts);
+        let candidate = self.image(row);
         let mut notes = Vec::new();
-        if candidate.image.digest.is_none() {
+        if candidate.image.digest.is_none() && Digest::parse(&row.places.image).is_none() {
             notes.push("tag only".to_owned());
         }
         if is_verbose || Pullable::of(&self.facts, &row.places.image) == Pullable::Gone {
@@ -166,19 +207,4 @@ fn result(row: &RollbackCandidate) -> Text {
     let ran = row.fared.span().map(|span| format!(" {}+", age(span))).unwrap_or_default();
     let tone = if row.fared.has_failed() { Tone::Bad } else { Tone::Plain };
     tone.of(format!("{}{ran}", row.fared.label().replace('-', " ")))
-}
-
-fn image(one: &RollbackCandidate, facts: &Facts) -> HistoryCandidate {
-    let pullable = Pullable::of(facts, &one.places.image);
-    HistoryCandidate {
-        image: SpecImage::new(&one.places.image),
-        is_now: one.is_now,
-        last: one.last,
-        result: one.fared.label().to_owned(),
-        ran_seconds: one.fared.span().map(|span| span.as_secs()),
-        available: if pullable == Pullable::Pending { "unknown".to_owned() } else { pullable.label().to_owned() },
-        nodes: one.nodes.clone(),
-        source: one.source.label().to_owned(),
-        change: one.source.change().cloned(),
-    }
 }

@@ -1,5 +1,6 @@
 //! Changes on a real swarm.
 
+mod builds;
 mod careful;
 mod clusters;
 mod custom_images;

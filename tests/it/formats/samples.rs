@@ -305,6 +305,16 @@ fn a_deploy_keeps_its_keys_and_its_id() {
 }
 
 #[test]
+fn a_rebuilt_image_keeps_the_ids_of_both_builds() {
+    let written = config(include_str!("../../journal/v7/rebuilt.json"));
+    let record: ChangeRecord = serde_json::from_value(written.data.clone()).unwrap();
+    assert!(keeps(&written.data, &serde_json::to_value(&record).unwrap()) && !is_newer(&record));
+    assert_eq!((record.v, identity(&record.plan)), (7, record.plan.id.clone()));
+    let step = record.plan.steps[0].image().unwrap();
+    assert!(step.replaced_id().is_some_and(|id| id.starts_with("sha256:") && id != step.to.image));
+}
+
+#[test]
 fn a_deploy_with_a_job_keeps_what_it_expects() {
     let written = config(include_str!("../../journal/v6/deploy.json"));
     let record: ChangeRecord = serde_json::from_value(written.data.clone()).unwrap();

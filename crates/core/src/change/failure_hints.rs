@@ -27,6 +27,8 @@ pub(super) fn for_pending(error: &str) -> Option<&'static str> {
     KNOWN.iter().find(|(words, _)| error.contains(words)).map(|(_, hint)| *hint)
 }
 
+pub const READ_THE_LOGS: &str = "the program exited: check the service's logs";
+
 /// `error` is a task's error, with or without its state before it.
 pub fn for_failure(error: &str) -> &'static str {
     let error = error.trim_start_matches("failed: ").trim_start_matches("rejected: ");
@@ -37,7 +39,7 @@ pub fn for_failure(error: &str) -> &'static str {
         Reason::Exited if exit_code(error) == Some(137) => {
             "it was killed, possibly out of memory: check its logs and its memory limit"
         }
-        Reason::Exited => "the program exited: check the service's logs",
+        Reason::Exited => READ_THE_LOGS,
         Reason::MissingBindSource => "create that folder on the node, or run the service where it exists",
         Reason::MissingSecret => "give the service a secret or config that exists",
         Reason::UnknownUser => "set a user that exists in the image",

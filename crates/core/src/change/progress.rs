@@ -354,9 +354,9 @@ impl Progress {
                 let why = match step.failure.take() {
                     Some(Problem { why: first, .. }) if step.direction == Direction::Back => {
                         if first == *why {
-                            format!("{first}, also after it was rolled back")
+                            format!("{first}, also with what it had before this change")
                         } else {
-                            format!("{first}; after it was rolled back: {why}")
+                            format!("{first}; with what it had before this change: {why}")
                         }
                     }
                     _ => why.clone(),

@@ -530,7 +530,7 @@ codes! {
         "`pinnace.probe`: `80a` is not a port";
         "Fix the label, or plan with another `--probe`, or `--probe off`.";
         "Docker Engine 28.5, measured";
-    NotVerified = "not-verified", "warning with a separate acknowledgement":
+    NotVerified = "not-verified", "warning with a separate acknowledgement; info if the only node that can run the image has built it":
         "No registry verifies the image. It is that of the previous spec or a digest that ran here, so nodes that ran it may have it cached; or it is treated as an image that was built on the nodes, because it ran in the service, the engine has it, or the service's current image is in no registry either.";
         "ghcr.io cannot be reached: connection refused; starts on host-2, which had the image: likely still cached";
         "Add `--unverified` to continue without the registry; `--ack` does not accept it.";

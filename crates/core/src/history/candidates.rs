@@ -4,13 +4,14 @@
 //! The sources are the journal's changes, the observations of consoles and `pinnace record`, the service's task history
 //! and the engine's previous spec. Each image has one entry: identified by its digest if known, else by its text.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use crate::history::{CandidateSource, RollbackTarget, evidence, nodes_that_ran, steps, unread};
-use crate::image::registry::{Fact, FactQuery, Facts, LookupError, tags};
+use crate::image::registry::{Build, Fact, FactQuery, Facts, LookupError, tags};
 use crate::journal::ExternalEventKind;
 use crate::plan::StepState;
+use crate::reference::commit::CommitForm;
 use crate::reference::tag::{constancy, family};
 use crate::reference::{Digest, ImageRef, digest_of, same};
 use crate::swarm::{EditableFields, GroupKey, Service, Task, TaskState, with_image};
@@ -125,7 +126,7 @@ pub(super) fn needs_events(world: &World, service: &Service) -> bool {
     service.has_scheduler() || (may_explain_failures && world.timeline(service).runs.iter().any(Run::has_failed))
 }
 
-/// Returns the queries for one candidate: the image's availability, and the build time of a tag that never ran here.
+/// Returns the queries for one candidate: the image's availability, and its build.
 pub fn wants_of(one: &RollbackCandidate, facts: &Facts) -> BTreeSet<FactQuery> {
     let mut wants = BTreeSet::new();
     let Ok(image) = ImageRef::parse(&one.places.image) else { return wants };
@@ -137,7 +138,18 @@ pub fn wants_of(one: &RollbackCandidate, facts: &Facts) -> BTreeSet<FactQuery> {
     {
         wants.insert(FactQuery::ImageInfo(image.by_digest(digest)));
     }
+    if one.source != CandidateSource::Registry && image.names_one_build() {
+        wants.extend(Build::queries([image.text.as_str()], facts));
+    }
     wants
+}
+
+/// Returns the queries for the dates that order the tags which a service never had.
+pub fn date_queries(service: &Service, facts: &Facts) -> BTreeSet<FactQuery> {
+    let Ok(runs) = ImageRef::parse(service.image()) else { return BTreeSet::new() };
+    let Some(listed) = facts.tags(runs.repository()).known() else { return BTreeSet::new() };
+    let commits = tags::CommitTags::of(&runs, &listed.names, facts);
+    if commits.form.is_some() { commits.queries(tags::DateReach::Usual, facts) } else { BTreeSet::new() }
 }
 
 /// Lists every image that the service is known to have had: the current one first, then those that ran, those that ran
@@ -237,9 +249,12 @@ fn offered(service: &Service, facts: &Facts, known: &[RollbackCandidate]) -> Vec
     // Only families that the service had are offered: no other major version and no other base system.
     let had = known.iter().filter_map(|one| ImageRef::parse(&one.places.image).ok()?.tag);
     let families: BTreeSet<String> = had.map(|tag| family(&tag)).collect();
-    let kin = |name: &String| families.is_empty() || families.contains(&family(name));
-    let names: Vec<String> =
-        listed.names.iter().filter(|name| !constancy(name).floats() && kin(name)).cloned().collect();
+    let form = CommitForm::of(runs.tag_or_latest(), &listed.names);
+    let is_kin = |name: &&String| match &form {
+        Some(form) => form.fits(name),
+        None => !constancy(name).floats() && (families.is_empty() || families.contains(&family(name))),
+    };
+    let names: Vec<String> = listed.names.iter().filter(is_kin).cloned().collect();
     let source = tags::CandidateInput {
         repository: runs.repository(),
         names: Some(&names),
@@ -261,13 +276,14 @@ fn offered(service: &Service, facts: &Facts, known: &[RollbackCandidate]) -> Vec
         }
         let platforms = facts.image(&image.text).known().and_then(|fact| fact.platforms.as_deref());
         let places = with_image(&service.places, &text, platforms);
-        let candidate = RollbackCandidate::new(places, CandidateSource::Registry, tag.created, ImageRunOutcome::Never);
+        let candidate =
+            RollbackCandidate::new(places, CandidateSource::Registry, tag.created(), ImageRunOutcome::Never);
         Some(RollbackCandidate { digest: tag.digest, ..candidate })
     };
     // To roll back, an older version is more likely meant than a newer one.
     let present = runs.tag.as_deref().unwrap_or_default();
     let mut rows: Vec<_> = tags::candidates(&source).into_iter().filter_map(row).take(TAGS).collect();
-    rows.sort_by_key(|row| is_newer(&row.places.image, present));
+    rows.sort_by_key(|row| form.is_none() && is_newer(&row.places.image, present));
     rows
 }
 
@@ -370,6 +386,12 @@ impl RollbackCandidate {
 
     pub fn describe_outcome(&self) -> String {
         if self.is_rolled_back && !self.fared.has_failed() { "rolled back".to_owned() } else { self.fared.describe() }
+    }
+
+    /// Returns its build among those that were read. A tag without a digest may name another one by now.
+    pub fn build<'a>(&self, builds: &'a BTreeMap<String, Build>) -> Option<&'a Build> {
+        let image = ImageRef::parse(&self.places.image).ok()?;
+        builds.get(&image.text).filter(|_| image.names_one_build())
     }
 
     /// Returns whether a typed text names this candidate: by its reference, tag or digest, or by `@` and the

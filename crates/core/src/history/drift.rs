@@ -3,10 +3,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::service_steps::unit_of;
-use super::{in_force, known, steps};
+use super::{ServiceChangeEntry, in_force, known, rebuilt, steps};
 use crate::image::registry::FactQuery;
 use crate::pins::{MANIFEST, PinDoc, PinScope, means};
 use crate::plan::StepState;
+use crate::reference::tag::constancy;
 use crate::reference::{ImageRef, digest_of, same};
 use crate::swarm::{DATABASE, EditableFields, GroupKey, RollbackOrigin, Service, ServiceId};
 use crate::time::Time;
@@ -95,7 +96,8 @@ pub fn of(world: &World, group: &GroupKey, in_force: &PinDoc, service: &Service)
         None => pinned.to_owned(),
     };
     let has = service.image();
-    if is_right(&due, has) {
+    let is_own_id = steps.first().is_some_and(|step| rebuilt::gave_id(step, service));
+    if is_right(&due, has) || is_own_id || is_later_build(pinned, has, &steps) {
         return None;
     }
     let since = service.last_update();
@@ -110,6 +112,23 @@ pub fn of(world: &World, group: &GroupKey, in_force: &PinDoc, service: &Service)
     };
     let places = fixed.map(|step| step.after.clone());
     Some(Drift { key: key.clone(), due, places, has: has.to_owned(), since, right, by })
+}
+
+/// Returns whether an image is a further build under the moving tag of a pin. A pin without a digest holds none of those back.
+fn is_later_build(pinned: &str, has: &str, steps: &[ServiceChangeEntry<'_>]) -> bool {
+    let Some(tag) = ImageRef::parse(pinned).ok().filter(|pin| pin.digest.is_none()).and_then(|pin| pin.tag) else {
+        return false;
+    };
+    let was_refreshed = |step: &ServiceChangeEntry<'_>| {
+        let (before, after) = (&step.before.image, &step.after.image);
+        bare(before) == bare(pinned)
+            && bare(after) == bare(pinned)
+            && digest_of(before).is_some()
+            && !same(before, after)
+    };
+    bare(pinned) == bare(has)
+        && (constancy(&tag).floats() || steps.iter().any(was_refreshed))
+        && !steps.iter().any(|step| same(&step.before.image, has))
 }
 
 /// Returns the drift like [`of`], from the pins in force as far as they were read.
@@ -186,8 +205,9 @@ mod tests {
         for (pin, has, due) in [
             ("image = 'r/web:1'", one.as_str(), None),
             ("image = 'r/web:1'", &two, Some(&one)),
-            // The same tag with another digest: the tag moved after the pin was resolved.
-            ("image = 'r/web:1'", &moved, Some(&one)),
+            // The tag moves by its form, so the pin holds back no other build of it.
+            ("image = 'r/web:1'", &moved, None),
+            (&whole, &moved, Some(&one)),
             ("image = 'r/web:1'\nfloating = true", &moved, None),
             // The same tag without a digest: another finding reports that.
             ("image = 'r/web:1'", "r/web:1", None),
@@ -203,6 +223,12 @@ mod tests {
             let found = drift(pin, &one, has).map(|drift| drift.due);
             assert_eq!(found.as_ref(), due, "{pin} {has}");
         }
+    }
+
+    #[test]
+    fn another_build_under_a_full_version_has_drifted() {
+        let [pinned, moved] = ["1", "2"].map(|tag| pinned(tag).replace(&format!(":{tag}@"), ":1.0.0@"));
+        assert_eq!(drift("image = 'r/web:1.0.0'", &pinned, &moved).map(|drift| drift.due), Some(pinned));
     }
 
     #[test]

@@ -19,6 +19,7 @@ mod needed_images;
 mod node_condition;
 mod part_names;
 mod pins_in_force;
+pub mod rebuilt;
 pub mod recording;
 pub mod releases;
 mod remembered_events;
@@ -36,8 +37,8 @@ mod timeline;
 
 pub(crate) use candidates::replaced_targets;
 pub use candidates::{
-    CHANGES, EngineCopy, ImageRunOutcome, ListedRevision, Pullable, RollbackCandidate, earlier, had_others, known,
-    queries, wants_of,
+    CHANGES, EngineCopy, ImageRunOutcome, ListedRevision, Pullable, RollbackCandidate, date_queries, earlier,
+    had_others, known, queries, wants_of,
 };
 pub(crate) use deploy_origin::deploy_origin;
 pub(crate) use deploys::{NewestDeploy, Together, Write};
@@ -61,7 +62,7 @@ pub use part_names::NamedPart;
 pub use pins_in_force::in_force;
 pub use revision::Revision;
 pub(crate) use revision::is_revision_id;
-pub use revision_list::{offers_parts, revision_list};
+pub use revision_list::{newest_first, offers_parts, revision_list};
 pub use revisions::{RevisionChange, changed_since_good, offered, revisions};
 pub(crate) use revisions::{has_own_trouble, is_failing, last_good};
 pub(crate) use rewrites::{before_rewrite, last_deploy_of, last_step_on, standing_hotfixes};

@@ -39,6 +39,15 @@ pub fn revision_list(
     rows
 }
 
+/// Puts a list into the order that people read: what the service had by its last use, then the tags that it never had.
+pub fn newest_first(mut rows: Vec<RollbackCandidate>) -> Vec<RollbackCandidate> {
+    rows.sort_by_key(|row| {
+        let is_tag = row.source == CandidateSource::Registry;
+        (is_tag, !row.is_now, Reverse(row.last.filter(|_| !is_tag)))
+    });
+    rows
+}
+
 /// Returns a row for each revision with an image; the image itself if there is none.
 fn rows_of(image: RollbackCandidate, all: &[Revision]) -> Vec<RollbackCandidate> {
     let own: Vec<usize> = (0..all.len()).filter(|at| same(&all[*at].places.image, &image.places.image)).collect();

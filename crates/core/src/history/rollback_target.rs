@@ -4,8 +4,7 @@ use crate::history::{CandidateSource, Revision, is_revision_id};
 use crate::journal::GroupHistory;
 use crate::plan::RollbackChoice;
 use crate::reference::apart;
-use crate::swarm::Service;
-use crate::swarm::{ChangeId, EditableFields};
+use crate::swarm::{ChangeId, EditableFields, Service};
 use crate::text::clean;
 use crate::time::Time;
 

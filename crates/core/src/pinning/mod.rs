@@ -5,6 +5,7 @@ mod edit_findings;
 mod effective;
 pub mod export;
 mod scopes;
+mod short_commits;
 pub mod stack_file;
 
 pub use database_spec_import::{ImportError, PinImport, import, is_json};
@@ -13,3 +14,5 @@ pub(crate) use effective::image_of_manifest;
 pub use effective::{EffectiveImage, ImageOrigin, RequestedVersions, asked, effective};
 pub(crate) use scopes::covered_by;
 pub use scopes::{edit, key_for, synonyms, template};
+pub(crate) use short_commits::read_typed;
+pub use short_commits::{whole_commits, with_whole_commits};

@@ -22,7 +22,7 @@ pub use document::{Detail, Difference, PlanDocument, PlanNote, StepEntry};
 pub use edits::{SpecEdit, edits};
 pub use ended_hold::EndedHold;
 pub use format::VERSION;
-pub(crate) use format::{DEPLOY_VERSION, FIRST_VERSION, GATED_VERSION, JOBS_VERSION, TAGGED_VERSION};
+pub(crate) use format::{DEPLOY_VERSION, FIRST_VERSION, GATED_VERSION, JOBS_VERSION, REBUILT_VERSION, TAGGED_VERSION};
 pub use goal::{DriftResolution, Goal, RedeployImage, ReplicaTarget, RollbackChoice};
 pub use hotfix::{Hotfix, HotfixTargets};
 pub use model::{Acceptance, PlacedImageStep, Plan, PlanKind, identity};
@@ -40,14 +40,14 @@ pub use scope::Scope;
 pub use steps::expectation::{Expectation, NeededService};
 pub use steps::gate::{Canary, GateWait, PlannedGate, Pull};
 pub use steps::image::pace::{Pace, PaceChoice, PaceMeans};
-pub use steps::image::{CredentialOrigin, ImageStep, NoWayBack};
+pub use steps::image::{CredentialOrigin, ImageStep, NoWayBack, Rebuilt};
 pub use steps::node::labels::NodeLabels;
 pub use steps::node::task_forecast::{ForecastLine, OtherInstances, TaskFate, TaskForecast};
 pub(crate) use steps::node::task_forecast::{at_most, risks};
 pub use steps::node::{NodeAction, NodeStep};
 pub(crate) use steps::note::{
-    AllAtOnceCost, CredentialChoice, EarlyEnd, EndedSlots, FailurePolicy, Note, OrderEffect, RedeployedBuild,
-    StartCount, TargetDoubt,
+    AllAtOnceCost, BuildFace, CredentialChoice, EarlyEnd, EndedSlots, FailurePolicy, Note, OrderEffect,
+    RedeployedBuild, StartCount, TargetDoubt,
 };
 pub use steps::note::{Rank, StepNote};
 pub(crate) use steps::object::Stage;

@@ -2,6 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
+use super::Rebuilt;
 use crate::plan::{ObjectStep, Resource, Rewrite, Scope, Step};
 use crate::swarm::{GroupKey, Service, ServiceId, ServiceMode, SpecContent};
 use crate::text::problem::Problem;
@@ -92,6 +93,15 @@ pub struct ProposedService {
     pub depends_on: Vec<String>,
     pub emptied: Vec<EmptiedValue>,
     pub failed_lookup: Option<FailedLookup>,
+    /// Set if it has an id in place of the file's tag.
+    pub rebuilt: Option<Rebuilt>,
+}
+
+impl ProposedService {
+    /// Returns its image as the file names it.
+    pub(crate) fn named_image(&self) -> &str {
+        self.rebuilt.as_ref().map_or(self.after.image(), |rebuilt| &rebuilt.name)
+    }
 }
 
 /// A value of the running service that an unset variable would empty, wholly or in part.

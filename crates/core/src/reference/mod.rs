@@ -212,6 +212,11 @@ impl ImageRef {
             && self.tag.as_ref().is_some_and(|tag| commit::names_tag(typed, tag))
     }
 
+    /// Returns false for a bare tag that may move: it says nothing about the build that runs by it.
+    pub fn names_one_build(&self) -> bool {
+        self.digest.is_some() || self.is_id() || !tag::constancy(self.tag_or_latest()).floats()
+    }
+
     /// Returns the last part of its path.
     pub fn name(&self) -> &str {
         self.path.rsplit('/').next().unwrap_or(&self.path)
@@ -244,7 +249,7 @@ pub fn apart(one: &str, other: &str) -> (String, String) {
         return (short(one), short(other));
     };
     if left.tag != right.tag || left.tag.is_none() {
-        let digits = commit::digits_apart(left.tag_or_latest(), right.tag_or_latest());
+        let digits = commit::digits_apart([left.tag_or_latest(), right.tag_or_latest()]);
         return (left.short_with(false, digits), right.short_with(false, digits));
     }
     let with_digest = |image: &ImageRef| match &image.digest {

@@ -6,10 +6,10 @@ use std::time::Duration;
 
 use arcstr::ArcStr;
 
-use super::PublishedPort;
 use super::reason::{Reason, reports_exit, reports_failed_start};
 use super::{
-    EditableFields, NodeId, Resources, Service, ServiceId, ServiceMode, TaskState, TemplateParts, UntouchedHash,
+    EditableFields, NodeId, PublishedPort, Resources, Service, ServiceId, ServiceMode, TaskState, TemplateParts,
+    UntouchedHash,
 };
 use crate::time::Time;
 

@@ -285,6 +285,12 @@ pub struct HistoryCandidate {
     pub source: String,
     /// The id of the change that is the source.
     pub change: Option<ChangeId>,
+    /// The time of its build, if that was read.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub built: Option<Time>,
+    /// The first digits of the commit that its labels name, if its tag names none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub commit: Option<String>,
 }
 
 /// A change in [`HistoryOutput`].

@@ -163,15 +163,6 @@ impl Docker {
         }
     }
 
-    /// Returns whether this engine has an image.
-    pub(crate) async fn has_image(&self, reference: &str) -> Result<bool, DockerError> {
-        match self.get_stream("looking for an image", &format!("/images/{reference}/json")).await {
-            Ok(_) => Ok(true),
-            Err(DockerError::Http { status: 404, message, .. }) if message.contains("No such image") => Ok(false),
-            Err(fault) => Err(fault),
-        }
-    }
-
     /// Creates a config and returns its id. Data is 1 to 1,023,999 bytes, names up to 64 of `[a-zA-Z0-9-_.]`.
     ///
     /// # Errors

@@ -49,6 +49,9 @@ fn has_parts(content: &SpecContent, copy: &SpecCopy) -> bool {
 impl ServiceRevision {
     /// Returns the state of the service with regard to a step.
     pub fn step_state(&self, step: &ImageStep) -> SpecEditState {
+        if step.replaced_id() == Some(self.service.image()) {
+            return SpecEditState::Before;
+        }
         if let Some(rewrite) = &step.rewrite {
             return self.rewrite_state(rewrite);
         }
@@ -89,6 +92,18 @@ impl ServiceRevision {
         direction: Direction,
         source: Option<&SourceSpec>,
     ) -> Result<String, String> {
+        let text = self.by_edits(step, direction, source)?;
+        let Some(id) = step.replaced_id().filter(|_| direction == Direction::Back) else { return Ok(text) };
+        let edit = SpecEdit {
+            path: IMAGE.to_owned(),
+            before: Some(step.from.image.as_str().into()),
+            after: Some(id.into()),
+            kept: false,
+        };
+        splice::splice(&text, &[edit], Direction::Forward).map_err(|why| why.to_string())
+    }
+
+    fn by_edits(&self, step: &ImageStep, direction: Direction, source: Option<&SourceSpec>) -> Result<String, String> {
         let spliced = |raw: &str, edits: &[SpecEdit], direction| {
             splice::splice(raw, edits, direction).map_err(|why| why.to_string())
         };

@@ -6,6 +6,7 @@
 
 mod attachments;
 mod auth;
+mod background;
 mod connection_policy;
 mod decompress;
 mod disk_cache;
@@ -35,7 +36,7 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use pinnace_core::image::registry::{
-    FileEntry, ImageInfo, LayerReadProgress, LookupError, PackageList, RateLimit, ResolvedImage, Tags,
+    Build, FileEntry, ImageInfo, LayerReadProgress, LookupError, PackageList, RateLimit, ResolvedImage, Tags,
 };
 use pinnace_core::reference::{Digest, ImageRef};
 use tokio::sync::{OnceCell, OwnedSemaphorePermit, Semaphore};
@@ -86,6 +87,7 @@ struct RegistryClientInner {
     /// The credentials that hosts refused, with the time of the refusal.
     refused: Mutex<HashMap<String, (Instant, RegistryCredential)>>,
     pauses: retry_after::Pauses,
+    background: background::BackgroundReads,
 }
 
 /// A cache of parsed objects by digest. They never change, so each is read once.
@@ -118,6 +120,7 @@ impl RegistryClient {
             grants: Mutex::default(),
             refused: Mutex::default(),
             pauses: retry_after::Pauses::default(),
+            background: background::BackgroundReads::default(),
         }))
     }
 
@@ -133,9 +136,19 @@ impl RegistryClient {
         self.mirrored(image, look).await
     }
 
-    /// Returns the digest that a reference names, without a request that counts as a pull.
-    pub(crate) async fn digest(&self, image: &ImageRef) -> Result<Digest, LookupError> {
-        self.mirrored(image, |image| async move { self.0.take_turn(&image.host, self.0.digest(&image)).await }).await
+    /// Returns the digest that a reference names and the registry's limit, without a request that counts as a pull.
+    pub(crate) async fn digest(&self, image: &ImageRef) -> Result<(Digest, Option<RateLimit>), LookupError> {
+        let ask = |image: ImageRef| async move {
+            let digest = self.0.take_turn(&image.host, self.0.digest(&image)).await?;
+            Ok((digest, lock(&self.0.allowances).get(&image.host).copied()))
+        };
+        self.mirrored(image, ask).await
+    }
+
+    /// Reads the build of one of many images.
+    pub(crate) async fn build(&self, image: &ImageRef) -> Result<Build, LookupError> {
+        let about = self.0.background.run(&image.host, self.0.policy.limits.at_once, self.image_info(image)).await?;
+        Ok(Build::stated_by(&about))
     }
 
     /// Reads what may be signatures of a digest, from the first mirror that has any, else from the registry.

@@ -28,6 +28,7 @@ pub mod view;
 use std::collections::BTreeMap;
 
 use pinnace_core::finding::Severity;
+use pinnace_core::image::registry::tags::DateReach;
 use pinnace_core::pinning::export::FixFormat;
 use pinnace_core::plan::{Goal, ReplicaTarget};
 use pinnace_core::time::Time;
@@ -318,6 +319,9 @@ fn run_on_console(state: &mut State, action: Action, effects: &mut Vec<Effect>) 
         Action::Refresh => {
             data_requests::refresh(state, effects);
             (state.follow_up.knowledge, state.follow_up.image) = (true, true);
+            if let Some(Dialog::Images(picker)) = &mut state.modal {
+                picker.list.reach = DateReach::All;
+            }
             let (screen, model) = state.top_mut();
             screen.refresh(model);
         }

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use pinnace_core::finding::Severity;
-use pinnace_core::image::registry::tags::TagCandidate;
+
 use pinnace_core::image::registry::{Fact, FactQuery};
 use pinnace_core::plan::Goal;
 use pinnace_core::reference::ImageRef;
@@ -16,6 +16,7 @@ use ratatui::text::Line;
 
 use crate::action::{Action, KeyContext};
 use crate::config::StyleRole;
+use crate::layout;
 use crate::model::Model;
 use crate::model::clusters::{ClusterId, ClusterState, Clusters};
 use crate::prompts::PinTarget;
@@ -26,7 +27,6 @@ use crate::widgets::tag_list::CompletionState;
 use crate::widgets::tag_list::covered_services::CoveredServices;
 use crate::widgets::tag_list::view::CompletionLines;
 use crate::wrap::{end, middle};
-use crate::{layout, motion};
 
 /// The list of images to pin for a service, or of tags for several services.
 #[derive(Clone, Debug)]
@@ -93,19 +93,20 @@ impl ImagePicker {
     }
 
     /// Returns the image that a target gets: the chosen one, or the same tag of its own repository.
-    pub(crate) fn image_for(&self, clusters: &Clusters, target: &PinTarget, chosen: &TagCandidate) -> String {
+    pub(crate) fn image_for(&self, clusters: &Clusters, target: &PinTarget, chosen: &str) -> String {
         let repository = repository_of(clusters, target).filter(|repository| self.others.contains(repository));
-        repository.map_or_else(|| chosen.text.clone(), |repository| format!("{repository}:{}", chosen.tag))
+        let tag = chosen.rsplit(':').next().unwrap_or_default();
+        repository.map_or_else(|| chosen.to_owned(), |repository| format!("{repository}:{tag}"))
     }
 
-    /// Returns the image that a target gets for the typed tag, if no listed image matches that: the registry may be down, or
-    /// list nothing. `None` if the text is no tag.
+    /// Returns the image that a target gets for the typed tag, if that stands for no listed image: the registry may be down, or
+    /// have got it just now. `None` if the text is no tag.
     pub(crate) fn typed_image(&self, clusters: &Clusters, target: &PinTarget) -> Option<String> {
         let tag = self.line.text().trim();
         let image = format!("{}:{tag}", repository_of(clusters, target)?);
         let is_tag =
             ImageRef::parse(&image).is_ok_and(|image| image.digest.is_none() && image.tag.as_deref() == Some(tag));
-        (is_tag && self.list.found.is_empty()).then_some(image)
+        (is_tag && !self.list.has_choice()).then_some(image)
     }
 
     /// Filters the images by the typed text, and keeps the chosen one on the screen.
@@ -164,13 +165,10 @@ impl ImagePicker {
             return None;
         }
         if action != Action::Open {
-            if let Some(at) = motion::moved(action, list.index(), list.found.len(), page) {
-                list.chosen = list.found.get(at).map(|pick| list.text(*pick).to_owned());
-            }
+            list.go(action, page);
             return None;
         }
-        let image = list.found.get(list.index()).and_then(|pick| list.image(*pick)).cloned();
-        let image_for = |target: &PinTarget| match &image {
+        let image_for = |target: &PinTarget| match self.list.choice() {
             Some(image) => Some(self.image_for(&model.clusters, target, image)),
             None => self.typed_image(&model.clusters, target),
         };
@@ -241,9 +239,14 @@ pub(crate) fn view(frame: &mut Frame<'_>, area: Rect, model: &Model, picker: &Im
     }
     if picker.targets.first().and_then(|target| picker.typed_image(&model.clusters, target)).is_some() {
         let text = format!(
-            "{} plans the tag {} as you typed it",
+            "{} plans the tag {} as you typed it{}",
             model.key(KeyContext::Palette, Action::Open),
-            clean(picker.line.text().trim())
+            clean(picker.line.text().trim()),
+            if picker.list.found.is_empty() {
+                String::new()
+            } else {
+                format!("; {} chooses a row", model.key(KeyContext::Palette, Action::Down))
+            }
         );
         lines.push(Line::styled(end(&text, room), model.theme().style(StyleRole::Hint)));
     }

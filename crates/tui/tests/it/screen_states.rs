@@ -240,7 +240,7 @@ fn query_answer(condition: Condition, cluster: ClusterId, want: FactQuery) -> Op
             FactQuery::ImageInfo(image) => FactUpdate::ImageInfo(image, Fact::Failed { why: why(), at: NOW }),
             FactQuery::Tags(repository) => FactUpdate::Tags(repository, Fact::Failed { why: why(), at: NOW }),
             FactQuery::Engine(image) => FactUpdate::Engine(image, Fact::Failed { why: why(), at: NOW }),
-            want @ FactQuery::Local(_) => FactUpdate::Exists(want, Fact::Failed { why: why(), at: NOW }),
+            FactQuery::Local(image) => FactUpdate::Local(image, Fact::Failed { why: why(), at: NOW }),
             FactQuery::Versions => FactUpdate::Versions(Fact::Failed { why: why(), at: NOW }),
             want => return Some(Msg::QueryFailed { cluster, want, why: "mgr-1: connection reset by peer".into() }),
         };
@@ -267,6 +267,7 @@ fn query_answer(condition: Condition, cluster: ClusterId, want: FactQuery) -> Op
         | FactQuery::Build(_)
         | FactQuery::Local(_)
         | FactQuery::Digest(_)
+        | FactQuery::Date(_)
         | FactQuery::Signature(_)
         | FactQuery::Comparison(_)
         | FactQuery::Checkup(_)

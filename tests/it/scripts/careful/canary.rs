@@ -6,7 +6,7 @@ pub(super) async fn held(policy: &str) -> (Swarm, [Value; 2]) {
     let swarm = shop(policy);
     let before = policies(&swarm).await;
     let said = apply(&swarm.at("node-1"), "2", &["--canary", "1"]).await.exit(5);
-    for text in ["canary: 1 of 6 tasks first", "log lines/min", "new task: line ", "Held: the canary runs"] {
+    for text in ["canary: 1 of 6 tasks first", "log lines/min", "canary's log: line ", "Held: the canary runs"] {
         says(&said, text);
     }
     (swarm, before)

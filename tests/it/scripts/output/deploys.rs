@@ -3,7 +3,7 @@
 use super::*;
 
 /// Writes `stack.yml`, which has a network of its own.
-fn write_file(terminal: &Terminal, build: u32) {
+pub(super) fn write_file(terminal: &Terminal, build: u32) {
     let mut text = "services:\n".to_owned();
     for (name, replicas) in [("invoicing-api", 2), ("scheduler", 1), ("worker", 2)] {
         writeln!(text, "  {name}: {{image: '{}', deploy: {{replicas: {replicas}}}}}", backend(build)).unwrap();
@@ -12,7 +12,7 @@ fn write_file(terminal: &Terminal, build: u32) {
     std::fs::write(terminal.operator.home().join("stack.yml"), text).unwrap();
 }
 
-const DEPLOY: &str = "deploy -c ./stack.yml billing";
+pub(super) const DEPLOY: &str = "deploy -c ./stack.yml billing";
 
 #[tokio::test(start_paused = true)]
 #[ignore = "needs docker"]

@@ -1,5 +1,6 @@
 //! What each verb shows in a terminal of 80 columns, on a swarm with commit tags, `latest` and long names.
 
+mod builds;
 mod deploys;
 mod notes;
 mod reading;

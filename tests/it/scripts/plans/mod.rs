@@ -1,6 +1,7 @@
 //! What plans contain, and when they are refused.
 
 mod brevity;
+mod builds;
 mod custom_images;
 mod databases;
 mod gate;
@@ -9,6 +10,7 @@ mod other_edits;
 mod permanent;
 mod plan_options;
 mod refresh;
+mod registry_requests;
 mod rollback_parts;
 mod saved_plans;
 mod stale_plans;

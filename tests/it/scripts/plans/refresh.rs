@@ -1,16 +1,13 @@
 //! What is outdated, `--update`, `keep`, and the gate for a stack file. `changes/stack_files.rs` has a real deploy.
 
 use std::fmt::Write as _;
-use std::sync::{Arc, Mutex};
 
-use pinnace_engine::registry::RegistryTransport;
 use serde_json::{Value, json};
-use swarm_sim::{ServerKind, connect};
-use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
+use super::registry_requests::RegistryRequests;
 use crate::scripts::databases::{nodes_and_registry, says};
 use crate::scripts::keys::Desk;
-use crate::scripts::{HUB, Operator, Swarm, down, with_dial};
+use crate::scripts::{HUB, Operator, Swarm, down};
 
 fn shop() -> Swarm {
     let mut text = nodes_and_registry(3);
@@ -81,28 +78,14 @@ async fn a_registry_that_is_down_is_not_taken_for_one_without_news() {
 
 #[tokio::test(start_paused = true)]
 async fn it_costs_a_list_for_each_repository_and_a_head_for_each_tag() {
-    let (swarm, sent) = (shop(), Arc::new(Mutex::new(String::new())));
-    let (sim, heard) = (Arc::clone(&swarm.sim), Arc::clone(&sent));
-    let dial = RegistryTransport::Memory(Arc::new(move |_: &http::Uri| {
-        let (near, far) = tokio::io::duplex(1 << 20);
-        let (mut from, mut to) = tokio::io::split(far);
-        let (mut answers, mut requests) = tokio::io::split(connect(&sim, ServerKind::Registry(None)).unwrap());
-        let (heard, mut bytes) = (Arc::clone(&heard), vec![0; 4096]);
-        tokio::spawn(async move { tokio::io::copy(&mut answers, &mut to).await });
-        tokio::spawn(async move {
-            while let Ok(count @ 1..) = from.read(&mut bytes).await {
-                heard.lock().unwrap().push_str(&String::from_utf8_lossy(&bytes[..count]));
-                requests.write_all(&bytes[..count]).await.unwrap();
-            }
-        });
-        Ok(near)
-    }));
-    let mut operator = swarm.at("node-1");
-    operator.given.cluster = with_dial(operator.given.cluster.docker.clone(), dial);
+    let (operator, requests) = RegistryRequests::of(&shop());
     operator.run(&["outdated"]).await.exit(0);
-    let sent = sent.lock().unwrap();
-    let all = sent.lines().filter_map(|line| line.strip_suffix(" HTTP/1.1")?.split('?').next());
-    let mut all: Vec<&str> = all.filter(|request| *request != "GET /v2/").collect();
+    let (by_digest, mut all): (Vec<String>, Vec<String>) =
+        requests.take().into_iter().partition(|request| request.contains("sha256:"));
+    assert!(
+        by_digest.len() == 4 && by_digest.iter().all(|request| request.contains("/web/")),
+        "the two builds of the moved tag: {by_digest:?}"
+    );
     all.sort_unstable();
     let lists = ["api", "mysql", "web"].map(|name| format!("GET /v2/{name}/tags/list"));
     let heads = ["api/manifests/1.6.0", "mysql/manifests/8.0.40", "web/manifests/stable"];
@@ -117,7 +100,7 @@ async fn marked_rows_become_one_plan() {
     desk.press("u");
     desk.wait("the rows", 30, |text| text.contains("4 of 4 services can be updated") && text.contains("built 20"))
         .await;
-    assert!(desk.text().contains("[1.6.2]") && desk.text().contains("[moved]"), "{}", desk.text());
+    assert!(desk.text().contains("[1.6.2]") && desk.text().contains("[moved 1d]"), "{}", desk.text());
     desk.press("right");
     desk.wait("the stray tag's age", 30, |text| text.contains("[1.7.0]")).await;
     desk.press("space space enter");

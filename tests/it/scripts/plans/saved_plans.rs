@@ -109,7 +109,7 @@ async fn a_damaged_file_is_refused() {
     for (damaged, told) in [
         (text.replace("app:2", "app:bad"), "the checksum does not match"),
         (text[..text.len() / 2].to_owned(), "it is not a saved plan"),
-        (text.replace("\"v\": 1", "\"v\": 7"), "a newer pinnace made it (format 7)"),
+        (text.replace("\"v\": 1", "\"v\": 99"), "a newer pinnace made it (format 99)"),
         ("[service.a]\nimage = \"x\"\n".to_owned(), "it is not a saved plan"),
     ] {
         std::fs::write(&file, damaged).unwrap();

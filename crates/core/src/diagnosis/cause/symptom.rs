@@ -192,7 +192,7 @@ pub(super) fn of_trouble(trouble: &Trouble<'_>) -> String {
     let when = if trouble.is_replaced { "before its last update" } else { "lately" };
     let (lead, when) = match (health.is_up_again(), has_recovered) {
         (true, _) => ("too early to tell; ", when),
-        (false, true) if trouble.is_replaced => ("recovered since its last update; ", "before that"),
+        (false, true) if trouble.is_replaced => ("recovered since its last update; ", "before that update"),
         (false, true) => ("recovered; ", when),
         (false, false) => ("", when),
     };

@@ -93,7 +93,7 @@ pub(super) fn doubt(suspect: &Suspect<'_>) -> Option<String> {
         (Cause::Service(used), Objection::WorksForOthers) => format!("{} changed, but works for others", used.name),
         (Cause::Service(_), _) => return None,
         (_, Objection::RanWell(time)) => {
-            format!("the first known failure came {} after its last deploy, too late to blame that", span(time))
+            format!("the first known failure came {} after its last deploy, so the two may be unrelated", span(time))
         }
         (_, Objection::PassedMonitor) => "Docker completed its last deploy without a failure".to_owned(),
         (_, Objection::WorksForOthers) => "other tasks of its revision work".to_owned(),

@@ -16,6 +16,8 @@ pub enum FactQuery {
     Signature(super::signature::SignatureQuery),
     /// The description of an image, by `repository@digest`.
     ImageInfo(String),
+    /// The build of an image in a list. It is read in the background, and only where that is not counted as a pull.
+    Date(String),
     /// The packages of an image, by `repository@digest`.
     Packages(String),
     Tags(String),
@@ -54,9 +56,9 @@ pub enum FactQuery {
         /// When the one before was read, which makes a renewal another query.
         after: Option<Time>,
     },
-    /// The digests of the image that a task runs on the connected node, by the task's id.
+    /// The id and the digests of the image that a task runs on the connected node, by the task's id.
     Build(String),
-    /// Whether the engine has an image itself.
+    /// The image that the engine itself has under a name.
     Local(String),
     /// Whether the engine gets an image from its registry without credentials.
     Public(String),

@@ -6,14 +6,17 @@ use std::time::Duration;
 
 use super::signature::{SignatureQuery, Signed, TrustRule};
 use super::{
-    Fact, FactQuery, FactSource, ImageInfo, LookupError, PackageList, RateLimit, ResolvedImage, Tags, VersionManifest,
+    Build, Fact, FactQuery, FactSource, ImageInfo, LocalImage, LookupError, PackageList, RateLimit, ResolvedImage,
+    Tags, VersionManifest,
 };
 use crate::image::contract::{Contract, Contracts};
+use crate::image::typed_tag::{TypedTag, similar_tag};
+use crate::reference::tag::constancy;
 use crate::reference::{Digest, ImageRef, digest_of};
 use crate::swarm::databases::{DatabaseQuery, DatabaseReport, Effort};
 use crate::swarm::{Checkup, Comparison, ComparisonQuery, ControlPlaneSettings, GroupKey, ServiceId};
 use crate::text::Problem;
-use crate::text::fuzzy::nearest;
+
 use crate::time::Time;
 
 /// The delay before a failed query about the swarm, or a comparison, is sent again.
@@ -24,7 +27,11 @@ const PAUSE: Duration = Duration::from_secs(10);
 pub enum FactUpdate {
     /// The image that a reference names, according to its registry or else to the engine.
     Image(String, Fact<ResolvedImage>),
-    Digest(String, Fact<Digest>),
+    /// With the limit that the registry has reported beside it.
+    Digest(String, Fact<Digest>, Option<RateLimit>),
+    Date(String, Fact<Build>),
+    /// `None` if the engine does not have it.
+    Local(String, Fact<Option<LocalImage>>),
     Signature(SignatureQuery, Fact<Signed>),
     /// The description of an image, by `repository@digest`.
     ImageInfo(String, Fact<Arc<ImageInfo>>),
@@ -36,11 +43,11 @@ pub enum FactUpdate {
     Versions(Fact<Arc<VersionManifest>>),
     /// True if the operator has credentials for a registry, by its host.
     Login(String, Fact<bool>),
-    /// The answer to [`FactQuery::Secret`], [`FactQuery::Local`] or [`FactQuery::Public`].
+    /// The answer to [`FactQuery::Secret`] or [`FactQuery::Public`].
     Exists(FactQuery, Fact<bool>),
     /// The tasks of a held service, if they could be read, and when.
     Comparison(ComparisonQuery, Option<Comparison>, Time),
-    /// The names of the image that a task runs, as `repository@digest`.
+    /// The names of the image that a task runs: its id, and each `repository@digest`.
     Build(String, Fact<Vec<String>>),
     /// The health check of a task, and when it was read.
     Checkup(String, Checkup, Time),
@@ -52,7 +59,9 @@ impl FactUpdate {
     fn query(&self) -> FactQuery {
         match self {
             Self::Image(reference, _) => FactQuery::Image(reference.clone()),
-            Self::Digest(reference, _) => FactQuery::Digest(reference.clone()),
+            Self::Digest(reference, ..) => FactQuery::Digest(reference.clone()),
+            Self::Date(reference, _) => FactQuery::Date(reference.clone()),
+            Self::Local(reference, _) => FactQuery::Local(reference.clone()),
             Self::Signature(query, _) => FactQuery::Signature(query.clone()),
             Self::ImageInfo(reference, _) => FactQuery::ImageInfo(reference.clone()),
             Self::Packages(reference, _) => FactQuery::Packages(reference.clone()),
@@ -74,6 +83,8 @@ impl FactUpdate {
 pub struct Facts {
     images: BTreeMap<String, Fact<ResolvedImage>>,
     heads: BTreeMap<String, Fact<Digest>>,
+    dates: BTreeMap<String, Fact<Build>>,
+    locals: BTreeMap<String, Fact<Option<LocalImage>>>,
     signatures: BTreeMap<SignatureQuery, Fact<Signed>>,
     pub(crate) trust: Arc<[TrustRule]>,
     tag_patterns: Arc<BTreeMap<String, String>>,
@@ -92,6 +103,10 @@ pub struct Facts {
     /// The time at which a registry that does not answer now had an image, by reference.
     had: BTreeMap<String, Time>,
     allowances: BTreeMap<String, RateLimit>,
+    /// The registry hosts that have answered, and so have said whether they count pulls.
+    heard: BTreeSet<String>,
+    /// Those that have refused a request as one too many.
+    exhausted: BTreeSet<String>,
     /// The pending queries to registries, with the times at which they were sent.
     awaited: BTreeMap<FactQuery, Time>,
     /// The reports with their times; `None` while one is awaited.
@@ -117,7 +132,7 @@ impl Facts {
         of(&self.logins, host)
     }
 
-    /// Returns the answer to [`FactQuery::Secret`], [`FactQuery::Local`] or [`FactQuery::Public`].
+    /// Returns the answer to [`FactQuery::Secret`] or [`FactQuery::Public`].
     pub(crate) fn exists(&self, query: &FactQuery) -> &Fact<bool> {
         self.existences.get(query).unwrap_or(&Fact::Unknown)
     }
@@ -139,10 +154,74 @@ impl Facts {
     }
 
     /// Returns the tag that was likely meant by one that does not exist.
-    pub fn meant_tag(&self, image: &ImageRef) -> Option<&str> {
+    pub fn meant_tag(&self, image: &ImageRef) -> Option<String> {
         let typed = image.tag.as_deref().filter(|_| image.digest.is_none() && self.is_gone(&image.text))?;
         let tags = self.tags(image.repository()).known()?;
-        nearest(typed, tags.names.iter().map(String::as_str)).filter(|meant| *meant != typed)
+        match TypedTag::read(typed, [], Some(tags)) {
+            TypedTag::Is(tag) | TypedTag::Unsure(tag) => Some(tag).filter(|tag| tag != typed),
+            TypedTag::Ambiguous(_) => None,
+            TypedTag::Unknown => similar_tag(typed, tags.names.iter().map(String::as_str)).map(str::to_owned),
+        }
+    }
+
+    pub(super) fn date(&self, reference: &str) -> &Fact<Build> {
+        of(&self.dates, reference)
+    }
+
+    /// Returns whether the build of a listed tag was asked for, so that no other query about it is needed.
+    pub fn is_dated(&self, reference: &str) -> bool {
+        matches!(self.date(reference), Fact::Pending | Fact::Known { .. })
+    }
+
+    /// Iterates over the tags of a repository whose builds may be known, as references. The work follows what was read.
+    pub(crate) fn dated_in(&self, repository: &str) -> BTreeSet<&str> {
+        fn known<'a, T>(facts: &'a BTreeMap<String, Fact<T>>, start: &str) -> impl Iterator<Item = &'a str> {
+            let all = facts.range(start.to_owned()..).take_while(move |(text, _)| text.starts_with(start));
+            all.filter(|(text, fact)| fact.known().is_some() && !text.contains('@')).map(|(text, _)| text.as_str())
+        }
+        let start = format!("{repository}:");
+        known(&self.dates, &start).chain(known(&self.images, &start)).chain(known(&self.locals, &start)).collect()
+    }
+
+    /// Returns the image that the connected engine has under a name.
+    pub(crate) fn local(&self, reference: &str) -> &Fact<Option<LocalImage>> {
+        of(&self.locals, reference)
+    }
+
+    /// Returns whether the connected engine has an image; `None` unless it has answered that.
+    pub(crate) fn is_here(&self, reference: &str) -> Option<bool> {
+        self.local(reference).known().map(Option::is_some)
+    }
+
+    /// Returns whether a registry has answered, and so has said whether it counts pulls.
+    pub(crate) fn has_heard(&self, host: &str) -> bool {
+        self.heard.contains(host)
+    }
+
+    /// Returns whether a registry is known to count no pulls, and has not asked for a pause.
+    pub fn reads_dates(&self, host: &str) -> bool {
+        self.has_heard(host) && !self.allowances.contains_key(host) && !self.is_exhausted(host)
+    }
+
+    pub fn is_exhausted(&self, host: &str) -> bool {
+        self.exhausted.contains(host)
+    }
+
+    /// Returns whether less than a quarter is left of a registry's limit. The rest is kept for the pulls of the nodes.
+    pub fn is_scarce(&self, host: &str) -> bool {
+        self.is_exhausted(host)
+            || self.allowance(host).is_some_and(|left| left.remaining.saturating_mul(4) < left.limit)
+    }
+
+    /// Notes what an answer says about the limits of its registry.
+    fn note_limit<T>(&mut self, reference: &str, fact: &Fact<T>, allowance: Option<RateLimit>) {
+        let Ok(ImageRef { host, .. }) = ImageRef::parse(reference) else { return };
+        self.allowances.extend(allowance.map(|allowance| (host.clone(), allowance)));
+        match fact {
+            Fact::Known { via: FactSource::Registry, .. } => drop(self.heard.insert(host)),
+            Fact::Failed { why: LookupError::RateLimited, .. } => drop(self.exhausted.insert(host)),
+            _ => {}
+        }
     }
 
     /// Returns the description of an image, by `repository@digest`.
@@ -317,7 +396,15 @@ impl Facts {
         self.awaited.remove(&learned.query());
         match learned {
             FactUpdate::Image(reference, fact) => self.learn(&reference, fact),
-            FactUpdate::Digest(reference, fact) => drop(self.heads.insert(reference, fact)),
+            FactUpdate::Digest(reference, fact, allowance) => {
+                self.note_limit(&reference, &fact, allowance);
+                self.heads.insert(reference, fact);
+            }
+            FactUpdate::Date(reference, fact) => {
+                self.note_limit(&reference, &fact, None);
+                self.dates.insert(reference, fact);
+            }
+            FactUpdate::Local(reference, fact) => drop(self.locals.insert(reference, fact)),
             FactUpdate::Signature(query, fact) => drop(self.signatures.insert(query, fact)),
             FactUpdate::ImageInfo(reference, fact) => drop(self.abouts.insert(reference, fact)),
             FactUpdate::Packages(reference, fact) => drop(self.packages.insert(reference, fact)),
@@ -339,11 +426,7 @@ impl Facts {
 
     /// Stores the state of an image query, and the registry's request limit if the answer has one.
     pub fn learn(&mut self, reference: &str, fact: Fact<ResolvedImage>) {
-        if let Some(allowance) = fact.known().and_then(|fact| fact.allowance)
-            && let Ok(image) = ImageRef::parse(reference)
-        {
-            self.allowances.insert(image.host, allowance);
-        }
+        self.note_limit(reference, &fact, fact.known().and_then(|fact| fact.allowance));
         if fact.known().is_some() {
             self.had.remove(reference);
         }
@@ -359,6 +442,8 @@ impl Facts {
             match want.clone() {
                 FactQuery::Image(reference) => drop(self.images.insert(reference, Fact::Pending)),
                 FactQuery::Digest(reference) => drop(self.heads.insert(reference, Fact::Pending)),
+                FactQuery::Date(reference) => drop(self.dates.insert(reference, Fact::Pending)),
+                FactQuery::Local(reference) => drop(self.locals.insert(reference, Fact::Pending)),
                 FactQuery::Signature(query) => drop(self.signatures.insert(query, Fact::Pending)),
                 FactQuery::ImageInfo(reference) => drop(self.abouts.insert(reference, Fact::Pending)),
                 FactQuery::Packages(reference) => drop(self.packages.insert(reference, Fact::Pending)),
@@ -372,7 +457,7 @@ impl Facts {
                 FactQuery::Postmortem { service, after, .. } => drop(self.postmortems.insert(service, (now, after))),
                 FactQuery::Checkup(task) => self.checkups.entry(task).or_default().1 = None,
                 FactQuery::Database(query) => drop(self.databases.insert(query, None)),
-                want @ (FactQuery::Secret { .. } | FactQuery::Local(_) | FactQuery::Public(_)) => {
+                want @ (FactQuery::Secret { .. } | FactQuery::Public(_)) => {
                     drop(self.existences.insert(want, Fact::Pending));
                 }
                 want @ (FactQuery::Tasks(_)
@@ -404,6 +489,8 @@ impl Facts {
         match want {
             FactQuery::Image(reference) => unknown(&self.images, reference),
             FactQuery::Digest(reference) => unknown(&self.heads, reference),
+            FactQuery::Date(reference) => unknown(&self.dates, reference),
+            FactQuery::Local(reference) => unknown(&self.locals, reference),
             FactQuery::Signature(query) => !self.signatures.contains_key(query),
             FactQuery::ImageInfo(reference) => unknown(&self.abouts, reference),
             FactQuery::Packages(reference) => unknown(&self.packages, reference),
@@ -422,7 +509,7 @@ impl Facts {
                 self.checkups.get(task).is_none_or(|(_, at)| at.is_some_and(|at| now.since(at) >= PAUSE))
             }
             FactQuery::Database(query) => !self.databases.contains_key(query),
-            FactQuery::Secret { .. } | FactQuery::Local(_) | FactQuery::Public(_) => {
+            FactQuery::Secret { .. } | FactQuery::Public(_) => {
                 matches!(self.exists(want), Fact::Unknown)
             }
             FactQuery::Tasks(_)
@@ -456,6 +543,8 @@ impl Facts {
         match want {
             FactQuery::Image(reference) => drop(self.images.remove(reference)),
             FactQuery::Digest(reference) => drop(self.heads.remove(reference)),
+            FactQuery::Date(reference) => drop(self.dates.remove(reference)),
+            FactQuery::Local(reference) => drop(self.locals.remove(reference)),
             FactQuery::Signature(query) => drop(self.signatures.remove(query)),
             FactQuery::ImageInfo(reference) => drop(self.abouts.remove(reference)),
             FactQuery::Packages(reference) => drop(self.packages.remove(reference)),
@@ -465,7 +554,7 @@ impl Facts {
             FactQuery::Versions => self.versions = Fact::Unknown,
             FactQuery::Build(task) => drop(self.builds.remove(task)),
             FactQuery::Login(host) => drop(self.logins.remove(host)),
-            FactQuery::Secret { .. } | FactQuery::Local(_) | FactQuery::Public(_) => drop(self.existences.remove(want)),
+            FactQuery::Secret { .. } | FactQuery::Public(_) => drop(self.existences.remove(want)),
             _ => drop(self.swarm.remove(want)),
         }
     }
@@ -486,6 +575,12 @@ impl Facts {
         self.packages.retain(|_, fact| matches!(fact, Fact::Pending | Fact::Known { .. }));
         self.tags.retain(|_, fact| matches!(fact, Fact::Pending));
         self.heads.retain(|_, fact| matches!(fact, Fact::Pending));
+        let is_fixed = |reference: &str| {
+            reference.contains('@') || reference.rsplit(':').next().is_some_and(|tag| !constancy(tag).floats())
+        };
+        self.dates
+            .retain(|reference, fact| matches!(fact, Fact::Pending) || (fact.known().is_some() && is_fixed(reference)));
+        self.exhausted.clear();
         self.signatures.retain(|_, fact| matches!(fact, Fact::Pending | Fact::Known { value: Ok(_), .. }));
         if !matches!(self.versions, Fact::Pending) {
             self.versions = Fact::Unknown;
@@ -496,6 +591,7 @@ impl Facts {
     pub fn forget_secrets(&mut self) {
         self.builds.retain(|_, fact| matches!(fact, Fact::Pending));
         self.existences.retain(|_, fact| matches!(fact, Fact::Pending));
+        self.locals.retain(|_, fact| matches!(fact, Fact::Pending));
     }
 
     /// Returns the references whose registry refused the credentials, or requires some.
@@ -519,12 +615,17 @@ impl Facts {
             facts.len() < before
         }
         self.logins.remove(host);
+        self.exhausted.remove(host);
         self.awaited.retain(|want, _| !want.registry_reference().is_some_and(|reference| is_there(reference, host)));
         let signatures = self.signatures.len();
         self.signatures.retain(|query, fact| fact.known().is_some() || !is_there(&query.image, host));
         let images = of(&mut self.images, host) | of(&mut self.engine, host) | of(&mut self.heads, host);
         let images = images || self.signatures.len() < signatures;
-        images | of(&mut self.abouts, host) | of(&mut self.packages, host) | of(&mut self.tags, host)
+        images
+            | of(&mut self.dates, host)
+            | of(&mut self.abouts, host)
+            | of(&mut self.packages, host)
+            | of(&mut self.tags, host)
     }
 
     /// Removes the answers for a reference, except a known one by digest.
@@ -545,6 +646,8 @@ pub(crate) fn is_answered(want: &FactQuery, facts: &Facts) -> bool {
     match want {
         FactQuery::Image(text) => facts.image(text).answered(),
         FactQuery::Digest(text) => facts.head(text).answered(),
+        FactQuery::Date(text) => facts.date(text).answered(),
+        FactQuery::Local(text) => facts.local(text).answered(),
         FactQuery::Signature(query) => facts.signature(query).answered(),
         FactQuery::ImageInfo(text) => facts.image_info(text).answered(),
         FactQuery::Packages(text) => facts.packages(text).answered(),
@@ -553,7 +656,7 @@ pub(crate) fn is_answered(want: &FactQuery, facts: &Facts) -> bool {
         FactQuery::Versions => facts.versions().answered(),
         FactQuery::Build(task) => facts.build(task).answered(),
         FactQuery::Login(host) => facts.login(host).answered(),
-        FactQuery::Secret { .. } | FactQuery::Local(_) | FactQuery::Public(_) => facts.exists(want).answered(),
+        FactQuery::Secret { .. } | FactQuery::Public(_) => facts.exists(want).answered(),
         FactQuery::Comparison(query) => facts.comparison(query).is_some(),
         FactQuery::Checkup(task) => facts.checkup(task).is_some(),
         FactQuery::Database(query) => facts.database(query).is_some(),
@@ -569,7 +672,7 @@ pub(crate) fn is_answered(want: &FactQuery, facts: &Facts) -> bool {
 }
 
 pub(crate) fn built(text: &str, facts: &Facts) -> Option<Time> {
-    facts.image_info(&ImageRef::parse(text).ok()?.by_digest(&facts.digest(text)?)).known()?.created()
+    Build::of(text, facts)?.time
 }
 
 #[cfg(test)]
@@ -630,7 +733,7 @@ mod tests {
         let signature = SignatureQuery { image: "one.example/a:1".into(), rules: Vec::new() };
         let why = || LookupError::NotFound;
         for update in [
-            FactUpdate::Digest("one.example/a:1".into(), Fact::Failed { why: why(), at: NOW }),
+            FactUpdate::Digest("one.example/a:1".into(), Fact::Failed { why: why(), at: NOW }, None),
             FactUpdate::Signature(signature, Fact::Failed { why: why(), at: NOW }),
         ] {
             let mut facts = Facts::default();

@@ -1,6 +1,7 @@
 //! Facts about images from their registries, each with its time and source.
 
 mod base_image;
+mod build;
 mod fact_query;
 mod facts;
 mod image_info;
@@ -12,6 +13,7 @@ mod version_manifest;
 
 pub(crate) use base_image::{BASE_DIGEST, BASE_NAME, Undecided, is_layered_on, named_base, names_base};
 pub use base_image::{BaseStatus, base_verdict};
+pub use build::{Build, LocalImage, builds_apart};
 pub use fact_query::FactQuery;
 pub use facts::{FactUpdate, Facts};
 pub(crate) use facts::{built, is_answered};

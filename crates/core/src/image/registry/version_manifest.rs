@@ -121,12 +121,19 @@ struct VersionEntryBody {
 }
 
 impl VersionManifest {
-    /// Returns what to do about a version that it lacks, if it is the built-in one: then its age is the likely reason.
-    pub(crate) fn hint_of_age(&self) -> Option<String> {
-        let date = self.at.filter(|_| self.origin == VersionManifestOrigin::BuiltIn)?.date(0);
-        Some(format!(
-            "the built-in manifest dates from {date}, and knows no later release: set `url = \"{LIVE}\"` under `[manifest]` in the configuration"
-        ))
+    /// Says that it is too old for a version of PostgreSQL, and how to read the current one; `None` unless its age is the reason.
+    pub(crate) fn hint_of_age(&self, postgres: &str) -> Option<String> {
+        let wanted = Version::parse(postgres)?;
+        let known: Vec<Version> = self.of(POSTGRES).iter().filter_map(|entry| Version::parse(&entry.version)).collect();
+        let newest = known.iter().filter(|version| version.major() == wanted.major()).max().or(known.iter().max())?;
+        let name = match &self.origin {
+            VersionManifestOrigin::Url(url) | VersionManifestOrigin::Cache(url) if url == LIVE => return None,
+            VersionManifestOrigin::BuiltIn => "the built-in manifest",
+            _ => "the configured manifest",
+        };
+        (wanted > *newest).then(|| {
+            format!("{name} is too old: it ends at {newest}; to read pgEdge's current one, set `url = \"{LIVE}\"` under `[manifest]` in the configuration")
+        })
     }
 
     /// Parses a manifest. Images that name no registry get the prefix `host` (`ghcr.io/pgedge`).

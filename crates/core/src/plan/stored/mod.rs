@@ -77,6 +77,8 @@ pub(super) struct Unit {
     changes_data: bool,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     no_way_back: Option<super::NoWayBack>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    rebuilt: Option<Box<super::Rebuilt>>,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     tasks: Vec<TaskForecast>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -137,7 +139,9 @@ fn tag(step: &Step) -> Option<String> {
 pub(super) fn oldest_format(step: &Step) -> u32 {
     // The control plane takes part in the step, or a gate of format 3 that must not be left out.
     let has_party = format_3::prefixed(kind(step), step).is_some();
-    if step.only_watches()
+    if step.image().is_some_and(|image| image.rebuilt.is_some()) {
+        super::REBUILT_VERSION
+    } else if step.only_watches()
         || step.expects != super::Expectation::default()
         || (step.is_job() && step.action.is_active())
     {
@@ -177,6 +181,7 @@ pub(super) fn identity(step: &Step) -> Value {
     all.extend(step.rewrite().map(|rewrite| json!([rewrite.from, rewrite.to])));
     all.extend(step.object().map(|object| json!([step.name, object])));
     all.extend(step.wave.map(|wave| json!(wave)));
+    all.extend(step.image().and_then(ImageStep::replaced_id).map(|id| json!(id)));
     // Any other pace follows from the spec.
     if pace.is_some_and(|pace| pace.all_at_once) {
         all.push(json!("all-at-once"));
@@ -242,6 +247,7 @@ impl From<&Step> for Unit {
                 undoes_rollback: image.undoes_rollback,
                 changes_data: image.changes_data,
                 no_way_back: image.no_way_back,
+                rebuilt: image.rebuilt.clone(),
                 parts: image.parts.clone(),
                 pace: image.pace,
                 care: Care { health_check: image.health_check, ..common.care },
@@ -291,6 +297,7 @@ impl TryFrom<Unit> for Step {
                 undoes_rollback: unit.undoes_rollback,
                 changes_data: unit.changes_data,
                 no_way_back: unit.no_way_back,
+                rebuilt: unit.rebuilt,
                 parts: unit.parts,
                 rewrite: unit.rewrite,
                 pace: unit.pace,

@@ -2,12 +2,13 @@
 
 use crate::finding::{Code, Severity};
 use crate::history::{RolledBack, last_step_on};
-use crate::image::registry::{FactQuery, LookupError};
+use crate::image::registry::FactQuery;
 use crate::pins::{self, PinDoc};
 use crate::plan::ServiceFate;
+use crate::planner::check::image_check_input::ImageCheckReason;
 use crate::planner::check::similar_stack::similar_stack;
 use crate::planner::check::stack_file::FileImage;
-use crate::planner::check::{Checked, stack_file};
+use crate::planner::check::{Checked, local_images, signatures, stack_file};
 use crate::planner::{Draft, Inputs};
 use crate::reference::{ImageRef, same};
 use crate::swarm::Service;
@@ -63,26 +64,49 @@ pub(super) fn check(input: &Inputs<'_>, draft: &Draft<'_>) -> Checked {
             }
         }
     }
+    for proposed in draft.proposed(input) {
+        // An id is in no repository, so no rule of trust would cover it.
+        let Some(tag) = proposed.rebuilt.as_ref().and_then(|rebuilt| ImageRef::parse(&rebuilt.name).ok()) else {
+            continue;
+        };
+        checked.wants.extend(facts.needs_signature(&tag).then(|| FactQuery::Image(tag.text.clone())));
+        checked
+            .findings
+            .extend(signatures::unsigned(&tag, facts).map(|unsigned| unsigned.about(&[&proposed.after], world)));
+    }
     checked.wants.extend(stack_file::queries(&images, facts));
     if !input.restores_release() {
         checked.findings.extend(similar_stack(group, &images, world));
     }
     for file in &images {
         let service = world.service_named(&file.service);
+        let Some(proposed) = draft.proposed(input).find(|proposed| proposed.after.name == file.service) else {
+            continue;
+        };
         // A pin that the last file named too is no decision against the file.
         let is_from_file = |service: &Service| {
             last_step_on(world.history(group), service).is_some_and(|(plan, _)| plan.deploys_file())
         };
-        let pins =
-            if input.restores_release() || service.is_some_and(is_from_file) { &PinDoc::default() } else { in_force };
+        let is_refresh = |service: &Service| {
+            in_force.effective(group, service).is_some_and(|(_, pin)| pin == proposed.named_image())
+        };
+        let pins = if input.restores_release()
+            || service.is_some_and(|service| is_from_file(service) || is_refresh(service))
+        {
+            &PinDoc::default()
+        } else {
+            in_force
+        };
         for mut finding in stack_file::check(group, std::slice::from_ref(file), pins, world, facts) {
             // The gate can only refuse. Here somebody reads the plan, and may acknowledge it.
             let mut is_certain = finding.is(Code::NotSigned);
             if !is_certain && service.is_none() {
-                let local = FactQuery::Local(file.image.text.clone());
-                is_certain = facts.image(&file.image.text).failed() == Some(&LookupError::NotFound)
-                    && facts.exists(&local).known() != Some(&true);
-                checked.wants.push(local);
+                is_certain = facts.is_gone(&file.image.text) && facts.is_here(&file.image.text) != Some(true);
+                checked.wants.push(FactQuery::Local(file.image.text.clone()));
+                let case = input.image_case(&proposed.after, &file.image, ImageCheckReason::Pin(in_force));
+                if let Some(built) = local_images::built_here(&case, &proposed.after) {
+                    finding = built.about(&[&proposed.after], world);
+                }
             }
             if finding.severity == Severity::Error && !is_certain {
                 finding.severity = Severity::Warning;

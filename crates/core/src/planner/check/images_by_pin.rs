@@ -82,17 +82,19 @@ impl PinnedImage<'_> {
             return vec![finding.hint("write `[registry[:port]/]repository[:tag][@sha256:…]`").on(names())];
         }
         let mut found = Vec::new();
+        let age = self.effective.problem.as_ref().and_then(|_| {
+            let versions =
+                self.services.iter().filter(|one| is_postgres(one)).find_map(|one| asked(group, doc, one, world))?;
+            facts.versions().known()?.hint_of_age(&versions.postgres)
+        });
         match (&self.effective.origin, &self.effective.problem) {
             (ImageOrigin::Manifest(_), Some(problem)) => {
                 let hint = "set a version that it has (`postgres_version`, `spock_version`), or name an image";
-                let has_version = |one: &&Service| !is_postgres(one) || asked(group, doc, one, world).is_some();
-                let manifest = facts.versions().known().filter(|_| self.services.iter().all(has_version));
-                let age = manifest.and_then(|manifest| manifest.hint_of_age());
                 let hint = age.map_or_else(|| hint.to_owned(), |age| format!("{age}; or {hint}"));
                 let finding = Finding::new(Severity::Error, Code::VersionUnknown, subject, problem);
                 found.push(finding.hint(hint).on(names()));
             }
-            (ImageOrigin::FallBack | ImageOrigin::Runs, _) => found.extend(self.falls_back(subject)),
+            (ImageOrigin::FallBack | ImageOrigin::Runs, _) => found.extend(self.falls_back(subject, age.as_deref())),
             _ => {}
         }
         // An image that a service only keeps after its pin was cleared is not checked as a pin.
@@ -109,7 +111,8 @@ impl PinnedImage<'_> {
         found
     }
 
-    fn falls_back(&self, subject: String) -> Option<Finding> {
+    /// `age` is the hint for a manifest that is too old.
+    fn falls_back(&self, subject: String, age: Option<&str>) -> Option<Finding> {
         let (image, version) = (self.effective.image.as_deref()?, self.effective.version.as_deref());
         let message = match (version, &self.effective.problem) {
             (Some(version), _) => {
@@ -122,7 +125,10 @@ impl PinnedImage<'_> {
             }
             (None, _) => format!("its pin is cleared: keeps what it runs, {image}"),
         };
-        let hint = |name: &str| "roll back instead with " + Hint::rollback(name) + ", or pin another image";
+        let hint = |name: &str| match age {
+            Some(age) => Hint::from(age),
+            None => "roll back instead with " + Hint::rollback(name) + ", or pin another image",
+        };
         let names = self.services.iter().map(|service| service.name.clone());
         Some(Finding::new(Severity::Info, Code::FallsBack, subject, message).on(names).service_hint(hint).on([]))
     }

@@ -1,10 +1,12 @@
-//! Images that are built on the nodes, and are in no registry: allowed after a separate acknowledgement (`!`, `--unverified`).
+//! Images that are built on the nodes, and are in no registry: allowed after a separate acknowledgement (`!`, `--unverified`),
+//! unless the only node that can run one is known to have built it.
 //!
 //! A registry answers alike for such an image and for a mistyped tag. So an image counts as local only if something says so: it
 //! ran in the service, the engine has it, or the service's present image came from no registry either.
 
 use super::image_check_input::{ImageCheckInput, ImageCheckReason};
 use crate::finding::{Code, FindingWithoutSubject, Severity};
+use crate::history::rebuilt::is_bound_here;
 use crate::history::{describe_nodes, nodes_by_text};
 use crate::image::registry::{FactQuery, Facts, LookupError};
 use crate::plan::CandidateNode;
@@ -28,19 +30,36 @@ fn absence<'f>(image: &ImageRef, facts: &'f Facts) -> Option<&'f LookupError> {
 /// Returns the queries that show whether an image is local, including those that are answered.
 pub(crate) fn queries(case: &ImageCheckInput<'_>, service: &Service) -> Vec<FactQuery> {
     if absence(case.image, case.facts).is_none() {
-        // A rollback may then depend on what the nodes have.
-        let is_unverified = case.by == ImageCheckReason::Back && case.facts.image(&case.image.text).failed().is_some();
+        // A rollback may then depend on what the nodes have, and a build under any name needs no registry.
+        let may_be_here = case.by == ImageCheckReason::Back || case.image.digest.is_none();
+        let is_unverified = may_be_here && case.facts.image(&case.image.text).failed().is_some();
         return Vec::from_iter(is_unverified.then(|| FactQuery::Local(case.image.text.clone())));
     }
     let present = ImageRef::parse(service.image()).ok().filter(|present| present.digest.is_none());
     [FactQuery::Local(case.image.text.clone())].into_iter().chain(present.map(|it| FactQuery::Image(it.text))).collect()
 }
 
-/// Returns the warning about a local image; `None` for any other.
+/// Returns the info about an image that needs no registry, because the only node of a service has built it.
+pub(crate) fn built_here(case: &ImageCheckInput<'_>, service: &Service) -> Option<FindingWithoutSubject> {
+    let is_certain = case.facts.built_here(&case.image.text).is_some() && is_bound_here(case.world, service);
+    (is_certain && !case.facts.needs_signature(case.image)).then(|| {
+        let message = format!(
+            "{} was built on {}, the only node that can run it",
+            case.image.short(true),
+            case.world.engine.host
+        );
+        FindingWithoutSubject::new(Severity::Info, Code::NotVerified, message, "")
+    })
+}
+
+/// Returns the finding about a local image; `None` for any other.
 pub(crate) fn assess(case: &ImageCheckInput<'_>, service: &Service) -> Option<FindingWithoutSubject> {
+    if let Some(built) = built_here(case, service) {
+        return Some(built);
+    }
     let why = absence(case.image, case.facts)?;
     let world = case.world;
-    let is_here = is_here(case.facts, &case.image.text);
+    let is_here = case.facts.is_here(&case.image.text);
     let runs_local = || {
         let Ok(present) = ImageRef::parse(service.image()) else { return false };
         // A registry that is named and does not answer may well have it.
@@ -63,11 +82,6 @@ pub(crate) fn assess(case: &ImageCheckInput<'_>, service: &Service) -> Option<Fi
     Some(FindingWithoutSubject::new(Severity::Warning, Code::NotVerified, message, hint))
 }
 
-/// Returns whether the connected engine has an image; `None` unless it has answered that.
-fn is_here(facts: &Facts, image: &str) -> Option<bool> {
-    facts.exists(&FactQuery::Local(image.to_owned())).known().copied()
-}
-
 /// Lets the connected engine's answer replace what old tasks suggest about its node: the image may have been pruned since.
 pub(crate) fn confirmed(
     mut nodes: Vec<CandidateNode>,
@@ -75,7 +89,7 @@ pub(crate) fn confirmed(
     facts: &Facts,
     image: &str,
 ) -> Vec<CandidateNode> {
-    if let Some(is_here) = is_here(facts, image)
+    if let Some(is_here) = facts.is_here(image)
         && let Some(own) = nodes.iter_mut().find(|node| node.node == world.engine.host)
     {
         own.ran = is_here;
@@ -86,9 +100,7 @@ pub(crate) fn confirmed(
 
 /// Returns whether the service can run only on the connected node, and that lacks the image.
 pub(super) fn is_on_no_node(case: &ImageCheckInput<'_>, service: &Service) -> bool {
-    let world = case.world;
-    is_here(case.facts, &case.image.text) == Some(false)
-        && matches!(world.candidates(service)[..], [only] if only.id == world.engine.node)
+    case.facts.is_here(&case.image.text) == Some(false) && is_bound_here(case.world, service)
 }
 
 /// Says what is known of the image on the service's nodes, as clauses that follow another one.
@@ -101,7 +113,7 @@ pub(super) fn whereabouts(case: &ImageCheckInput<'_>, service: &Service) -> Stri
     }
     let mut clauses = vec![String::new()];
     let answer =
-        is_here(case.facts, &case.image.text).filter(|_| nodes.iter().any(|node| node.node == world.engine.host));
+        case.facts.is_here(&case.image.text).filter(|_| nodes.iter().any(|node| node.node == world.engine.host));
     if let Some(is_here) = answer {
         clauses.push(format!("{} {}", world.engine.host, if is_here { "has it" } else { "does not have it" }));
         nodes.retain(|node| node.node != world.engine.host);

@@ -4,12 +4,15 @@ use std::collections::BTreeSet;
 
 use super::image_check_input::{ImageCheckInput, ImageCheckReason};
 use super::planned_update::unplaceable;
-use super::rollback_without_registry;
+use super::{local_images, rollback_without_registry};
 use crate::finding::{Code, Finding, FindingWithoutSubject, Severity};
 use crate::image::failure;
 use crate::image::registry::{Fact, FactSource, LookupError};
+use crate::image::typed_tag::TypedTag;
+use crate::pinning::read_typed;
 use crate::reference::Platform;
 use crate::swarm::{Node, NodeNames, Service, ServiceMode, admits, with_image};
+use crate::text::name_list::first_names;
 use crate::text::sanitize::clean;
 use crate::text::{grouped, join_names};
 
@@ -17,13 +20,14 @@ use crate::text::{grouped, join_names};
 pub fn check(case: &ImageCheckInput<'_>) -> Vec<Finding> {
     let mut found = match case.facts.image(&case.image.text) {
         Fact::Unknown | Fact::Pending => Vec::new(),
-        Fact::Failed { why, .. } if case.by == ImageCheckReason::Back => {
-            case.each(|service| Some(rollback_without_registry::assess(case, service, why)))
-        }
+        Fact::Failed { why, .. } if case.by == ImageCheckReason::Back => case.each(|service| {
+            local_images::built_here(case, service)
+                .or_else(|| Some(rollback_without_registry::assess(case, service, why)))
+        }),
         Fact::Failed { why, .. } => {
             let said = mistyped_tag(case).unwrap_or_else(|| failure(case.image, why, case.ran_here()));
-            case.each(|service| match super::local_images::assess(case, service) {
-                Some(local) if said.severity == Severity::Error => Some(local),
+            case.each(|service| match local_images::assess(case, service) {
+                Some(local) if said.severity == Severity::Error || local.severity == Severity::Info => Some(local),
                 _ => Some(said.clone()),
             })
         }
@@ -39,9 +43,18 @@ pub fn check(case: &ImageCheckInput<'_>) -> Vec<Finding> {
 }
 
 fn mistyped_tag(case: &ImageCheckInput<'_>) -> Option<FindingWithoutSubject> {
-    let hint = format!("did you mean {}?", clean(case.facts.meant_tag(case.image)?));
-    let message = format!("tag {} does not exist in {}", case.image.tag_or_latest(), case.image.repository());
-    Some(FindingWithoutSubject::new(Severity::Error, Code::NotFound, message, hint))
+    let (typed, repository) = (case.image.tag_or_latest(), case.image.repository());
+    let missing = format!("tag {typed} does not exist in {repository}");
+    let (message, hint) = match read_typed(case.image, &case.services, case.world, case.facts) {
+        TypedTag::Ambiguous(tags) => {
+            (format!("{typed} fits several tags of {repository}"), format!("choose one of: {}", first_names(&tags)))
+        }
+        TypedTag::Unsure(tag) => {
+            (missing, format!("the registry has more tags than were read, so write the whole one; did you mean {tag}?"))
+        }
+        _ => (missing, format!("did you mean {}?", case.facts.meant_tag(case.image)?)),
+    };
+    Some(FindingWithoutSubject::new(Severity::Error, Code::NotFound, message, clean(&hint)))
 }
 
 /// Compares the engine's answer with the registry's answer to pinnace. The engine pulls as the nodes do, so

@@ -95,6 +95,11 @@ pub fn is_concerned(image: &str, answered: &ImageRef, facts: &Facts) -> bool {
     (&image.host, &image.path) == (&answered.host, &answered.path) || about_running(&image, facts).is_some()
 }
 
+/// Returns whether the description of a service's image was read, which says what it is built on.
+pub(crate) fn is_described(image: &str, facts: &Facts) -> bool {
+    ImageRef::parse(image).is_ok_and(|image| about_running(&image, facts).is_some())
+}
+
 /// Returns whether the image of a service is known to be built on an older build of its base image.
 pub fn base_is_old(image: &str, facts: &Facts) -> bool {
     let Ok(image) = ImageRef::parse(image) else { return false };

@@ -87,7 +87,9 @@ pub fn check(group: &GroupKey, images: &[FileImage], in_force: &PinDoc, world: &
         let write = format!("`pinnace pins {stack} --write FILE` writes");
         let resolved = digest.as_ref().map(|digest| format!("{}@{}", image.without_digest(), digest.short()));
         let has = format!("{place} has {}", resolved.as_ref().unwrap_or(&image.text));
-        let pinned = in_force.effective(group, service).and(lasting.get(&service.id));
+        // A pin of the file's own tag holds back no build of it.
+        let is_other = |(_, pin): &(_, &str)| !is_equivalent(pin, image.without_digest());
+        let pinned = in_force.effective(group, service).filter(is_other).and(lasting.get(&service.id));
         if let Some(rollback) = DockerRollback::of(world, group, service)
             && (rollback.image.is_none() || !rollback.edits.is_empty())
             && is_it(rollback.image.unwrap_or(service.image()))

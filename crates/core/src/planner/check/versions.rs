@@ -193,7 +193,7 @@ fn beside_the_manifest(case: &ImageCheckInput<'_>, doc: &PinDoc, service: &Servi
     let entry = match manifest.postgres(&postgres, &spock) {
         Ok(entry) => entry,
         Err(why) if doc.postgres_version.is_some() => {
-            let hint = manifest.hint_of_age();
+            let hint = manifest.hint_of_age(&postgres);
             let hint = hint.unwrap_or_else(|| "the version manifest has no image to compare this pin with".to_owned());
             return Some(FindingWithoutSubject::new(Severity::Info, Code::VersionUnknown, why, hint));
         }

@@ -1,5 +1,6 @@
 //! What follows from the findings: overrides are applied, errors block their steps, and the plan says what is left of it.
 
+mod builds;
 mod duration;
 mod members;
 mod notes;
@@ -67,7 +68,8 @@ fn keep_blocked_pins(input: &Inputs<'_>, draft: &mut Draft<'_>) {
 
 /// Marks the steps whose images no registry confirms: they need an acknowledgement of their own.
 pub(crate) fn mark_unverified(input: &Inputs<'_>, draft: &mut Draft<'_>) {
-    let found = draft.findings.iter().filter(|finding| finding.is(Code::NotVerified));
+    let found =
+        draft.findings.iter().filter(|finding| finding.is(Code::NotVerified) && finding.severity != Severity::Info);
     let names: BTreeSet<&String> = found.flat_map(|finding| &finding.services).collect();
     for step in draft.steps.iter_mut().filter(|step| step.action != StepAction::None && names.contains(&step.name)) {
         let Some(step) = step.image_mut() else { continue };

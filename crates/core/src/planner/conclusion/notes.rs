@@ -7,8 +7,7 @@ use std::time::Duration;
 use super::runs_none;
 use crate::finding::{Code, Finding};
 use crate::history::{evidence, has_own_trouble};
-use crate::image::registry::{FactQuery, LookupError};
-use crate::image::version_tags::VersionTags;
+use crate::image::registry::LookupError;
 use crate::plan::{
     AllAtOnceCost, CredentialChoice, CredentialOrigin, CredentialPolicy, FailurePolicy, ImageStep, NoWayBack, Note,
     OrderEffect, Pace, PaceChoice, PaceMeans, PartChange, PlanKind, Step, TargetDoubt, TaskImpact, UpdateOrderOption,
@@ -19,8 +18,8 @@ use crate::planner::conclusion::duration::{batches, estimate, monitor_period};
 use crate::planner::goal::image::{matches_target, tasks_for};
 use crate::planner::order::precautions::pull;
 use crate::planner::{Draft, Inputs};
-use crate::reference::tag::constancy;
-use crate::reference::{ImageRef, digest_of, short};
+
+use crate::reference::{ImageRef, digest_of};
 use crate::swarm::{EditableFields, FailureAction, PORTS, Service, ServiceMode, Task, TaskState, member_of};
 
 use crate::timeline::{RunVerdict, Workload};
@@ -43,9 +42,9 @@ pub(super) fn annotate(input: &Inputs<'_>, draft: &mut Draft<'_>, planned: &[boo
             let is_rollback = step.image().is_some_and(|image| image.pace.is_some());
             step.note(Note::Delay { is_rollback, each, waits, least, whole_change: total });
         }
-        if let Some(image) = step.image().filter(|_| !input.is_rollback()) {
+        if let Some(image) = step.image() {
             let note = builds.entry((image.from.image.clone(), image.to.image.clone()));
-            step.add_notes(note.or_insert_with_key(|(from, to)| build_note(input, draft, from, to)).clone());
+            step.add_notes(note.or_insert_with_key(|(from, to)| super::builds::notes(input, draft, from, to)).clone());
         }
         let service = input.service(step).map(|service| draft.subject(service));
         step.seconds = (!unknown.contains(&step.name)).then(|| estimate(step, service, input.world).as_secs());
@@ -328,24 +327,6 @@ struct RolloutDelay {
     waits: u32,
     /// The time that the rollout takes without any pull, stop or start.
     least: Duration,
-}
-
-/// Notes a new tag that is the same image, and the versions behind a tag that has moved.
-fn build_note(input: &Inputs<'_>, draft: &mut Draft<'_>, from: &str, to: &str) -> Option<Note> {
-    let (from, to) = (ImageRef::parse(from).ok()?, ImageRef::parse(to).ok()?);
-    let (old_tag, tag) = (from.tag.as_ref()?, to.tag.as_ref()?);
-    let (old, new) = (from.digest.as_ref()?, input.facts.digest(&to.text)?);
-    if *old == new {
-        return (old_tag != tag).then(|| Note::SameBuild { old_tag: short(&from.text), tag: short(&to.text) });
-    }
-    let is_served = input.facts.image(to.without_digest()).known().is_some();
-    if from.without_digest() != to.without_digest() || !constancy(tag).floats() || !is_served {
-        return None;
-    }
-    draft.want(input, FactQuery::Tags(to.repository().to_owned()));
-    let versions = VersionTags::of(&to, &input.facts.tags(to.repository()).known()?.names);
-    draft.want_all(input, versions.queries(old, &new, input.facts));
-    versions.describe(old, &new, input.facts).map(Note::TagMoved)
 }
 
 #[cfg(test)]

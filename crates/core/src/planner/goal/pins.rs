@@ -9,7 +9,7 @@ use crate::pinning::{ImageOrigin, effective};
 use crate::pins::{PinDoc, PinScope};
 use crate::plan::{Note, PlanKind, StepAction};
 use crate::planner::check::image_check_input::ImageCheckReason;
-use crate::planner::goal::image::{effect, keep, push_step};
+use crate::planner::goal::image::{effect, keep, push_step, rebuilt};
 use crate::planner::goal::left_out::{leave_out, pins_without};
 use crate::planner::{Draft, Inputs, check};
 use crate::reference::{ImageRef, is_equivalent};
@@ -20,6 +20,7 @@ use crate::{pinning, pins};
 pub(crate) fn edit_pins(input: &Inputs<'_>, draft: &mut Draft<'_>, text: &str, set: &BTreeSet<PinScope>) {
     let before = &input.pins;
     let text = pins_without(input, text, &input.options.left_out);
+    let text = pinning::with_whole_commits(input.group, text, input.world, input.facts);
     let after = pins::read(&text);
     if !before.means_as(&after) {
         draft.pins_after = Some(text);
@@ -67,6 +68,9 @@ pub(crate) fn pin(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service, 
     }
     let image = effective.image.as_deref().and_then(|text| ImageRef::parse(text).ok());
     let Some(image) = image else { return keep(input, draft, service, StepAction::Blocked, vec![reason]) };
+    if rebuilt::update(input, draft, service, &image, &reason) {
+        return;
+    }
     if is_equivalent(service.image(), &image.text) {
         if let Some(said) = check::running_image_checks::by_tag(&image) {
             let finding = Finding::new(said.severity, Code::RunsByTag, member_of(service), said.message);

@@ -2,11 +2,12 @@
 
 use crate::finding::{Code, Severity};
 use crate::history::ran_here;
+use crate::history::rebuilt::local_name;
 use crate::image::registry::FactQuery;
 use crate::plan::{NoWayBack, Note, RedeployImage, RedeployedBuild, Scope, Step, StepAction};
 use crate::planner::check::image_check_input::ImageCheckReason;
 use crate::planner::goal::image::builds::build_to_keep;
-use crate::planner::goal::image::{keep, push_step};
+use crate::planner::goal::image::{keep, push_step, rebuilt};
 use crate::planner::goal::left_out::leave_out;
 use crate::planner::goal::pins::following_pin;
 use crate::planner::goal::rollback::unread_history;
@@ -35,6 +36,12 @@ fn redeploy_service(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service
     let Ok(image) = ImageRef::parse(service.image()) else {
         return keep(input, draft, service, StepAction::Blocked, vec![Note::InvalidImage]);
     };
+    if by == RedeployImage::Tag
+        && let Some(tag) = local_name(service, input.world)
+        && rebuilt::update(input, draft, service, &tag, &Note::Redeploys(RedeployedBuild::Newest))
+    {
+        return;
+    }
     // Each node resolves a bare tag on its own: a redeploy pins the digest.
     let asks = by == RedeployImage::Tag || image.digest.is_none();
     let named = if asks { ImageRef::parse(image.without_digest()).unwrap_or(image.clone()) } else { image.clone() };
@@ -66,6 +73,7 @@ fn redeploy_service(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service
     let by = if same { ImageCheckReason::Back } else { ImageCheckReason::Pin(&input.pins) };
     let case = input.image_case(service, &named, by);
     let ran = same || ran_here(input.world, input.group, service, &target.image);
+    draft.want_all(input, check::local_images::queries(&case, service));
     let mut is_blocked = check::blocks(&named, fact, ran);
     match fact.failed() {
         Some(why) if is_blocked && needs_registry => {
@@ -95,7 +103,12 @@ fn pin_along(input: &Inputs<'_>, draft: &mut Draft<'_>) {
         if let Some(service) = input.world.services.get(&step.service)
             && input.pins.effective(input.group, service).is_some_and(|(_, pin)| pin != pins::MANIFEST)
         {
-            edits.extend(following_pin(input, &input.pins, service, &step.to.image));
+            edits.extend(following_pin(
+                input,
+                &input.pins,
+                service,
+                step.rebuilt.as_ref().map_or(&step.to.image, |image| &image.name),
+            ));
         }
     }
     if let Some(text) = &mut draft.pins_after {

@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 
 use crate::change::Progress;
-use crate::plan::{Plan, PlanKind, Step, StepState};
-use crate::reference::{apart, short_named};
+use crate::plan::{ImageStep, Plan, PlanKind, Step, StepState};
+use crate::reference::{apart, digest_of, short_named, without_digest};
 use crate::swarm::{HealthState, Naming, Service};
 use crate::text::{clean, join_names};
 use crate::timeline::{Health, JobState, Workload};
@@ -80,7 +80,8 @@ fn services(world: &World, plan: &Plan, progress: &Progress, naming: Naming) -> 
                 Some((new, old)) if new != old => format!("{new} as a canary, and {old} in the other tasks"),
                 _ => {
                     let settings = step.map_or("", |(at, step)| settings(plan, step, progress.state(*at)));
-                    short_named(service.image()) + settings + &state(health, counts_tasks)
+                    let build = step.map(|(_, step)| build_of_same_tag(step, service)).unwrap_or_default();
+                    format!("{}{build}{settings}{}", short_named(service.image()), state(health, counts_tasks))
                 }
             };
             servers.entry((health.state != HealthState::Ok, what)).or_default().push(naming.of(service));
@@ -101,6 +102,15 @@ fn services(world: &World, plan: &Plan, progress: &Progress, naming: Naming) -> 
     jobs.sort();
     parts.extend(jobs);
     parts
+}
+
+/// Returns the short digest, if the tag alone reads the same before and after a step.
+fn build_of_same_tag(step: &Step, service: &Service) -> String {
+    let has_moved = |image: &ImageStep| {
+        !image.keeps_image() && without_digest(&image.from.image) == without_digest(&image.to.image)
+    };
+    let digest = digest_of(service.image()).filter(|_| step.image().is_some_and(has_moved));
+    digest.map(|digest| format!("@{}", digest.short())).unwrap_or_default()
 }
 
 /// Says which settings a service has after a hotfix, since its image does not tell.

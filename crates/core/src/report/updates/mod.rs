@@ -1,27 +1,33 @@
 //! What is outdated: for each service, whether its tag has moved, and the newest tag of each level.
 //!
 //! A whole swarm costs one list of tags for each repository and one HEAD for each running tag, and a few more for one that has moved.
-//! Build times and base images need requests that Docker Hub counts, so they are only asked for where the caller wants details.
+//! Build times and base images need requests that Docker Hub counts. They are asked for where the caller wants details, and where
+//! nothing else orders the builds and the registry counts no pulls.
 
+mod newer_builds;
 mod newer_tags;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use self::newer_builds::Subject;
 pub use self::newer_tags::Level;
 use self::newer_tags::NewerTags;
 use crate::history::RolledBack;
-use crate::image::registry::{Fact, FactQuery, Facts, LookupError, Tags, built};
+use crate::history::rebuilt::local_name;
+use crate::image::registry::tags::{CommitTags, DateReach};
+use crate::image::registry::{Build, Fact, FactQuery, Facts, LookupError, Tags, builds_apart};
 use crate::image::version_tags::VersionTags;
 use crate::pinning;
-use crate::plan::Goal;
+use crate::plan::{Goal, Rebuilt};
 use crate::planner::check::data_step::named_product;
 use crate::planner::check::running_image_checks;
+use crate::reference::commit::{DIGITS, shortened};
 use crate::reference::product::release_lines::{changes_data, is_one_way};
 use crate::reference::tag::constancy;
-use crate::reference::{Digest, ImageRef};
-use crate::swarm::{GroupKey, Service, ServiceId};
-use crate::time::Time;
+use crate::reference::{Digest, ImageRef, Platform};
+use crate::swarm::{GroupKey, Node, Service, ServiceId, ServiceMode, admits};
+use crate::time::{Time, age};
 use crate::world::World;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -30,16 +36,30 @@ pub struct Offer {
     pub tag: String,
     /// The repository with the tag.
     pub image: String,
-    /// Its build time, once details were asked for.
+    /// Its build time, once that was read.
     pub built: Option<Time>,
+    /// The short commit that its labels name, if its tag names none.
+    pub commit: Option<String>,
     /// Set if its tag names a version that changes the data.
     pub changes_data: bool,
 }
 
 impl Offer {
-    /// Returns its tag, or `moved` for the one that runs.
-    pub fn word(&self) -> &str {
-        if self.level == Level::Digest { "moved" } else { &self.tag }
+    fn new(level: Level, tag: &str, image: String, build: Option<&Build>) -> Self {
+        let commit = build.and_then(|build| build.commit_beside(tag)).map(str::to_owned);
+        Self {
+            level,
+            tag: tag.to_owned(),
+            image,
+            built: build.and_then(|build| build.time),
+            commit,
+            changes_data: false,
+        }
+    }
+
+    /// Returns its tag in short form, or `moved` for the one that runs.
+    pub fn word(&self) -> String {
+        if self.level == Level::Digest { "moved".to_owned() } else { shortened(&self.tag, DIGITS) }
     }
 }
 
@@ -61,6 +81,11 @@ pub struct Outdated {
     pub offer_notes: Vec<String>,
     /// The cheap queries that would show the versions behind a moved tag.
     pub version_queries: Vec<FactQuery>,
+    /// The queries for the dates without which nothing tells its builds apart.
+    pub date_queries: BTreeSet<FactQuery>,
+    pub unread: BTreeSet<Unread>,
+    /// The short commit that the labels of its image name, if its tag names none.
+    pub commit: Option<String>,
     /// Set if a registry has yet to answer.
     pub is_pending: bool,
     /// Set if a registry has failed to, so that something newer may have been missed.
@@ -70,52 +95,101 @@ pub struct Outdated {
     pub base_is_old: Option<bool>,
 }
 
+/// Where something newer may hide.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Unread {
+    /// Dates of commits, which are read on request.
+    Dates,
+    /// The end of a list that is too long.
+    Tags,
+}
+
 /// The newer tags of images, kept while their lists stay the same: a list can have 20,000 tags.
 #[derive(Clone, Debug, Default)]
-pub struct Survey(BTreeMap<String, SurveyedTags>);
+pub struct Survey {
+    images: BTreeMap<String, SurveyedTags>,
+    pub reach: DateReach,
+}
 
 #[derive(Clone, Debug)]
 struct SurveyedTags {
     tags: Arc<Tags>,
     newer: Result<NewerTags, String>,
+    commits: CommitTags,
     /// Found once the tag has moved.
     versions: Option<VersionTags>,
 }
 
-/// Returns the queries for a service that are cheap: its repository's tags, and the digest that its tag names now.
-pub fn queries(service: &Service, facts: &Facts) -> BTreeSet<FactQuery> {
-    let Some(image) = tagged_image(service) else {
+/// Returns the queries for a service that are cheap: its repository's tags, and what its tag names now.
+pub fn queries(service: &Service, world: &World, facts: &Facts) -> BTreeSet<FactQuery> {
+    let Some(image) = tagged_image(service, world) else {
         return BTreeSet::new();
     };
     let head = image.digest.as_ref().map(|_| FactQuery::Digest(image.without_digest().to_owned()));
-    let all = head.into_iter().chain([FactQuery::Tags(image.repository().to_owned())]);
+    let all = head
+        .into_iter()
+        .chain([FactQuery::Tags(image.repository().to_owned())])
+        .chain(Rebuilt::queries(service, world, facts));
     all.filter(|query| !crate::image::registry::is_answered(query, facts)).collect()
 }
 
-fn tagged_image(service: &Service) -> Option<ImageRef> {
-    ImageRef::parse(service.image()).ok().filter(|image| image.tag.is_some() && !image.is_id())
+fn tagged_image(service: &Service, world: &World) -> Option<ImageRef> {
+    ImageRef::parse(service.image())
+        .ok()
+        .filter(|image| image.tag.is_some() && !image.is_id())
+        .or_else(|| local_name(service, world))
+}
+
+fn is_moving_name(image: &ImageRef, facts: &Facts) -> bool {
+    facts.tag_pattern(image).is_none() && !image.tag_or_latest().contains(|letter: char| letter.is_ascii_digit())
+}
+
+/// Says why an image is no offer, if its platforms are known not to fit the nodes of a service.
+fn misfit(subject: Subject<'_>, platforms: Option<&[Platform]>) -> Option<&'static str> {
+    let (service, platforms) = (subject.service, platforms?);
+    let nodes = subject.world.candidates(service);
+    let fits = |node: &&Node| platforms.contains(&node.platform);
+    let needs_all = matches!(service.mode, ServiceMode::Global | ServiceMode::GlobalJob);
+    let loses_node = needs_all && nodes.iter().any(|node| admits(&service.places, node) && !fits(node));
+    (loses_node || !(nodes.is_empty() || nodes.iter().any(fits)))
+        .then_some("is not built for the platform of its nodes")
 }
 
 impl Survey {
+    pub fn reaching(reach: DateReach) -> Self {
+        Self { reach, ..Self::default() }
+    }
+
     /// Returns what is known to be newer than the image of a service.
     pub fn of(&mut self, service: &Service, world: &World, facts: &Facts) -> Outdated {
         let (id, name, text) = (service.id.clone(), service.name.clone(), service.image().to_owned());
-        let mut row = Outdated { service: id, name, built: built(&text, facts), image: text, ..Outdated::default() };
-        let Some(image) = tagged_image(service) else {
+        let mut row = Outdated { service: id, name, image: text, ..Outdated::default() };
+        let Some(image) = tagged_image(service, world) else {
+            row.set_build(Build::of(service.image(), facts).as_ref(), "");
             return Outdated { unknown: Some("the image has no tag".to_owned()), ..row };
         };
-        let rolled_back = RolledBack::of(world, &GroupKey::of(service), service);
-        row.base_is_old = row.built.map(|_| running_image_checks::base_is_old(service.image(), facts));
-        row.is_pending = !queries(service, facts).is_empty();
-        row.note_moved(&image, &rolled_back, facts);
+        row.set_build(Build::of(service.image(), facts).as_ref(), image.tag_or_latest());
+        let rolled_back = &RolledBack::of(world, &GroupKey::of(service), service);
+        let subject = Subject { service, image: &image, rolled_back, world, facts };
+        row.base_is_old = running_image_checks::is_described(service.image(), facts)
+            .then(|| running_image_checks::base_is_old(service.image(), facts));
+        row.is_pending = !queries(service, world, facts).is_empty();
+        if !row.note_rebuilt(subject) {
+            row.note_moved(subject);
+        }
+        let reach = self.reach;
         match facts.tags(image.repository()) {
             Fact::Known { value: tags, .. } => {
                 let surveyed = self.surveyed(&image, tags, facts);
                 row.note_versions(&image, surveyed, facts);
                 match &surveyed.newer {
-                    Ok(newer) => row.note_newer(service, &image, newer, &rolled_back, facts),
+                    _ if surveyed.commits.form.is_some() => row.note_later_commit(subject, &surveyed.commits, reach),
+                    Ok(newer) => row.note_newer(subject, newer),
+                    // What a moving name stands for is all that can be newer.
+                    Err(_) if row.moved.is_some() && is_moving_name(&image, facts) => {}
                     Err(why) => row.unknown = Some(why.clone()),
                 }
+                row.unread.extend(tags.cut.then_some(Unread::Tags));
                 row.notes.extend(tags.cut.then(|| "the registry has more tags than were read".to_owned()));
             }
             Fact::Failed { why, .. } => {
@@ -131,9 +205,10 @@ impl Survey {
         let find = || SurveyedTags {
             tags: tags.clone(),
             newer: NewerTags::of(image, &tags.names, facts.tag_pattern(image)),
+            commits: CommitTags::of(image, &tags.names, facts),
             versions: None,
         };
-        let known = self.0.entry(image.without_digest().to_owned()).or_insert_with(find);
+        let known = self.images.entry(image.without_digest().to_owned()).or_insert_with(find);
         if !Arc::ptr_eq(&known.tags, tags) {
             *known = find();
         }
@@ -142,7 +217,13 @@ impl Survey {
 }
 
 impl Outdated {
-    fn note_moved(&mut self, image: &ImageRef, rolled_back: &RolledBack, facts: &Facts) {
+    fn set_build(&mut self, build: Option<&Build>, tag: &str) {
+        self.built = build.and_then(|build| build.time);
+        self.commit = build.and_then(|build| build.commit_beside(tag)).map(str::to_owned);
+    }
+
+    fn note_moved(&mut self, subject: Subject<'_>) {
+        let Subject { image, rolled_back, facts, .. } = subject;
         let (tag, text) = (image.tag_or_latest(), image.without_digest());
         let Some(running) = &image.digest else {
             return self.notes.push("it runs by tag only: whether the tag has moved is not known".to_owned());
@@ -157,11 +238,19 @@ impl Outdated {
                 if let Some(reversal) = rolled_back.find(image, Some(now)) {
                     return self.notes.push(format!("what `{tag}` names now {}", reversal.describe()));
                 }
-                let (tag, image, built) = (tag.to_owned(), text.to_owned(), built(text, facts));
-                if built.zip(self.built).is_some_and(|(theirs, ours)| theirs < ours) {
-                    return self.notes.push(format!("what `{tag}` names now was built before what runs"));
+                let new = image.pinned(now);
+                self.date_queries.extend(Build::queries([image.text.as_str(), &new], facts));
+                let builds = builds_apart([image.text.as_str(), &new], facts);
+                self.set_build(builds.get(&image.text), tag);
+                let offer = Offer::new(Level::Digest, tag, text.to_owned(), builds.get(&new));
+                if offer.built.zip(self.built).is_some_and(|(theirs, ours)| theirs < ours) {
+                    self.notes.push(format!("what `{tag}` names now was built before what runs"));
+                } else if let Some(why) = misfit(subject, builds.get(&new).and_then(|build| build.platforms.as_deref()))
+                {
+                    self.notes.push(format!("what `{tag}` names now {why}"));
+                } else {
+                    self.offers.push(offer);
                 }
-                self.offers.push(Offer { level: Level::Digest, tag, image, built, changes_data: false });
             }
             Fact::Failed { why, .. } => {
                 self.has_failed |= *why != LookupError::NotFound;
@@ -182,25 +271,27 @@ impl Outdated {
         }
     }
 
-    fn note_newer(
-        &mut self,
-        service: &Service,
-        image: &ImageRef,
-        newer: &NewerTags,
-        rolled_back: &RolledBack,
-        facts: &Facts,
-    ) {
+    fn note_newer(&mut self, subject: Subject<'_>, newer: &NewerTags) {
+        let Subject { service, image, rolled_back, facts, .. } = subject;
         let product = named_product(service, image);
         for level in [Level::Patch, Level::Minor, Level::Major] {
             for (_, tag) in newer.all.iter().filter(|(its, _)| *its == level) {
                 let text = format!("{}:{tag}", image.repository());
-                let built = built(&text, facts);
+                let build = Build::of(&text, facts);
+                let built = build.as_ref().and_then(|build| build.time);
+                let platforms = facts
+                    .image(&text)
+                    .known()
+                    .map(|fact| &fact.platforms)
+                    .or(build.as_ref().map(|build| &build.platforms));
                 if let Some(reversal) = rolled_back
                     .find(&ImageRef { tag: Some(tag.clone()), ..image.clone() }, facts.digest(&text).as_ref())
                 {
                     self.notes.push(format!("{tag} {}", reversal.describe()));
                 } else if built.zip(self.built).is_some_and(|(theirs, ours)| theirs < ours) {
                     self.notes.push(format!("{tag} was built before what runs"));
+                } else if let Some(why) = misfit(subject, platforms.and_then(Option::as_deref)) {
+                    self.notes.push(format!("{tag} {why}"));
                 } else {
                     let changes_data = product.is_some_and(|product| changes_data(product, image, tag));
                     if image.digest.is_some() && image.digest == facts.digest(&text) {
@@ -208,7 +299,7 @@ impl Outdated {
                     } else if !changes_data && product.is_some_and(|product| is_one_way(product, image, tag)) {
                         self.offer_notes.push(format!("{tag} cannot be undone"));
                     }
-                    self.offers.push(Offer { level, tag: tag.clone(), image: text, built, changes_data });
+                    self.offers.push(Offer { changes_data, ..Offer::new(level, tag, text, build.as_ref()) });
                     break;
                 }
             }
@@ -253,6 +344,15 @@ impl Outdated {
         self.offers.iter().rfind(|offer| offer.level <= most && !offer.changes_data)
     }
 
+    /// Returns the queries for the builds of its image and of its offers, where they are not counted as pulls.
+    pub fn build_queries(&self, facts: &Facts) -> BTreeSet<FactQuery> {
+        let offers = self.offers.iter().filter(|offer| offer.level != Level::Digest).map(|offer| offer.image.as_str());
+        let running = Some(self.image.as_str()).filter(|image| image.contains('@'));
+        let mut wants = Build::queries(running.into_iter().chain(offers), facts);
+        wants.extend(self.date_queries.iter().cloned());
+        wants
+    }
+
     /// Returns the queries for the build times of its image and of these offers, and for its base image. More can follow an answer.
     pub fn detail_queries<'a>(&'a self, offers: impl Iterator<Item = &'a Offer>, facts: &Facts) -> BTreeSet<FactQuery> {
         let mut wants = running_image_checks::wants_of(&self.image, facts);
@@ -268,12 +368,22 @@ impl Outdated {
     }
 }
 
+/// Describes a build after the name of its image: ` (commit 1360f43, built 2h ago)`; empty if nothing is known.
+pub fn describe_build(commit: Option<&str>, built: Option<Time>, now: Time) -> String {
+    let commit = commit.map(|commit| format!("commit {commit}"));
+    let parts: Vec<String> =
+        commit.into_iter().chain(built.map(|at| format!("built {} ago", age(now.since(at))))).collect();
+    if parts.is_empty() { String::new() } else { format!(" ({})", parts.join(", ")) }
+}
+
 /// Counts the services by what is known of them.
 pub fn summary(rows: &[Outdated]) -> String {
     let (updatable, others): (Vec<&Outdated>, Vec<&Outdated>) = rows.iter().partition(|row| !row.offers.is_empty());
     let pending = others.iter().filter(|row| row.is_pending).count();
-    let unchecked =
-        others.iter().filter(|row| !row.is_pending && (row.unknown.is_some() || row.moved.is_none())).count();
+    let unchecked = others
+        .iter()
+        .filter(|row| !row.is_pending && (row.unknown.is_some() || row.moved.is_none() || !row.unread.is_empty()))
+        .count();
     let mut parts = vec![format!(
         "{} of {} can be updated",
         updatable.len(),

@@ -19,13 +19,15 @@ pub enum Level {
     Patch,
     Minor,
     Major,
+    /// Another commit that was built later. It may be of another branch, so no `--update` takes it.
+    Commit,
 }
 
 impl Level {
-    pub const ALL: [Self; 4] = [Self::Digest, Self::Patch, Self::Minor, Self::Major];
+    pub const ALL: [Self; 5] = [Self::Digest, Self::Patch, Self::Minor, Self::Major, Self::Commit];
 
     pub fn label(self) -> &'static str {
-        ["digest", "patch", "minor", "major"][self as usize]
+        ["digest", "patch", "minor", "major", "commit"][self as usize]
     }
 
     /// Returns the level of a change in this number of a version.

@@ -17,10 +17,10 @@ use std::collections::BTreeMap;
 
 use base64::Engine as _;
 pub(super) use difference::changes;
-use pinnace_core::plan::{Hotfix, ObjectStep, Proposal, ProposedService, Resource, ServiceFate, Step};
-use pinnace_core::reference::digest_of;
+use pinnace_core::plan::{Hotfix, ObjectStep, Proposal, ProposedService, Rebuilt, Resource, ServiceFate, Step};
+use pinnace_core::reference::{ImageRef, digest_of};
 use pinnace_core::swarm::id::ServiceId;
-use pinnace_core::swarm::{CPU_LIMIT, IMAGE, MEMORY_LIMIT, REPLICAS, STACK, Service};
+use pinnace_core::swarm::{CPU_LIMIT, IMAGE, MEMORY_LIMIT, REPLICAS, STACK, STACK_IMAGE_LABEL, Service};
 use pinnace_core::text::hash::sorted_hash;
 use pinnace_core::text::problem::Problem;
 pub use release::NotRestorable;
@@ -88,11 +88,15 @@ impl Docker {
             let mut emptied = Vec::new();
             if let Some(now) = &now {
                 corrections::keep_unchanged(&mut spec, now, command.resolve_image != "never");
+            }
+            let (is_local, rebuilt) = Box::pin(self.follow_local_build(&mut spec, now.as_ref())).await?;
+            if let Some(now) = &now {
                 self.force_if_needed(&mut spec, now).await?;
                 emptied = command.input.emptied(member, &now.spec, &spec);
             }
             proposal.refusals.extend(refusals::of_service(&spec, has_ingress).map(|refusal| (name.clone(), refusal)));
-            let image = posted.pointer(IMAGE).and_then(Value::as_str).filter(|image| digest_of(image).is_none());
+            let image =
+                posted.pointer(IMAGE).and_then(Value::as_str).filter(|image| digest_of(image).is_none() && !is_local);
             let login = login.clone().filter(has_credentials);
             proposal.services.push(ProposedService {
                 names_replicas: posted.pointer(REPLICAS).is_some(),
@@ -104,12 +108,45 @@ impl Docker {
                     .map(|used| format!("{}_{used}", command.stack))
                     .collect(),
                 emptied,
+                rebuilt,
                 failed_lookup: image.and_then(|image| writes.failed_lookups.get(image)).copied(),
                 ..self.propose(now.as_ref(), spec)?
             });
             self.held().logins.extend(login.map(|login| (name.clone(), login)));
         }
         Ok(proposal)
+    }
+
+    /// Gives a spec the id of its image, if its only node has built that again. Returns whether the node has built it at all, too.
+    async fn follow_local_build(
+        &self,
+        spec: &mut Value,
+        now: Option<&ServiceRevision>,
+    ) -> Result<(bool, Option<Rebuilt>), DockerError> {
+        let text = |path| spec.pointer(path).and_then(Value::as_str).unwrap_or_default();
+        let name = ImageRef::parse(text(STACK_IMAGE_LABEL))
+            .ok()
+            .filter(|name| !name.is_id() && digest_of(text(IMAGE)).is_none());
+        let Some(name) = name else { return Ok((false, None)) };
+        let Some(local) = self.built_for(&self.decode(now, spec)?, &name).await? else { return Ok((false, None)) };
+        let Some(now) = now.filter(|now| {
+            now.service.image() == text(IMAGE) || now.spec.pointer(STACK_IMAGE_LABEL) == spec.pointer(STACK_IMAGE_LABEL)
+        }) else {
+            return Ok((true, None));
+        };
+        let rebuilt = self.rebuilt(&now.service, &name, &local).await?;
+        if let Some(rebuilt) = &rebuilt {
+            set(spec, IMAGE, Some(json!(rebuilt.id)));
+        }
+        Ok((true, rebuilt))
+    }
+
+    /// Until a service is created, its name stands for its id.
+    fn decode(&self, now: Option<&ServiceRevision>, spec: &Value) -> Result<Service, DockerError> {
+        let id = now.map(|now| now.service.id.as_str()).or(spec["Name"].as_str());
+        let raw = serde_json::value::to_raw_value(&json!({ "ID": id, "Spec": spec })).ok();
+        let read = raw.and_then(|raw| json_decoder::service(&raw, self.clock_offset()));
+        read.ok_or_else(|| DockerError::bad("reading a proposed spec", "it is not a service"))
     }
 
     /// Proposes edits of a service, in their order.
@@ -132,11 +169,7 @@ impl Docker {
             spec.pointer(REPLICAS) == Some(&json!(0)) && spec["TaskTemplate"]["RestartPolicy"]["Condition"] == "none";
         let rewrite =
             now.and_then(|now| rewrite::between(&now.spec, &mut spec, is_parked || now.service.has_scheduler()));
-        // Until it is created, its name stands for its id.
-        let id = now.map(|now| now.service.id.as_str()).or(spec["Name"].as_str());
-        let raw = serde_json::value::to_raw_value(&json!({ "ID": id, "Spec": spec })).ok();
-        let read = raw.and_then(|raw| json_decoder::service(&raw, self.clock_offset()));
-        let read = read.ok_or_else(|| DockerError::bad("reading a proposed spec", "it is not a service"))?;
+        let read = self.decode(now, &spec)?;
         let (after, fate) = match (now, rewrite) {
             (None, _) => (read, ServiceFate::Created(creation_hash(&spec))),
             (Some(now), None) => (now.service.clone(), ServiceFate::Unchanged),
@@ -159,6 +192,7 @@ impl Docker {
             depends_on: Vec::new(),
             emptied: Vec::new(),
             failed_lookup: None,
+            rebuilt: None,
         };
         self.held().add(&proposed.after.name, now.map(|now| now.spec.clone()), spec);
         Ok(proposed)

@@ -77,6 +77,11 @@ impl SpecEditor for ImageStep {
         let Ok(image) = ImageRef::parse(&self.to.image) else { return Ok(None) };
         let fact = service::look_up(&run.cluster, &image).await;
         let Some(why) = fact.failed() else { return Ok(None) };
+        if image.digest.is_none()
+            && matches!(run.cluster.docker.local_image(&image.text).await, Ok(Some(local)) if local.is_built_here)
+        {
+            return Ok(None);
+        }
         let refusal = refusal(&image, why);
         // The operator's credentials are not those of the nodes: they matter only if they are sent with the update.
         let is_ours = why.concerns_login() && self.credentials == CredentialOrigin::Operator;
@@ -153,8 +158,13 @@ impl SpecEditor for ImageStep {
         if seen.revision.fields(watch.turn) == EditedFieldsState::Target {
             seen.revision.service.view_rollback_as_update();
         }
-        let aim =
-            Aim { image: self.toward(direction), scaling: None, since: memory.service.since(seen.rollout_start()) };
+        let replaced_id =
+            self.replaced_id().filter(|id| direction == Direction::Back && *id == seen.revision.service.image());
+        let aim = Aim {
+            image: replaced_id.unwrap_or(self.toward(direction)),
+            scaling: None,
+            since: memory.service.since(seen.rollout_start()),
+        };
         memory.service.excuse_crashes(run, watch, &seen, aim).await;
         let excused = memory.service.excused.crash.clone();
         let look = memory.service.take_in(watch, &seen, aim);
@@ -182,6 +192,7 @@ impl SpecEditor for ImageStep {
         }
         let end = memory.service.follow(run, watch, &seen, verdict).await?;
         if let (WatchEnd::Converged, Direction::Back, Some(rewrite)) = (&end, direction, &self.rewrite)
+            && replaced_id.is_none()
             && !seen.revision.has_labels_from_before(rewrite)
         {
             watch.note(run, "it keeps its new labels: the engine has no copy of the earlier ones".to_owned());

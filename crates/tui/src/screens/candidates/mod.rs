@@ -2,12 +2,16 @@
 
 mod view;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use pinnace_core::history;
-use pinnace_core::history::{EngineCopy, Pullable, RollbackCandidate, revision_list, wants_of};
-use pinnace_core::image::registry::FactQuery;
+use pinnace_core::history::{
+    CandidateSource, EngineCopy, Pullable, RollbackCandidate, newest_first, revision_list, wants_of,
+};
+use pinnace_core::image::registry::{Build, FactQuery, builds_apart};
 use pinnace_core::plan::{Goal, RollbackChoice, Scope};
+use pinnace_core::reference::commit::commit_in;
+use pinnace_core::reference::{Digest, ImageRef};
 use pinnace_core::swarm::id::ServiceId;
 use pinnace_core::swarm::{GroupKey, Service};
 use pinnace_core::text::sanitize::clean;
@@ -38,6 +42,9 @@ pub struct CandidatesState {
     pub group: GroupKey,
     /// The candidates, newest first; rebuilt after every change of the data they come from.
     pub rows: Vec<RollbackCandidate>,
+    /// The builds of the rows, by their images.
+    pub builds: BTreeMap<String, Build>,
+    date_queries: BTreeSet<FactQuery>,
     /// The target of the chosen row; it stays chosen while rows are added or removed.
     pub chosen: Option<String>,
     /// The first line shown.
@@ -48,7 +55,8 @@ impl CandidatesState {
     /// Builds the list from what is known now.
     pub fn new(cluster: ClusterId, one: &ClusterState, group: GroupKey, service: &Service) -> Self {
         let (id, name) = (service.id.clone(), service.name.clone());
-        let mut screen = Self { cluster, service: id, name, group, rows: Vec::new(), chosen: None, top: 0 };
+        let (rows, builds, date_queries) = Default::default();
+        let mut screen = Self { cluster, service: id, name, group, rows, builds, date_queries, chosen: None, top: 0 };
         screen.look(one);
         screen
     }
@@ -57,7 +65,9 @@ impl CandidatesState {
     pub fn look(&mut self, one: &ClusterState) {
         if let Some(service) = one.world.services.get(&self.service) {
             let now = one.world.heard.unwrap_or_default();
-            self.rows = revision_list(&one.world, &self.group, service, &one.facts, now);
+            self.rows = newest_first(revision_list(&one.world, &self.group, service, &one.facts, now));
+            self.builds = builds_apart(self.rows.iter().map(|row| row.places.image.as_str()), &one.facts);
+            self.date_queries = history::date_queries(service, &one.facts);
         }
     }
 
@@ -94,6 +104,11 @@ fn other_revision(row: &RollbackCandidate) -> Option<&str> {
     row.copy.revision().filter(|revision| revision.has_other_parts).map(|revision| revision.id.as_str())
 }
 
+fn is_spared(one: &ClusterState, row: &RollbackCandidate) -> bool {
+    let Ok(image) = ImageRef::parse(&row.places.image) else { return false };
+    commit_in(image.tag_or_latest()).is_some() && !one.facts.reads_dates(&image.host)
+}
+
 /// Returns what a rollback to a row names: a revision, else the image.
 fn target(row: &RollbackCandidate) -> &str {
     other_revision(row).unwrap_or(&row.places.image)
@@ -117,6 +132,7 @@ pub fn pullable(one: &ClusterState, row: &RollbackCandidate) -> (&'static str, P
     let word = match known {
         Pullable::Yes => "available",
         Pullable::Gone => "not found",
+        Pullable::Unknown(_) if Digest::parse(&row.places.image).is_some() => "local",
         Pullable::Unknown(_) => "no answer",
         Pullable::Pending => "…",
     };
@@ -244,7 +260,12 @@ impl Screen for CandidatesState {
         let mut wants = history::queries(&one.world, &self.group, service, &one.facts);
         let page = page(model);
         let shown = self.rows.iter().skip(self.scroll(page).top).take(page);
-        wants.extend(shown.flat_map(|row| wants_of(row, &one.facts)));
+        // A commit that the service never had costs no pull for being listed.
+        let is_asked = |row: &&RollbackCandidate| {
+            row.source != CandidateSource::Registry || !is_spared(one, row) || Some(*row) == self.choice()
+        };
+        wants.extend(shown.filter(is_asked).flat_map(|row| wants_of(row, &one.facts)));
+        wants.extend(self.date_queries.iter().cloned());
         wants
     }
 

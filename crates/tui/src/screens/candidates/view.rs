@@ -31,7 +31,7 @@ pub fn view(frame: &mut Frame<'_>, area: Rect, model: &Model, screen: &Candidate
     let parts = layout::earlier(area);
     let one = &model.clusters[screen.cluster];
     let room = usize::from(area.width).saturating_sub(1);
-    let table = TableColumns::new(room, columns(one, model, room, &screen.rows));
+    let table = TableColumns::new(room, columns(one, model, room, screen));
     let top = parts.summary;
     draw(frame, top, 0, &summary(one, model, room, screen));
     draw(frame, top, 1, &table.heading(model.theme()));
@@ -96,15 +96,18 @@ fn columns<'a>(
     one: &'a ClusterState,
     model: &'a Model,
     room: usize,
-    rows: &[RollbackCandidate],
+    screen: &'a CandidatesState,
 ) -> Vec<Column<'a, RollbackCandidate>> {
     const DIGEST_FROM: usize = 70;
     const NODES_FROM: usize = 100;
+    let rows = &screen.rows;
     let digest = if room >= DIGEST_FROM { 10 } else { 0 };
     let (fared, registry) = (17, 11);
     // The lines below the list name the nodes of the chosen image as well.
     let nodes = if room < NODES_FROM { 0 } else { 24 };
-    let most = room.saturating_sub(2 + digest + 6 + fared + registry + nodes).max(8);
+    let has_dates = screen.builds.values().any(|build| build.time.is_some());
+    let dates = if has_dates { 6 } else { 0 };
+    let most = room.saturating_sub(2 + digest + dates + 6 + fared + registry + nodes).max(8);
     let path = |row: &RollbackCandidate| ImageRef::parse(&row.places.image).ok().map(|image| image.path);
     let named = rows.iter().any(|row| path(row) != rows.first().and_then(path));
     let longest = rows.iter().map(|row| width(&name(row, named)) + 2).max().unwrap_or(8);
@@ -112,8 +115,19 @@ fn columns<'a>(
         let role = if row.fared.has_failed() { StyleRole::Failing } else { StyleRole::Text };
         pen.column(role, &left_middle(&name(row, named), cells - 1), cells);
     });
-    let digest = Column::left("DIGEST", 9, |pen, row: &RollbackCandidate, cells| {
-        pen.column(StyleRole::Dim, row.digest.as_ref().map_or("tag only", |digest| digest.short()), cells);
+    let commit = |row: &RollbackCandidate| {
+        let tag = ImageRef::parse(&row.places.image).ok()?.tag.unwrap_or_default();
+        row.build(&screen.builds)?.commit_beside(&tag)
+    };
+    let has_commits = rows.iter().any(|row| commit(row).is_some());
+    let digest =
+        Column::left(if has_commits { "COMMIT" } else { "DIGEST" }, 9, move |pen, row: &RollbackCandidate, cells| {
+            let digest = row.digest.as_ref().map_or("tag only", |digest| digest.short());
+            pen.column(StyleRole::Dim, if has_commits { commit(row).unwrap_or_default() } else { digest }, cells);
+        });
+    let built = Column::right("BUILT", 6, |row: &RollbackCandidate| {
+        let time = row.build(&screen.builds).and_then(|build| build.time);
+        (StyleRole::Dim, time.map(|at| age(model.now.since(at))).unwrap_or_default())
     });
     let last = Column::right("LAST", 5, |row: &RollbackCandidate| {
         let last = match row.last {
@@ -154,9 +168,25 @@ fn columns<'a>(
             let role = if row.copy.revision().is_some() { StyleRole::Text } else { StyleRole::Dim };
             pen.put(role, row.copy.describe());
         });
-        return vec![image.after(2), id.from(NODES_FROM), last, fared.after(2), registry, difference];
+        return vec![
+            image.after(2),
+            id.from(NODES_FROM),
+            built.from(if has_dates { NODES_FROM } else { usize::MAX }),
+            last,
+            fared.after(2),
+            registry,
+            difference,
+        ];
     }
-    vec![image.after(2), digest.after(1).from(DIGEST_FROM), last, fared.after(2), registry, ran_on.from(NODES_FROM)]
+    vec![
+        image.after(2),
+        digest.after(1).from(DIGEST_FROM),
+        built.from(if has_dates { 0 } else { usize::MAX }),
+        last,
+        fared.after(2),
+        registry,
+        ran_on.from(NODES_FROM),
+    ]
 }
 
 /// Returns whether rows differ in more than their images. Their difference is then worth more than digests and nodes, which the

@@ -6,12 +6,14 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use pinnace_core::history::RolledBack;
 use pinnace_core::image::registry::FactQuery;
+use pinnace_core::image::registry::tags::DateReach;
 use pinnace_core::plan::Scope;
-use pinnace_core::report::updates::{self, Level, Offer, Outdated, Survey};
+use pinnace_core::reference::without_digest;
+use pinnace_core::report::updates::{self, Level, Offer, Outdated, Survey, describe_build};
 use pinnace_core::swarm::GroupKey;
 use pinnace_core::swarm::id::ServiceId;
 use pinnace_core::text::sanitize::clean;
-use pinnace_core::time::{Time, age};
+use pinnace_core::time::Time;
 use ratatui::Frame;
 use ratatui::layout::Rect;
 
@@ -40,6 +42,8 @@ pub struct OutdatedState {
     summary: String,
     /// The queries for all services. Until the records among them are read, an offer may be one that was rolled back.
     wants: BTreeSet<FactQuery>,
+    /// The queries for the dates of commits and moved tags.
+    dates: BTreeSet<FactQuery>,
     /// The service under the cursor, once the operator has moved it.
     cursor: Option<ServiceId>,
     top: usize,
@@ -54,8 +58,8 @@ fn page(model: &Model) -> usize {
 
 impl OutdatedState {
     pub(crate) fn new(model: &Model, cluster: ClusterId) -> Self {
-        let (survey, rows, summary, wants, levels, marks) = Default::default();
-        let mut screen = Self { cluster, survey, rows, summary, wants, cursor: None, top: 0, levels, marks };
+        let (survey, rows, summary, wants, dates, levels, marks) = Default::default();
+        let mut screen = Self { cluster, survey, rows, summary, wants, dates, cursor: None, top: 0, levels, marks };
         screen.look(model);
         screen
     }
@@ -63,10 +67,11 @@ impl OutdatedState {
     fn look(&mut self, model: &Model) {
         let (world, facts) = (&model.clusters[self.cluster].world, &model.clusters[self.cluster].facts);
         let services = || world.groups().flat_map(|(group, _)| world.members(group));
-        self.wants = services().flat_map(|service| updates::queries(service, facts)).collect();
+        self.wants = services().flat_map(|service| updates::queries(service, world, facts)).collect();
         self.wants.extend(world.groups().flat_map(|(group, _)| RolledBack::queries(world, group)));
         self.rows = services().map(|service| self.survey.of(service, world, facts)).collect();
         self.summary = updates::summary(&self.rows);
+        self.dates = self.rows.iter_mut().flat_map(|row| std::mem::take(&mut row.date_queries)).collect();
         self.rows.retain(Outdated::has_news);
         self.rows.sort_by_key(|row| row.offers.is_empty());
         let offered: BTreeSet<&ServiceId> =
@@ -128,9 +133,11 @@ impl OutdatedState {
     /// Returns all that is known of the selected row, in lines.
     fn about(&self, now: Time) -> Vec<String> {
         let Some(row) = self.row() else { return Vec::new() };
-        let built = |at: Option<Time>| at.map(|at| format!(", built {} ago", age(now.since(at)))).unwrap_or_default();
-        let offer = self.chosen(row).map(|offer| format!("takes {}{}", offer.image, built(offer.built)));
-        let runs = format!("runs  {}{}", row.image.split('@').next().unwrap_or_default(), built(row.built));
+        let offer = self
+            .chosen(row)
+            .map(|offer| format!("takes {}{}", offer.image, describe_build(offer.commit.as_deref(), offer.built, now)));
+        let runs =
+            format!("runs  {}{}", without_digest(&row.image), describe_build(row.commit.as_deref(), row.built, now));
         [runs].into_iter().chain(offer).chain(row.remarks()).map(|line| clean(&line)).collect()
     }
 
@@ -236,6 +243,7 @@ impl Screen for OutdatedState {
     }
 
     fn refresh(&mut self, model: &Model) {
+        self.survey.reach = DateReach::All;
         self.look(model);
     }
 
@@ -245,7 +253,13 @@ impl Screen for OutdatedState {
         // The first row changes while answers come in, and each look at one costs pulls.
         let selected = self.row().filter(|_| self.cursor.is_some() || self.wants.is_empty());
         let versions = selected.into_iter().flat_map(|row| &row.version_queries);
-        self.wants.iter().chain(versions).cloned().chain(selected.into_iter().flat_map(details)).collect()
+        self.wants
+            .iter()
+            .chain(&self.dates)
+            .chain(versions)
+            .cloned()
+            .chain(selected.into_iter().flat_map(details))
+            .collect()
     }
 
     fn click(&mut self, model: &mut Model, column: u16, row: u16) -> Option<Click> {

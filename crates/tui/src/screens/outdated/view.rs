@@ -10,6 +10,7 @@ use pinnace_core::reference::ImageRef;
 use pinnace_core::report::updates::{Level, Outdated};
 use pinnace_core::swarm::{GroupKey, is_postgres, member_of};
 use pinnace_core::text::sanitize::clean;
+use pinnace_core::time::{Time, age};
 use pinnace_core::world::World;
 use ratatui::Frame;
 use ratatui::layout::Rect;
@@ -28,8 +29,13 @@ pub(super) fn view(frame: &mut Frame<'_>, area: Rect, model: &Model, screen: &Ou
     draw(frame, parts.summary, 0, &plain_line(model.theme(), room, 1, StyleRole::Text, &screen.summary));
     let page = usize::from(parts.list.height);
     let top = screen.first_shown(page);
-    let shown: Vec<_> =
-        screen.rows.iter().skip(top).take(page).map(|row| (row, cells(model.world(), screen, row))).collect();
+    let shown: Vec<_> = screen
+        .rows
+        .iter()
+        .skip(top)
+        .take(page)
+        .map(|row| (row, cells(model.world(), screen, row, model.now)))
+        .collect();
     let widths = widths(shown.iter().map(|(_, cells)| cells.as_slice()), room.saturating_sub(3));
     let line = |mark: &str, cells: &[(StyleRole, String)]| {
         let mut pen = LineBuilder::new(model.theme(), room);
@@ -67,17 +73,29 @@ fn name(world: &World, row: &Outdated) -> String {
     clean(instance.map_or_else(|| row.name.clone(), placed).trim_end())
 }
 
-fn cells(world: &World, screen: &OutdatedState, row: &Outdated) -> Vec<(StyleRole, String)> {
+fn cells(world: &World, screen: &OutdatedState, row: &Outdated, now: Time) -> Vec<(StyleRole, String)> {
     let runs = ImageRef::parse(&row.image).map_or_else(|_| row.image.clone(), |image| image.short(false));
-    let offers = Level::ALL.map(|level| {
-        let Some(offer) = row.offer(level) else { return (StyleRole::Dim, String::new()) };
+    // A later commit stands where a moved tag would.
+    let by_tag = screen
+        .chosen(row)
+        .filter(|offer| offer.level == Level::Digest)
+        .or(row.offer(Level::Commit))
+        .or(row.offer(Level::Digest));
+    let offers = [by_tag, row.offer(Level::Patch), row.offer(Level::Minor), row.offer(Level::Major)].map(|offer| {
+        let Some(offer) = offer else { return (StyleRole::Dim, String::new()) };
         let is_chosen = screen.chosen(row) == Some(offer);
         let role = match (offer.changes_data, is_chosen) {
             (true, _) => StyleRole::Warning,
             (_, true) => StyleRole::Added,
             _ => StyleRole::Text,
         };
-        (role, if is_chosen { format!("[{}]", clean(offer.word())) } else { format!(" {}", clean(offer.word())) })
+        let built = offer
+            .built
+            .filter(|_| Some(offer) == by_tag)
+            .map(|at| format!(" {}", age(now.since(at))))
+            .unwrap_or_default();
+        let word = clean(&offer.word()) + &built;
+        (role, if is_chosen { format!("[{word}]") } else { format!(" {word}") })
     });
     [(StyleRole::Text, name(world, row)), (StyleRole::Dim, clean(&runs))].into_iter().chain(offers).collect()
 }

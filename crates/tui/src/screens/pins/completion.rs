@@ -11,12 +11,12 @@ use pinnace_core::reference::ImageRef;
 
 use self::token::PinImageValue;
 use crate::action::Action;
+use crate::layout;
 use crate::model::Model;
 use crate::screens::pins::text::EditedPins;
 use crate::screens::pins::{PinsState, edit};
 use crate::widgets::tag_list::covered_services::CoveredServices;
 use crate::widgets::tag_list::{CompletionState, KEYWORD};
-use crate::{layout, motion};
 
 /// Returns the number of entries that fit on the screen.
 pub fn rows(model: &Model) -> usize {
@@ -160,10 +160,7 @@ pub(crate) fn run(model: &mut Model, screen: &mut PinsState, action: Action) -> 
         Action::Back => screen.complete = None,
         // A list that is opened again is loaded again.
         Action::Complete => open(model, screen),
-        _ => {
-            let Some(at) = motion::moved(action, list.index(), list.found.len(), page) else { return false };
-            list.chosen = list.found.get(at).map(|pick| list.text(*pick).to_owned());
-        }
+        _ => return list.go(action, page),
     }
     true
 }
@@ -171,8 +168,7 @@ pub(crate) fn run(model: &mut Model, screen: &mut PinsState, action: Action) -> 
 /// Inserts the chosen image and closes the list; the rest of the line stays.
 fn take(model: &Model, screen: &mut PinsState) {
     let Some(list) = screen.complete.take() else { return };
-    let Some(pick) = list.found.get(list.index()) else { return };
-    let value = list.text(*pick).to_owned();
+    let Some(value) = list.choice() else { return };
     let Some(text) = screen.typed_text() else { return };
     let Some(spot) = under_cursor(text) else { return };
     let line = text.editor.cursor().0;

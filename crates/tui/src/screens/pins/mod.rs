@@ -13,6 +13,7 @@ use std::time::Duration;
 
 use pinnace_core::finding::Severity;
 use pinnace_core::image::registry::FactQuery;
+use pinnace_core::image::registry::tags::DateReach;
 use pinnace_core::pins::{MANIFEST, PinScope};
 use pinnace_core::plan::{Goal, Scope};
 use pinnace_core::swarm::id::ServiceId;
@@ -276,7 +277,7 @@ impl Screen for PinsState {
             {
                 Err(Unavailable::NotHere)
             }
-            Action::Revert if !text.is_edited() => Err(Unavailable::NotEdited),
+            Action::Revert if !text.is_edited() && text.refreshed.is_empty() => Err(Unavailable::NotEdited),
             Action::Complete | Action::SelectTag if self.mode != PinsMode::Editing => Err(Unavailable::NotHere),
             Action::Complete if under_cursor(text).is_none() && on_cursor_line(text).is_none() => {
                 Err(Unavailable::NoImage)
@@ -307,7 +308,10 @@ impl Screen for PinsState {
             Action::Plan => {
                 self.save_draft(effects);
                 if let Some(text) = &self.text {
-                    let goal = Goal::Pins { group: self.group.clone(), text: text.editor.text(), set: BTreeSet::new() };
+                    let world = &model.clusters[self.cluster].world;
+                    let set = text.refreshed.iter().flat_map(|key| pinning::synonyms(world, &self.group, key));
+                    let set = set.filter(|key| text.doc.pins.contains_key(key)).collect();
+                    let goal = Goal::Pins { group: self.group.clone(), text: text.editor.text(), set };
                     return ActionOutcome::Then(Intent::plan(self.cluster, goal));
                 }
             }
@@ -360,6 +364,11 @@ impl Screen for PinsState {
             Some(text) if self.mode == PinsMode::Table => table::view::view(frame, model, &self.table, text),
             _ => view::view(frame, area, model, self),
         }
+    }
+
+    fn refresh(&mut self, _: &Model) {
+        self.table.read_all_dates();
+        self.complete.iter_mut().for_each(|list| list.reach = DateReach::All);
     }
 
     fn footer_place(&self, _: &Model, action: Action, is_possible: bool) -> FooterPlace {
@@ -638,6 +647,7 @@ fn revert(model: &mut Model, screen: &mut PinsState, effects: &mut Vec<Effect>) 
     text.editor.replace(&text.start.clone());
     text.editor.jump(cursor.0, cursor.1);
     text.from_draft = None;
+    text.refreshed.clear();
     flush(screen, effects);
     model.say(Severity::Info, "draft deleted; the text is the pins in force again", "");
 }

@@ -85,6 +85,8 @@ pub struct EditedPins {
     pub(crate) has_news: bool,
     /// The number of checks so far.
     pub(crate) checks: usize,
+    /// The pins that are to take the new build of their tag, which their text does not show.
+    pub(crate) refreshed: BTreeSet<PinScope>,
 }
 
 impl EditedPins {
@@ -201,6 +203,8 @@ impl EditedPins {
         if std::mem::take(&mut self.has_news) || self.judged.is_none() {
             self.checks += 1;
             let (world, facts) = (&cluster.world, &cluster.facts);
+            let whole = pinning::whole_commits(group, &self.doc, world, facts);
+            self.doc.pins.extend(whole);
             self.placed = check::document(group, &self.doc, world, facts);
             let running = check::running_image_checks::check(group, &self.in_force, world, facts);
             let mut first_covered = BTreeMap::new();

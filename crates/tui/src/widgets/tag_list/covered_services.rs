@@ -5,11 +5,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use pinnace_core::history;
 use pinnace_core::history::returned::{RollbackDecision, rolled_back_images};
 use pinnace_core::history::{evidence, failed_here};
-use pinnace_core::image::registry::tags::{self, CandidateInput, ProposalInput, ProposedImage, TagCandidate};
-use pinnace_core::image::registry::{FactQuery, POSTGRES, VersionManifest};
+use pinnace_core::image::registry::tags::{
+    self, CandidateInput, CommitTags, ProposalInput, ProposedImage, TagCandidate,
+};
+use pinnace_core::image::registry::{Build, FactQuery, POSTGRES, VersionManifest};
 use pinnace_core::pins::{PinDoc, PinScope, covers};
 use pinnace_core::plan::Step;
 use pinnace_core::reference::ImageRef;
+use pinnace_core::reference::commit::digits_apart;
 use pinnace_core::swarm::{GroupKey, Service, is_postgres};
 use pinnace_core::timeline::RunVerdict;
 
@@ -143,5 +146,16 @@ impl<'a> CoveredServices<'a> {
             facts: &cluster.facts,
         });
         list.rolled_back = self.rolled_back(cluster, &list.all);
+        list.is_complete = names.is_some_and(|tags| !tags.cut);
+        list.digits = digits_apart(list.all.iter().map(|image| image.tag.as_str()));
+
+        let facts = &cluster.facts;
+        let running = self.runs.iter().find(|image| image.repository() == repository).zip(names);
+        let commits = running.map(|(image, tags)| CommitTags::of(image, &tags.names, facts)).unwrap_or_default();
+        let is_local = facts.is_listed_locally(repository);
+        let known = list.all.iter().filter(|image| image.here.is_some() || is_local);
+        list.date_queries = Build::queries(known.map(|image| image.text.as_str()), facts);
+        list.date_queries.extend(commits.queries(list.reach, facts));
+        list.coverage = commits.coverage(facts);
     }
 }

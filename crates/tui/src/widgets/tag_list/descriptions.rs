@@ -1,8 +1,9 @@
 //! The texts of the completion list.
 
-use pinnace_core::image::registry::tags::{ImageRunState, TagCandidate};
+use pinnace_core::image::registry::tags::{DateReach, ImageRunState, TagCandidate};
 use pinnace_core::image::registry::{Fact, LookupError, Stability, VersionManifestOrigin};
 use pinnace_core::reference::ImageRef;
+use pinnace_core::reference::commit::commit_in;
 use pinnace_core::text::problem::Problem;
 use pinnace_core::text::sanitize::clean;
 use pinnace_core::time::age;
@@ -23,7 +24,8 @@ pub fn title(cluster: &ClusterState, list: &CompletionState) -> String {
         Fact::Unknown | Fact::Pending => " · asking …".to_owned(),
         Fact::Failed { .. } => " · tags not known".to_owned(),
     };
-    format!("{repository}{count}")
+    let coverage = list.coverage.map(|coverage| format!(" · {}", coverage.describe())).unwrap_or_default();
+    format!("{repository}{count}{coverage}")
 }
 
 /// Returns the reasons why the list is incomplete; empty if nothing is missing.
@@ -59,7 +61,7 @@ fn tags(model: &Model, cluster: &ClusterState, list: &CompletionState) -> Option
         Fact::Known { value, .. } if value.names.is_empty() => {
             return Some(problem(&format!("`{path}` has no tags"), ""));
         }
-        Fact::Known { .. } => return Some(problem("no tag contains these letters in this order", "")),
+        Fact::Known { .. } => return Some(problem("no tag matches", "")),
     };
     let text = match why {
         LookupError::Other(cause) => format!("{host} does not list the tags: {cause}"),
@@ -121,9 +123,29 @@ pub fn marks(image: &TagCandidate) -> String {
     proposed.into_iter().chain(here).collect::<Vec<_>>().join(" · ")
 }
 
-/// Returns a word for how constant an image's tag is: `floating` or `immutable`.
+/// Returns a word for the kind of an image's tag.
 pub fn constancy(image: &TagCandidate) -> &'static str {
-    if image.constancy.floats() { "floating" } else { "versioned" }
+    match commit_in(&image.tag) {
+        Some(_) => "commit",
+        None if image.constancy.floats() => "floating",
+        None => "versioned",
+    }
+}
+
+/// Says how to get the dates that are missing, once no more are being read.
+pub fn unread(model: &Model, cluster: &ClusterState, list: &CompletionState) -> Option<String> {
+    let coverage = list.coverage.filter(|_| list.date_queries.is_empty())?;
+    let host = ImageRef::parse(list.repository.as_ref()?).ok()?.host;
+    let why = if cluster.facts.is_exhausted(&host) {
+        format!("{host} is rate-limiting requests")
+    } else if cluster.facts.allowance(&host).is_some() {
+        format!("{host} counts each as a pull")
+    } else if cluster.facts.reads_dates(&host) && list.reach != DateReach::All {
+        format!("{} reads them", model.config.keymap.keys_for(KeyContext::Palette, Action::Refresh)?)
+    } else {
+        return None;
+    };
+    Some(clean(&format!("{} have no date yet: {why}", coverage.listed - coverage.read)))
 }
 
 /// Describes the details of an entry that its columns do not show.

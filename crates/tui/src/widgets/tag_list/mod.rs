@@ -10,11 +10,14 @@ pub(crate) mod view;
 use std::collections::{BTreeMap, BTreeSet};
 
 use pinnace_core::history::returned::RollbackDecision;
-use pinnace_core::image::registry::tags::{self, ProposedImage, TagCandidate};
+use pinnace_core::image::registry::tags::{self, Coverage, DateReach, ProposedImage, TagCandidate};
 use pinnace_core::image::registry::{Fact, FactQuery};
+use pinnace_core::image::typed_tag::similar_tag;
 use pinnace_core::reference::ImageRef;
 
+use crate::action::Action;
 use crate::model::clusters::ClusterState;
+use crate::motion;
 
 /// The value of a pin that follows the version manifest.
 pub(crate) const KEYWORD: &str = "manifest";
@@ -43,12 +46,22 @@ pub struct CompletionState {
     pub keyword: Option<ProposedImage>,
     /// The entries that match the filter, the best first.
     pub found: Vec<Completion>,
-    /// The text of the chosen entry; `None` chooses the first.
+    /// The text of the entry that the operator has moved to.
     pub chosen: Option<String>,
     /// The index in `all` of the tag that a mistyped one may have meant; only if no tag matches.
     pub meant: Option<usize>,
     /// The first line shown.
     pub top: usize,
+    /// Set if the registry has listed all its tags.
+    pub is_complete: bool,
+    /// The image that the typed text stands for, with its index in `all`.
+    pub typed_image: Option<(usize, String)>,
+    /// The digits that tell its commits apart.
+    pub digits: usize,
+    pub reach: DateReach,
+    /// Set while some commits have no date, and so no place.
+    pub coverage: Option<Coverage>,
+    pub date_queries: BTreeSet<FactQuery>,
 }
 
 impl CompletionState {
@@ -75,20 +88,47 @@ impl CompletionState {
         self.image(pick).map_or(KEYWORD, |image| image.text.as_str())
     }
 
-    /// Returns the index of the chosen entry among those that match.
+    /// Returns the index of the chosen entry among those that match; else that of the first.
     pub fn index(&self) -> usize {
-        let chosen = self.chosen.as_deref();
-        let is_it = |pick: &Completion| match (chosen, self.image(*pick)) {
-            (None, _) => false,
-            (Some(chosen), None) => chosen == KEYWORD,
+        self.moved_to().unwrap_or(0)
+    }
+
+    /// Returns whether the entry at [`Self::index`] is what the operator has asked for, and not merely like it.
+    pub fn has_choice(&self) -> bool {
+        let names_no_tag = self.typed.trim().is_empty()
+            || (self.whole && self.repository.as_ref().is_some_and(|name| name.contains(&self.typed)));
+        let is_keyword = self.found.first() == Some(&Completion::Keyword);
+        !self.found.is_empty()
+            && (self.moved_to().is_some() || self.typed_image.is_some() || names_no_tag || is_keyword)
+    }
+
+    /// Returns the text that the list stands for: of the entry that was moved to, else with the typed tag or its only completion.
+    pub fn choice(&self) -> Option<&str> {
+        let pick = *self.found.get(self.index()).filter(|_| self.has_choice())?;
+        let typed = self.typed_image.as_ref().filter(|(at, _)| pick == Completion::Image(*at));
+        Some(typed.map_or(self.text(pick), |(_, image)| image))
+    }
+
+    /// Moves in the list; returns whether the action is a motion. Without a choice, it goes to the first entry.
+    pub(crate) fn go(&mut self, action: Action, page: usize) -> bool {
+        let Some(at) = motion::moved(action, self.index(), self.found.len(), page) else { return false };
+        let at = if self.has_choice() { at } else { 0 };
+        self.chosen = self.found.get(at).map(|pick| self.text(*pick).to_owned());
+        true
+    }
+
+    fn moved_to(&self) -> Option<usize> {
+        let chosen = self.chosen.as_deref()?;
+        let is_it = |pick: &Completion| match self.image(*pick) {
+            None => chosen == KEYWORD,
             // Tags that turn out to name the same image are merged into one entry.
-            (Some(chosen), Some(image)) => {
+            Some(image) => {
                 let repository = image.text.strip_suffix(&image.tag).unwrap_or_default();
                 let tag = chosen.strip_prefix(repository);
                 image.text == chosen || tag.is_some_and(|tag| image.tags().any(|known| known == tag))
             }
         };
-        self.found.iter().position(is_it).unwrap_or(0)
+        self.found.iter().position(is_it)
     }
 
     /// Filters the images by a typed text.
@@ -96,20 +136,31 @@ impl CompletionState {
         if self.typed != typed {
             (self.typed, self.chosen) = (typed, None);
         }
+        let typed = self.typed.trim();
+        let taken = if typed.is_empty() { None } else { tags::taken(&self.all, typed, self.is_complete) };
+        self.typed_image = taken.map(|(at, tag)| {
+            let image = &self.all[at];
+            (at, format!("{}{tag}", image.text.strip_suffix(&image.tag).unwrap_or_default()))
+        });
         self.found = found(self);
         self.meant = if self.found.is_empty() { similar(self) } else { None };
         self.found.extend(self.meant.map(Completion::Image));
     }
 
-    /// Returns the queries for the details of the images on the screen. If the rate limit of the registry is nearly used up,
+    /// Returns the queries for the dates of commits, and for the details of the images on the screen. If the rate limit of the registry is nearly used up,
     /// only the chosen one is asked for.
     pub(crate) fn image_queries(&self, cluster: &ClusterState, rows: usize) -> BTreeSet<FactQuery> {
-        let mut wants = BTreeSet::new();
-        let Some(repository) = &self.repository else { return wants };
-        let scarce = is_scarce(cluster, repository);
+        let mut wants = self.date_queries.clone();
+        let Some(repository) = self.repository.as_deref().and_then(|name| ImageRef::parse(name).ok()) else {
+            return wants;
+        };
+        if cluster.facts.is_exhausted(&repository.host) || cluster.facts.is_listed_locally(&repository.text) {
+            return wants;
+        }
+        let scarce = cluster.facts.is_scarce(&repository.host);
         let chosen = self.found.get(self.index()).copied();
         for pick in self.shown(rows).filter(|pick| !scarce || chosen == Some(*pick)) {
-            let Some(image) = self.image(pick) else { continue };
+            let Some(image) = self.image(pick).filter(|image| !cluster.facts.is_dated(&image.text)) else { continue };
             match cluster.facts.image(&image.text) {
                 Fact::Unknown | Fact::Pending => {
                     wants.insert(FactQuery::Image(image.text.clone()));
@@ -141,6 +192,10 @@ pub enum Completion {
 fn found(list: &CompletionState) -> Vec<Completion> {
     let mut found: Vec<Completion> =
         tags::matching(&list.all, &list.typed, list.whole).into_iter().map(Completion::Image).collect();
+    if let Some((at, _)) = list.typed_image {
+        found.retain(|pick| *pick != Completion::Image(at));
+        found.insert(0, Completion::Image(at));
+    }
     if list.keyword.is_some() && KEYWORD.starts_with(&list.typed) {
         let is_asked = |pick: &Completion| {
             list.image(*pick).and_then(|image| image.proposed.as_ref()).is_some_and(|proposal| !proposal.newer)
@@ -154,15 +209,8 @@ fn found(list: &CompletionState) -> Vec<Completion> {
 
 /// Returns the tag that differs from the typed one by a typing mistake.
 fn similar(list: &CompletionState) -> Option<usize> {
-    let tag = pinnace_core::text::fuzzy::nearest(&list.typed, list.all.iter().map(|image| image.tag.as_str()))?;
+    let tag = similar_tag(&list.typed, list.all.iter().map(|image| image.tag.as_str()))?;
     list.all.iter().position(|image| image.tag == tag)
-}
-
-/// Returns whether less than a quarter is left of a registry's rate limit
-/// (Docker Hub has one). The rest is kept for the pulls.
-fn is_scarce(cluster: &ClusterState, repository: &str) -> bool {
-    let host = ImageRef::parse(repository).map(|image| image.host).unwrap_or_default();
-    cluster.facts.allowance(&host).is_some_and(|left| left.remaining.saturating_mul(4) < left.limit)
 }
 
 /// The part of an image reference before the cursor.
@@ -174,4 +222,74 @@ pub struct PartialRef {
     pub repository: Option<String>,
     /// The tag typed so far, may be empty; `None` if no `:` of a tag is before the cursor.
     pub tag: Option<String>,
+}
+
+#[cfg(test)]
+mod tests {
+    use pinnace_core::reference::tag::constancy;
+    use proptest::prelude::*;
+
+    use super::*;
+
+    /// With few digits, many tags resemble each other.
+    const TAG: &str = "(sha-|main-)?[a1]{7,12}|1\\.[12]\\.[12](-a1)?|latest|a1";
+
+    fn list_of(tags: &BTreeSet<String>, is_complete: bool) -> CompletionState {
+        let candidate = |tag: &String| TagCandidate {
+            text: format!("app:{tag}"),
+            tag: tag.clone(),
+            also: Vec::new(),
+            digest: None,
+            build: None,
+            constancy: constancy(tag),
+            moved_tag: None,
+            proposed: None,
+            here: None,
+            listed: Some(true),
+            is_elsewhere: false,
+        };
+        CompletionState { all: tags.iter().map(candidate).collect(), is_complete, ..CompletionState::default() }
+    }
+
+    /// Returns whether a tag continues what was typed, or the two have one commit.
+    fn completes(typed: &str, tag: &str) -> bool {
+        let (own_prefix, digits) = typed.rsplit_once('-').unwrap_or(("", typed));
+        let (prefix, commit) = tag.rsplit_once('-').unwrap_or(("", tag));
+        let agrees = digits.len().min(commit.len()) >= 7 && (commit.starts_with(digits) || digits.starts_with(commit));
+        if commit.len() >= 7 { agrees && ["", prefix].contains(&own_prefix) } else { tag.starts_with(typed) }
+    }
+
+    proptest! {
+        #![proptest_config(ProptestConfig::with_cases(2000))]
+
+        #[test]
+        fn the_choice_is_the_typed_tag_or_its_only_completion(
+            tags in prop::collection::btree_set(TAG, 1..30),
+            typed in prop_oneof![TAG, "[a1.lt]{1,8}"],
+            is_complete: bool,
+        ) {
+            let mut list = list_of(&tags, is_complete);
+            list.filter(typed.clone());
+            let choice = list.choice().map(|image| &image["app:".len()..]);
+            if tags.contains(&typed) {
+                prop_assert_eq!(choice, Some(typed.as_str()));
+            } else if let Some(tag) = choice {
+                let commit = |tag: &str| tag.rsplit('-').next().unwrap_or_default().to_owned();
+                let is_same_commit = |other: &str| commit(tag).len() >= 7 && completes(&commit(tag), other);
+                let is_only = tags.iter().all(|other| other == tag || !completes(&typed, other) || is_same_commit(other));
+                prop_assert!(is_complete && completes(&typed, tag) && is_only, "{tag}");
+            }
+        }
+
+        #[test]
+        fn after_a_move_the_choice_is_the_marked_row(tags in prop::collection::btree_set(TAG, 1..30), typed in "[a1]{0,8}", moves in 1..5) {
+            let mut list = list_of(&tags, true);
+            list.filter(typed.clone());
+            for _ in 0..moves {
+                list.go(Action::Down, 10);
+                list.filter(typed.clone());
+            }
+            prop_assert_eq!(list.choice(), list.found.get(list.index()).map(|pick| list.text(*pick)));
+        }
+    }
 }

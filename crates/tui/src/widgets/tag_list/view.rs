@@ -9,6 +9,7 @@
 //! ```
 
 use pinnace_core::image::registry::tags::{ImageRunState, TagCandidate};
+use pinnace_core::reference::commit::{DIGITS, shortened};
 use pinnace_core::text::sanitize::clean;
 use pinnace_core::text::sentence::instruction;
 use pinnace_core::time;
@@ -68,12 +69,15 @@ impl CompletionLines {
             lines.extend(text.chain(hint).map(|(role, text)| Line::styled(text, model.theme().style(role))));
         }
         if let (true, Some(pick)) = (trouble.is_empty(), list.found.get(list.index())) {
-            let about = wrapped(&descriptions::about(model, cluster, list, *pick), room);
+            let about = match descriptions::unread(model, cluster, list) {
+                Some(unread) => vec![end(&unread, room)],
+                None => wrapped(&descriptions::about(model, cluster, list, *pick), room),
+            };
             lines.extend(
                 about.into_iter().take(ABOUT).map(|text| Line::styled(text, model.theme().style(StyleRole::Dim))),
             );
         }
-        let chosen = list.index().checked_sub(list.top).filter(|at| *at < shown.len());
+        let chosen = list.index().checked_sub(list.top).filter(|at| *at < shown.len() && list.has_choice());
         Self { title: middle(&descriptions::title(cluster, list), room.saturating_sub(2)), lines, chosen }
     }
 
@@ -117,7 +121,12 @@ fn row(list: &CompletionState, pick: Completion, model: &Model, room: usize, mar
     // digest only if 20 cells are left for the tag.
     let (age, constancy) = (5, 11);
     let digits = if room < 90 { 4 } else { 8 };
-    let digest = digits + 2;
+    let commit = |pick: &Completion| {
+        let image = list.image(*pick)?;
+        image.build.as_ref()?.commit_beside(&image.tag)
+    };
+    let has_commits = list.found.iter().any(|pick| commit(pick).is_some());
+    let digest = if has_commits { digits.max(DIGITS) } else { digits } + 2;
     let free = room.saturating_sub(marks_room + 2 + constancy);
     let digest = if free >= 20 + age + digest { digest } else { 0 };
     let name = free.saturating_sub(digest + age).max(8);
@@ -126,12 +135,13 @@ fn row(list: &CompletionState, pick: Completion, model: &Model, room: usize, mar
         pen.until(room.saturating_sub(marks_room)).put(StyleRole::Accent, &marks);
         return pen.line();
     };
-    let shown = if is_elsewhere(list, image) { &image.text } else { &image.tag };
-    pen.put(role(image), &left_middle(&clean(shown), name));
-    let since = image.created.map(|at| time::age(model.now.since(at))).unwrap_or_default();
+    let shown = if is_elsewhere(list, image) { image.text.clone() } else { shortened(&image.tag, list.digits) };
+    pen.put(role(image), &left_middle(&clean(&shown), name));
+    let since = image.created().map(|at| time::age(model.now.since(at))).unwrap_or_default();
     pen.put(StyleRole::Dim, &format!("{since:>age$}"));
     if digest > 0 {
-        let text = image.digest.as_ref().map(|digest| format!(" @{}", &digest.short()[..digits])).unwrap_or_default();
+        let by_digest = || image.digest.as_ref().map(|digest| format!(" @{}", &digest.short()[..digits]));
+        let text = commit(&pick).map(|commit| format!("  {commit}")).or_else(by_digest).unwrap_or_default();
         pen.put(StyleRole::Dim, &format!("{text:digest$}"));
     }
     let role = if image.constancy.floats() { StyleRole::Waiting } else { StyleRole::Dim };

@@ -99,7 +99,11 @@ fn it_opens_at_once_and_fills_as_answers_come() {
     );
     assert_eq!(asked(&effects).len(), 7, "details of the ten lines on the screen, and of those only: {effects:?}");
     let effects = image(&mut state, "17", '2', 6);
-    assert_eq!(asked(&effects), [FactQuery::ImageInfo(format!("{REPOSITORY}@{}", digest('2')))].into());
+    // The registry counts no pulls, so the dates of what ran are read too.
+    let ran =
+        ["17.9-spock5.0.6-standard-2", "my-custom-image"].map(|tag| FactQuery::Date(format!("{REPOSITORY}:{tag}")));
+    let details = FactQuery::ImageInfo(format!("{REPOSITORY}@{}", digest('2')));
+    assert_eq!(asked(&effects), ran.into_iter().chain([details]).collect());
     let effects = press(&mut state, "page-down page-down");
     assert!(asked(&effects).contains(&FactQuery::Image(format!("{REPOSITORY}:latest"))), "{effects:?}");
 }

@@ -145,7 +145,7 @@ fn the_selected_tag_is_in_view() {
 fn typing_filters_the_tags_and_the_draft_of_the_pins_stays() {
     let mut state = opened(120, 40);
     type_text(&mut state, "1710s");
-    press(&mut state, "enter");
+    press(&mut state, "down enter");
     scenario::found(&mut state, &format!("{REPOSITORY}:{NEWER}"), 'c');
     let mut state = scenario::applied(state);
     let ended = ChangeEventKind::Ended { state: ChangeState::Done, text: String::new() };

@@ -328,8 +328,14 @@ fn a_pause_names_what_else_needs_attention() {
         assert!(lines_of(&state).join("\n").contains("reading the versions in the images"));
         found(&mut state, WRONG, '6');
         // The connected node once ran that digest, and is asked whether it still has it.
-        let asked = FactQuery::Local(pinned("ghcr.io/pgedge/pgedge-postgres:my-custom-image", '6'));
-        let learned = FactUpdate::Exists(asked, Fact::Known { value: true, at: NOW, via: FactSource::Engine });
+        let asked = pinned("ghcr.io/pgedge/pgedge-postgres:my-custom-image", '6');
+        let build = pinnace_core::image::registry::Build::new(
+            pinnace_core::reference::digest_of(&asked).unwrap(),
+            None,
+            |_| None,
+        );
+        let value = Some(pinnace_core::image::registry::LocalImage { is_built_here: false, build });
+        let learned = FactUpdate::Local(asked, Fact::Known { value, at: NOW, via: FactSource::Engine });
         send(&mut state, Msg::QueryAnswered { cluster: ClusterId::FIRST, learned });
         let text = lines_of(&state).join("\n");
         assert!(text.contains("the build that runs is not known") && text.contains("preview"), "{text}");

@@ -2,17 +2,24 @@
 //!
 //! The version manifest's image for the requested version comes first, then its newer images of the same
 //! major; then the tags of the running variant and precision, and the rest of its family, newest first; then all other tags, family by
-//! family. What the manifest names and the repository does not have comes last. Tags that are known to name the same image become one candidate, shown under a tag that does not
+//! family. Commits go by the times of their builds. What the manifest names and the repository does not have comes last. Tags that are known to name the same image become one candidate, shown under a tag that does not
 //! move if it has one.
+
+mod commit_tags;
+mod typing;
 
 use std::cmp::{Ordering, Reverse};
 use std::collections::BTreeMap;
 
-use crate::image::registry::{Facts, POSTGRES, Stability, VersionEntry, VersionManifest};
+pub use commit_tags::{CommitTags, Coverage, DateReach};
+pub use typing::{matching, taken};
+
+use crate::image::registry::{Build, Facts, POSTGRES, Stability, VersionEntry, VersionManifest};
+use crate::reference::commit::CommitForm;
 use crate::reference::release::{Place, Release, Shape, numbers_by, whole_tag};
 use crate::reference::tag::{PgEdgeTag, TagMutability, TagScheme, Version, constancy, family, leading};
 use crate::reference::{Digest, ImageRef};
-use crate::text::fuzzy::Fuzzy;
+
 use crate::time::Time;
 
 #[derive(Clone, Copy, Debug)]
@@ -45,7 +52,7 @@ pub struct TagCandidate {
     /// The other tags for the same image.
     pub also: Vec<String>,
     pub digest: Option<Digest>,
-    pub created: Option<Time>,
+    pub build: Option<Build>,
     /// An estimate whether the tag can move, with its reason.
     pub constancy: TagMutability,
     /// The tag of the image that is known to have named another image before, when the services ran that.
@@ -75,6 +82,10 @@ pub enum ImageRunState {
 }
 
 impl TagCandidate {
+    pub fn created(&self) -> Option<Time> {
+        self.build.as_ref()?.time
+    }
+
     /// Returns all tags of the image, the shown one first.
     pub fn tags(&self) -> impl Iterator<Item = &str> {
         std::iter::once(self.tag.as_str()).chain(self.also.iter().map(String::as_str))
@@ -115,64 +126,73 @@ pub fn candidates(source: &CandidateInput<'_>) -> Vec<TagCandidate> {
         } else {
             image.without_digest().to_owned()
         };
-        let row = source.candidate(text, tag, Some(proposal.clone()), &repository);
+        let is_listed = source.names.map(|names| names.iter().any(|name| name == tag));
+        let listed = is_listed.filter(|is_listed| image.same_repository(&repository) && (*is_listed || !source.is_cut));
+        let is_elsewhere = !image.same_repository(&repository);
+        let Some(row) = source.candidate(text, tag) else { continue };
+        let row = TagCandidate { proposed: Some(proposal.clone()), listed, is_elsewhere, ..row };
         let place = if row.is_upstream() { TagRank::Upstream(at) } else { TagRank::Proposed(at) };
         rows.push((place, row));
     }
     let names = source.names.unwrap_or_default().iter().filter(|name| !is_attachment(name));
     let has_dates = names.clone().any(|name| TagScheme::of(name) == Some(TagScheme::ShortDate));
     let pattern = source.facts.tag_pattern(&repository).and_then(|pattern| whole_tag(pattern).ok());
-    for name in names.filter(|name| !proposed.contains_key(*name)) {
-        let text = format!("{}:{name}", source.repository);
+    let running = source.runs.first().and_then(|image| image.tag.as_deref());
+    let form = running.and_then(|tag| CommitForm::of(tag, source.names.unwrap_or_default()));
+    for (at, name) in names.filter(|name| !proposed.contains_key(*name)).enumerate() {
         // A chosen text is written into a document: a registry may list anything as a tag.
-        if ImageRef::parse(&text).is_err() {
-            continue;
-        }
+        let Some(row) = source.candidate(format!("{}:{name}", source.repository), name) else { continue };
+        let age = Reverse((row.created(), row.here.is_some(), at));
         let place = match pattern.as_ref().and_then(|pattern| numbers_by(pattern, name)) {
             Some(numbers) => TagRank::Patterned(Reverse(numbers)),
+            None if form.as_ref().is_some_and(|form| form.fits(name)) => TagRank::KinCommit(age),
+            None if commit_tags::is_commit_tag(name) => TagRank::Commit(age),
             None => TagRank::of(name, family.as_ref(), has_dates),
         };
-        rows.push((place, source.candidate(text, name, None, &repository)));
+        rows.push((place, row));
     }
-    rows.sort_by(|(a, _), (b, _)| a.cmp(b));
+    let mut order: Vec<usize> = (0..rows.len()).collect();
+    order.sort_by(|a, b| rows[*a].0.cmp(&rows[*b].0));
+    let mut rows: Vec<Option<TagCandidate>> = rows.into_iter().map(|(_, row)| Some(row)).collect();
 
     // The tags of one image become one candidate, at the position of the best tag.
     let mut found: Vec<TagCandidate> = Vec::new();
-    let mut known: BTreeMap<String, usize> = BTreeMap::new();
-    for (_, row) in rows {
-        let at = row.by_digest().map_or(found.len(), |key| *known.entry(key).or_insert(found.len()));
+    let mut known: BTreeMap<(bool, Digest), usize> = BTreeMap::new();
+    for row in order.into_iter().filter_map(|at| rows[at].take()) {
+        let at = row
+            .digest
+            .clone()
+            .map(|digest| (row.is_elsewhere, digest))
+            .map_or(found.len(), |key| *known.entry(key).or_insert(found.len()));
         match found.get_mut(at) {
             Some(first) => join(first, row),
             None => found.push(row),
         }
     }
+    super::build::forget_shared_commits(found.iter_mut().filter_map(|row| row.build.as_mut()).collect());
     found
 }
 
 impl CandidateInput<'_> {
-    fn candidate(&self, text: String, tag: &str, proposed: Option<ProposedImage>, listing: &ImageRef) -> TagCandidate {
-        let digest = self.facts.image(&text).known().map(|fact| fact.digest.clone());
-        let image = ImageRef::parse(&text).ok();
-        let about = image.as_ref().zip(digest.as_ref()).map(|(image, digest)| image.by_digest(digest));
-        let created = about.and_then(|about| self.facts.image_info(&about).known()?.created());
-        let in_listing = image.as_ref().is_some_and(|image| image.same_repository(listing));
-        let listed = self.names.filter(|_| in_listing).map(|names| names.iter().any(|name| name == tag));
-        let listed = listed.filter(|is_listed| *is_listed || !self.is_cut);
-        let has_moved = image.as_ref().is_some_and(|image| self.has_moved(image, digest.as_ref()));
-        let here = image.and_then(|image| self.here(&image, digest.as_ref()));
-        TagCandidate {
+    /// Makes the candidate for a listed tag; `None` if the text is no reference.
+    fn candidate(&self, text: String, tag: &str) -> Option<TagCandidate> {
+        let image = ImageRef::parse(&text).ok()?;
+        let build = Build::of(&text, self.facts);
+        let served = || self.facts.date(&text).known().map(|build| &build.digest);
+        let digest = self.facts.image(&text).known().map(|fact| &fact.digest).or_else(served).cloned();
+        Some(TagCandidate {
+            moved_tag: self.has_moved(&image, digest.as_ref()).then(|| tag.to_owned()),
+            here: self.here(&image, digest.as_ref()),
             text,
             tag: tag.to_owned(),
             also: Vec::new(),
             digest,
-            created,
+            build,
             constancy: constancy(tag),
-            moved_tag: has_moved.then(|| tag.to_owned()),
-            proposed,
-            here,
-            listed,
-            is_elsewhere: !in_listing,
-        }
+            proposed: None,
+            listed: Some(true),
+            is_elsewhere: false,
+        })
     }
 
     /// Returns whether the services have or had another image by the same tag.
@@ -221,24 +241,6 @@ fn join(first: &mut TagCandidate, other: TagCandidate) {
     } else {
         first.also.push(other.tag);
     }
-}
-
-/// Returns the indices of the candidates that match the typed text, best first. Its letters must occur in
-/// order; adjacent letters score higher. An empty text matches all, in their order. `whole`: match the
-/// image text, not its tags.
-pub fn matching(candidates: &[TagCandidate], typed: &str, whole: bool) -> Vec<usize> {
-    let mut fuzzy = Fuzzy::new(typed);
-    if fuzzy.is_empty() {
-        return (0..candidates.len()).collect();
-    }
-    let mut score = |text: &str| fuzzy.score(text);
-    let mut found: Vec<(Reverse<u32>, usize)> = Vec::new();
-    for (at, candidate) in candidates.iter().enumerate() {
-        let best = if whole { score(&candidate.text) } else { candidate.tags().filter_map(&mut score).max() };
-        found.extend(best.map(|best| (Reverse(best), at)));
-    }
-    found.sort();
-    found.into_iter().map(|(_, at)| at).collect()
 }
 
 /// An image that the version manifest proposes.
@@ -341,12 +343,17 @@ impl ParsedTag {
 
 type NewestFirst<'a> = Reverse<(Option<Place>, NaturalOrder<'a>)>;
 
+/// The time of a build. Of those without one, what ran here comes first, and then the last listed.
+type LatestBuilt = Reverse<(Option<Time>, bool, usize)>;
+
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 enum TagRank<'a> {
     /// A proposal of the version manifest, by its position there.
     Proposed(usize),
     /// A tag that fits the operator's pattern for the repository, newest first.
     Patterned(Reverse<Vec<u64>>),
+    /// A commit in the form of the tag that runs.
+    KinCommit(LatestBuilt),
     /// A tag of the major, variant and precision that runs, newest first; a release candidate is older than its release.
     Alike(NewestFirst<'a>),
     /// A tag of the family that runs, newest first.
@@ -359,6 +366,8 @@ enum TagRank<'a> {
     Numbered(NewestFirst<'a>),
     /// A tag without a version, by family and tag (descending).
     Other(String, NewestFirst<'a>),
+    /// Any other commit. There may be thousands, which would hide all that follows.
+    Commit(LatestBuilt),
     /// A proposal of the version manifest that the listed repository does not have, by its position there.
     Upstream(usize),
 }
@@ -562,7 +571,7 @@ mod tests {
     fn tags_of_one_image_are_one_under_the_name_that_stays() {
         let names = names("latest 1 1.31 1.31.0 1.30.2 1.30 stable edge");
         let mut facts = Facts::default();
-        known(&mut facts, "reg.example/web", &["latest", "1", "1.31", "1.31.0"], '1', 5000);
+        known(&mut facts, "reg.example/web", &["latest", "1", "1.31", "1.31.0"], '1', crate::sample::NOW.0);
         known(&mut facts, "reg.example/web", &["1.30.2", "1.30"], '2', 4000);
         known(&mut facts, "reg.example/web", &["stable", "edge"], '3', 3000);
         let runs = [image(&format!("reg.example/web:1@{}", digest('2')))];
@@ -579,7 +588,7 @@ mod tests {
             ],
             "by digest, whatever the tag: `1` runs, and names another image by now"
         );
-        assert_eq!((found[0].digest.clone(), found[0].created), (Some(digest('1')), Some(Time(5000))));
+        assert_eq!((found[0].digest.clone(), found[0].created()), (Some(digest('1')), Some(crate::sample::NOW)));
         assert_eq!(found[1].by_digest(), Some(format!("reg.example/web@{}", digest('2'))));
         assert_eq!(matching(&found, "latest", false), [0], "any of its tags finds it");
 

@@ -10,7 +10,7 @@ use crate::plan::{
     PartChange, PlannedPart, Restore, Rewrite, SpecChange, SpecEdit, SpecImage, Step, StepAction, StepKind, StepParts,
     StepService, Target, Values,
 };
-use crate::reference::digest_of;
+use crate::reference::{Digest, digest_of};
 use crate::swarm::{
     ComparisonQuery, HOLD_DELAY, MODE, ROLLBACK_POLICY, STACK_IMAGE_LABEL, ServiceId, SpecCopy, TEMPLATE,
     UPDATE_POLICY, UntouchedHash,
@@ -53,6 +53,18 @@ pub struct ImageStep {
     pub pace: Option<Pace>,
     /// Whether the new tasks have a health check; `None` if that is not known.
     pub health_check: Option<bool>,
+    pub rebuilt: Option<Box<Rebuilt>>,
+}
+
+/// An image that its node has built again under the same tag. It has no digest, so the service gets it by its id.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Rebuilt {
+    /// The image with its tag, as its builder names it.
+    pub name: String,
+    pub id: Digest,
+    /// The id of the build that runs, if the spec has only the tag. The way back leads to it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub replaced_id: Option<Digest>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -136,6 +148,11 @@ impl ImageStep {
     /// Returns the image that the service gets in a direction.
     pub fn toward(&self, direction: Direction) -> &str {
         if direction == Direction::Forward { &self.to.image } else { &self.from.image }
+    }
+
+    /// Returns what the way back writes in place of the tag before, which names the new build by now.
+    pub fn replaced_id(&self) -> Option<&str> {
+        self.rebuilt.as_ref()?.replaced_id.as_ref().map(Digest::as_str)
     }
 
     /// Returns whether the image reference stays, as in a redeploy.
@@ -243,6 +260,7 @@ impl Describe for ImageStep {
     fn held_by(&self, object: EditedObject<'_>) -> HeldValues {
         let EditedObject::Service(service) = object else { return HeldValues::default() };
         let (before, after) = (service.image() == self.from.image, service.image() == self.to.image);
+        let before = before || self.replaced_id() == Some(service.image());
         let Some(Restore { from, to, .. }) = self.restore() else { return HeldValues { before, after } };
         let is_origin = from.copy.text.as_ref() == Some(&service.template);
         // The text of a combination is not known beforehand.

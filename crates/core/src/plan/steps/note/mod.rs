@@ -115,6 +115,26 @@ pub(crate) enum Note {
     },
     /// With the versions behind a moving tag.
     TagMoved(String),
+    BuildMoved {
+        tag: String,
+        from: BuildFace,
+        to: BuildFace,
+    },
+    /// It is older `by` so much than what runs.
+    OlderBuild {
+        name: String,
+        age: Duration,
+        by: Duration,
+    },
+    Commits {
+        address: String,
+        is_back: bool,
+    },
+    /// With the tag under which the node has built an image again.
+    Rebuilt(String),
+    EarlierBuildGone,
+    /// With the id of the build that runs.
+    DockerRollsBackToTag(String),
     /// With the name of the target.
     TargetLastUsed(String, Duration),
     ReleaseAge(u64, Duration),
@@ -221,6 +241,13 @@ pub(crate) enum Note {
     RestartDelay,
 }
 
+/// What tells two builds of one tag apart.
+#[derive(Clone, Debug)]
+pub(crate) struct BuildFace {
+    pub commit: Option<String>,
+    pub age: Option<Duration>,
+}
+
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum RedeployedBuild {
     SameDigest,
@@ -318,6 +345,9 @@ impl Note {
             | Self::CanaryLosesParts(_)
             | Self::StopsRetry
             | Self::StopsRun { .. }
+            | Self::OlderBuild { .. }
+            | Self::EarlierBuildGone
+            | Self::DockerRollsBackToTag(_)
             | Self::NoNodeLeft => Rank::Risk,
 
             Self::AllAtOnce(_)
@@ -328,6 +358,9 @@ impl Note {
             | Self::Credentials { is_usual: false, .. }
             | Self::SameBuild { .. }
             | Self::TagMoved(_)
+            | Self::BuildMoved { .. }
+            | Self::Commits { .. }
+            | Self::Rebuilt(_)
             | Self::TargetLastUsed(..)
             | Self::ReleaseAge(..)
             | Self::HeadStart

@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use super::{
-    AllAtOnceCost, CredentialChoice, EarlyEnd, EndedSlots, FailurePolicy, Note, OrderEffect, RedeployedBuild,
-    StartCount, TargetDoubt,
+    AllAtOnceCost, BuildFace, CredentialChoice, EarlyEnd, EndedSlots, FailurePolicy, Note, OrderEffect,
+    RedeployedBuild, StartCount, TargetDoubt,
 };
 use crate::plan::{NoWayBack, PaceMeans, TaskImpact, counted_replicas};
 use crate::reference::{digest_of, short};
@@ -77,6 +77,13 @@ impl Note {
             Self::NotPulledFirst(why) => format!("the image is not pulled first: {why}"),
             Self::Credentials { choice, host, .. } => format!("credentials: {}", credentials(*choice, host)),
             Self::SameBuild { old_tag, tag } => format!("`{tag}` is the same image as `{old_tag}`: only the name changes"),
+            Self::BuildMoved { tag, from, to } => format!("`{tag}` moves from {} to {}", face(from), face(to)),
+            Self::OlderBuild { name, age: own, by } => format!("{name} is an older build: it was built {} ago, {} before what runs", age(*own), age(*by)),
+            Self::Commits { address, is_back: false } => format!("the commits that it brings: {address}"),
+            Self::Commits { address, is_back: true } => format!("the commits that it takes out: {address}"),
+            Self::Rebuilt(tag) => format!("{tag} was built again on its node; the service gets the new build by its id"),
+            Self::EarlierBuildGone => "no rollback is possible: the engine no longer has the image that runs".into(),
+            Self::DockerRollsBackToTag(id) => format!("Docker's own rollback would start the new build again; to go back then, pin {id}"),
             Self::TargetLastUsed(target, ago) => format!("{target} was last in use {} ago", age(*ago)),
             Self::ReleaseAge(number, ago) => format!("release {number} was stored {} ago", age(*ago)),
             Self::HeadStart => "it has no health check, and a job behind it is not retried: unless `--settle` is given, it gets the stuck time to start".into(),
@@ -191,6 +198,15 @@ impl Note {
 
 fn counted(count: u64, one: &str, several: &str) -> String {
     format!("{count} {}", if count == 1 { one } else { several })
+}
+
+fn face(build: &BuildFace) -> String {
+    match (&build.commit, build.age.map(age)) {
+        (Some(commit), Some(age)) => format!("commit {commit} (built {age} ago)"),
+        (Some(commit), None) => format!("commit {commit}"),
+        (None, Some(age)) => format!("the build of {age} ago"),
+        (None, None) => "an undated build".to_owned(),
+    }
 }
 
 fn redeploy(build: RedeployedBuild) -> &'static str {

@@ -21,7 +21,7 @@ use crate::plan::{
 };
 use crate::planner::check::{planned_update, replicas};
 use crate::planner::goal::deploy::tasks::{effect_of, wanted_tasks};
-use crate::planner::goal::image::credentials;
+use crate::planner::goal::image::{credentials, rebuilt};
 use crate::planner::goal::pins::following_pin;
 use crate::planner::goal::scale::scale;
 use crate::planner::order::precautions::probe;
@@ -220,6 +220,9 @@ fn push_rewrite(
     step.expects.was_failing = input.deploys_file() && workload == Workload::Server && has_own_trouble(world, service);
     step.expects.has_served = workload == Workload::Server && jobs::has_served(input, service, after);
     draft.steps.push(step);
+    if let Some(image) = &proposed.rebuilt {
+        rebuilt::mark_last_step(input, draft, image);
+    }
 }
 
 fn check_replicas(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service, from: u64, to: u64) {
@@ -266,8 +269,8 @@ fn object_step(service: &Service, object: ObjectStep, effect: TaskImpact) -> Ste
 /// Lets the pins in force name the file's images. It makes none that nobody asked for.
 pub(super) fn pin_file_images(input: &Inputs<'_>, draft: &mut Draft<'_>, proposal: &Proposal) {
     let doc = &input.pins;
-    let results = draft.proposed(input).map(|proposed| &proposed.after);
-    let mut edits: Vec<_> = results.filter_map(|after| following_pin(input, doc, after, after.image())).collect();
+    let mut edits: Vec<_> =
+        draft.proposed(input).filter_map(|one| following_pin(input, doc, &one.after, one.named_image())).collect();
     for service in removed(input, proposal) {
         let keys = [member_of(service), service.name.clone()].map(PinScope::Service);
         edits.extend(keys.into_iter().filter(|key| doc.pins.contains_key(key)).map(|key| (key, None)));

@@ -2,6 +2,7 @@
 
 pub(super) mod builds;
 pub(super) mod leftover_hold;
+pub(super) mod rebuilt;
 
 use std::borrow::Cow;
 use std::collections::BTreeSet;

@@ -25,7 +25,7 @@ use crate::planner::check::image_check_input::ImageCheckReason;
 use crate::planner::check::other_causes::other_edit;
 use crate::planner::goal::deploy::undo::{restore_settings, restore_stack_image};
 use crate::planner::goal::image::leftover_hold::end_leftover_holds;
-use crate::planner::goal::image::{keep, push_step};
+use crate::planner::goal::image::{keep, push_step, rebuilt};
 use crate::planner::goal::left_out::leave_out;
 use crate::planner::goal::rollback::dead_ends::{DeadEnd, DeadEndCause, dead_end_findings};
 use crate::planner::goal::rollback::named_targets::{before_change, named_image, named_revision};
@@ -241,7 +241,7 @@ fn join_failing(input: &Inputs<'_>, draft: &mut Draft<'_>) {
 
 pub(crate) fn roll_back(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service, way: &RollbackTarget) {
     let chosen = choose_parts(input, draft, service, way);
-    let places = chosen.as_ref().map_or(&way.places, |chosen| &chosen.places).clone();
+    let mut places = chosen.as_ref().map_or(&way.places, |chosen| &chosen.places).clone();
     let past = evidence(input.world, input.group, service, &places.image);
     let mut reasons = vec![Note::RollbackTarget(way.describe(&past, input.history))];
     let Ok(image) = ImageRef::parse(&places.image) else {
@@ -285,6 +285,9 @@ pub(crate) fn roll_back(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Ser
         }
     }
     let action = if is_update { StepAction::Update } else { StepAction::Rollback };
+    if !keeps_image && let Some(id) = rebuilt::earlier_build(input, draft, service, &places.image) {
+        places.image = id;
+    }
     push_step(input, draft, service, &places, action, reasons, chosen);
     restore_settings(input, draft, service, way);
     restore_stack_image(input, draft, service, way);
@@ -418,7 +421,7 @@ pub(crate) fn check_provenance(input: &Inputs<'_>, draft: &mut Draft<'_>, servic
         Err(wants) => draft.wants.extend(wants),
     }
     if let Ok(present) = ImageRef::parse(service.image())
-        && !present.same_repository(image)
+        && !(present.same_repository(image) || present.is_id() || image.is_id())
     {
         let (to, from) = (image.repository(), present.repository());
         let by = by().map(|by| format!(" (known from {by})")).unwrap_or_default();

@@ -8,15 +8,18 @@ use crate::history::{
     CandidateSource, RollbackCandidate, RollbackTarget, before_rewrite, earlier, has_own_trouble, queries, revisions,
     steps,
 };
-use crate::image::registry::FactQuery;
+use crate::image::registry::{Build, FactQuery, builds_apart};
+use crate::image::typed_tag::TypedTag;
 use crate::plan::{ImageStep, Restore, Scope, StepState};
 use crate::planner::check::other_causes::keep_copies;
 use crate::planner::goal::deploy::undo::undo_beside_specs;
 use crate::planner::{Draft, Inputs, about};
-use crate::reference::Digest;
+use crate::reference::commit::{commit_in, may_be_shortened};
 use crate::reference::tag::constancy;
-use crate::swarm::{ChangeId, Service};
+use crate::reference::{Digest, ImageRef, same};
+use crate::swarm::{ChangeId, Service, with_image};
 use crate::text::clean;
+use crate::text::name_list::first_names;
 
 /// Returns the target for a revision that the operator named by its id.
 pub(crate) fn named_revision(input: &Inputs<'_>, draft: &mut Draft<'_>, scope: &Scope, id: &str) -> Targets {
@@ -109,23 +112,26 @@ pub(crate) fn before_change(input: &Inputs<'_>, draft: &mut Draft<'_>, scope: &S
 /// Returns the targets for a named image: one of a service's history, or a tag of its repository.
 pub(crate) fn named_image(input: &Inputs<'_>, draft: &mut Draft<'_>, scope: &Scope, text: &str) -> Targets {
     let mut ways = Vec::new();
+    let mut ambiguous = BTreeSet::new();
     for service in in_scope(input, scope) {
-        let all = earlier(input.world, input.group, &service, input.facts, input.now);
-        let found = all.into_iter().find(|one| one.is_meant(text));
         draft.wants.extend(unread_history(input, &service));
-        match found {
-            Some(one) if one.is_now => {}
-            Some(RollbackCandidate { places, source, last: at, .. }) => {
-                ways.push((service, RollbackTarget::of_image(places, source, at)));
-            }
-            None => {
+        match find_image(input, draft, &service, text) {
+            Ok(Some(way)) if same(&way.places.image, service.image()) => {}
+            Ok(Some(way)) => ways.push((service, way)),
+            Ok(None) => {
                 draft.wants.extend(tags_to_read(input, &service, text));
                 // Only they still know an image whose tasks a crash loop has pushed out.
                 if has_own_trouble(input.world, &service) && !input.world.knows_service_events() {
                     draft.wants.insert(FactQuery::EngineEvents);
                 }
             }
+            Err(several) => ambiguous.extend(several),
         }
+    }
+    if !ambiguous.is_empty() {
+        let finding = Finding::new(Severity::Error, Code::NoWayBack, clean(text), "it does not name exactly one build");
+        draft.findings.push(finding.hint(clean(&format!("write one of: {}", first_names(&Vec::from_iter(ambiguous))))));
+        return Vec::new();
     }
     if ways.is_empty() && draft.wants.is_empty() && !refuses_as_ambiguous(input, draft, text) {
         let message = "no service that has another image now is known to have run it, and no change has this id";
@@ -133,6 +139,68 @@ pub(crate) fn named_image(input: &Inputs<'_>, draft: &mut Draft<'_>, scope: &Sco
         draft.findings.push(finding.hint("run `pinnace history SERVICE` to list its images"));
     }
     ways
+}
+
+/// # Errors
+/// What the text may stand for, if that is not certain.
+fn find_image(
+    input: &Inputs<'_>,
+    draft: &mut Draft<'_>,
+    service: &Service,
+    text: &str,
+) -> Result<Option<RollbackTarget>, Vec<String>> {
+    let all = earlier(input.world, input.group, service, input.facts, input.now);
+    let target = |one: &RollbackCandidate| RollbackTarget::of_image(one.places.clone(), one.source.clone(), one.last);
+    let (name, typed) = text.rsplit_once(':').unwrap_or(("", text));
+    if text.contains('@') || !may_be_shortened(typed) {
+        return Ok(all.iter().find(|one| one.is_meant(text)).map(target));
+    }
+
+    let had: Vec<&RollbackCandidate> = all.iter().filter(|one| one.source != CandidateSource::Registry).collect();
+    let tag_of = |one: &RollbackCandidate| ImageRef::parse(&one.places.image).ok().and_then(|image| image.tag);
+    let meant: Vec<&RollbackCandidate> = had.iter().copied().filter(|one| one.is_meant(text)).collect();
+    let tags: Vec<String> = meant.iter().filter_map(|one| tag_of(one)).collect();
+    match TypedTag::read(typed, tags.iter().map(String::as_str), None) {
+        TypedTag::Is(tag) => return Ok(meant.into_iter().find(|one| tag_of(one).as_ref() == Some(&tag)).map(target)),
+        TypedTag::Ambiguous(tags) => return Err(tags),
+        // The text is a digest.
+        _ if !meant.is_empty() => return Ok(Some(target(meant[0]))),
+        _ => {}
+    }
+
+    // Under a moving tag, only its labels name the commit of a build.
+    let builds = builds_apart(had.iter().map(|one| one.places.image.as_str()), input.facts);
+    if let Some(one) = had.iter().find(|one| one.build(&builds).is_some_and(|build| build.is_of_commit(text))) {
+        return Ok(Some(target(one)));
+    }
+    draft.want(input, FactQuery::Image(service.image().to_owned()));
+    for one in had.iter().filter(|one| one.digest.is_some() && tag_of(one).is_none_or(|tag| commit_in(&tag).is_none()))
+    {
+        draft.want_all(input, Build::queries([one.places.image.as_str()], input.facts));
+    }
+
+    let Some(runs) =
+        ImageRef::parse(service.image()).ok().filter(|runs| ["", runs.name(), runs.repository()].contains(&name))
+    else {
+        return Ok(None);
+    };
+    match TypedTag::read(typed, [], input.facts.tags(runs.repository()).known().map(AsRef::as_ref)) {
+        TypedTag::Is(tag) if commit_in(&tag).is_some() => {
+            Ok(listed_target(input, draft, service, &format!("{}:{tag}", runs.repository())))
+        }
+        TypedTag::Unsure(tag) => Err(vec![tag]),
+        TypedTag::Ambiguous(tags) => Err(tags),
+        _ => Ok(all.iter().find(|one| one.is_meant(text)).map(target)),
+    }
+}
+
+/// Returns the target for a tag that a service never had, once its registry has answered.
+fn listed_target(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service, text: &str) -> Option<RollbackTarget> {
+    draft.want(input, FactQuery::Image(text.to_owned()));
+    let fact = Some(input.facts.image(text)).filter(|fact| fact.answered())?.known();
+    let image = fact.map_or_else(|| text.to_owned(), |fact| format!("{text}@{}", fact.digest));
+    let places = with_image(&service.places, &image, fact.and_then(|fact| fact.platforms.as_deref()));
+    Some(RollbackTarget::of_image(places, CandidateSource::Registry, None))
 }
 
 /// Adds an error if the ids of several changes of the group begin with a text; returns whether they do.
@@ -147,7 +215,7 @@ pub(crate) fn refuses_as_ambiguous(input: &Inputs<'_>, draft: &mut Draft<'_>, te
 /// is a digest or a floating tag.
 fn tags_to_read(input: &Inputs<'_>, service: &Service, text: &str) -> BTreeSet<FactQuery> {
     let tag = text.rsplit_once(':').filter(|(left, _)| *left != "sha256").map_or(text, |(_, tag)| tag);
-    if Digest::parse(text).is_some() || text.starts_with('@') || constancy(tag).floats() {
+    if Digest::parse(text).is_some() || text.starts_with('@') || (constancy(tag).floats() && !may_be_shortened(tag)) {
         return BTreeSet::new();
     }
     let mut wants = queries(input.world, input.group, service, input.facts);

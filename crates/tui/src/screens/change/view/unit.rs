@@ -102,7 +102,7 @@ impl ChangeView<'_> {
             self.below(StyleRole::Hint, &hint::text(hint, &self.model.config.keymap, KeyContext::Change), lines);
         }
         if let Some(comparison) = comparison {
-            let last = comparison.last_lines.iter().map(|line| (StyleRole::Dim, format!("new task: {line}")));
+            let last = comparison.last_lines.iter().map(|line| (StyleRole::Dim, format!("canary's log: {line}")));
             for (role, text) in comparison.lines().map(|line| (StyleRole::Text, line)).chain(last) {
                 lines.push(plain_line(self.model.theme(), self.room, 7, role, &text));
             }

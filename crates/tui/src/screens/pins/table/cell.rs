@@ -1,9 +1,10 @@
 //! The pin that is being typed in the table. Each key goes into the draft at once, so that it gets the checks of the text.
 
 use pinnace_core::pins::MANIFEST;
+use pinnace_core::reference::commit::may_be_shortened;
 
 use crate::action::Action;
-use crate::motion;
+
 use crate::screens::pins::editor::Editor;
 use crate::widgets::line_input::LineInput;
 use crate::widgets::tag_list::CompletionState;
@@ -37,7 +38,7 @@ impl Cell {
 
     /// Returns what the highlighted entry of the list would put into the cell, unless that is there already.
     pub fn offer(&self) -> Option<&str> {
-        let text = self.list.text(*self.list.found.get(self.list.index())?);
+        let text = self.list.choice().or_else(|| Some(self.list.text(*self.list.found.first()?)))?;
         let tag = text.strip_prefix(&self.repository).and_then(|rest| rest.strip_prefix(':'));
         Some(tag.unwrap_or(text)).filter(|_| self.image().as_deref() != Some(text))
     }
@@ -50,15 +51,25 @@ impl Cell {
 
     /// Returns whether what is typed is only the start of a tag.
     pub(crate) fn is_unfinished(&self) -> bool {
-        !self.is_listed() && self.offer().is_some_and(|offer| offer.starts_with(self.line.text()))
+        !self.is_listed()
+            && self.completion().is_none_or(|_| !may_be_shortened(self.line.text()))
+            && self.offer().is_some_and(|offer| offer.starts_with(self.line.text()))
+    }
+
+    /// Returns the only tag that begins like what is typed, or has its commit.
+    pub fn completion(&self) -> Option<&str> {
+        self.offer().filter(|_| {
+            self.list.typed_image.is_some()
+                && self.list.index() == 0
+                && !self.is_listed()
+                && !self.line.text().contains('@')
+        })
     }
 
     /// Takes the highlighted entry, or else moves on to another one and takes that. The filter stays.
     pub fn choose(&mut self, motion: Action, page: usize) {
-        if self.offer().is_none()
-            && let Some(at) = motion::moved(motion, self.list.index(), self.list.found.len(), page)
-        {
-            self.list.chosen = self.list.found.get(at).map(|pick| self.list.text(*pick).to_owned());
+        if self.offer().is_none() || !self.list.has_choice() {
+            self.list.go(motion, page);
         }
         if let Some(offer) = self.offer() {
             self.line = LineInput::new(offer);

@@ -1,8 +1,11 @@
 //! The column CHECK: the one thing to know about the pin of a row.
 
 use pinnace_core::finding::{Code, Finding, Severity};
+use pinnace_core::image::direction::older_by;
 use pinnace_core::image::registry::LookupError;
 use pinnace_core::pins::PinScope;
+use pinnace_core::reference::ImageRef;
+use pinnace_core::swarm::Service;
 use pinnace_core::text::name_list::counted;
 use pinnace_core::text::sanitize::clean;
 use pinnace_core::time::age;
@@ -34,7 +37,7 @@ pub(super) fn findings<'a>(model: &Model, table: &PinTable, text: &'a EditedPins
 pub(super) fn verdict(model: &Model, table: &PinTable, text: &EditedPins, row: &PinRow) -> (StyleRole, String) {
     let cluster = &model.clusters[table.cluster];
     let world = &cluster.world;
-    let is_edited = row.own_pin(&text.doc) != row.own_pin(&text.in_force);
+    let is_edited = row.is_edited(text);
     let image = row.image(&text.doc, world);
     let fact = image.as_ref().map(|image| cluster.facts.image(&image.text));
     let worst = findings(model, table, text, row)
@@ -79,6 +82,18 @@ pub(super) fn verdict(model: &Model, table: &PinTable, text: &EditedPins, row: &
         placed.finding.severity == Severity::Error && placed.key.is_none() && placed.finding.services.is_empty()
     }) {
         return (StyleRole::Dim, "error in the text".to_owned());
+    }
+    let is_older = |service: &&Service| {
+        let pair = ImageRef::parse(service.image()).ok().zip(image.as_ref());
+        pair.is_some_and(|(runs, pin)| older_by(&runs, pin, &cluster.facts).is_some())
+    };
+    if decided.iter().any(is_older) {
+        let (sign, role) = symbols::severity(Severity::Warning, ascii(model));
+        return (role, format!("{sign} older build"));
+    }
+    if fact.is_some_and(|fact| fact.failed().is_some()) {
+        // Any other failure has a warning or an error.
+        return (StyleRole::Ok, format!("{} built here", if ascii(model) { "+" } else { "✓" }));
     }
     let Some(found) = fact.and_then(|fact| fact.known()) else {
         return (StyleRole::Waiting, "checking …".to_owned());

@@ -10,6 +10,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use pinnace_core::finding::Severity;
 use pinnace_core::history::RolledBack;
 use pinnace_core::image::registry::FactQuery;
+use pinnace_core::image::registry::tags::DateReach;
 use pinnace_core::pinning;
 use pinnace_core::pins::PinScope;
 use pinnace_core::reference::ImageRef;
@@ -73,9 +74,16 @@ impl PinTable {
         self.rows.iter().skip(self.scroll.top).take(self.layout(model).rows.height.into())
     }
 
-    /// Returns the newest version that leaves the data as it is.
+    /// Returns the newest version that leaves the data as it is, else the newest commit or the new build of its tag.
     pub(super) fn newest(&self, row: &PinRow) -> Option<&Offer> {
-        self.newer.get(&row.key)?.best(Level::Major).filter(|offer| offer.level != Level::Digest)
+        self.newer.get(&row.key)?.best(Level::Commit)
+    }
+
+    /// Reads the dates of all commits from now on.
+    pub(super) fn read_all_dates(&mut self) {
+        self.survey.reach = DateReach::All;
+        self.cell.iter_mut().for_each(|cell| cell.list.reach = DateReach::All);
+        self.has_news = true;
     }
 
     /// Brings the rows and the list of tags up to date. At first, the cursor goes to the row of `service`.
@@ -107,6 +115,7 @@ impl PinTable {
                 self.newer.entry(row.key.clone()).or_insert_with(|| self.survey.of(first, world, &cluster.facts));
             }
         }
+        text.refreshed.retain(|key| self.newer.get(key).is_none_or(|newer| newer.moved != Some(false)));
         let Some((cell, row)) = self.cell.as_mut().zip(self.rows.get(self.scroll.at)) else { return };
         let repository = Some(cell.search().0);
         let list = &mut cell.list;
@@ -122,7 +131,10 @@ impl PinTable {
         let cluster = &model.clusters[self.cluster];
         let mut wants = RolledBack::queries(&cluster.world, &self.group);
         for service in self.shown(model).filter_map(|row| row.members(&cluster.world).next()) {
-            wants.extend(updates::queries(service, &cluster.facts));
+            wants.extend(updates::queries(service, &cluster.world, &cluster.facts));
+        }
+        for newer in self.shown(model).filter_map(|row| self.newer.get(&row.key)) {
+            wants.extend(newer.build_queries(&cluster.facts));
         }
         if let Some((cell, row)) = self.cell.as_ref().zip(self.row()).filter(|_| text.edited.is_none()) {
             wants.insert(FactQuery::Versions);
@@ -158,9 +170,14 @@ impl PinTable {
                 Action::Open => {
                     let facts = &model.clusters[self.cluster].facts;
                     // The list may be older than a tag that was just pushed.
-                    if cell.is_unfinished() && cell.image().is_some_and(|image| facts.image(&image).known().is_none()) {
+                    if cell.completion().is_some()
+                        && cell.image().is_some_and(|image| facts.image(&image).known().is_none())
+                    {
                         cell.choose(Action::Down, parts.tags());
                         self.write_cell(model, text);
+                    }
+                    if let Some(row) = self.row().filter(|row| self.is_refresh(row)) {
+                        text.refreshed.insert(row.key.clone());
                     }
                     self.cell = None;
                 }
@@ -190,6 +207,7 @@ impl PinTable {
                 let mistyped = ImageRef::parse(pin).ok().filter(|image| facts.meant_tag(image).is_some());
                 let list = CompletionState {
                     whole: false,
+                    reach: self.survey.reach,
                     typed: mistyped.and_then(|image| image.tag).unwrap_or_default(),
                     ..CompletionState::new(0, &typed)
                 };
@@ -209,14 +227,25 @@ impl PinTable {
                 return true;
             }
             Action::PinNewest => {
+                text.refreshed
+                    .extend(self.newest(row).filter(|offer| offer.level == Level::Digest).map(|_| row.key.clone()));
                 Vec::from_iter(self.newest(row).map(|offer| (row.key.clone(), Some(offer.image.clone()))))
             }
-            Action::Unpin => vec![(row.key.clone(), None)],
+            Action::Unpin => {
+                text.refreshed.remove(&row.key);
+                vec![(row.key.clone(), None)]
+            }
             Action::PinSameTag => self.same_tag_edits(model, text).collect(),
             _ => return motion::scroll(&mut self.scroll, action, self.rows.len(), parts.rows.height.into()),
         };
         self.write(model, text, &edits);
         true
+    }
+
+    /// Returns whether the cell has the tag that a row runs, which names a new build.
+    fn is_refresh(&self, row: &PinRow) -> bool {
+        let offer = self.newer.get(&row.key).and_then(|newer| newer.offer(Level::Digest));
+        offer.is_some_and(|offer| self.cell.as_ref().and_then(Cell::image).as_ref() == Some(&offer.image))
     }
 
     /// Inserts text into the cell, in place of what is selected.

@@ -9,6 +9,8 @@ use pinnace_core::swarm::{GroupKey, Service, is_postgres, member_of};
 use pinnace_core::text::sanitize::clean;
 use pinnace_core::world::World;
 
+use crate::screens::pins::text::EditedPins;
+
 #[derive(Clone, Debug)]
 pub struct PinRow {
     pub name: String,
@@ -71,6 +73,11 @@ impl PinRow {
 
     pub(crate) fn own_pin<'a>(&self, doc: &'a PinDoc) -> Option<&'a str> {
         self.own.iter().find_map(|key| doc.pins.get(key)).map(String::as_str)
+    }
+
+    /// Returns whether its pin differs from that in force, or is to take the new build of its tag.
+    pub fn is_edited(&self, text: &EditedPins) -> bool {
+        self.own_pin(&text.doc) != self.own_pin(&text.in_force) || text.refreshed.contains(&self.key)
     }
 
     /// Returns its own pin or the one that it inherits, with the key of that level.

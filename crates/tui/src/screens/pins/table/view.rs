@@ -2,11 +2,12 @@
 
 use pinnace_core::finding::Severity;
 use pinnace_core::reference::ImageRef;
-use pinnace_core::report::updates::Outdated;
+use pinnace_core::report::updates::{Level, Offer, Outdated, Unread, describe_build};
 use pinnace_core::swarm::Service;
 use pinnace_core::text::name_list::counted;
 use pinnace_core::text::sanitize::clean;
 use pinnace_core::text::sentence::statement;
+use pinnace_core::time::{Time, age};
 use ratatui::Frame;
 use ratatui::layout::Rect;
 use ratatui::text::Line;
@@ -29,6 +30,8 @@ use crate::wrap::{middle, width};
 
 /// The cells that the column CHECK keeps, however long the tags are.
 const CHECK: usize = 19;
+/// The cells of an age, with the gap before it.
+const AGE: usize = 4;
 
 pub fn view(frame: &mut Frame<'_>, model: &Model, table: &PinTable, text: &EditedPins) {
     let parts = table.layout(model);
@@ -56,9 +59,9 @@ pub(crate) fn row_at(model: &Model, table: &PinTable, column: u16, row: u16) -> 
 }
 
 fn title(model: &Model, table: &PinTable, text: &EditedPins, room: usize) -> Line<'static> {
-    let edits = table.rows.iter().filter(|row| row.own_pin(&text.doc) != row.own_pin(&text.in_force)).count();
+    let edits = table.rows.iter().filter(|row| row.is_edited(text)).count();
     let mut parts = Vec::new();
-    if text.is_edited() {
+    if text.is_edited() || edits > 0 {
         let what = if edits > 0 { counted(edits, "edit") } else { "text edited".to_owned() };
         let origin = if text.from_draft.is_some() { "saved draft: " } else { "" };
         parts.push((StyleRole::Waiting, format!(" {origin}{what}, not applied ")));
@@ -100,7 +103,12 @@ fn columns<'a>(model: &'a Model, table: &'a PinTable, text: &'a EditedPins, room
         let runs = row.members(world).next().map(Service::image);
         row.pin(&text.doc).map(|(_, image)| short(image, runs)).unwrap_or_default()
     };
-    let newest = move |row: &PinRow| table.newest(row).map(|offer| clean(&offer.tag)).unwrap_or_default();
+    let newest = move |row: &PinRow| table.newest(row).map(name_of).unwrap_or_default();
+    let since = move |time: Option<Time>| time.map(|time| age(model.now.since(time))).unwrap_or_default();
+    let running_age = move |row: &PinRow| {
+        since(table.newer.get(&row.key).filter(|_| runs(row) != "mixed").and_then(|newer| newer.built))
+    };
+    let newest_age = move |row: &PinRow| since(table.newest(row).and_then(|offer| offer.built));
     let longest = |cell: &dyn Fn(&PinRow) -> String| table.shown(model).map(|row| width(&cell(row))).max().unwrap_or(0);
     // The columns stay put while a tag as long as the others is typed.
     let mut widths = [
@@ -109,7 +117,11 @@ fn columns<'a>(model: &'a Model, table: &'a PinTable, text: &'a EditedPins, room
         longest(&pin).max(longest(&runs)).max(10) + 1,
         longest(&newest).max(6),
     ];
-    while widths.iter().sum::<usize>() + 2 * widths.len() + 1 + CHECK > room
+    let needed = |widths: &[usize]| widths.iter().sum::<usize>() + 2 * widths.len() + 1 + CHECK;
+    let has_ages = table.newer.values().any(|newer| newer.built.is_some());
+    // No tag is cut for an age.
+    let age_cells = if has_ages && needed(&widths) + 2 * AGE <= room { AGE } else { 0 };
+    while needed(&widths) > room
         && let Some(widest) = widths.iter_mut().max().filter(|cells| **cells > 6)
     {
         *widest -= 1;
@@ -119,6 +131,18 @@ fn columns<'a>(model: &'a Model, table: &'a PinTable, text: &'a EditedPins, room
     let plain = |heading, cells, role, cell: Box<dyn Fn(&PinRow) -> String + 'a>| {
         Column::left(heading, cells, move |pen, row: &PinRow, cells| {
             pen.column(role, &middle(&cell(row), cells), cells);
+        })
+    };
+    let aged = |heading,
+                cells: usize,
+                role,
+                name: Box<dyn Fn(&PinRow) -> String + 'a>,
+                age: Box<dyn Fn(&PinRow) -> String + 'a>| {
+        Column::left(heading, cells + age_cells, move |pen, row: &PinRow, _| {
+            pen.column(role, &middle(&name(row), cells), cells);
+            if age_cells > 0 {
+                pen.column(StyleRole::Dim, &format!("{:>age_cells$}", age(row)), age_cells);
+            }
         })
     };
     let pins = Column::left("PIN", widths[2], move |pen, row: &PinRow, cells| {
@@ -135,8 +159,8 @@ fn columns<'a>(model: &'a Model, table: &'a PinTable, text: &'a EditedPins, room
         let role = match row.own_pin(&text.doc) {
             None => StyleRole::Dim,
             _ if has_error(model, table, text, row) => StyleRole::Error,
-            own if own == row.own_pin(&text.in_force) => StyleRole::Text,
-            _ => StyleRole::Added,
+            _ if row.is_edited(text) => StyleRole::Added,
+            _ => StyleRole::Text,
         };
         pen.column(role, &middle(&pin(row), cells), cells);
     });
@@ -150,11 +174,15 @@ fn columns<'a>(model: &'a Model, table: &'a PinTable, text: &'a EditedPins, room
     });
     vec![
         plain("SERVICE", widths[0], StyleRole::Text, Box::new(name)).after(1),
-        plain("RUNS", widths[1], StyleRole::Text, Box::new(runs)).after(2),
+        aged("RUNS", widths[1], StyleRole::Text, Box::new(runs), Box::new(running_age)).after(2),
         pins.after(2),
-        plain("NEWEST", widths[3], StyleRole::Accent, Box::new(newest)).after(2),
+        aged("NEWEST", widths[3], StyleRole::Accent, Box::new(newest), Box::new(newest_age)).after(2),
         verdict.after(2),
     ]
+}
+
+fn name_of(offer: &Offer) -> String {
+    if offer.level == Level::Digest { "new build".to_owned() } else { clean(&offer.word()) }
 }
 
 fn has_error(model: &Model, table: &PinTable, text: &EditedPins, row: &PinRow) -> bool {
@@ -232,11 +260,21 @@ fn details(frame: &mut Frame<'_>, area: Rect, model: &Model, table: &PinTable, t
     let mut running: Vec<String> = row.members(&cluster.world).map(|service| short(service.image(), None)).collect();
     running.sort();
     running.dedup();
-    let newest = table.newest(row).map(|offer| format!("; the newest is {}", clean(&offer.tag))).unwrap_or_default();
-    lines.extend(wrapped_lines(theme, room, 1, StyleRole::Dim, &format!("Runs {}{newest}.", running.join(", "))));
+    let newer = table.newer.get(&row.key).filter(|_| running.len() == 1);
+    let origin = newer.map(|newer| describe_build(newer.commit.as_deref(), newer.built, model.now)).unwrap_or_default();
+    let newest = table.newest(row).map(|offer| {
+        let name = if offer.level == Level::Digest { "a new build of that tag".to_owned() } else { name_of(offer) };
+        format!("; the newest is {name}{}", describe_build(offer.commit.as_deref(), offer.built, model.now))
+    });
+    let runs = format!("Runs {}{origin}{}.", running.join(", "), newest.unwrap_or_default());
+    lines.extend(wrapped_lines(theme, room, 1, StyleRole::Dim, &runs));
     // They say why a newer tag is not offered.
     for remark in table.newer.get(&row.key).map(Outdated::remarks).unwrap_or_default() {
         lines.extend(wrapped_lines(theme, room, 1, StyleRole::Dim, &statement(&clean(&remark))));
+    }
+    if table.newer.get(&row.key).is_some_and(|newer| newer.unread.contains(&Unread::Dates) && !newer.is_pending) {
+        let words = format!("{} reads the dates of all commits.", model.key(KeyContext::Pins, Action::Refresh));
+        lines.extend(wrapped_lines(theme, room, 1, StyleRole::Dim, &words));
     }
     draw_lines(frame, area, 0, lines.iter().take(area.height.into()));
 }

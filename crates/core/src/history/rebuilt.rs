@@ -1,0 +1,113 @@
+//! Images that a node has built again under the same tag. They have no digest, so a service gets such a build by its id, and
+//! everything else then tells the builds apart as it does for digests.
+
+use super::service_steps::{ServiceChangeEntry, steps};
+use crate::image::registry::{FactQuery, Facts, LocalImage, is_answered};
+use crate::plan::{ImageStep, Rebuilt};
+use crate::reference::{Digest, ImageRef, is_equivalent};
+use crate::swarm::{GroupKey, Node, NodeId, STACK_IMAGE, Service, Task, TaskState, candidates};
+use crate::world::World;
+
+/// Returns whether a service can run only on this node.
+pub fn is_bound_to<'a>(node: &NodeId, service: &Service, nodes: impl Iterator<Item = &'a Node>) -> bool {
+    matches!(candidates(service, nodes)[..], [only] if only.id == *node)
+}
+
+pub(crate) fn is_bound_here(world: &World, service: &Service) -> bool {
+    is_bound_to(&world.engine.node, service, world.nodes.values())
+}
+
+fn has_id(service: &Service) -> bool {
+    Digest::parse(service.image()).is_some()
+}
+
+fn has_tag(service: &Service, name: &ImageRef) -> bool {
+    ImageRef::parse(service.image()).is_ok_and(|own| is_equivalent(&own.with_tag(), &name.with_tag()))
+}
+
+impl Rebuilt {
+    /// Returns the task whose container tells which build a service runs by its tag: the oldest that runs, else the last that ran.
+    pub fn witness<'a>(service: &Service, name: &ImageRef, tasks: &'a [Task]) -> Option<&'a Task> {
+        let own = || {
+            tasks
+                .iter()
+                .filter(|task| *task.image == *service.image() && task.had_its_image() && has_tag(service, name))
+        };
+        let running = own().filter(|task| task.state == TaskState::Running);
+        running.min_by_key(|task| task.created).or_else(|| own().max_by_key(|task| task.created))
+    }
+
+    /// Compares what a node has under a name with what a service runs by it. `witnessed` are the names of its witness's image.
+    /// For a service that has an id already, it is the present build, also if that is the same.
+    pub fn between(service: &Service, name: &ImageRef, local: &LocalImage, witnessed: &[String]) -> Option<Self> {
+        let id = local.build.digest.clone();
+        let replaced_id = witnessed.iter().find_map(|name| Digest::parse(name)).filter(|running| *running != id);
+        (local.is_built_here && (has_id(service) || replaced_id.is_some())).then(|| Self {
+            name: name.with_tag(),
+            id,
+            replaced_id,
+        })
+    }
+
+    /// Like [`Self::between`], from what is known; [`Self::queries`] say what is missing.
+    pub(crate) fn of(service: &Service, world: &World, facts: &Facts) -> Option<Self> {
+        let name = local_name(service, world)?;
+        let witnessed =
+            Self::witness(service, &name, world.tasks(&service.id)).and_then(|task| facts.build(&task.id).known());
+        Self::between(service, &name, facts.built_here(&name.text)?, witnessed.map_or(&[], Vec::as_slice))
+    }
+
+    pub(crate) fn queries(service: &Service, world: &World, facts: &Facts) -> Option<FactQuery> {
+        let name = local_name(service, world)?;
+        let query = match facts.built_here(&name.text) {
+            None => FactQuery::Local(name.text),
+            Some(_) => FactQuery::Build(Self::witness(service, &name, world.tasks(&service.id))?.id.clone()),
+        };
+        Some(query).filter(|query| !is_answered(query, facts))
+    }
+
+    /// Returns whether it is known which build a service runs.
+    pub(crate) fn is_known(service: &Service, world: &World, facts: &Facts) -> bool {
+        let witness =
+            local_name(service, world).and_then(|name| Self::witness(service, &name, world.tasks(&service.id)));
+        has_id(service) || witness.and_then(|task| facts.build(&task.id).known()).is_some_and(|names| !names.is_empty())
+    }
+
+    pub(crate) fn is_new_to(&self, service: &Service) -> bool {
+        service.image() != self.id.as_str()
+    }
+}
+
+/// Returns the tag under which the connected node may build the image of a service that can run nowhere else.
+pub(crate) fn local_name(service: &Service, world: &World) -> Option<ImageRef> {
+    if service.image().contains('@') || !is_bound_here(world, service) {
+        return None;
+    }
+    if !has_id(service) {
+        return ImageRef::parse(service.image()).ok().filter(|image| !image.is_id());
+    }
+    let (steps, _) = steps(world, &GroupKey::of(service), service);
+    let named =
+        steps.iter().find_map(|step| image_step(step, service)?.rebuilt.as_ref()).map(|rebuilt| rebuilt.name.as_str());
+    ImageRef::parse(named.or(service.label(STACK_IMAGE))?).ok().filter(|image| image.digest.is_none() && !image.is_id())
+}
+
+fn image_step<'a>(step: &ServiceChangeEntry<'a>, service: &Service) -> Option<&'a ImageStep> {
+    Some(step.entry.record.as_ref()?.plan.image_update(&service.id)?.image)
+}
+
+/// Returns whether a change has left a service on the id of a build.
+pub(super) fn gave_id(step: &ServiceChangeEntry<'_>, service: &Service) -> bool {
+    let is_replaced = || image_step(step, service).and_then(ImageStep::replaced_id) == Some(service.image());
+    has_id(service) && (step.after.image == service.image() || is_replaced())
+}
+
+/// Returns the id of the build that a service ran by a tag, before it got that of a later one.
+pub(crate) fn id_behind<'a>(world: &'a World, group: &GroupKey, service: &Service, tag: &str) -> Option<&'a str> {
+    let (steps, _) = steps(world, group, service);
+    let last = steps
+        .iter()
+        .filter_map(|step| image_step(step, service))
+        .find(|step| step.from.image == tag || step.to.image == tag)?;
+    last.replaced_id()
+}

@@ -1,0 +1,212 @@
+//! What an image states about its origin: when it was built, and from which commit.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::{Fact, FactQuery, Facts, ImageInfo};
+use crate::reference::commit::{DIGITS, agree, commit_in, is_id};
+use crate::reference::{Digest, ImageRef, Platform};
+use crate::time::Time;
+
+const CREATED: &str = "org.opencontainers.image.created";
+const REVISION: &str = "org.opencontainers.image.revision";
+const SOURCE: &str = "org.opencontainers.image.source";
+/// The beginning of 2013, when Docker was released. An earlier time is the fixed one of a reproducible build.
+const FIRST_TIME: Time = Time(1_356_998_400_000);
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Build {
+    /// Of an image that no registry has, its id.
+    pub digest: Digest,
+    pub time: Option<Time>,
+    /// From its labels, which may be those of its base image.
+    commit: Option<String>,
+    source: Option<String>,
+    pub platforms: Option<Vec<Platform>>,
+}
+
+/// An image that the connected engine has.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct LocalImage {
+    /// Set if it is known that no registry gave it or got it.
+    pub is_built_here: bool,
+    pub build: Build,
+}
+
+impl Build {
+    /// The later of the two times counts: a label may come from the base image, and the other from a cached layer.
+    pub fn new<'a>(digest: Digest, created: Option<Time>, label: impl Fn(&str) -> Option<&'a str>) -> Self {
+        Self {
+            digest,
+            time: created.max(label(CREATED).and_then(Time::parse)).filter(|time| *time >= FIRST_TIME),
+            commit: label(REVISION).filter(|commit| is_id(commit)).map(str::to_owned),
+            source: label(SOURCE).map(str::to_owned),
+            platforms: None,
+        }
+    }
+
+    pub fn stated_by(about: &ImageInfo) -> Self {
+        let listed = about.entries.iter().filter_map(|entry| entry.platform.clone());
+        let platforms: Vec<Platform> =
+            if about.entries.is_empty() { Vec::from_iter(about.platform.clone()) } else { listed.collect() };
+        let build = Self::new(about.digest.clone(), about.config.created, |key| about.note(key));
+        Self { platforms: (!platforms.is_empty()).then_some(platforms), ..build }
+    }
+
+    /// Returns the build that a reference names, as far as that was read.
+    pub fn of(reference: &str, facts: &Facts) -> Option<Self> {
+        let Some(digest) = facts.digest(reference) else {
+            let local = || facts.built_here(reference).map(|local| &local.build);
+            return facts.date(reference).known().or_else(local).cloned();
+        };
+        let whole = ImageRef::parse(reference).ok()?.by_digest(&digest);
+        let read = [&whole, reference]
+            .into_iter()
+            .filter_map(|text| facts.date(text).known())
+            .find(|build| build.digest == digest);
+        read.cloned().or_else(|| facts.image_info(&whole).known().map(|about| Self::stated_by(about)))
+    }
+
+    /// Returns the queries for the builds of references in one repository; none where they would be counted as pulls.
+    pub fn queries<'a>(references: impl IntoIterator<Item = &'a str>, facts: &Facts) -> BTreeSet<FactQuery> {
+        let mut references = references.into_iter().peekable();
+        let Some(first) = references.peek().and_then(|text| ImageRef::parse(text).ok()) else { return BTreeSet::new() };
+        let unread = references.filter(|text| Self::of(text, facts).is_none());
+        let mut wants: BTreeSet<FactQuery> = if first.is_id() || facts.is_listed_locally(first.repository()) {
+            unread.map(|text| FactQuery::Local(text.to_owned())).collect()
+        } else if facts.reads_dates(&first.host) {
+            let by_digest =
+                |text: &str| ImageRef::parse(text).ok().and_then(|image| Some(image.by_digest(image.digest.as_ref()?)));
+            unread.map(|text| FactQuery::Date(by_digest(text).unwrap_or_else(|| text.to_owned()))).collect()
+        } else {
+            BTreeSet::new()
+        };
+        wants.retain(|want| !super::is_answered(want, facts));
+        wants
+    }
+
+    /// Returns its commit in short form, unless the tag shows one.
+    pub fn commit_beside(&self, tag: &str) -> Option<&str> {
+        self.commit.as_deref().filter(|_| commit_in(tag).is_none()).map(|commit| &commit[..DIGITS])
+    }
+
+    /// Returns whether its labels name the commit with these digits.
+    pub(crate) fn is_of_commit(&self, digits: &str) -> bool {
+        self.commit.as_deref().is_some_and(|commit| agree(digits, commit))
+    }
+
+    pub(crate) fn names_origin(&self) -> bool {
+        self.origin("").is_some_and(|(source, _)| comparison_page(source).is_some())
+    }
+
+    /// Returns its source and its commit. Labels that contradict the tag are those of a base image.
+    fn origin(&self, tag: &str) -> Option<(&str, &str)> {
+        let commit = self.commit.as_deref().filter(|commit| commit_in(tag).is_none_or(|own| agree(own, commit)))?;
+        Some((self.source.as_deref()?, commit))
+    }
+
+    /// Returns the address of the page with the commits between two builds, each given with its tag.
+    pub(crate) fn comparison(older: (&Self, &str), newer: (&Self, &str)) -> Option<String> {
+        let ((source, from), (other, to)) = (older.0.origin(older.1)?, newer.0.origin(newer.1)?);
+        let page =
+            comparison_page(source).filter(|page| Some(page) == comparison_page(other).as_ref() && !agree(from, to))?;
+        // Twelve digits are unique in the largest repositories.
+        Some(format!("{page}/{from:.12}...{to:.12}"))
+    }
+}
+
+/// Returns the builds of references, without the commits that different builds share: those may be a base image's.
+pub fn builds_apart<'a>(references: impl IntoIterator<Item = &'a str>, facts: &Facts) -> BTreeMap<String, Build> {
+    let mut builds: BTreeMap<String, Build> =
+        references.into_iter().filter_map(|text| Some((text.to_owned(), Build::of(text, facts)?))).collect();
+    forget_shared_commits(builds.values_mut().collect());
+    builds
+}
+
+pub(super) fn forget_shared_commits(mut builds: Vec<&mut Build>) {
+    builds.retain(|build| build.commit.is_some());
+    builds.sort_by(|build, other| build.commit.cmp(&other.commit));
+    for alike in builds.chunk_by_mut(|build, next| build.commit == next.commit) {
+        if alike.iter().any(|build| build.digest != alike[0].digest) {
+            for build in alike {
+                build.commit = None;
+            }
+        }
+    }
+}
+
+/// Reads the address of a repository as git takes it. A login in it is dropped.
+fn comparison_page(source: &str) -> Option<String> {
+    let (scheme, rest) = source.trim().split_once("://").unwrap_or(("ssh", source.trim()));
+    let rest = rest.split(['?', '#']).next()?;
+    let rest = rest.rsplit_once('@').map_or(rest, |(_, rest)| rest);
+    let (host, path) = rest.split_once(if source.contains("://") { '/' } else { ':' })?;
+    let host = if scheme.starts_with("http") { host } else { host.split(':').next()? };
+    let path = path.trim_end_matches('/').trim_end_matches(".git");
+    if !format!("{host}/{path}").bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_.:/".contains(&byte)) {
+        return None;
+    }
+    let is_on = |forge: &str| host.split(['.', ':']).any(|label| label == forge);
+    if is_on("github") {
+        let (owner, rest) = path.split_once('/')?;
+        return Some(format!("https://{host}/{owner}/{}/compare", rest.split('/').next()?));
+    }
+    is_on("gitlab").then(|| format!("https://{host}/{}/-/compare", path.split("/-/").next().unwrap_or(path)))
+}
+
+impl Facts {
+    /// Returns the image that the connected engine has built under a name.
+    pub(crate) fn built_here(&self, reference: &str) -> Option<&LocalImage> {
+        self.local(reference).known()?.as_ref().filter(|local| local.is_built_here)
+    }
+
+    /// Returns whether the tags of a repository are those of the connected engine, because no registry has it.
+    pub fn is_listed_locally(&self, repository: &str) -> bool {
+        matches!(self.tags(repository), Fact::Known { via: super::FactSource::Engine, .. })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn build(created: &str, labels: &[(&str, &'static str)]) -> Build {
+        let digest = Digest::parse(&format!("sha256:{}", "a".repeat(64))).unwrap();
+        Build::new(digest, Time::parse(created), |key| {
+            labels.iter().find(|(own, _)| *own == key).map(|(_, value)| *value)
+        })
+    }
+
+    #[test]
+    fn the_time_is_neither_inherited_nor_fixed() {
+        let (early, late, fixed) = ("2026-01-01T00:00:00Z", "2026-06-01T00:00:00Z", "1980-01-01T00:00:01Z");
+        for (created, label, time) in
+            [(late, early, late), (early, late, late), (fixed, late, late), (late, "soon", late), (fixed, "", "")]
+        {
+            assert_eq!(build(created, &[(CREATED, label)]).time, Time::parse(time), "{created} {label}");
+        }
+    }
+
+    #[test]
+    fn two_commits_of_one_source_have_a_page_that_compares_them() {
+        for (source, page) in [
+            ("https://github.com/acme/shop", Some("https://github.com/acme/shop/compare")),
+            ("https://github.com/acme/shop.git#main:api", Some("https://github.com/acme/shop/compare")),
+            ("https://github.com/acme/shop/tree/main/api", Some("https://github.com/acme/shop/compare")),
+            ("git@github.com:acme/shop.git", Some("https://github.com/acme/shop/compare")),
+            (
+                "https://ci:token@gitlab.acme.example:8443/a/b/shop.git",
+                Some("https://gitlab.acme.example:8443/a/b/shop/-/compare"),
+            ),
+            ("ssh://git@gitlab.com:2222/acme/shop.git", Some("https://gitlab.com/acme/shop/-/compare")),
+            ("https://git.acme.example/acme/shop", None),
+            ("https://github.com/acme/shop; rm -rf", None),
+        ] {
+            let [old, new] =
+                ["b200851439af03cc", "f3eb639"].map(|commit| build("", &[(SOURCE, source), (REVISION, commit)]));
+            let expected = page.map(|page| format!("{page}/b200851439af...f3eb639"));
+            assert_eq!(Build::comparison((&old, "latest"), (&new, "sha-f3eb639")), expected, "{source}");
+            assert_eq!(Build::comparison((&old, "latest"), (&old, "latest")), None, "the labels are shared");
+            assert_eq!(Build::comparison((&old, "1bc5d0e"), (&new, "f3eb639")), None, "the labels contradict the tag");
+        }
+    }
+}

@@ -1,0 +1,101 @@
+//! The tags of a repository that have no order of their own. A registry lists no dates, so each has to be read.
+
+use std::collections::BTreeSet;
+
+use crate::image::registry::{Build, FactQuery, Facts};
+use crate::reference::ImageRef;
+use crate::reference::commit::{CommitForm, commit_in, names_version};
+
+/// The most dates that are read unasked, beside those of what ran and what is in sight.
+const UNASKED: usize = 200;
+
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum DateReach {
+    None,
+    #[default]
+    Usual,
+    All,
+}
+
+/// How many of the builds have a known place.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Coverage {
+    pub read: usize,
+    pub listed: usize,
+}
+
+impl Coverage {
+    pub fn describe(self) -> String {
+        format!("newest of {} read", self.read)
+    }
+}
+
+/// The commit tags that matter to a service, as references. The last listed comes first: some registries list in the order of pushes.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct CommitTags {
+    repository: String,
+    references: Vec<String>,
+    /// The form of the tag that runs, if that is one of them.
+    pub(crate) form: Option<CommitForm>,
+}
+
+impl CommitTags {
+    /// Takes those of the form that runs; all for a moving name, and none for a version.
+    pub fn of(running: &ImageRef, listed: &[String], facts: &Facts) -> Self {
+        let tag = running.tag_or_latest();
+        let form = CommitForm::of(tag, listed);
+        if facts.tag_pattern(running).is_some() || (form.is_none() && names_version(tag)) {
+            return Self::default();
+        }
+        let repository = running.repository().to_owned();
+        let own = listed.iter().rev().filter(|name| is_kin(form.as_ref(), name) && !super::is_attachment(name));
+        Self { references: own.map(|name| format!("{repository}:{name}")).collect(), repository, form }
+    }
+
+    /// Returns the queries for their dates that are not answered.
+    pub fn queries(&self, reach: DateReach, facts: &Facts) -> BTreeSet<FactQuery> {
+        let most = match reach {
+            DateReach::None => 0,
+            DateReach::Usual => UNASKED,
+            DateReach::All => usize::MAX,
+        };
+        Build::queries(self.references.iter().take(most).map(String::as_str), facts)
+    }
+
+    /// Returns the cheapest query whose answer says whether the registry counts pulls, unless that is known.
+    pub(crate) fn probe(&self, facts: &Facts) -> Option<FactQuery> {
+        let first = self.references.first().filter(|text| !facts.head(text).answered())?;
+        let is_known = facts.has_heard(&ImageRef::parse(first).ok()?.host) || facts.is_listed_locally(&self.repository);
+        (!is_known).then(|| FactQuery::Digest(first.clone()))
+    }
+
+    /// Returns the tags whose builds were read, the newest first.
+    pub(crate) fn read<'a>(&self, facts: &'a Facts) -> Vec<(&'a str, Build)> {
+        let mut found = Vec::new();
+        for reference in facts.dated_in(&self.repository) {
+            let tag = &reference[self.repository.len() + 1..];
+            if is_kin(self.form.as_ref(), tag) {
+                found.extend(Build::of(reference, facts).map(|build| (tag, build)));
+            }
+        }
+        found.sort_by_key(|(_, build)| std::cmp::Reverse(build.time));
+        found
+    }
+
+    /// Returns how many of them these are; `None` if they are all.
+    pub(crate) fn coverage_of(&self, read: usize) -> Option<Coverage> {
+        (read < self.references.len()).then_some(Coverage { read, listed: self.references.len() })
+    }
+
+    pub fn coverage(&self, facts: &Facts) -> Option<Coverage> {
+        self.coverage_of(self.read(facts).len())
+    }
+}
+
+fn is_kin(form: Option<&CommitForm>, tag: &str) -> bool {
+    form.map_or_else(|| is_commit_tag(tag), |form| form.fits(tag))
+}
+
+pub(super) fn is_commit_tag(tag: &str) -> bool {
+    commit_in(tag).is_some() && !names_version(tag)
+}

@@ -1,0 +1,51 @@
+//! Pins that name a commit by some of its digits. A plan stores the whole tag.
+
+use super::covered_by;
+use crate::history::replaced_targets;
+use crate::image::registry::Facts;
+use crate::image::typed_tag::TypedTag;
+use crate::pins::{self, PinDoc, PinScope};
+use crate::reference::ImageRef;
+use crate::reference::commit::may_be_shortened;
+use crate::swarm::{GroupKey, Service};
+use crate::world::World;
+
+/// Says what the tag of an image stands for in some services. The registry has to have answered that it has no such tag, or failed to.
+pub(crate) fn read_typed(image: &ImageRef, services: &[&Service], world: &World, facts: &Facts) -> TypedTag {
+    let Some(typed) = image.tag.as_deref().filter(|tag| image.digest.is_none() && may_be_shortened(tag)) else {
+        return TypedTag::Unknown;
+    };
+    let listed = facts.tags(image.repository());
+    if facts.image(&image.text).failed().is_none() || (facts.is_gone(&image.text) && !listed.answered()) {
+        return TypedTag::Unknown;
+    }
+    let mut had = Vec::new();
+    for service in services {
+        let earlier =
+            replaced_targets(world, &GroupKey::of(service), service).into_iter().map(|target| target.places.image);
+        let images = earlier.chain([service.image().to_owned()]).filter_map(|text| ImageRef::parse(&text).ok());
+        had.extend(images.filter(|other| other.same_repository(image)).filter_map(|other| other.tag));
+    }
+    TypedTag::read(typed, had.iter().map(String::as_str), listed.known().map(AsRef::as_ref))
+}
+
+/// Returns the whole images for those pins of a document that stand for one.
+pub fn whole_commits(group: &GroupKey, doc: &PinDoc, world: &World, facts: &Facts) -> Vec<(PinScope, String)> {
+    let mut whole = Vec::new();
+    for (key, text) in doc.pins.iter().filter(|(_, text)| facts.image(text).failed().is_some()) {
+        let Ok(image) = ImageRef::parse(text) else { continue };
+        let tag = read_typed(&image, &covered_by(key, group, world), world, facts).tag();
+        whole.extend(
+            tag.map(|tag| (key.clone(), format!("{}:{tag}", image.repository()))).filter(|(_, whole)| whole != text),
+        );
+    }
+    whole
+}
+
+/// Returns the text of a document with those images.
+pub fn with_whole_commits(group: &GroupKey, mut text: String, world: &World, facts: &Facts) -> String {
+    let doc = pins::read(&text);
+    let whole = whole_commits(group, &doc, world, facts);
+    pins::edit_as_read(&mut text, &doc, whole.iter().map(|(key, image)| (key.clone(), Some(image.as_str()))).collect());
+    text
+}

@@ -1,0 +1,92 @@
+//! The notes on the two builds of a step: which is the older one, what a tag has moved to, and where their commits are compared.
+
+use crate::image::direction::{is_ordered_by_time, older_by};
+use crate::image::registry::{Build, Fact, FactQuery, FactSource, builds_apart};
+use crate::image::version_tags::VersionTags;
+use crate::plan::{BuildFace, Note};
+use crate::planner::{Draft, Inputs};
+use crate::reference::tag::constancy;
+use crate::reference::{ImageRef, apart, short};
+
+pub(super) fn notes(input: &Inputs<'_>, draft: &mut Draft<'_>, from: &str, to: &str) -> Vec<Note> {
+    let (Ok(from), Ok(to)) = (ImageRef::parse(from), ImageRef::parse(to)) else { return Vec::new() };
+    let goes_back = input.is_rollback() || input.restores_release();
+    if from == to {
+        return Vec::new();
+    }
+    if from.digest.is_some() && from.digest == input.facts.digest(&to.text) {
+        let is_renamed =
+            !input.is_rollback() && from.tag.as_ref().zip(to.tag.as_ref()).is_some_and(|(old, new)| old != new);
+        return Vec::from_iter(
+            is_renamed.then(|| Note::SameBuild { old_tag: short(&from.text), tag: short(&to.text) }),
+        );
+    }
+    want_builds(input, draft, (&from, &to), goes_back);
+
+    let mut notes = Vec::new();
+    let versions = if input.is_rollback() { None } else { versions_behind_tag(input, draft, &from, &to) };
+    let builds = builds_apart(
+        [&from, &to].into_iter().filter(|image| image.names_one_build()).map(|image| image.text.as_str()),
+        input.facts,
+    );
+    let (Some(old), Some(new)) = (builds.get(&from.text), builds.get(&to.text)) else {
+        return Vec::from_iter(versions);
+    };
+    let face = |build: &Build| BuildFace {
+        commit: build.commit_beside(to.tag_or_latest()).map(str::to_owned),
+        age: build.time.map(|time| input.now.since(time)),
+    };
+    if let Some((by, age)) = older_by(&from, &to, input.facts).zip(face(new).age).filter(|_| !goes_back) {
+        notes.push(Note::OlderBuild { name: apart(&to.text, &from.text).0, age, by });
+    }
+    let has_moved =
+        from.without_digest() == to.without_digest() && (face(old).commit, old.time) != (face(new).commit, new.time);
+    notes.extend(
+        versions
+            .or_else(|| has_moved.then(|| Note::BuildMoved { tag: short(&to.text), from: face(old), to: face(new) })),
+    );
+
+    let (old_end, new_end) = ((old, from.tag_or_latest()), (new, to.tag_or_latest()));
+    let is_back = old.time.zip(new.time).filter(|(old, new)| old != new).map_or(goes_back, |(old, new)| new < old);
+    let address = if is_back { Build::comparison(new_end, old_end) } else { Build::comparison(old_end, new_end) };
+    notes.extend(address.map(|address| Note::Commits { address, is_back }));
+    notes
+}
+
+/// Reads both builds, once their registry has answered. Where that counts as a pull, only their order is worth it.
+fn want_builds(input: &Inputs<'_>, draft: &mut Draft<'_>, (from, to): (&ImageRef, &ImageRef), goes_back: bool) {
+    let facts = input.facts;
+    if !from.same_repository(to) || !from.names_one_build() {
+        return;
+    }
+    if facts.built_here(&to.text).is_some() {
+        return draft.want(input, FactQuery::Local(from.text.clone()));
+    }
+    let is_served = [to.text.as_str(), to.without_digest()]
+        .iter()
+        .any(|text| matches!(facts.image(text), Fact::Known { via: FactSource::Registry, .. }));
+    let is_worth_it = if facts.reads_dates(&to.host) {
+        is_ordered_by_time(from, to) || Build::of(&to.text, facts).is_some_and(|build| build.names_origin())
+    } else {
+        is_ordered_by_time(from, to) && !goes_back && !facts.is_scarce(&to.host)
+    };
+    for image in
+        [from, to].into_iter().filter(|image| is_served && is_worth_it && Build::of(&image.text, facts).is_none())
+    {
+        let about = facts.digest(&image.text).map(|digest| FactQuery::ImageInfo(image.by_digest(&digest)));
+        draft.want(input, about.unwrap_or_else(|| FactQuery::Image(image.text.clone())));
+    }
+}
+
+/// Notes the versions behind a tag that has moved.
+fn versions_behind_tag(input: &Inputs<'_>, draft: &mut Draft<'_>, from: &ImageRef, to: &ImageRef) -> Option<Note> {
+    let (old, new) = (from.digest.as_ref()?, input.facts.digest(&to.text)?);
+    let is_served = input.facts.image(to.without_digest()).known().is_some();
+    if from.without_digest() != to.without_digest() || !constancy(to.tag.as_ref()?).floats() || !is_served {
+        return None;
+    }
+    draft.want(input, FactQuery::Tags(to.repository().to_owned()));
+    let versions = VersionTags::of(to, &input.facts.tags(to.repository()).known()?.names);
+    draft.want_all(input, versions.queries(old, &new, input.facts));
+    versions.describe(old, &new, input.facts).map(Note::TagMoved)
+}

@@ -1,0 +1,68 @@
+//! The steps to and from an image that its node has built again under the same tag.
+
+use super::{keep, push_step};
+use crate::finding::{Code, Severity};
+use crate::history::rebuilt::{id_behind, local_name};
+use crate::image::registry::FactQuery;
+use crate::plan::{NoWayBack, Note, Rebuilt, StepAction};
+use crate::planner::{Draft, Inputs, about};
+use crate::reference::{ImageRef, is_equivalent, short_named};
+use crate::swarm::{Service, with_image};
+
+/// Plans the build that a tag names on the node of a service, if the service runs one of that tag; returns whether it did.
+pub(crate) fn update(
+    input: &Inputs<'_>,
+    draft: &mut Draft<'_>,
+    service: &Service,
+    tag: &ImageRef,
+    reason: &Note,
+) -> bool {
+    let Inputs { world, facts, .. } = *input;
+    let is_its_tag = local_name(service, world).is_some_and(|own| is_equivalent(&own.with_tag(), &tag.with_tag()));
+    if !is_its_tag || facts.needs_signature(tag) {
+        return false;
+    }
+    draft.want_all(input, Rebuilt::queries(service, world, facts));
+    let Some(rebuilt) = Rebuilt::of(service, world, facts) else { return false };
+    if rebuilt.is_new_to(service) {
+        let target = with_image(&service.places, rebuilt.id.as_str(), None);
+        push_step(input, draft, service, &target, StepAction::Update, vec![reason.clone()], None);
+        mark_last_step(input, draft, &rebuilt);
+    } else {
+        keep(input, draft, service, StepAction::None, vec![reason.clone(), Note::HasImage]);
+    }
+    true
+}
+
+/// Gives the step to a new build its way back, or says that it has none.
+pub(crate) fn mark_last_step(input: &Inputs<'_>, draft: &mut Draft<'_>, rebuilt: &Rebuilt) {
+    let Some(step) = draft.steps.last_mut() else { return };
+    let Some(image) = step.image_mut().filter(|image| !image.keeps_image()) else { return };
+    let replaced_id = rebuilt.replaced_id.as_ref().map(ToString::to_string);
+    let earlier = replaced_id.clone().unwrap_or_else(|| image.from.image.clone());
+    let risk = if input.facts.is_here(&earlier) == Some(false) {
+        image.no_way_back = Some(NoWayBack::TagMoved);
+        Some(Note::EarlierBuildGone)
+    } else {
+        replaced_id.filter(|_| image.engine_rolls_back).map(Note::DockerRollsBackToTag)
+    };
+    image.rebuilt = Some(Box::new(rebuilt.clone()));
+    step.note(Note::Rebuilt(short_named(&rebuilt.name)));
+    step.add_notes(risk);
+    draft.want(input, FactQuery::Local(earlier));
+}
+
+/// Returns the id that a rollback needs in place of a tag which names a later build by now.
+pub(crate) fn earlier_build(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service, tag: &str) -> Option<String> {
+    let id = id_behind(input.world, input.group, service, tag)?.to_owned();
+    draft.want(input, FactQuery::Local(id.clone()));
+    if input.facts.is_here(&id) == Some(false) {
+        let message =
+            format!("{} names a later build now, and the engine no longer has the one that ran", short_named(tag));
+        draft.findings.push(
+            about(service, Severity::Error, Code::NoWayBack, message)
+                .hint("build the earlier version again, and deploy it"),
+        );
+    }
+    Some(id)
+}

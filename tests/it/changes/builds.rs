@@ -1,0 +1,174 @@
+//! Commit tags, `latest` and local images on a real swarm: see what is newer, pin it, roll back, and deploy the next build.
+
+use std::process::Command;
+
+use serde_json::{Value, json};
+
+use crate::lab::{Group, Image, Lab, Program, Said, name, wait_for};
+
+/// A stack with one service, `app`, which can run only on the connected node.
+struct Stack {
+    lab: Lab,
+    node: usize,
+    program: Program,
+    name: String,
+}
+
+impl Stack {
+    fn on(node: usize) -> Self {
+        let lab = Lab::get();
+        let program = lab.program(node).with("PATH", &std::env::var("PATH").unwrap());
+        Self { lab, node, program, name: name("builds") }
+    }
+
+    fn service(&self) -> String {
+        format!("{}_app", self.name)
+    }
+
+    fn push(&self, tag: &str, day: u32) -> Image {
+        let created = format!("2024-05-{day:02}T12:00:00Z");
+        self.lab.push(
+            &format!("{}/app:{tag}", self.name),
+            "sleep",
+            &["--created", &created, "--label", &format!("day={day}")],
+        )
+    }
+
+    fn docker(&self, line: &str) -> String {
+        let host = format!("unix://{}", self.lab.socket(self.node).display());
+        let done = Command::new("sh").args(["-ec", line]).env("DOCKER_HOST", host).output().unwrap();
+        assert!(done.status.success(), "{line}: {done:?}");
+        String::from_utf8(done.stdout).unwrap().trim().to_owned()
+    }
+
+    /// Builds an image on the node, and returns its id.
+    fn build(&self, image: &str, day: u32) -> String {
+        let base = self.push("base", 1).text;
+        let commit = format!("docker commit -c 'ENV DAY={day}' $c {image}");
+        self.docker(&format!("docker pull -q {base} >&2; c=$(docker create {base}); {commit}; docker rm $c >&2"))
+    }
+
+    fn deploy(&self, image: &str) -> Said {
+        let placement = json!({ "constraints": [format!("node.hostname == node-{}", self.node)] });
+        let app = json!({ "image": image, "stop_grace_period": "1s", "deploy": { "placement": placement } });
+        let file = self.program.file(&json!({ "services": { "app": app } }).to_string());
+        self.program.run(&["deploy", &self.name, "-f", &file, "--settle=1", "--allow=similar-stack"])
+    }
+
+    fn change(&self, verb: &str, options: &[&str]) -> Said {
+        self.program.run(&[&[verb, &self.service(), "--settle=1"], options].concat())
+    }
+
+    fn offers(&self) -> Value {
+        self.program.run(&["outdated", &self.service(), "--json"]).exit(0).json()["services"][0]["offers"].clone()
+    }
+
+    fn image(&self) -> String {
+        self.lab.engine(1).image(&self.service())
+    }
+
+    /// Returns the id of the image that its container runs.
+    fn running_id(&self) -> String {
+        let label = format!("com.docker.swarm.service.name={}", self.service());
+        wait_for("one container", 30, || {
+            match &self.lab.engine(self.node).list("containers/json", &[("label", &label)])[..] {
+                [only] => only["ImageID"].as_str().map(str::to_owned),
+                _ => None,
+            }
+        })
+    }
+
+    fn assert_no_drift(&self) {
+        let said = self.program.run(&["check", &self.name]);
+        assert!(!said.has("drift"), "{said:?}");
+    }
+}
+
+impl Drop for Stack {
+    fn drop(&mut self) {
+        self.docker(&format!("docker stack rm {} || true", self.name));
+        drop(Group::known(&self.lab, "stack", &self.name, Vec::new()));
+    }
+}
+
+#[test]
+#[ignore = "belongs to `tests/run lab-more`"]
+fn with_commit_tags() {
+    let stack = Stack::on(1);
+    let push = |digits: &str, day| stack.push(&digits.repeat(5), day);
+    let (old, first, second) = (push("f3eb639a", 1), push("b2008514", 2), push("1360f43c", 3));
+    stack.deploy(&first.text).exit(0);
+    assert_eq!(stack.offers()[0]["image"], second.text);
+    stack.change("apply", &["--pin", "1360f43"]).exit(0);
+    assert_eq!(stack.image(), second.pinned());
+    stack.change("rollback", &[]).exit(0);
+    assert_eq!((stack.image(), stack.offers()), (first.pinned(), json!([])));
+
+    let next = push("7056e5cd", 4);
+    assert!(!stack.deploy(&next.text).exit(0).has("older build"));
+    assert_eq!(stack.image(), next.pinned());
+    assert!(stack.deploy(&old.text).exit(0).has("f3eb639 is an older build"));
+}
+
+#[test]
+#[ignore = "belongs to `tests/run lab-more`"]
+fn with_latest() {
+    let stack = Stack::on(1);
+    let first = stack.push("latest", 1);
+    stack.deploy(&first.text).exit(0);
+    let second = stack.push("latest", 2);
+    assert_eq!(stack.offers()[0]["level"], "digest");
+    stack.change("apply", &["--update", "digest"]).exit(0);
+    assert_eq!(stack.image(), second.pinned());
+
+    let third = stack.push("latest", 3);
+    stack.deploy(&third.text).exit(0);
+    assert_eq!(stack.image(), third.pinned());
+    stack.assert_no_drift();
+    stack.change("rollback", &[]).exit(0);
+    assert_eq!(stack.image(), second.pinned());
+    assert!(stack.deploy(&third.text).has("brings-back") && stack.image() == second.pinned());
+
+    let next = stack.push("latest", 4);
+    stack.deploy(&next.text).exit(0);
+    assert_eq!(stack.image(), next.pinned());
+}
+
+fn with_a_local_image(node: usize) {
+    let stack = Stack::on(node);
+    let image = format!("{}/{}/local:latest", stack.lab.registry, stack.name);
+    let first = stack.build(&image, 1);
+    stack.deploy(&image).exit(0);
+    assert_eq!(stack.offers(), json!([]));
+    let second = stack.build(&image, 2);
+    assert_eq!(stack.offers()[0]["level"], "digest");
+    stack.change("apply", &["--update", "digest"]).exit(0);
+    assert_eq!(stack.running_id(), second);
+    stack.assert_no_drift();
+    stack.change("rollback", &[]).exit(0);
+    assert_eq!(stack.running_id(), first);
+    assert_eq!(stack.docker(&format!("docker inspect -f '{{{{.Id}}}}' {image}")), second, "no image is retagged");
+    assert!(stack.deploy(&image).has("brings-back") && stack.running_id() == first);
+
+    let next = stack.build(&image, 3);
+    stack.deploy(&image).exit(0);
+    assert_eq!(stack.running_id(), next);
+    stack.docker(&format!(
+        "docker rm $(docker ps -aq -f ancestor={first} -f status=exited) || true; docker rmi {first}"
+    ));
+    stack.change("rollback", &[]).exit(1);
+    assert_eq!(stack.running_id(), next);
+}
+
+#[test]
+#[ignore = "belongs to `tests/run lab-more`"]
+fn with_a_local_image_on_the_first_node() {
+    with_a_local_image(1);
+}
+
+/// With a newer engine, that node has containerd's store.
+#[test]
+#[ignore = "belongs to `tests/run lab-more`"]
+fn with_a_local_image_on_the_third_node() {
+    with_a_local_image(3);
+}
