@@ -49,7 +49,11 @@ impl Stack {
     }
 
     fn deploy(&self, image: &str) -> Said {
-        let placement = json!({ "constraints": [format!("node.hostname == node-{}", self.node)] });
+        self.deploy_on(image, &format!("node.hostname == node-{}", self.node))
+    }
+
+    fn deploy_on(&self, image: &str, constraint: &str) -> Said {
+        let placement = json!({ "constraints": [constraint] });
         let app = json!({ "image": image, "stop_grace_period": "1s", "deploy": { "placement": placement } });
         let file = self.program.file(&json!({ "services": { "app": app } }).to_string());
         self.program.run(&["deploy", &self.name, "-f", &file, "--settle=1", "--allow=similar-stack"])
@@ -171,4 +175,23 @@ fn with_a_local_image_on_the_first_node() {
 #[ignore = "belongs to `tests/run lab-more`"]
 fn with_a_local_image_on_the_third_node() {
     with_a_local_image(3);
+}
+
+#[test]
+#[ignore = "belongs to `tests/run lab-more`"]
+fn a_local_build_stays_in_a_restart_and_does_not_leave_its_node_unasked() {
+    let stack = Stack::on(1);
+    let image = |tag: &str| format!("{}/{}/local:{tag}", stack.lab.registry, stack.name);
+    let first = stack.build(&image("dev"), 1);
+    stack.deploy(&image("dev")).exit(0);
+    let second = stack.build(&image("dev"), 2);
+    for (options, id) in [(&[][..], &first), (&[], &first), (&["--newest"], &second)] {
+        stack.change("redeploy", options).exit(0);
+        assert_eq!(stack.running_id(), *id, "{options:?}");
+    }
+    stack.build(&image("other"), 3);
+    for tag in ["dev", "other"] {
+        let said = stack.deploy_on(&image(tag), "node.role == manager").exit(3);
+        assert!(said.has("may start on other nodes") && !said.has("the only node"), "{said:?}");
+    }
 }

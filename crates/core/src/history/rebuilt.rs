@@ -79,7 +79,7 @@ impl Rebuilt {
 }
 
 /// Returns the tag under which the connected node may build the image of a service that can run nowhere else.
-pub(crate) fn local_name(service: &Service, world: &World) -> Option<ImageRef> {
+pub fn local_name(service: &Service, world: &World) -> Option<ImageRef> {
     if service.image().contains('@') || !is_bound_here(world, service) {
         return None;
     }

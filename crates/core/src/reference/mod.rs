@@ -222,7 +222,8 @@ impl ImageRef {
         self.path.rsplit('/').next().unwrap_or(&self.path)
     }
 
-    fn short_with(&self, with_name: bool, digits: usize) -> String {
+    /// Like [`Self::short`], with so many digits of a commit.
+    pub fn short_with(&self, with_name: bool, digits: usize) -> String {
         let name = self.name();
         match (&self.tag, &self.digest) {
             (Some(tag), _) if with_name => format!("{name}:{}", commit::shortened(tag, digits)),

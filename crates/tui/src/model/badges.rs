@@ -3,7 +3,7 @@
 use pinnace_core::history::returned;
 use pinnace_core::image::registry::{Fact, Facts, LookupError, ResolvedImage};
 use pinnace_core::planner::check::running_image_checks;
-use pinnace_core::reference::digest_of;
+use pinnace_core::reference::{Digest, digest_of};
 use pinnace_core::swarm::{GroupKey, HealthState, Service};
 use pinnace_core::timeline::Health;
 use pinnace_core::world::World;
@@ -139,7 +139,7 @@ pub(crate) fn image_badges(image: &str, facts: &Facts) -> Vec<Badge> {
     if running_image_checks::base_is_old(image, facts) {
         marks.push(Badge::BaseOld);
     }
-    if digest_of(image).is_none() {
+    if digest_of(image).is_none() && Digest::parse(image).is_none() {
         marks.push(Badge::ByTag);
     }
     marks

@@ -104,6 +104,27 @@ async fn digits_that_name_no_build_or_several_plan_nothing() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_rollback_says_what_is_special_about_a_commit() {
+    let operator = Swarm::of(&commits(6)).at("node-1");
+    says(&operator.run(&["rollback", "shop_api", "--dry-run", "--to", &short(2)]).await, "is an older build");
+    says(&operator.run(&["rollback", "shop_api", "--to", &short(5)]).await.exit(1), "that is the image which runs");
+    says(&operator.run(&["plan", "shop_api", "--pin", &short(2)[..5]]).await.exit(1), "at least 7 digits");
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_narrow_pin_table_shows_a_long_tag_by_its_commit() {
+    let tag = |build| format!("api:release-candidate-2026120{build}-{}", &commit(build)[..8]);
+    let images = image(&tag(1), 1, 5, "") + &image(&tag(2), 2, 4, "");
+    let mut desk =
+        console(&Swarm::of(&(nodes_and_registry(1) + &images + &service("api", &tag(1)))).at("node-1")).await;
+    desk.press("p");
+    desk.wait("both builds", 30, |text| {
+        text.contains(&format!(" {}  5d", short(1))) && text.contains(&format!(" {}  4d", short(2)))
+    })
+    .await;
+}
+
+#[tokio::test(start_paused = true)]
 async fn the_picker_goes_to_the_build_before_with_four_keys() {
     let swarm = Swarm::of(&commits(6));
     let mut desk = console(&swarm.at("node-1")).await;

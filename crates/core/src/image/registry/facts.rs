@@ -189,7 +189,7 @@ impl Facts {
     }
 
     /// Returns whether the connected engine has an image; `None` unless it has answered that.
-    pub(crate) fn is_here(&self, reference: &str) -> Option<bool> {
+    pub fn is_here(&self, reference: &str) -> Option<bool> {
         self.local(reference).known().map(Option::is_some)
     }
 

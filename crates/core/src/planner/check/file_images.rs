@@ -1,6 +1,7 @@
 //! The images of a stack file: they get the checks of pins and of the gate.
 
-use crate::finding::{Code, Severity};
+use crate::finding::{Code, Finding, Severity};
+use crate::history::rebuilt::is_bound_here;
 use crate::history::{RolledBack, last_step_on};
 use crate::image::registry::FactQuery;
 use crate::pins::{self, PinDoc};
@@ -10,8 +11,9 @@ use crate::planner::check::similar_stack::similar_stack;
 use crate::planner::check::stack_file::FileImage;
 use crate::planner::check::{Checked, local_images, signatures, stack_file};
 use crate::planner::{Draft, Inputs};
-use crate::reference::{ImageRef, same};
+use crate::reference::{ImageRef, same, short_named};
 use crate::swarm::Service;
+use crate::text::{Control, Hint};
 
 pub(super) fn check(input: &Inputs<'_>, draft: &Draft<'_>) -> Checked {
     let mut checked = Checked::default();
@@ -57,7 +59,7 @@ pub(super) fn check(input: &Inputs<'_>, draft: &Draft<'_>) -> Checked {
         for finding in super::document(group, &doc, world, facts).into_iter().map(|placed| placed.finding) {
             let is_about = |names: &[&String]| finding.services.iter().any(|name| names.contains(&name));
             if is_about(&replaced) {
-                checked.findings.push(finding);
+                checked.findings.push(as_placed_after(input, draft, finding));
             } else if is_about(&kept) && (finding.is(Code::NotSigned) || finding.is(Code::ContractBroken)) {
                 // Its service may have no step to block.
                 checked.findings.push(finding.on([]));
@@ -115,4 +117,23 @@ pub(super) fn check(input: &Inputs<'_>, draft: &Draft<'_>) -> Checked {
         }
     }
     checked
+}
+
+/// The check of a pin goes by the nodes that a service has now. A local image needs an acknowledgement if a deploy gives it others.
+fn as_placed_after(input: &Inputs<'_>, draft: &Draft<'_>, finding: Finding) -> Finding {
+    let is_local = finding.is(Code::NotVerified) && finding.severity == Severity::Info;
+    let mut results = draft.proposed(input).map(|proposed| &proposed.after);
+    let Some(freed) =
+        results.find(|after| is_local && finding.services.contains(&after.name) && !is_bound_here(input.world, after))
+    else {
+        return finding;
+    };
+    let host = &input.world.engine.host;
+    let message = format!(
+        "{} was built on {host}, but its tasks may start on other nodes from now on",
+        short_named(freed.image())
+    );
+    let hint = Hint::from(format!("keep it on {host}, or push the image; if the other nodes have it too, "))
+        + Control::AcceptUnverified.press_or_add("--unverified");
+    Finding { severity: Severity::Warning, message, ..finding }.hint(hint)
 }

@@ -4,8 +4,9 @@ use crate::finding::{Code, Finding, FindingWithoutSubject, Severity};
 use crate::image::registry::Facts;
 use crate::planner::check::data_step;
 use crate::planner::check::image_check_input::{ImageCheckInput, ImageCheckReason};
+use crate::reference::commit::DIGITS;
 use crate::reference::tag::{TagMutability, constancy};
-use crate::reference::{Digest, ImageRef};
+use crate::reference::{Digest, ImageRef, is_hex};
 use crate::swarm::Service;
 
 /// Reports a reference with neither tag nor digest.
@@ -18,6 +19,7 @@ pub(crate) fn no_tag(case: &ImageCheckInput<'_>) -> Option<Finding> {
     let running = case.services.iter().filter_map(|service| ImageRef::parse(service.image()).ok());
     let running = running.filter(|running| running.same_repository(image)).find_map(|running| running.tag);
     let hint = match running {
+        _ if is_hex(&image.text) && image.text.len() < DIGITS => format!("write at least {DIGITS} digits of a commit"),
         Some(tag) => format!("add a tag; `{tag}` runs now. Without one, each node would pull `latest`"),
         None => "add a tag; without one, each node would pull whatever `latest` names then".to_owned(),
     };

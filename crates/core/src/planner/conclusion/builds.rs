@@ -8,9 +8,10 @@ use crate::planner::{Draft, Inputs};
 use crate::reference::tag::constancy;
 use crate::reference::{ImageRef, apart, short};
 
-pub(super) fn notes(input: &Inputs<'_>, draft: &mut Draft<'_>, from: &str, to: &str) -> Vec<Note> {
+/// `goes_back` is set for the return to what a service had, which is expected to be older.
+pub(super) fn notes(input: &Inputs<'_>, draft: &mut Draft<'_>, (from, to): (&str, &str), goes_back: bool) -> Vec<Note> {
     let (Ok(from), Ok(to)) = (ImageRef::parse(from), ImageRef::parse(to)) else { return Vec::new() };
-    let goes_back = input.is_rollback() || input.restores_release();
+
     if from == to {
         return Vec::new();
     }

@@ -10,8 +10,8 @@ use crate::history::{evidence, has_own_trouble};
 use crate::image::registry::LookupError;
 use crate::plan::{
     AllAtOnceCost, CredentialChoice, CredentialOrigin, CredentialPolicy, FailurePolicy, ImageStep, NoWayBack, Note,
-    OrderEffect, Pace, PaceChoice, PaceMeans, PartChange, PlanKind, Step, TargetDoubt, TaskImpact, UpdateOrderOption,
-    forbids_start_first,
+    OrderEffect, Pace, PaceChoice, PaceMeans, PartChange, PlanKind, Step, StepAction, TargetDoubt, TaskImpact,
+    UpdateOrderOption, forbids_start_first,
 };
 use crate::planner::check::planned_update::one_shot;
 use crate::planner::conclusion::duration::{batches, estimate, monitor_period};
@@ -43,8 +43,13 @@ pub(super) fn annotate(input: &Inputs<'_>, draft: &mut Draft<'_>, planned: &[boo
             step.note(Note::Delay { is_rollback, each, waits, least, whole_change: total });
         }
         if let Some(image) = step.image() {
-            let note = builds.entry((image.from.image.clone(), image.to.image.clone()));
-            step.add_notes(note.or_insert_with_key(|(from, to)| super::builds::notes(input, draft, from, to)).clone());
+            let goes_back = (input.is_rollback() && step.action == StepAction::Rollback) || input.restores_release();
+            let notes = builds.entry((image.from.image.clone(), image.to.image.clone(), goes_back));
+            step.add_notes(
+                notes
+                    .or_insert_with_key(|(from, to, _)| super::builds::notes(input, draft, (from, to), goes_back))
+                    .clone(),
+            );
         }
         let service = input.service(step).map(|service| draft.subject(service));
         step.seconds = (!unknown.contains(&step.name)).then(|| estimate(step, service, input.world).as_secs());

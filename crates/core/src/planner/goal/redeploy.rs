@@ -42,6 +42,9 @@ fn redeploy_service(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service
     {
         return;
     }
+    if by != RedeployImage::Tag && rebuilt::restart(input, draft, service) {
+        return;
+    }
     // Each node resolves a bare tag on its own: a redeploy pins the digest.
     let asks = by == RedeployImage::Tag || image.digest.is_none();
     let named = if asks { ImageRef::parse(image.without_digest()).unwrap_or(image.clone()) } else { image.clone() };

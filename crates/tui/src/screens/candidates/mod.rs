@@ -132,7 +132,12 @@ pub fn pullable(one: &ClusterState, row: &RollbackCandidate) -> (&'static str, P
     let word = match known {
         Pullable::Yes => "available",
         Pullable::Gone => "not found",
-        Pullable::Unknown(_) if Digest::parse(&row.places.image).is_some() => "local",
+        Pullable::Unknown(_) if Digest::parse(&row.places.image).is_some() => {
+            match one.facts.is_here(&row.places.image) {
+                Some(false) => "not here",
+                _ => "local",
+            }
+        }
         Pullable::Unknown(_) => "no answer",
         Pullable::Pending => "…",
     };

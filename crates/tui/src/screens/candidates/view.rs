@@ -8,7 +8,8 @@
 //! ```
 
 use pinnace_core::history::{CandidateSource, ImageRunOutcome, Pullable, RollbackCandidate};
-use pinnace_core::reference::ImageRef;
+use pinnace_core::reference::commit::digits_apart;
+use pinnace_core::reference::{ImageRef, without_digest};
 use pinnace_core::text::name_list::plural;
 use pinnace_core::text::sanitize::clean;
 use pinnace_core::time::age;
@@ -56,10 +57,9 @@ pub fn view(frame: &mut Frame<'_>, area: Rect, model: &Model, screen: &Candidate
     }
 }
 
-/// Returns the image in short form, with the name of its repository if `named`.
-fn name(row: &RollbackCandidate, named: bool) -> String {
+fn name(row: &RollbackCandidate, named: bool, digits: usize) -> String {
     let image = &row.places.image;
-    clean(&ImageRef::parse(image).map_or_else(|_| image.clone(), |image| image.short(named)))
+    clean(&ImageRef::parse(image).map_or_else(|_| image.clone(), |image| image.short_with(named, digits)))
 }
 
 /// Builds the summary line: the number of images and the service's current state.
@@ -110,10 +110,11 @@ fn columns<'a>(
     let most = room.saturating_sub(2 + digest + dates + 6 + fared + registry + nodes).max(8);
     let path = |row: &RollbackCandidate| ImageRef::parse(&row.places.image).ok().map(|image| image.path);
     let named = rows.iter().any(|row| path(row) != rows.first().and_then(path));
-    let longest = rows.iter().map(|row| width(&name(row, named)) + 2).max().unwrap_or(8);
+    let digits = digits_apart(rows.iter().filter_map(|row| without_digest(&row.places.image).rsplit(':').next()));
+    let longest = rows.iter().map(|row| width(&name(row, named, digits)) + 2).max().unwrap_or(8);
     let image = Column::left("IMAGE", longest.clamp(8, most), move |pen, row: &RollbackCandidate, cells| {
         let role = if row.fared.has_failed() { StyleRole::Failing } else { StyleRole::Text };
-        pen.column(role, &left_middle(&name(row, named), cells - 1), cells);
+        pen.column(role, &left_middle(&name(row, named, digits), cells - 1), cells);
     });
     let commit = |row: &RollbackCandidate| {
         let tag = ImageRef::parse(&row.places.image).ok()?.tag.unwrap_or_default();

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use pinnace_core::history;
+use pinnace_core::history::rebuilt::local_name;
 use pinnace_core::history::returned::{RollbackDecision, rolled_back_images};
 use pinnace_core::history::{evidence, failed_here};
 use pinnace_core::image::registry::tags::{
@@ -32,13 +33,16 @@ impl<'a> CoveredServices<'a> {
     pub(crate) fn new(cluster: &'a ClusterState, group: &'a GroupKey, key: Option<&PinScope>) -> Self {
         let mine = |service: &&Service| key.is_some_and(|key| covers(key, group, service));
         let services: Vec<&Service> = cluster.world.members(group).filter(mine).collect();
-        let mut counts: BTreeMap<&str, (bool, usize)> = BTreeMap::new();
+        let mut counts: BTreeMap<String, (bool, usize)> = BTreeMap::new();
         for service in &services {
             let good = !failed_here(&cluster.world, group, service, service.image());
-            let (well, count) = counts.entry(service.image()).or_insert((good, 0));
+            // The id of a local build is in no repository, but its tag is.
+            let image =
+                local_name(service, &cluster.world).map_or_else(|| service.image().to_owned(), |name| name.text);
+            let (well, count) = counts.entry(image).or_insert((good, 0));
             (*well, *count) = (*well && good, *count + 1);
         }
-        let runs = counts.into_iter().filter_map(|(text, order)| Some((order, ImageRef::parse(text).ok()?)));
+        let runs = counts.into_iter().filter_map(|(text, order)| Some((order, ImageRef::parse(&text).ok()?)));
         let mut runs: Vec<_> = runs.collect();
         runs.sort_by(|a, b| b.cmp(a));
         Self { group, services, runs: runs.into_iter().map(|(_, image)| image).collect() }

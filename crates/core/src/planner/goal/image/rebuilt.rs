@@ -4,7 +4,7 @@ use super::{keep, push_step};
 use crate::finding::{Code, Severity};
 use crate::history::rebuilt::{id_behind, local_name};
 use crate::image::registry::FactQuery;
-use crate::plan::{NoWayBack, Note, Rebuilt, StepAction};
+use crate::plan::{NoWayBack, Note, Rebuilt, RedeployedBuild, Step, StepAction};
 use crate::planner::{Draft, Inputs, about};
 use crate::reference::{ImageRef, is_equivalent, short_named};
 use crate::swarm::{Service, with_image};
@@ -30,6 +30,36 @@ pub(crate) fn update(
         mark_last_step(input, draft, &rebuilt);
     } else {
         keep(input, draft, service, StepAction::None, vec![reason.clone(), Note::HasImage]);
+    }
+    true
+}
+
+/// Plans a restart with the build that runs, if its tag names a later one by now; returns whether it did.
+pub(crate) fn restart(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service) -> bool {
+    let Inputs { world, facts, .. } = *input;
+    draft.want_all(input, Rebuilt::queries(service, world, facts));
+    let Some(Rebuilt { name, replaced_id: Some(id), .. }) = Rebuilt::of(service, world, facts) else { return false };
+    draft.want(input, FactQuery::Local(id.to_string()));
+    if facts.is_here(id.as_str()) == Some(false) {
+        let message =
+            format!("{} names a later build now, and the engine no longer has the one that runs", short_named(&name));
+        let finding = about(service, Severity::Warning, Code::BuildUnknown, message);
+        draft.findings.push(finding.hint("take the later build with `--newest`"));
+        return false;
+    }
+    let target = with_image(&service.places, id.as_str(), None);
+    push_step(
+        input,
+        draft,
+        service,
+        &target,
+        StepAction::Update,
+        vec![Note::Redeploys(RedeployedBuild::RunningBuild)],
+        None,
+    );
+    if let Some(step) = draft.steps.last_mut().and_then(Step::image_mut) {
+        step.no_way_back = Some(NoWayBack::TagMoved);
+        step.rebuilt = Some(Box::new(Rebuilt { name, id, replaced_id: None }));
     }
     true
 }

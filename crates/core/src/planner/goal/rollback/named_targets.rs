@@ -113,10 +113,11 @@ pub(crate) fn before_change(input: &Inputs<'_>, draft: &mut Draft<'_>, scope: &S
 pub(crate) fn named_image(input: &Inputs<'_>, draft: &mut Draft<'_>, scope: &Scope, text: &str) -> Targets {
     let mut ways = Vec::new();
     let mut ambiguous = BTreeSet::new();
+    let mut is_present = false;
     for service in in_scope(input, scope) {
         draft.wants.extend(unread_history(input, &service));
         match find_image(input, draft, &service, text) {
-            Ok(Some(way)) if same(&way.places.image, service.image()) => {}
+            Ok(Some(way)) if same(&way.places.image, service.image()) => is_present = true,
             Ok(Some(way)) => ways.push((service, way)),
             Ok(None) => {
                 draft.wants.extend(tags_to_read(input, &service, text));
@@ -134,7 +135,8 @@ pub(crate) fn named_image(input: &Inputs<'_>, draft: &mut Draft<'_>, scope: &Sco
         return Vec::new();
     }
     if ways.is_empty() && draft.wants.is_empty() && !refuses_as_ambiguous(input, draft, text) {
-        let message = "no service that has another image now is known to have run it, and no change has this id";
+        let message =
+            if is_present { "that is the image which runs" } else { "it names no earlier image, and no change" };
         let finding = Finding::new(Severity::Error, Code::NoWayBack, text.to_owned(), message);
         draft.findings.push(finding.hint("run `pinnace history SERVICE` to list its images"));
     }

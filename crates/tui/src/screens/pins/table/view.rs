@@ -2,6 +2,7 @@
 
 use pinnace_core::finding::Severity;
 use pinnace_core::reference::ImageRef;
+use pinnace_core::reference::commit::{DIGITS, commit_in};
 use pinnace_core::report::updates::{Level, Offer, Outdated, Unread, describe_build};
 use pinnace_core::swarm::Service;
 use pinnace_core::text::name_list::counted;
@@ -91,6 +92,11 @@ fn short(text: &str, runs: Option<&str>) -> String {
     clean(&if is_usual { image.short(false) } else { image.without_digest().to_owned() })
 }
 
+/// Leaves of a tag only its commit, unless it has a version or a repository too.
+fn commit_alone(tag: String) -> String {
+    commit_in(&tag).filter(|_| !tag.contains(['.', '/'])).map(|commit| commit[..DIGITS].to_owned()).unwrap_or(tag)
+}
+
 fn columns<'a>(model: &'a Model, table: &'a PinTable, text: &'a EditedPins, room: usize) -> Vec<Column<'a, PinRow>> {
     let world = &model.clusters[table.cluster].world;
     let name = |row: &PinRow| format!("{}{}", " ".repeat(row.depth()), row.name);
@@ -111,13 +117,24 @@ fn columns<'a>(model: &'a Model, table: &'a PinTable, text: &'a EditedPins, room
     let newest_age = move |row: &PinRow| since(table.newest(row).and_then(|offer| offer.built));
     let longest = |cell: &dyn Fn(&PinRow) -> String| table.shown(model).map(|row| width(&cell(row))).max().unwrap_or(0);
     // The columns stay put while a tag as long as the others is typed.
-    let mut widths = [
-        longest(&name).max(7),
-        longest(&runs).max(7),
-        longest(&pin).max(longest(&runs)).max(10) + 1,
-        longest(&newest).max(6),
-    ];
+    let widths_of =
+        |runs: &dyn Fn(&PinRow) -> String, pin: &dyn Fn(&PinRow) -> String, newest: &dyn Fn(&PinRow) -> String| {
+            [
+                longest(&name).max(7),
+                longest(runs).max(7),
+                longest(pin).max(longest(runs)).max(10) + 1,
+                longest(newest).max(6),
+            ]
+        };
     let needed = |widths: &[usize]| widths.iter().sum::<usize>() + 2 * widths.len() + 1 + CHECK;
+    let is_tight = needed(&widths_of(&runs, &pin, &newest)) + 2 * AGE > room;
+    let brief = move |tag: String| if is_tight { commit_alone(tag) } else { tag };
+    let (runs, pin, newest) = (
+        move |row: &PinRow| brief(runs(row)),
+        move |row: &PinRow| brief(pin(row)),
+        move |row: &PinRow| brief(newest(row)),
+    );
+    let mut widths = widths_of(&runs, &pin, &newest);
     let has_ages = table.newer.values().any(|newer| newer.built.is_some());
     // No tag is cut for an age.
     let age_cells = if has_ages && needed(&widths) + 2 * AGE <= room { AGE } else { 0 };
