@@ -59,14 +59,6 @@ def wait_for_dates(console: Console) -> float:
     return console.wait(rb"ctrl-r")
 
 
-def key_time(console: Console, key: str) -> float:
-    before, begun = console.row, time.monotonic()
-    console.press(key)
-    while console.row == before:
-        assert console.frame(begun + 10) is not None, "the selection has not moved"
-    return console.arrived - begun
-
-
 def measure_dates(path: str, repository: str, registry: DistantRegistry) -> list[list[str]]:
     lists: list[float] = []
     again: list[int] = []
@@ -111,8 +103,8 @@ def measure_keys(path: str) -> list[str]:
         with Console(path) as console:
             open_picker(console)
             console.wait(rb"commit")
-            for at in range(KEYS):
-                times.append(key_time(console, UP if at % 2 else DOWN))
+            for _ in range(KEYS):
+                times.append(console.move(DOWN, UP)[0])
                 console.rest(0.01)
     slowest = percentile(times, 0.99)
     ours = f"median {duration(statistics.median(times))}, p99 {duration(slowest)}"

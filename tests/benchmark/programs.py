@@ -126,11 +126,11 @@ class Console:
         while self.frame(until) is not None:
             pass
 
-    def move(self):
+    def move(self, down="j", up="k"):
         """Moves the selection to the next row and back; returns the seconds until a frame has shown it there, and the frame's bytes."""
         before, begun, painted = self.row, time.monotonic(), None
         self.is_down = not self.is_down
-        self.press("j" if self.is_down else "k")
+        self.press(down if self.is_down else up)
         while (frame := self.frame(begun + (0.25 if painted else 10))) is not None:
             shown = max(0, self.arrived - begun), len(frame)
             if self.row != before:

@@ -54,6 +54,9 @@ pub(crate) fn agree(id: &str, other: &str) -> bool {
 }
 
 pub fn commit_in(tag: &str) -> Option<&str> {
+    if tag.len() == WHOLE && is_hex(tag) {
+        return Some(tag);
+    }
     CommitTag::of(tag).map(|tag| tag.commit)
 }
 
@@ -94,7 +97,7 @@ pub fn names_tag(typed: &str, tag: &str) -> bool {
 }
 
 fn is_date(word: &str) -> bool {
-    TagScheme::of(word) == Some(TagScheme::Date) && word.len() > DIGITS
+    word.len() > DIGITS && is_number(word) && TagScheme::of(word) == Some(TagScheme::Date)
 }
 
 /// Returns whether a tag may stand for another one with the same commit.
@@ -142,6 +145,10 @@ impl CommitForm {
     }
 
     pub(crate) fn fits(&self, tag: &str) -> bool {
+        // The usual case, which is asked for each tag of a list.
+        if self.0 == [Word::Commit] && is_id(tag) {
+            return !is_date(tag);
+        }
         let mut words = tag.split(SEPARATORS);
         let mut fits_next = |own: &Word| {
             words.next().is_some_and(|word| match own {

@@ -427,6 +427,10 @@ fn bad_separator(part: &str) -> Option<usize> {
     None
 }
 
+pub(crate) fn is_tag(text: &str) -> bool {
+    check_tag(text).is_ok()
+}
+
 pub(crate) fn is_hex(text: &str) -> bool {
     text.bytes().all(|b| b.is_ascii_digit() || (b'a'..=b'f').contains(&b))
 }

@@ -147,7 +147,9 @@ impl RegistryClient {
 
     /// Reads the build of one of many images.
     pub(crate) async fn build(&self, image: &ImageRef) -> Result<Build, LookupError> {
-        let about = self.0.background.run(&image.host, self.0.policy.limits.at_once, self.image_info(image)).await?;
+        let describe = |image: ImageRef| async move { self.0.in_time(&image.host, self.0.describe(&image)).await };
+        let about =
+            self.0.background.run(&image.host, self.0.policy.limits.at_once, self.mirrored(image, describe)).await?;
         Ok(Build::stated_by(&about))
     }
 
@@ -278,12 +280,20 @@ impl RegistryClientInner {
         host: &str,
         asking: impl Future<Output = Result<T, LookupError>>,
     ) -> Result<T, LookupError> {
-        let limits = &self.policy.limits;
         let mut turn = self.turn(host).await;
         if self.http.is_multiplexed(connection_policy::server_of(host)) {
             turn = turn.and_then(|mut whole| whole.split(1));
         }
         let _turn = turn;
+        self.in_time(host, asking).await
+    }
+
+    async fn in_time<T>(
+        &self,
+        host: &str,
+        asking: impl Future<Output = Result<T, LookupError>>,
+    ) -> Result<T, LookupError> {
+        let limits = &self.policy.limits;
         timeout(limits.call, asking).await.unwrap_or_else(|_| {
             let seconds = limits.call.as_secs();
             Err(LookupError::Unreachable(format!("{host} did not answer in full within {seconds} s")))

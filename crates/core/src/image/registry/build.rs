@@ -70,7 +70,7 @@ impl Build {
     pub fn queries<'a>(references: impl IntoIterator<Item = &'a str>, facts: &Facts) -> BTreeSet<FactQuery> {
         let mut references = references.into_iter().peekable();
         let Some(first) = references.peek().and_then(|text| ImageRef::parse(text).ok()) else { return BTreeSet::new() };
-        let unread = references.filter(|text| Self::of(text, facts).is_none());
+        let unread = references.filter(|text| !facts.date(text).answered() && Self::of(text, facts).is_none());
         let mut wants: BTreeSet<FactQuery> = if first.is_id() || facts.is_listed_locally(first.repository()) {
             unread.map(|text| FactQuery::Local(text.to_owned())).collect()
         } else if facts.reads_dates(&first.host) {

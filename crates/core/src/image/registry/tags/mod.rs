@@ -8,17 +8,18 @@
 mod commit_tags;
 mod typing;
 
+use std::cell::LazyCell;
 use std::cmp::{Ordering, Reverse};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 pub use commit_tags::{CommitTags, Coverage, DateReach};
 pub use typing::{matching, taken};
 
 use crate::image::registry::{Build, Facts, POSTGRES, Stability, VersionEntry, VersionManifest};
-use crate::reference::commit::CommitForm;
+use crate::reference::commit::{CommitForm, commit_in};
 use crate::reference::release::{Place, Release, Shape, numbers_by, whole_tag};
 use crate::reference::tag::{PgEdgeTag, TagMutability, TagScheme, Version, constancy, family, leading};
-use crate::reference::{Digest, ImageRef};
+use crate::reference::{Digest, ImageRef, is_tag};
 
 use crate::time::Time;
 
@@ -82,6 +83,22 @@ pub enum ImageRunState {
 }
 
 impl TagCandidate {
+    fn listed(text: String, tag: &str) -> Self {
+        Self {
+            text,
+            tag: tag.to_owned(),
+            also: Vec::new(),
+            digest: None,
+            build: None,
+            constancy: constancy(tag),
+            moved_tag: None,
+            proposed: None,
+            here: None,
+            listed: Some(true),
+            is_elsewhere: false,
+        }
+    }
+
     pub fn created(&self) -> Option<Time> {
         self.build.as_ref()?.time
     }
@@ -135,19 +152,33 @@ pub fn candidates(source: &CandidateInput<'_>) -> Vec<TagCandidate> {
         rows.push((place, row));
     }
     let names = source.names.unwrap_or_default().iter().filter(|name| !is_attachment(name));
-    let has_dates = names.clone().any(|name| TagScheme::of(name) == Some(TagScheme::ShortDate));
+    let has_dates = LazyCell::new(|| {
+        names.clone().any(|name| {
+            commit_in(name).is_none_or(|commit| commit != name) && TagScheme::of(name) == Some(TagScheme::ShortDate)
+        })
+    });
+    // A list is made again for each answer, so a tag of which nothing is known has to be cheap.
+    let had = source.runs.iter().chain(source.ran).chain(source.failed).filter_map(|image| image.tag.as_deref());
+    let read = source.facts.dated_in(source.repository).into_iter().map(|text| &text[source.repository.len() + 1..]);
+    let known_tags: BTreeSet<&str> = had.chain(read).collect();
     let pattern = source.facts.tag_pattern(&repository).and_then(|pattern| whole_tag(pattern).ok());
     let running = source.runs.first().and_then(|image| image.tag.as_deref());
     let form = running.and_then(|tag| CommitForm::of(tag, source.names.unwrap_or_default()));
-    for (at, name) in names.filter(|name| !proposed.contains_key(*name)).enumerate() {
+    for (at, name) in names.clone().filter(|name| !proposed.contains_key(*name)).enumerate() {
         // A chosen text is written into a document: a registry may list anything as a tag.
-        let Some(row) = source.candidate(format!("{}:{name}", source.repository), name) else { continue };
+        let text = [source.repository, name].join(":");
+        let row = if known_tags.contains(name.as_str()) {
+            source.candidate(text, name)
+        } else {
+            is_tag(name).then(|| TagCandidate::listed(text, name))
+        };
+        let Some(row) = row else { continue };
         let age = Reverse((row.created(), row.here.is_some(), at));
         let place = match pattern.as_ref().and_then(|pattern| numbers_by(pattern, name)) {
             Some(numbers) => TagRank::Patterned(Reverse(numbers)),
             None if form.as_ref().is_some_and(|form| form.fits(name)) => TagRank::KinCommit(age),
             None if commit_tags::is_commit_tag(name) => TagRank::Commit(age),
-            None => TagRank::of(name, family.as_ref(), has_dates),
+            None => TagRank::of(name, family.as_ref(), *has_dates),
         };
         rows.push((place, row));
     }
@@ -180,18 +211,13 @@ impl CandidateInput<'_> {
         let build = Build::of(&text, self.facts);
         let served = || self.facts.date(&text).known().map(|build| &build.digest);
         let digest = self.facts.image(&text).known().map(|fact| &fact.digest).or_else(served).cloned();
+        let moved_tag = self.has_moved(&image, digest.as_ref()).then(|| tag.to_owned());
         Some(TagCandidate {
-            moved_tag: self.has_moved(&image, digest.as_ref()).then(|| tag.to_owned()),
+            moved_tag,
             here: self.here(&image, digest.as_ref()),
-            text,
-            tag: tag.to_owned(),
-            also: Vec::new(),
             digest,
             build,
-            constancy: constancy(tag),
-            proposed: None,
-            listed: Some(true),
-            is_elsewhere: false,
+            ..TagCandidate::listed(text, tag)
         })
     }
 
