@@ -91,7 +91,7 @@ pub fn is_short_form(typed: &str, tag: &str) -> bool {
 }
 
 /// Like [`is_short_form`], but the digits alone are enough.
-pub fn names_tag(typed: &str, tag: &str) -> bool {
+pub(crate) fn names_tag(typed: &str, tag: &str) -> bool {
     let commit = || commit_in(tag).or_else(|| ids_in(tag).find(|id| *id == typed && !is_date(id)));
     is_short_form(typed, tag) || (is_id(typed) && commit().is_some_and(|commit| agree(typed, commit)))
 }

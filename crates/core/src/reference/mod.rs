@@ -213,7 +213,7 @@ impl ImageRef {
     }
 
     /// Returns false for a bare tag that may move: it says nothing about the build that runs by it.
-    pub fn names_one_build(&self) -> bool {
+    pub(crate) fn names_one_build(&self) -> bool {
         self.digest.is_some() || self.is_id() || !tag::constancy(self.tag_or_latest()).floats()
     }
 

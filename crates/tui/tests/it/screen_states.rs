@@ -258,6 +258,9 @@ fn query_answer(condition: Condition, cluster: ClusterId, want: FactQuery) -> Op
             let value = Arc::new(Tags { names: names.map(str::to_owned).into(), cut: false });
             FactUpdate::Tags(repository, Fact::Known { value, at: NOW, via: FactSource::Registry })
         }
+        FactQuery::Local(image) => {
+            FactUpdate::Local(image, Fact::Known { value: None, at: NOW, via: FactSource::Engine })
+        }
         FactQuery::Versions => FactUpdate::Versions(scenario::versions()),
         FactQuery::Login(host) => {
             FactUpdate::Login(host, Fact::Known { value: false, at: NOW, via: FactSource::Curated })
@@ -265,7 +268,6 @@ fn query_answer(condition: Condition, cluster: ClusterId, want: FactQuery) -> Op
         FactQuery::Packages(_)
         | FactQuery::Secret { .. }
         | FactQuery::Build(_)
-        | FactQuery::Local(_)
         | FactQuery::Digest(_)
         | FactQuery::Date(_)
         | FactQuery::Signature(_)

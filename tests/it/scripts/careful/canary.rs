@@ -135,7 +135,7 @@ async fn a_canary_is_refused_with_the_reason() {
     let operator = shop("").at("node-1");
     says(
         &apply(&operator, "2", &["--canary", "1", &format!("--pin=api={HUB}/app:2")]).await.exit(5),
-        "warning no-canary: api",
+        "warning no-canary: shop_api",
     );
 }
 

@@ -305,6 +305,9 @@ async fn a_version_that_the_built_in_manifest_lacks_is_blamed_on_its_age() {
     let file = operator.home().join("pins.toml");
     std::fs::write(&file, "postgres_version = '17.12'\nspock_version = '5'\nimage = 'manifest'\n").unwrap();
     let said = operator.run(&["plan", "shop", "--pins", file.to_str().unwrap()]).await.exit(1);
-    assert!(said.has("the built-in manifest dates from 2026-07-24") && said.has("under `[manifest]`"), "{said:?}");
+    assert!(
+        said.has("the built-in manifest is too old: it ends at 17.10") && said.has("under `[manifest]`"),
+        "{said:?}"
+    );
     assert!(!said.has("17.12-spock"), "{said:?}");
 }

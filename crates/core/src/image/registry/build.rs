@@ -1,10 +1,8 @@
 //! What an image states about its origin: when it was built, and from which commit.
 
-use std::collections::{BTreeMap, BTreeSet};
-
-use super::{Fact, FactQuery, Facts, ImageInfo};
+use super::ImageInfo;
 use crate::reference::commit::{DIGITS, agree, commit_in, is_id};
-use crate::reference::{Digest, ImageRef, Platform};
+use crate::reference::{Digest, Platform};
 use crate::time::Time;
 
 const CREATED: &str = "org.opencontainers.image.created";
@@ -52,38 +50,6 @@ impl Build {
         Self { platforms: (!platforms.is_empty()).then_some(platforms), ..build }
     }
 
-    /// Returns the build that a reference names, as far as that was read.
-    pub fn of(reference: &str, facts: &Facts) -> Option<Self> {
-        let Some(digest) = facts.digest(reference) else {
-            let local = || facts.built_here(reference).map(|local| &local.build);
-            return facts.date(reference).known().or_else(local).cloned();
-        };
-        let whole = ImageRef::parse(reference).ok()?.by_digest(&digest);
-        let read = [&whole, reference]
-            .into_iter()
-            .filter_map(|text| facts.date(text).known())
-            .find(|build| build.digest == digest);
-        read.cloned().or_else(|| facts.image_info(&whole).known().map(|about| Self::stated_by(about)))
-    }
-
-    /// Returns the queries for the builds of references in one repository; none where they would be counted as pulls.
-    pub fn queries<'a>(references: impl IntoIterator<Item = &'a str>, facts: &Facts) -> BTreeSet<FactQuery> {
-        let mut references = references.into_iter().peekable();
-        let Some(first) = references.peek().and_then(|text| ImageRef::parse(text).ok()) else { return BTreeSet::new() };
-        let unread = references.filter(|text| !facts.date(text).answered() && Self::of(text, facts).is_none());
-        let mut wants: BTreeSet<FactQuery> = if first.is_id() || facts.is_listed_locally(first.repository()) {
-            unread.map(|text| FactQuery::Local(text.to_owned())).collect()
-        } else if facts.reads_dates(&first.host) {
-            let by_digest =
-                |text: &str| ImageRef::parse(text).ok().and_then(|image| Some(image.by_digest(image.digest.as_ref()?)));
-            unread.map(|text| FactQuery::Date(by_digest(text).unwrap_or_else(|| text.to_owned()))).collect()
-        } else {
-            BTreeSet::new()
-        };
-        wants.retain(|want| !super::is_answered(want, facts));
-        wants
-    }
-
     /// Returns its commit in short form, unless the tag shows one.
     pub fn commit_beside(&self, tag: &str) -> Option<&str> {
         self.commit.as_deref().filter(|_| commit_in(tag).is_none()).map(|commit| &commit[..DIGITS])
@@ -112,14 +78,6 @@ impl Build {
         // Twelve digits are unique in the largest repositories.
         Some(format!("{page}/{from:.12}...{to:.12}"))
     }
-}
-
-/// Returns the builds of references, without the commits that different builds share: those may be a base image's.
-pub fn builds_apart<'a>(references: impl IntoIterator<Item = &'a str>, facts: &Facts) -> BTreeMap<String, Build> {
-    let mut builds: BTreeMap<String, Build> =
-        references.into_iter().filter_map(|text| Some((text.to_owned(), Build::of(text, facts)?))).collect();
-    forget_shared_commits(builds.values_mut().collect());
-    builds
 }
 
 pub(super) fn forget_shared_commits(mut builds: Vec<&mut Build>) {
@@ -151,18 +109,6 @@ fn comparison_page(source: &str) -> Option<String> {
         return Some(format!("https://{host}/{owner}/{}/compare", rest.split('/').next()?));
     }
     is_on("gitlab").then(|| format!("https://{host}/{}/-/compare", path.split("/-/").next().unwrap_or(path)))
-}
-
-impl Facts {
-    /// Returns the image that the connected engine has built under a name.
-    pub(crate) fn built_here(&self, reference: &str) -> Option<&LocalImage> {
-        self.local(reference).known()?.as_ref().filter(|local| local.is_built_here)
-    }
-
-    /// Returns whether the tags of a repository are those of the connected engine, because no registry has it.
-    pub fn is_listed_locally(&self, repository: &str) -> bool {
-        matches!(self.tags(repository), Fact::Known { via: super::FactSource::Engine, .. })
-    }
 }
 
 #[cfg(test)]

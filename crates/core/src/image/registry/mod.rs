@@ -5,6 +5,7 @@ mod build;
 mod fact_query;
 mod facts;
 mod image_info;
+mod known_builds;
 pub(crate) mod lookup_diagnosis;
 mod lookup_error;
 pub mod signature;
@@ -13,7 +14,7 @@ mod version_manifest;
 
 pub(crate) use base_image::{BASE_DIGEST, BASE_NAME, Undecided, is_layered_on, named_base, names_base};
 pub use base_image::{BaseStatus, base_verdict};
-pub use build::{Build, LocalImage, builds_apart};
+pub use build::{Build, LocalImage};
 pub use fact_query::FactQuery;
 pub use facts::{FactUpdate, Facts};
 pub(crate) use facts::{built, is_answered};
@@ -21,6 +22,7 @@ pub use image_info::{
     BuildStep, FileEntry, FileKind, ImageConfig, ImageFilesState, ImageInfo, ImageLayer, IndexEntry, LayerReadProgress,
     Package, PackageList, PlatformPackages,
 };
+pub use known_builds::builds_apart;
 pub use lookup_error::LookupError;
 use serde::{Deserialize, Serialize};
 pub use version_manifest::{

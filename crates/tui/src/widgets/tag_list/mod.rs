@@ -94,7 +94,7 @@ impl CompletionState {
     }
 
     /// Returns whether the entry at [`Self::index`] is what the operator has asked for, and not merely like it.
-    pub fn has_choice(&self) -> bool {
+    pub(crate) fn has_choice(&self) -> bool {
         let names_no_tag = self.typed.trim().is_empty()
             || (self.whole && self.repository.as_ref().is_some_and(|name| name.contains(&self.typed)));
         let is_keyword = self.found.first() == Some(&Completion::Keyword);

@@ -31,8 +31,6 @@ use crate::wrap::{middle, width};
 
 /// The cells that the column CHECK keeps, however long the tags are.
 const CHECK: usize = 19;
-/// The cells of an age, with the gap before it.
-const AGE: usize = 4;
 
 pub fn view(frame: &mut Frame<'_>, model: &Model, table: &PinTable, text: &EditedPins) {
     let parts = table.layout(model);
@@ -127,7 +125,11 @@ fn columns<'a>(model: &'a Model, table: &'a PinTable, text: &'a EditedPins, room
             ]
         };
     let needed = |widths: &[usize]| widths.iter().sum::<usize>() + 2 * widths.len() + 1 + CHECK;
-    let is_tight = needed(&widths_of(&runs, &pin, &newest)) + 2 * AGE > room;
+    // With the gap before it; none while no age is known.
+    let ages = Some(longest(&running_age).max(longest(&newest_age)))
+        .filter(|cells| *cells > 0)
+        .map_or(0, |cells| cells.max(3) + 1);
+    let is_tight = needed(&widths_of(&runs, &pin, &newest)) + 2 * ages > room;
     let brief = move |tag: String| if is_tight { commit_alone(tag) } else { tag };
     let (runs, pin, newest) = (
         move |row: &PinRow| brief(runs(row)),
@@ -135,9 +137,9 @@ fn columns<'a>(model: &'a Model, table: &'a PinTable, text: &'a EditedPins, room
         move |row: &PinRow| brief(newest(row)),
     );
     let mut widths = widths_of(&runs, &pin, &newest);
-    let has_ages = table.newer.values().any(|newer| newer.built.is_some());
+
     // No tag is cut for an age.
-    let age_cells = if has_ages && needed(&widths) + 2 * AGE <= room { AGE } else { 0 };
+    let age_cells = if needed(&widths) + 2 * ages <= room { ages } else { 0 };
     while needed(&widths) > room
         && let Some(widest) = widths.iter_mut().max().filter(|cells| **cells > 6)
     {
