@@ -260,7 +260,8 @@ async fn a_refresh_holds_nothing_back_and_a_rollback_does() {
     operator.run(&["rollback", "shop_web", "--to", &short(1)]).await.exit(0);
     assert_eq!(runs(&swarm, "shop_web").await, first);
     says(&operator.run(&gate).await.exit(1), "brings-back");
-    assert_eq!(outdated(&operator, &[]).await["offers"], json!([]));
+    let row = outdated(&operator, &[]).await;
+    assert_eq!((&row["offers"], &row["unknown"]), (&json!([]), &json!("the tag names no version")));
 }
 
 #[tokio::test(start_paused = true)]
