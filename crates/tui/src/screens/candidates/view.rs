@@ -124,7 +124,9 @@ fn columns<'a>(
     let digest =
         Column::left(if has_commits { "COMMIT" } else { "DIGEST" }, 9, move |pen, row: &RollbackCandidate, cells| {
             let digest = row.digest.as_ref().map_or("tag only", |digest| digest.short());
-            pen.column(StyleRole::Dim, if has_commits { commit(row).unwrap_or_default() } else { digest }, cells);
+            // Among commits, an `@` marks a digest.
+            let marked = row.digest.as_ref().filter(|_| has_commits).map(|digest| format!("@{:.7}", digest.short()));
+            pen.column(StyleRole::Dim, commit(row).or(marked.as_deref()).unwrap_or(digest), cells);
         });
     let built = Column::right("BUILT", 6, |row: &RollbackCandidate| {
         let time = row.build(&screen.builds).and_then(|build| build.time);
