@@ -7,7 +7,7 @@ use pinnace_core::history::RolledBack;
 use pinnace_core::image::registry::Facts;
 use pinnace_core::image::registry::tags::DateReach;
 use pinnace_core::plan::Scope;
-use pinnace_core::reference::{ImageRef, short_named};
+use pinnace_core::reference::short_named;
 use pinnace_core::report::updates::{self, Level, Offer, Outdated, Survey};
 use pinnace_core::swarm::{GroupKey, Service};
 use pinnace_core::text::grouped_as_met;
@@ -94,13 +94,6 @@ pub async fn run(cli: &CliContext, asked: &SurveyArgs) -> Result<Exit, Failure> 
     Ok(if rows.iter().any(|row| row.has_failed) { Exit::Trouble } else { Exit::Done })
 }
 
-/// Says why `patch`, `minor` and `major` are not known. That holds for a moving name too, which otherwise counts as checked.
-fn why_no_versions(row: &Outdated) -> Option<&str> {
-    let tag = ImageRef::parse(&row.image).ok().and_then(|image| image.tag);
-    let is_name = tag.is_some_and(|tag| !tag.contains(|letter: char| letter.is_ascii_digit()));
-    row.unknown.as_deref().or(is_name.then_some("the tag names no version"))
-}
-
 fn as_json(row: &Outdated, world: &World) -> Value {
     let tag = |level| row.offer(level).map(|offer| &offer.tag);
     let offer = |offer: &Offer| json!({ "level": offer.level, "image": offer.image, "built": offer.built, "commit": offer.commit, "changes_data": offer.changes_data });
@@ -109,7 +102,7 @@ fn as_json(row: &Outdated, world: &World) -> Value {
         "name": row.name, "group": world.services.get(&row.service).map(GroupKey::of), "image": row.image, "moved": row.moved,
         "patch": tag(Level::Patch), "minor": tag(Level::Minor), "major": tag(Level::Major),
         "offers": row.offers.iter().map(offer).collect::<Vec<_>>(),
-        "unknown": why_no_versions(row), "notes": notes, "built": row.built, "commit": row.commit, "base_outdated": row.base_is_old,
+        "unknown": row.why_no_versions(), "notes": notes, "built": row.built, "commit": row.commit, "base_outdated": row.base_is_old,
     })
 }
 

@@ -43,20 +43,25 @@ impl Stack {
 
     /// Builds an image on the node, and returns its id.
     fn build(&self, image: &str, day: u32) -> String {
+        self.build_with(image, &format!("ENV DAY={day}"))
+    }
+
+    fn build_with(&self, image: &str, instruction: &str) -> String {
         let base = self.push("base", 1).text;
-        let commit = format!("docker commit -c 'ENV DAY={day}' $c {image}");
+        let commit = format!("docker commit -c '{instruction}' $c {image}");
         self.docker(&format!("docker pull -q {base} >&2; c=$(docker create {base}); {commit}; docker rm $c >&2"))
     }
 
     fn deploy(&self, image: &str) -> Said {
-        self.deploy_on(image, &format!("node.hostname == node-{}", self.node))
+        self.deploy_on(image, &format!("node.hostname == node-{}", self.node), &[])
     }
 
-    fn deploy_on(&self, image: &str, constraint: &str) -> Said {
+    fn deploy_on(&self, image: &str, constraint: &str, options: &[&str]) -> Said {
         let placement = json!({ "constraints": [constraint] });
         let app = json!({ "image": image, "stop_grace_period": "1s", "deploy": { "placement": placement } });
         let file = self.program.file(&json!({ "services": { "app": app } }).to_string());
-        self.program.run(&["deploy", &self.name, "-f", &file, "--settle=1", "--allow=similar-stack"])
+        self.program
+            .run(&[&["deploy", &self.name, "-f", &file, "--settle=1", "--allow=similar-stack"], options].concat())
     }
 
     fn change(&self, verb: &str, options: &[&str]) -> Said {
@@ -191,7 +196,39 @@ fn a_local_build_stays_in_a_restart_and_does_not_leave_its_node_unasked() {
     }
     stack.build(&image("other"), 3);
     for tag in ["dev", "other"] {
-        let said = stack.deploy_on(&image(tag), "node.role == manager").exit(3);
+        let said = stack.deploy_on(&image(tag), "node.role == manager", &[]).exit(3);
         assert!(said.has("may start on other nodes") && !said.has("the only node"), "{said:?}");
+        stack.deploy_on(&image(tag), "node.role == manager", &["--unverified", "--dry-run", "--exit-code"]).exit(7);
     }
+}
+
+#[test]
+#[ignore = "belongs to `tests/run lab-more`"]
+fn a_rebuild_that_crashes_is_the_cause() {
+    let stack = Stack::on(1);
+    let image = format!("{}/{}/local:dev", stack.lab.registry, stack.name);
+    let first = stack.build(&image, 1);
+    stack.deploy(&image).exit(0);
+    stack.build_with(&image, r#"ENTRYPOINT ["sh", "-c", "exit 1"]"#);
+    let said = stack.deploy(&image).exit(1);
+    assert!(said.has("the update from") && !said.has("earlier revision"), "{said:?}");
+    assert_eq!(stack.running_id(), first);
+}
+
+#[test]
+#[ignore = "belongs to `tests/run lab-more`"]
+fn a_tag_whose_node_lacked_the_image_has_not_run_there() {
+    let stack = Stack::on(1);
+    let image = format!("{}/{}/local:dev", stack.lab.registry, stack.name);
+    for day in [1, 2] {
+        stack.build(&image, day);
+        stack.deploy(&image).exit(0);
+    }
+    stack.deploy_on(&image, "node.hostname == node-2", &["--unverified"]).exit(1);
+    let listed = stack.program.run(&["history", &stack.service(), "--json"]).exit(0).json();
+    let results = |list: &str| {
+        let rows = listed[list].as_array().unwrap().iter().filter(|row| row["image"] == image);
+        rows.map(|row| row["result"].clone()).collect::<Vec<_>>()
+    };
+    assert!(!results("revisions").is_empty() && !results("revisions").contains(&json!("ran")), "{listed:#}");
 }

@@ -111,3 +111,10 @@ pub(crate) fn id_behind<'a>(world: &'a World, group: &GroupKey, service: &Servic
         .find(|step| step.from.image == tag || step.to.image == tag)?;
     last.replaced_id()
 }
+
+/// Returns whether a task ran what its service has now, but by the tag that named that build then.
+pub(crate) fn ran_by_tag(world: &World, service: &Service, task: &Task) -> bool {
+    has_id(service)
+        && task.rest.as_deref().is_none_or(|rest| *rest == service.template)
+        && id_behind(world, &GroupKey::of(service), service, &task.image) == Some(service.image())
+}

@@ -35,6 +35,8 @@ pub struct Revision {
     /// A run that is only likely counts: revisions are restored in outages.
     pub verdict: RunVerdict,
     pub(crate) is_proven: bool,
+    /// Set if a node could not get its image after its last run.
+    pub(super) lacked_image: bool,
     /// Set if the last update was a rollback by Docker that took it out.
     pub(crate) is_rolled_back: bool,
     /// The time at which the service last had it.
@@ -62,6 +64,7 @@ impl Revision {
             source,
             verdict: RunVerdict::NotKnown,
             is_proven: false,
+            lacked_image: false,
             is_rolled_back: false,
             last: None,
             template: Arc::clone(template),

@@ -63,7 +63,8 @@ fn rows_of(image: RollbackCandidate, all: &[Revision]) -> Vec<RollbackCandidate>
         let mut row = RollbackCandidate { is_now, copy, ..image.clone() };
         // What is known of an image is not known of each template that it ran with.
         if !is_alone || has_other_parts || before.is_some_and(|before| before.has_other_parts(revision)) {
-            row.fared = outcome(revision.verdict, &row, is_alone);
+            // A revision that never got its image has no share in the runs of that. A bare tag may even have named another build.
+            row.fared = outcome(revision.verdict, &row, is_alone && !revision.lacked_image);
         }
         row.is_rolled_back = revision.is_rolled_back;
         if !is_alone && !is_now {

@@ -73,6 +73,7 @@ pub fn revisions(world: &World, group: &GroupKey, service: &Service) -> Vec<Revi
 fn judge(world: &World, group: &GroupKey, service: &Service, revision: &mut Revision, listed: Vec<Clue>) {
     let past = of_revision(world, group, service, revision, listed);
     revision.is_proven = past.verdict == RunVerdict::Ran;
+    revision.lacked_image = past.was_missing;
     revision.verdict = if past.likely_ran { RunVerdict::Ran } else { past.verdict };
 }
 

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use crate::history::Write;
+use crate::history::rebuilt::ran_by_tag;
 use crate::swarm::host_names::HostName;
 use crate::swarm::postmortem::{LastWords, Postmortem, Topic};
 use crate::swarm::{FailureAction, HealthState, NodeId, Service, Task, TaskState, UpdateState};
@@ -57,7 +58,8 @@ impl<'a> Trouble<'a> {
             is_meant && task.since.is_some_and(|at| last.since(at) < RECENT && !(is_wrong && Some(at) < health.since))
         });
         let first = failures.last().copied();
-        let own = tasks.iter().filter(|task| service.is_revision_of(task)).min_by_key(|task| task.created);
+        let own = tasks.iter().filter(|task| service.is_revision_of(task) || ran_by_tag(world, service, task));
+        let own = own.min_by_key(|task| task.created);
         let is_taken_back = replaced.is_some() && (service.rollback().is_some() || own?.created < first?.created);
         let deploy = match replaced {
             Some(_) if is_taken_back => Write::between(own?, first?),

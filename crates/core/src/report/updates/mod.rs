@@ -141,7 +141,11 @@ fn tagged_image(service: &Service, world: &World) -> Option<ImageRef> {
 }
 
 fn is_moving_name(image: &ImageRef, facts: &Facts) -> bool {
-    facts.tag_pattern(image).is_none() && !image.tag_or_latest().contains(|letter: char| letter.is_ascii_digit())
+    facts.tag_pattern(image).is_none() && is_word(image.tag_or_latest())
+}
+
+fn is_word(tag: &str) -> bool {
+    !tag.contains(|letter: char| letter.is_ascii_digit())
 }
 
 /// Says why an image is no offer, if its platforms are known not to fit the nodes of a service.
@@ -217,6 +221,12 @@ impl Survey {
 }
 
 impl Outdated {
+    /// Says why newer versions are not known. That holds for a moving name too, which otherwise counts as checked.
+    pub fn why_no_versions(&self) -> Option<&str> {
+        let has_word = ImageRef::parse(&self.image).is_ok_and(|image| image.tag.as_deref().is_some_and(is_word));
+        self.unknown.as_deref().or(has_word.then_some("the tag names no version"))
+    }
+
     fn set_build(&mut self, build: Option<&Build>, tag: &str) {
         self.built = build.and_then(|build| build.time);
         self.commit = build.and_then(|build| build.commit_beside(tag)).map(str::to_owned);
