@@ -15,7 +15,7 @@ mod wait;
 pub use advance::{ChangeAdvance, WHOLE};
 pub use event::{ChangeEvent, ChangeEventKind, StepPhase, TaskLine};
 pub use failure_hints::{READ_THE_LOGS, for_failure};
-pub use next::{Decision, next, next_for_new_services, taken_with};
+pub use next::{Decision, next, next_to_provide, taken_with};
 pub use policy::{ExecutionPolicy, OnFailure, PolicyChoice, default_policy};
 pub use progress::{Progress, StepProgress};
 pub use question::{Concern, OpenQuestion, OperatorCommand, Question, SentCommand};

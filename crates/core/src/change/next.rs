@@ -175,20 +175,43 @@ pub fn taken_with(
             // A service may not work again before what it uses is back too, so all waves return at once.
             let (_, mut carrying) = kept_and_carrying(plan, progress);
             carrying.retain(|other| plan.steps[*other].wave.is_some() && !progress.not_back.contains(other));
+            carrying.sort_by_key(|at| turn_back(plan, progress, *at));
             return carrying;
         }
         _ => vec![at],
     };
-    // A new service that let this wave begin is watched with it.
-    let has_given_way = |at: usize| plan.steps[at].creates_service() && progress.state(at) == StepState::Updating;
+    // A service that let this wave begin is watched with it.
+    let has_given_way = |at: usize| plan.steps[at].wave.is_some() && progress.state(at) == StepState::Updating;
     all.retain(|other| plan.steps[*other].company() == step.company() || has_given_way(*other));
     all
 }
 
-/// Returns the step to begin although new services do not work yet: they may need a job or a service that is still to come.
-pub fn next_for_new_services(plan: &Plan, progress: &Progress) -> Option<usize> {
+/// When a step goes back. One that is still starting may be migrating: it finishes first, and keeps what it uses until then.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+enum TurnBack {
+    First,
+    AtOnce,
+    AfterItsStart,
+    AfterItsClient,
+}
+
+fn turn_back(plan: &Plan, progress: &Progress, at: usize) -> TurnBack {
+    let mut starting = plan.active().filter(|(at, _)| progress.steps[*at].is_starting());
+    if progress.steps[at].failure.is_some() {
+        TurnBack::First
+    } else if progress.steps[at].is_starting() {
+        TurnBack::AfterItsStart
+    } else if starting.any(|(_, client)| client.needs(&plan.steps[at])) {
+        TurnBack::AfterItsClient
+    } else {
+        TurnBack::AtOnce
+    }
+}
+
+/// Returns the step to begin although the present ones do not work yet, because they may need a step that is still to come.
+pub fn next_to_provide(plan: &Plan, progress: &Progress, is_awaited: impl Fn(usize) -> bool) -> Option<usize> {
     let untouched = || plan.active().filter(|(at, _)| progress.state(*at) == StepState::Untouched);
-    untouched().find(|(_, step)| step.provides()).and(untouched().next()).map(|(at, _)| at)
+    untouched().find(|(at, step)| step.provides() || (step.rolls_out() && is_awaited(*at))).and(untouched().next()).map(|(at, _)| at)
 }
 
 /// Rolls the touched steps back, last one first. Steps whose rollback failed are skipped; a question

@@ -8,8 +8,8 @@ use super::{
     TaskLine, Wait,
 };
 use crate::plan::{Direction, Inverse, NoWayBack, Plan, PlannedGate, Step, StepState};
-use crate::swarm::has_started;
 use crate::swarm::postmortem::OutputLine;
+use crate::swarm::{TaskState, has_started};
 use crate::text::{Hint, Problem};
 use crate::time::Time;
 
@@ -57,12 +57,20 @@ pub struct StepProgress {
     pub doubt: Option<String>,
     /// Set if it was done, and is watched again.
     pub has_relapsed: bool,
+    /// Since when all of its new tasks are up, and have passed their checks.
+    pub(crate) up_since: Option<Time>,
 }
 
 impl StepProgress {
     /// Returns whether its watch is over, and was too short to prove anything.
     pub fn is_too_early(&self) -> bool {
         self.state == StepState::Done && self.doubt.is_some()
+    }
+
+    /// Returns whether its first new task was last seen before its health check had passed.
+    pub(super) fn is_starting(&self) -> bool {
+        let has = |state: TaskState| self.tasks.iter().any(|task| task.fresh && task.state == state.as_str());
+        self.state == StepState::Updating && has(TaskState::Starting) && !has(TaskState::Running)
     }
 
     /// Returns whether it would get this state without having changed anything: a real way back passes through `RollingBack`.
@@ -345,6 +353,8 @@ impl Progress {
                     let mut fresh = tasks.iter().filter(|task| task.fresh);
                     step.has_started = Some(fresh.any(|task| has_started(&task.state.clone().into(), &task.error)));
                 }
+                let is_up = matches!(wait, None | Some(Wait::MonitorPeriod)) && !tasks.is_empty();
+                step.up_since = step.up_since.or(Some(event.at)).filter(|_| is_up);
                 step.tasks.clone_from(tasks);
                 step.update.clone_from(update);
                 step.wait.clone_from(wait);

@@ -4,40 +4,35 @@
 use std::time::Duration;
 
 use super::ServiceObservation;
+use super::parts::{Parts, Readiness};
 use super::start::TRIES;
-use crate::change::Progress;
 use crate::plan::{Plan, Step};
 use crate::swarm::host_names::HostName;
-use crate::swarm::postmortem::LastWords;
+use crate::swarm::postmortem::{LastWords, Topic};
 use crate::swarm::reason::{Reason, reports_out_of_memory};
 use crate::swarm::{ServiceMode, Task};
 use crate::time::span;
-use crate::timeline::Workload;
 use crate::timeline::limits::PATIENCE;
 
 /// A failed task of a step.
 #[derive(Clone, Copy)]
 pub struct Crash<'a> {
-    pub plan: &'a Plan,
-    pub progress: &'a Progress,
+    pub parts: Parts<'a>,
     pub step: &'a Step,
     pub look: &'a ServiceObservation<'a>,
     pub task: &'a Task,
     /// `None` if its log is empty or was not read.
     pub last_words: Option<&'a LastWords>,
-    pub stuck: Duration,
-    /// How much of that is used up.
+    /// How much of the stuck time is used up.
     pub waited: Duration,
 }
 
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Excuse {
     /// Docker tries the job again.
     Retry,
-    /// A new service started before this job had completed.
-    Job(String),
-    /// This server may not be ready.
-    Server(String),
+    /// The step with this index is not ready, or may not be.
+    Part { at: usize, is_certain: bool },
     /// Its node could not start it. That happens while a node removes a network whose last task has just ended (seen on 28.5).
     Node,
     /// The same for a job that Docker does not retry. Nothing of it has run, so it can be started again.
@@ -47,15 +42,41 @@ pub enum Excuse {
 }
 
 impl Excuse {
-    pub fn describe(&self, stuck: Duration) -> String {
+    pub fn describe(self, plan: &Plan, stuck: Duration) -> String {
         match self {
             Self::Retry => format!("Docker retries the job, and gets {} for that", span(stuck)),
-            Self::Job(name) => format!("it may need {name}, which had not completed"),
-            Self::Server(name) => format!("{name} may not be ready yet, so it gets {}", span(stuck)),
+            Self::Part { at, is_certain } => match &plan.steps[at] {
+                job if job.is_job() => format!("it may need {}, which had not completed", job.name),
+                server if is_certain => format!("it may need {}, which was still starting", server.name),
+                server => format!("{} may not be ready yet, so it gets {}", server.name, span(stuck)),
+            },
             Self::Node => format!("that is the node's fault, so it gets {TRIES} tries"),
             Self::Restart => "that is the node's fault, and the job has not run, so it is started again".to_owned(),
             Self::FirstTries => format!("a new service gets {TRIES} tries"),
         }
+    }
+}
+
+/// What a task ended of, as far as it matters here.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Complaint {
+    /// No other service can be the cause.
+    Own,
+    Password,
+    Peer,
+    Schema,
+    Other,
+}
+
+/// The table of crashes: returns whether a task waits for one part. `is_used` is set if its spec names that part.
+fn waits(complaint: Complaint, readiness: Readiness, is_job: bool, is_used: bool) -> bool {
+    match (complaint, readiness) {
+        (Complaint::Own, _) | (_, Readiness::Ready) => false,
+        // A job may create the account.
+        (Complaint::Password, _) => is_job,
+        (_, Readiness::Starting) | (Complaint::Schema, _) | (Complaint::Peer, Readiness::MayBeStarting) => true,
+        (Complaint::Other, Readiness::MayBeStarting) => is_used,
+        (_, Readiness::MayMigrate) => false,
     }
 }
 
@@ -64,7 +85,7 @@ impl Crash<'_> {
         let timeline = self.look.timeline();
         let has_tries = timeline.failed_attempts(self.task) < TRIES as u64;
         let is_by_node = has_tries && self.task.reason() == Reason::Network;
-        if !timeline.is_retried(self.task) || self.look.service.restart_delay > self.stuck.max(PATIENCE) {
+        if !timeline.is_retried(self.task) || self.look.service.restart_delay > self.parts.stuck.max(PATIENCE) {
             return (is_by_node && self.look.service.mode == ServiceMode::ReplicatedJob(1)).then_some(Excuse::Restart);
         }
         if self.step.is_job() {
@@ -73,42 +94,27 @@ impl Crash<'_> {
         if is_by_node {
             return Some(Excuse::Node);
         }
-        self.missing_service().or((has_tries && self.step.creates_service()).then_some(Excuse::FirstTries))
+        self.missing_part().or((has_tries && self.step.creates_service()).then_some(Excuse::FirstTries))
     }
 
     fn has_time(&self) -> bool {
-        self.waited < self.stuck
+        self.waited < self.parts.stuck
     }
 
-    fn missing_service(&self) -> Option<Excuse> {
-        if is_own_fault(self.task, self.last_words) {
-            return None;
-        }
-        let is_new = self.step.creates_service();
-        let has_worked =
-            self.plan.active().any(|(at, own)| own.name == self.step.name && self.progress.steps[at].has_relapsed);
-        let mut excuses = Vec::new();
-        for (at, other) in self.plan.active().filter(|(_, other)| other.name != self.step.name && other.disturbs()) {
-            let was_done = self.progress.steps[at].ended.is_some_and(|end| Some(end) <= self.task.created);
-            let need = self.step.expects.needs.iter().find(|need| need.name == other.name);
-            match other.expects.workload {
-                Workload::Job if !is_new || was_done || self.step.expects.precedes_job => {}
-                Workload::Job if self.has_time() || self.progress.state(at).is_open() => {
-                    excuses.push((false, true, Excuse::Job(other.name.clone())));
-                }
-                Workload::Server if self.has_time() && !(was_done && need.is_some_and(|need| need.is_checked)) => {
-                    // What a service needs may be in a file, as for a proxy.
-                    let is_possible = need.is_some() || (is_new && other.creates_service()) || has_worked;
-                    let is_named = self.names(other) && !other.watches_client();
-                    excuses.extend(
-                        (is_named || is_possible)
-                            .then(|| (is_named, need.is_some(), Excuse::Server(other.name.clone()))),
-                    );
-                }
-                _ => {}
+    /// Finds the likeliest of the parts that it may wait for.
+    fn missing_part(&self) -> Option<Excuse> {
+        let (complaint, created) = (Complaint::of(self.task, self.last_words), self.task.created?);
+        let mut found = Vec::new();
+        for (at, other) in self.parts.plan.active() {
+            let (readiness, is_used) = (self.parts.readiness(at, self.step, created), self.step.needs(other));
+            // A job takes as long as it takes.
+            let has_time = self.has_time() || (other.is_job() && self.parts.progress.state(at).is_open());
+            if has_time && waits(complaint, readiness, other.is_job(), is_used) {
+                found.push((self.names(other), readiness, is_used, at));
             }
         }
-        excuses.into_iter().max_by_key(|(is_named, is_used, _)| (*is_named, *is_used)).map(|(.., excuse)| excuse)
+        let (_, readiness, _, at) = found.into_iter().max()?;
+        Some(Excuse::Part { at, is_certain: readiness == Readiness::Starting })
     }
 
     fn names(&self, other: &Step) -> bool {
@@ -119,14 +125,23 @@ impl Crash<'_> {
     }
 }
 
-/// Returns whether the end of a task is plainly not about another service.
-fn is_own_fault(task: &Task, last_words: Option<&LastWords>) -> bool {
-    let has_run = matches!(task.reason(), Reason::Exited | Reason::Unhealthy) || task.error.is_empty();
-    // A shell could not find or run its command.
-    if !has_run || matches!(task.exit_code, Some(126 | 127)) || reports_out_of_memory(&task.error) {
-        return true;
+impl Complaint {
+    fn of(task: &Task, last_words: Option<&LastWords>) -> Self {
+        let has_run = matches!(task.reason(), Reason::Exited | Reason::Unhealthy) || task.error.is_empty();
+        let lacks_command = matches!(task.exit_code, Some(126 | 127));
+        // Only the engine of its node knows that this was for its memory, but no peer kills a task.
+        let was_killed = task.exit_code == Some(137) && !task.was_unhealthy();
+        if !has_run || lacks_command || was_killed || reports_out_of_memory(&task.error) {
+            return Self::Own;
+        }
+        match last_words.map(|words| words.topic) {
+            Some(Topic::Password) => Self::Password,
+            Some(Topic::Schema) => Self::Schema,
+            Some(topic) if topic.is_own() => Self::Own,
+            Some(topic) if topic.is_about_peer() => Self::Peer,
+            _ => Self::Other,
+        }
     }
-    last_words.is_some_and(|words| words.topic.is_own())
 }
 
 #[cfg(test)]
@@ -137,32 +152,56 @@ mod tests {
     use crate::swarm::TaskState;
 
     #[test]
+    fn the_table_of_crashes() {
+        use Readiness::{MayBeStarting, MayMigrate, Ready, Starting};
+        // Whether it waits for: a job, a server with a check, one without that it uses, one that it does not, one that is to come.
+        let parts = [
+            (Starting, true, false),
+            (Starting, false, false),
+            (MayBeStarting, false, true),
+            (MayBeStarting, false, false),
+            (MayMigrate, false, false),
+        ];
+        for (complaint, expected) in [
+            (Complaint::Own, [false, false, false, false, false]),
+            (Complaint::Password, [true, false, false, false, false]),
+            (Complaint::Other, [true, true, true, false, false]),
+            (Complaint::Peer, [true, true, true, true, false]),
+            (Complaint::Schema, [true, true, true, true, true]),
+        ] {
+            let found = parts.map(|(readiness, is_job, is_used)| waits(complaint, readiness, is_job, is_used));
+            assert_eq!(found, expected, "{complaint:?}");
+            assert!(!waits(complaint, Ready, true, true), "{complaint:?}");
+        }
+    }
+
+    #[test]
     fn only_a_plain_error_is_the_fault_of_the_task() {
+        use Complaint::{Other, Own, Password, Peer, Schema};
         for (exit, line, expected) in [
-            (1, "ModuleNotFoundError: No module named 'yaml'", true),
-            (1, "Error: Cannot find module 'express'", true),
-            (1, "nginx: [emerg] unknown directive \"proxy_pas\" in /etc/nginx/nginx.conf:9", true),
-            (1, "FATAL: SECRET_KEY is not set", true),
-            (1, "java.lang.OutOfMemoryError: Java heap space", true),
-            (127, "sh: gunicorn: not found", true),
-            (1, "nginx: [emerg] host not found in upstream \"api\"", false),
-            (1, "FATAL: the database system is starting up", false),
-            (1, "ERROR: relation \"orders\" does not exist", false),
-            (1, "TypeError: Cannot read properties of null (reading 'get')", false),
-            (1, "LOG_LEVEL is not set, using info", false),
-            (1, "Environment variable PORT is not set. Defaulting to 8000", false),
-            (1, "cannot write /tmp/cache: permission denied; continuing without a cache", false),
-            (1, "SECRET_KEY is not set", true),
-            (2, "", false),
+            (1, "ModuleNotFoundError: No module named 'yaml'", Own),
+            (1, "Error: Cannot find module 'express'", Own),
+            (1, "nginx: [emerg] unknown directive \"proxy_pas\" in /etc/nginx/nginx.conf:9", Own),
+            (1, "FATAL: SECRET_KEY is not set", Own),
+            (1, "java.lang.OutOfMemoryError: Java heap space", Own),
+            (137, "loading the model", Own),
+            (127, "sh: gunicorn: not found", Own),
+            (1, "FATAL: password authentication failed for user \"shop\"", Password),
+            (1, "nginx: [emerg] host not found in upstream \"api\"", Peer),
+            (1, "FATAL: the database system is starting up", Other),
+            (1, "ERROR: relation \"orders\" does not exist", Schema),
+            (1, "TypeError: Cannot read properties of null (reading 'get')", Other),
+            (1, "LOG_LEVEL is not set, using info", Other),
+            (1, "Environment variable PORT is not set. Defaulting to 8000", Other),
+            (1, "cannot write /tmp/cache: permission denied; continuing without a cache", Other),
+            (1, "SECRET_KEY is not set", Own),
+            (2, "", Other),
         ] {
             let mut task = sample::task("t", &sample::service("web", "app:1"), "n", TaskState::Failed, 1);
             task.exit_code = Some(exit);
             task.error = format!("task: non-zero exit ({exit})").into();
-            assert_eq!(
-                is_own_fault(&task, LogTail::read(vec![line], &[], &[]).last_words().as_ref()),
-                expected,
-                "{line}"
-            );
+            let words = LogTail::read(vec![line], &[], &[]).last_words();
+            assert_eq!(Complaint::of(&task, words.as_ref()), expected, "{line}");
         }
     }
 }

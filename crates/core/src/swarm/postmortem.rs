@@ -81,6 +81,10 @@ pub(crate) enum Topic {
     Timeout,
     /// Another program refused, or broke off.
     Connection,
+    /// Another program refused its password.
+    Password,
+    /// A database lacks the tables or columns that it expects.
+    Schema,
     Memory,
     Disk,
     /// Another fault of its node.
@@ -95,7 +99,7 @@ pub(crate) enum Topic {
 
 impl Topic {
     pub(crate) fn is_about_peer(self) -> bool {
-        matches!(self, Self::Unresolved | Self::Timeout | Self::Connection)
+        matches!(self, Self::Unresolved | Self::Timeout | Self::Connection | Self::Password)
     }
 
     /// Returns whether no other service can be the cause. Programs have too many ways to say that one is, so those cannot be listed.

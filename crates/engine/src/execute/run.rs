@@ -11,6 +11,7 @@ use pinnace_core::change::{
 use pinnace_core::journal::local_log::{LocalEvent, LoggedEventKind};
 use pinnace_core::journal::{OperatorCommandEntry, SlotContent, TemporaryPolicy, UpdateIntent};
 use pinnace_core::plan::{Direction, GateWait, Step, StepState};
+use pinnace_core::rollout::CrashedSteps;
 use pinnace_core::text::hint::Hint;
 use pinnace_core::text::problem::Problem;
 use pinnace_core::text::sanitize::{clean, quoted};
@@ -65,6 +66,9 @@ pub(crate) struct ChangeRun {
     /// The orders that came from an operator or a signal, and not from the executor itself.
     pub(super) obeyed: BTreeSet<OperatorCommand>,
     pub(super) told: BTreeSet<Told>,
+    pub(super) crashed: CrashedSteps,
+    /// When the way back first waited for a start, by the boot clock.
+    pub(super) sparing_since: Option<Duration>,
     /// Set once nobody will answer a question any more.
     pub(super) is_unattended: bool,
     /// The orders that the slot does not name yet.
@@ -94,6 +98,8 @@ impl ChangeRun {
             is_acknowledged: false,
             obeyed: BTreeSet::new(),
             told: BTreeSet::new(),
+            crashed: CrashedSteps::new(),
+            sparing_since: None,
             is_unattended: false,
             pressed: Vec::new(),
             events,

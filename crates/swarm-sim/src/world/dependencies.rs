@@ -2,6 +2,7 @@
 //!
 //! A stack file says the same with variables. `SIM_USES` has the address, and `SIM_STARTS` has the seconds until a
 //! server listens. With `SIM_SCHEMA=JOB:N`, a task needs a completed run of that service whose `SIM_MIGRATES` is N or more.
+//! If that service is a server, its task migrates while it starts.
 
 use serde::Deserialize;
 use serde_json::json;
@@ -56,10 +57,17 @@ impl World {
         let (job, version) = variable(&task.spec, "SIM_SCHEMA")?.split_once(':')?;
         let runs = self.find_service(job).into_iter().flat_map(|job| self.tasks_of(&job.id));
         let newest = runs
-            .filter(|run| run.state == TaskState::Complete)
+            .filter(|run| run.state == TaskState::Complete || self.has_migrated_at_start(run))
             .filter_map(|run| number(&run.spec, "SIM_MIGRATES"))
             .max();
         (newest < version.parse().ok()).then(|| "ERROR: relation \"orders\" does not exist".to_owned())
+    }
+
+    fn has_migrated_at_start(&self, task: &Task) -> bool {
+        let end = if task.is_alive() { self.now } else { task.since };
+        let done = task.started.zip(number(&task.spec, "SIM_STARTS"));
+        let is_server = variable(&task.spec, "SIM_BEHAVIOUR").is_none_or(|behaviour| !behaviour.starts_with("exit"));
+        is_server && done.is_some_and(|(started, seconds)| end >= started + seconds * super::model::SECOND)
     }
 
     /// Returns what a task logs because it cannot reach the service that it uses; `None` if it can, or uses none.

@@ -1,5 +1,6 @@
 //! Stack files, hotfixes, updates that go together, and the wait for another client's deploy. Files need the real `docker`.
 
+mod entrypoints;
 mod files;
 mod hotfixes;
 mod kills;

@@ -102,7 +102,7 @@ impl<'a> LogTail<'a> {
         // An error that only sums up follows the one with the details.
         let all = lines.iter().map(|line| line.text.as_str()).collect::<Vec<_>>().join(" ");
         let (topic, error) = match topic::of(&headline) {
-            Topic::OtherError if lines[main].is_error() => (topic::of(&all), all.as_str()),
+            Topic::OtherError | Topic::Schema if lines[main].is_error() => (topic::of(&all), all.as_str()),
             topic if lines[main].is_error() => (topic, all.as_str()),
             topic if topic.is_about_peer() && lines[main].has_cause => (topic, headline.as_str()),
             _ => (Topic::NoError, ""),

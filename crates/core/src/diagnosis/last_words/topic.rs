@@ -8,7 +8,7 @@ use crate::swarm::host_names::{host_words, variable_words};
 use crate::swarm::postmortem::Topic;
 
 /// The first that matches decides.
-const TOPICS: [(Topic, &str); 9] = [
+const TOPICS: [(Topic, &str); 11] = [
     (Topic::Memory, r"out of memory|outofmemory|memoryerror|cannot allocate memory|memory size of"),
     (Topic::Disk, r"no space left on device|\benospc\b|out of disk space"),
     (Topic::Machine, r"input/output error|\beio\b|too many open files in system"),
@@ -31,11 +31,23 @@ const TOPICS: [(Topic, &str); 9] = [
     ),
     (Topic::Timeout, r"timed? ?out|\betimedout\b|no route|unreachable|\be(?:host|net)unreach\b|deadline exceeded"),
     (
+        Topic::Password,
+        r"password authentication failed|access denied for user|wrongpass|authentication failed|login failed for user",
+    ),
+    (
         Topic::Connection,
         concat!(
             r"connect(?:ing|ion|\b)|\beconn|refused|\breach\b|\bdial |broken pipe|reset by peer|upstream|unavailable|bad gateway",
-            r"|noauth|wrongpass|authenticat|unauthorized|access denied|handshake|read only replica|http ?error|returned error",
+            r"|noauth|authenticat|unauthorized|access denied|handshake|read only replica|http ?error|returned error",
             r"|responseerror|replyerror|gone away"
+        ),
+    ),
+    (
+        Topic::Schema,
+        concat!(
+            r"(?:relation|table|column|type|schema|database) \S+.{0,80} does(?: not|n.t) exist|no such (?:table|column)",
+            r"|(?:unknown|undefined|missing|invalid) ?(?:table|column|database|object name)|(?:pending|unapplied) ?migration",
+            r"|migrations? (?:are|is) (?:pending|required)|schema.(?:version|validation)"
         ),
     ),
     (
@@ -92,7 +104,12 @@ mod tests {
             ("ModuleNotFoundError: No module named 'yaml'", Topic::Defect),
             ("FileNotFoundError: [Errno 2] No such file or directory: 'a'", Topic::OtherError),
             ("JSONDecodeError: Expecting value: line 1 column 10 (char 9)", Topic::OtherError),
-            ("UndefinedColumn: column \"total\" does not exist", Topic::OtherError),
+            ("UndefinedColumn: column \"total\" does not exist", Topic::Schema),
+            ("SQLSyntaxErrorException: Unknown column 'total' in 'field list'", Topic::Schema),
+            ("Table 'shop.orders' doesn't exist", Topic::Schema),
+            ("ActiveRecord::PendingMigrationError", Topic::Schema),
+            ("the folder /srv/media does not exist", Topic::OtherError),
+            ("connection to server at \"db\" failed: FATAL: password authentication failed for user", Topic::Password),
             ("KeyError: 'STRIPE_KEY'", Topic::Defect),
             ("KeyError: 'tax_rate'", Topic::OwnError),
             ("connection to server at \"db\" failed: timeout expired", Topic::Timeout),

@@ -26,9 +26,17 @@ pub struct Expectation {
     /// Set for a database that is watched for the stuck time: nothing shows when it is ready, and a job behind it has one attempt.
     #[serde(skip_serializing_if = "is_default")]
     pub needs_head_start: bool,
+    /// Set for a server with a health check or a gate, which shows when it is ready.
+    #[serde(skip_serializing_if = "is_default")]
+    pub is_checked: bool,
 }
 
 impl Expectation {
+    /// Returns whether a program without expectations would do something else.
+    pub(crate) fn is_binding(&self) -> bool {
+        *self != Self { is_checked: self.is_checked, ..Self::default() }
+    }
+
     /// `None` if it is only taken for a server, and its tasks may yet show otherwise.
     pub fn known_workload(&self) -> Option<Workload> {
         (self.workload != Workload::Server || self.has_served).then_some(self.workload)
@@ -67,6 +75,10 @@ impl Step {
     pub(crate) fn disturbs(&self) -> bool {
         let effect = self.effect;
         self.only_watches() || effect.restarts > 0 || (effect.starts + effect.ends > 0 && effect.stays == 0)
+    }
+
+    pub(crate) fn needs(&self, other: &Self) -> bool {
+        self.expects.needs.iter().any(|need| need.name == other.name)
     }
 
     /// Returns whether it brings something that the first tasks of a new service may be missing.

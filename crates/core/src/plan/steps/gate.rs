@@ -160,6 +160,8 @@ pub enum GateWait {
     TwoServers { host: String },
     #[display("an earlier run of the job has not ended, and a write would stop it")]
     EarlierRun,
+    #[display("it is still starting and may be migrating, so it goes back only afterwards")]
+    FirstStart,
 }
 
 impl GateWait {

@@ -180,6 +180,10 @@ impl Step {
         matches!(self.object(), Some(ObjectStep::CreateService { .. }))
     }
 
+    pub fn removes_service(&self) -> bool {
+        matches!(self.object(), Some(ObjectStep::RemoveService { .. }))
+    }
+
     pub fn only_watches(&self) -> bool {
         matches!(self.object(), Some(ObjectStep::Watch { .. }))
     }

@@ -141,10 +141,7 @@ pub(super) fn oldest_format(step: &Step) -> u32 {
     let has_party = format_3::prefixed(kind(step), step).is_some();
     if step.image().is_some_and(|image| image.rebuilt.is_some()) {
         super::REBUILT_VERSION
-    } else if step.only_watches()
-        || step.expects != super::Expectation::default()
-        || (step.is_job() && step.action.is_active())
-    {
+    } else if step.only_watches() || step.expects.is_binding() || (step.is_job() && step.action.is_active()) {
         super::JOBS_VERSION
     } else if step.wave.is_some() || step.labels_node() || step.image().is_some_and(ImageStep::restores_settings) {
         DEPLOY_VERSION

@@ -40,6 +40,8 @@ pub(super) fn watch_clients(input: &Inputs<'_>, draft: &mut Draft<'_>) {
         needs.insert(party.service.name.clone(), used.into_iter().map(|at| needed(input, &parties[at])).collect());
     }
     let head_starts = head_starts(input, &parties);
+    let checked = parties.iter().filter(|party| !party.is_job()).map(|party| needed(input, party));
+    let checked: BTreeSet<String> = checked.filter(|need| need.is_checked).map(|need| need.name).collect();
     // The health check of an image says whether its clients need time, and whether the deploy can be estimated.
     let started =
         parties.iter().filter(|party| party.is_disturbed() && party.service.health_check == HealthCheck::Inherited);
@@ -47,6 +49,7 @@ pub(super) fn watch_clients(input: &Inputs<'_>, draft: &mut Draft<'_>) {
     draft.want_all(input, builds.into_iter().map(FactQuery::ImageInfo));
     for step in draft.steps.iter_mut().filter(|step| step.stage() == Stage::Services) {
         step.expects.needs = needs.remove(&step.name).unwrap_or_default();
+        step.expects.is_checked = checked.contains(&step.name);
         if head_starts.contains(&step.name) {
             step.expects.needs_head_start = true;
             step.note(Note::HeadStart);

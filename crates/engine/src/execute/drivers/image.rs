@@ -167,6 +167,9 @@ impl SpecEditor for ImageStep {
         };
         memory.service.excuse_crashes(run, watch, &seen, aim).await;
         let excused = memory.service.excused.crash.clone();
+        let is_to_come =
+            |part: usize| run.state_of(part) == StepState::Untouched && run.record.plan.steps[part].rolls_out();
+        watch.gives_way = direction == Direction::Forward && memory.service.excused.awaited.is_some_and(is_to_come);
         let look = memory.service.take_in(watch, &seen, aim);
         let repair = look.timeline().repair_watch();
         if repair > memory.repair

@@ -112,7 +112,7 @@ impl Observer for UneditedService {
         let excused = self.memory.excused.crash.clone();
         // Without what it needs, it may also wait for its health check.
         let is_held_up =
-            self.memory.excused.is_dependent || (seen.now > watch.began + USUAL_START && !watch.has_arrived());
+            self.memory.excused.awaited.is_some() || (seen.now > watch.began + USUAL_START && !watch.has_arrived());
         watch.gives_way = is_held_up && step.creates_service() && step.settles() && !step.expects.precedes_job;
         let look = self.memory.take_in(watch, &seen, aim);
         let verdict = match excused {

@@ -4,6 +4,7 @@
 
 mod canary;
 mod earlier_run;
+mod first_start;
 mod leader;
 mod patroni;
 mod peers;
@@ -110,8 +111,11 @@ pub(super) struct Gates(Vec<Box<dyn Gate>>);
 impl Gates {
     pub(super) fn of(step: &Step) -> Self {
         // Every step has these, so no plan lists them.
-        let mut gates: Vec<Box<dyn Gate>> =
-            vec![Box::new(earlier_run::EarlierRunGate), Box::new(two_servers::TwoServersGate::default())];
+        let mut gates: Vec<Box<dyn Gate>> = vec![
+            Box::new(earlier_run::EarlierRunGate),
+            Box::new(first_start::FirstStartGate),
+            Box::new(two_servers::TwoServersGate::default()),
+        ];
         gates.extend(step.gates.iter().map(gate));
         Self(gates)
     }

@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use pinnace_core::plan::StepState;
-use pinnace_core::rollout::{Crash, Excuse};
+use pinnace_core::plan::{Step, StepState};
+use pinnace_core::rollout::{Crash, Excuse, Parts};
 use pinnace_core::text::problem::Problem;
 use pinnace_core::timeline::limits::{SETTLED, SLACK};
 
@@ -15,8 +15,8 @@ use crate::execute::run::ChangeRun;
 pub(crate) struct Excused {
     /// The newest crash that was excused.
     pub crash: Option<Problem>,
-    /// Set if one was for want of another service.
-    pub is_dependent: bool,
+    /// The step for want of which the last one was.
+    pub awaited: Option<usize>,
     /// When the stuck time began, by the boot clock, if that is after the watch did.
     since: Option<Duration>,
     /// Set once a crash had no excuse.
@@ -45,20 +45,13 @@ impl ServiceMemory {
         while record.plan.deploy.is_some() && !self.excused.is_over {
             let look = seen.observation(watch, aim, &self.known);
             let Some(task) = look.failure() else { break };
+            let is_part = |other: &Step| other.rolls_out() || (other.only_watches() && !other.watches_client());
             let may_be_dependent =
-                !step.is_job() && record.plan.active().any(|(other, step)| other != at && !step.watches_client());
+                !step.is_job() && record.plan.active().any(|(nth, other)| nth != at && is_part(other));
             let output = if may_be_dependent { run.read_output(&task.id).await } else { None };
             let last_words = output.as_ref().and_then(|output| output.last_words.as_ref().ok()?.as_ref());
-            let crash = Crash {
-                plan: &record.plan,
-                progress: &run.progress,
-                step,
-                look: &look,
-                task,
-                last_words,
-                stuck,
-                waited,
-            };
+            let parts = Parts { plan: &record.plan, progress: &run.progress, crashed: &run.crashed, stuck };
+            let crash = Crash { parts, step, look: &look, task, last_words, waited };
             let Some(excuse) = crash.excuse() else {
                 self.excused.is_over = true;
                 break;
@@ -67,11 +60,18 @@ impl ServiceMemory {
                 break;
             }
             let problem = look.describe(task);
-            let note = format!("a task has failed; {}", excuse.describe(stuck));
+            let note = format!("a task has failed; {}", excuse.describe(&record.plan, stuck));
             if run.progress.steps[at].notes.iter().all(|said| **said != note) {
                 run.note(at, note);
             }
-            self.excused.is_dependent |= matches!(excuse, Excuse::Job(_) | Excuse::Server(_));
+            match excuse {
+                Excuse::Part { at: part, .. } => self.excused.awaited = Some(part),
+                Excuse::FirstTries => self.excused.awaited = None,
+                Excuse::Retry | Excuse::Node | Excuse::Restart => {}
+            }
+            if excuse != Excuse::Node {
+                run.crashed.insert(at, self.excused.awaited);
+            }
             self.excused.crash = Some(problem);
             self.known.insert(task.id.clone());
         }

@@ -4,9 +4,7 @@
 use std::time::Duration;
 
 use async_trait::async_trait;
-use pinnace_core::change::{
-    ChangeEventKind, OperatorCommand, Question, StepPhase, TaskLine, Wait, next_for_new_services,
-};
+use pinnace_core::change::{ChangeEventKind, OperatorCommand, Question, StepPhase, TaskLine, Wait, next_to_provide};
 use pinnace_core::plan::{Direction, StepState};
 use pinnace_core::rollout::{EditedFieldsState, Verdict};
 use pinnace_core::text::problem::Problem;
@@ -51,7 +49,7 @@ pub(crate) struct Watch<'a> {
     monitored: Option<Duration>,
     /// The pause before the next reading, if that is longer than usual.
     pub rest: Option<Duration>,
-    /// Set if it is a new service that may need what a later step brings.
+    /// Set if its tasks may need what a later step brings.
     pub gives_way: bool,
     wait: Since<Option<Wait>>,
     /// Set when the wait has been put as a question.
@@ -124,9 +122,10 @@ pub(crate) async fn converge(run: &mut ChangeRun, mut open: Vec<Posted<'_>>) -> 
                 open.push(Posted { watch, observer });
             }
         }
+        let is_awaited = |at| run.crashed.values().any(|awaited| *awaited == Some(at));
         if !open.is_empty()
             && open.iter().all(|posted| posted.watch.gives_way)
-            && let Some(unit) = next_for_new_services(&run.record.plan, &run.progress)
+            && let Some(unit) = next_to_provide(&run.record.plan, &run.progress, is_awaited)
         {
             run.emit(ChangeEventKind::Preferred { unit });
             return Ok(());
