@@ -211,7 +211,10 @@ fn turn_back(plan: &Plan, progress: &Progress, at: usize) -> TurnBack {
 /// Returns the step to begin although the present ones do not work yet, because they may need a step that is still to come.
 pub fn next_to_provide(plan: &Plan, progress: &Progress, is_awaited: impl Fn(usize) -> bool) -> Option<usize> {
     let untouched = || plan.active().filter(|(at, _)| progress.state(*at) == StepState::Untouched);
-    untouched().find(|(at, step)| step.provides() || (step.rolls_out() && is_awaited(*at))).and(untouched().next()).map(|(at, _)| at)
+    untouched()
+        .find(|(at, step)| step.provides() || (step.rolls_out() && is_awaited(*at)))
+        .and(untouched().next())
+        .map(|(at, _)| at)
 }
 
 /// Rolls the touched steps back, last one first. Steps whose rollback failed are skipped; a question

@@ -1,6 +1,6 @@
 //! What went wrong in a slot since its present revision last ran well there.
 
-use super::limits::{RECENT, SLACK};
+use super::limits::{PATIENCE, RECENT, SETTLED, SLACK};
 use super::run::is_first;
 use super::{Run, RunState, Timeline};
 use crate::time::Time;
@@ -67,6 +67,11 @@ impl<'t> Incident<'t> {
     /// Returns whether its task has lived longer than those that crashed, if not yet by enough.
     pub fn is_up_again(&self) -> bool {
         self.successor.is_some_and(|run| run.uptime.at_least > run.crash_time + SLACK)
+    }
+
+    /// Returns whether its task has run for long enough to take a single crash for a part of its start.
+    pub fn has_outlived_one_crash(&self) -> bool {
+        self.successor.is_some_and(|run| run.uptime.at_least >= (run.crash_time + SLACK).clamp(SETTLED, PATIENCE))
     }
 }
 

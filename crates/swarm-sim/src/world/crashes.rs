@@ -31,6 +31,17 @@ impl World {
         Ok(())
     }
 
+    /// Ends the running tasks of a service with an error, which their successors do not have.
+    pub fn crash_once(&mut self, name: &str) -> Result<(), ApiError> {
+        let running = self.tasks_of(&self.find_service(name)?.id).filter(|task| task.state == TaskState::Running);
+        for id in running.map(|task| Id::clone(&task.id)).collect::<Vec<_>>() {
+            self.exits(&id, 1);
+            self.set_state(&id, TaskState::Failed, "started", "task: non-zero exit (1)");
+        }
+        self.settle();
+        Ok(())
+    }
+
     pub(super) fn defect_under(&self, task: &Task) -> Option<NodeDefect> {
         self.nodes.get(task.node.as_ref()?)?.defect
     }

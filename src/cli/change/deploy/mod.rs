@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use pinnace_core::admission::{Need, plan_needs};
 use pinnace_core::finding::{Code, Severity};
-use pinnace_core::journal::ChangeSlot;
+
 use pinnace_core::plan::{Goal, Hotfix, PlanOptions, Proposal, ReleaseChoice, ServiceFate};
 use pinnace_core::swarm::{GroupKey, member_of};
 use pinnace_core::text::fuzzy::nearest;
@@ -18,7 +18,7 @@ use pinnace_core::text::sanitize::quoted;
 use pinnace_core::world::World;
 use pinnace_engine::docker::{NotRestorable, Rotate, StackCommand, StackInput};
 
-use self::unfinished::{Earlier, Successor};
+use self::unfinished::{Earlier, Successor, Turn};
 use crate::cli::args::{DeployArgs, PlanApplyArgs, PlanArgs, ProposalArgs, SetArgs};
 use crate::cli::change::planning::PlanWithInput;
 use crate::cli::change::progress_text::awaiting;
@@ -60,7 +60,6 @@ pub async fn deploy(cli: &CliContext, args: &DeployArgs) -> Result<Exit, Failure
     } else {
         releases::report_loss(&session, &world, Some(&group)).await;
     }
-    let rested = if args.how.dry_run { None } else { unfinished::wait_for_turn(&session, &world, &group).await? };
     // After an earlier change has ended, the file is read again.
     let warned = std::sync::Once::new();
     let propose = || async {
@@ -75,7 +74,9 @@ pub async fn deploy(cli: &CliContext, args: &DeployArgs) -> Result<Exit, Failure
         }
         Ok(docker.propose_stack(&command, writes).await?)
     };
-    Box::pin(carry_out(&session, group.clone(), &args.how, &args.how.plan(), &args.skip, rested, propose)).await
+    let ways = args.how.plan();
+    let attempt = |turn| Box::pin(carry_out(&session, group.clone(), &args.how, &ways, &args.skip, turn, &propose));
+    unfinished::in_turn(&session, world, &group, args.how.dry_run, attempt).await
 }
 
 pub async fn restore(
@@ -106,8 +107,8 @@ pub async fn restore(
     };
     let PlanApplyArgs { dry_run, plan, apply, json, .. } = args.clone();
     let how = ProposalArgs { dry_run, exit_code: false, allow: plan.allow, care: plan.care, apply, json };
-    let rested = if dry_run { None } else { unfinished::wait_for_turn(&session, &world, &group).await? };
-    Box::pin(carry_out(&session, group.clone(), &how, &args.plan, &[], rested, propose)).await
+    let attempt = |turn| Box::pin(carry_out(&session, group.clone(), &how, &args.plan, &[], turn, &propose));
+    unfinished::in_turn(&session, world.clone(), &group, dry_run, attempt).await
 }
 
 pub async fn set(cli: &CliContext, args: &SetArgs) -> Result<Exit, Failure> {
@@ -139,14 +140,14 @@ pub async fn set(cli: &CliContext, args: &SetArgs) -> Result<Exit, Failure> {
     Box::pin(carry_out(&session, group, &args.how, &args.how.plan(), &[], None, propose)).await
 }
 
-/// `rested` is the change that was waited for, as it was last read.
+/// A hotfix and a dry run wait for no `turn`.
 async fn carry_out<F>(
     session: &Session,
     group: GroupKey,
     how: &ProposalArgs,
     ways: &PlanArgs,
     skip: &[String],
-    rested: Option<ChangeSlot>,
+    turn: Option<Turn>,
     propose: impl Fn() -> F,
 ) -> Result<Exit, Failure>
 where
@@ -155,6 +156,7 @@ where
     let mut proposal = propose().await?;
     let mut world = session.world().await?;
     let left_out = skipped(&world, &group, &proposal, skip)?;
+    let rested = turn.map(|turn| turn.take(&world, &group)).transpose()?.flatten();
     let successor = Successor { session, proposal: &proposal, left_out: &left_out, how, rested };
     let earlier = if how.dry_run { Earlier::None } else { successor.end_unfinished(&mut world, &group).await? };
     if let Earlier::Finished(exit) = earlier

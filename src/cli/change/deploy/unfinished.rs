@@ -20,12 +20,64 @@ use crate::cli::connect::cluster_guard::admit_change;
 use crate::cli::connect::session::Session;
 use crate::cli::failure::{Exit, Failure};
 
-/// Waits while a change of the group runs, and returns it as it was last read.
-pub(super) async fn wait_for_turn(
+/// The place of a deploy behind the changes of its group.
+pub(super) struct Turn {
+    /// The number of the newest change when it began to wait.
+    behind: Option<u64>,
+    /// That change as it was last read, if it had not ended.
+    rested: Option<ChangeSlot>,
+}
+
+impl Turn {
+    /// Returns the change that was waited for, unless another one has begun since.
+    pub fn take(self, world: &World, group: &GroupKey) -> Result<Option<ChangeSlot>, Failure> {
+        match newest(world, group) {
+            Some(slot) if Some(slot.seq) != self.behind => {
+                Err(not_started(slot, "got in first", "deploy again if yours is the newer release".to_owned()))
+            }
+            _ => Ok(self.rested),
+        }
+    }
+}
+
+fn newest<'a>(world: &'a World, group: &GroupKey) -> Option<&'a ChangeSlot> {
+    world.history(group).newest().map(|entry| &entry.slot)
+}
+
+/// Makes an attempt once no change of the group runs. Of two that start together, the one that comes second waits for the other.
+pub(super) async fn in_turn<F>(
     session: &Session,
-    world: &World,
+    mut world: World,
     group: &GroupKey,
-) -> Result<Option<ChangeSlot>, Failure> {
+    is_dry_run: bool,
+    attempt: impl Fn(Option<Turn>) -> F,
+) -> Result<Exit, Failure>
+where
+    F: Future<Output = Result<Exit, Failure>>,
+{
+    if is_dry_run {
+        return attempt(None).await;
+    }
+    let mut may_wait_again = world.history(group).unfinished().is_none();
+    loop {
+        let behind = newest(&world, group).map(|slot| slot.seq);
+        let rested = wait_for_rest(session, &world, group).await?;
+        let refusal = match attempt(Some(Turn { behind, rested })).await {
+            Err(refusal) if refusal.exit == Exit::Choice && std::mem::take(&mut may_wait_again) => refusal,
+            ended => return ended,
+        };
+        world = session.world().await?;
+        let Some(other) = newest(&world, group).filter(|slot| Some(slot.seq) != behind) else { return Err(refusal) };
+        session.out.remark(&format!(
+            "change {} by {} got in first; this deploy follows it",
+            other.name(),
+            other.labels.by
+        ));
+    }
+}
+
+/// Waits while a change of the group runs, and returns it as it was last read.
+async fn wait_for_rest(session: &Session, world: &World, group: &GroupKey) -> Result<Option<ChangeSlot>, Failure> {
     let Some(mut slot) = world.history(group).unfinished().map(|entry| entry.slot.clone()) else { return Ok(None) };
     let what = format!("change {} by {}", slot.name(), slot.labels.by);
     let now = session.cluster.docker.clock().boottime();
@@ -78,7 +130,7 @@ pub(super) struct Successor<'a> {
     pub proposal: &'a Proposal,
     pub left_out: &'a BTreeSet<String>,
     pub how: &'a ProposalArgs,
-    /// From [`wait_for_turn`].
+    /// From [`Turn::take`].
     pub rested: Option<ChangeSlot>,
 }
 
@@ -89,9 +141,6 @@ impl Successor<'_> {
             return Ok(Earlier::None);
         };
         let is_hotfix = proposal.files.is_empty();
-        if !is_hotfix && self.rested.as_ref().is_none_or(|rested| rested.change != slot.change) {
-            return Err(not_started(&slot, "got in first", "deploy again if yours is the newer release".to_owned()));
-        }
         let Some(plan) = &plan_of(session, world, group, &slot).await? else { return Ok(Earlier::None) };
         let progress = &Progress::of_slot(&slot, plan.steps.len());
         let request = |order| Request::TakeOver { change: &slot.change, plan, progress, order };

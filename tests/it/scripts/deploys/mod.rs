@@ -9,6 +9,7 @@ mod migrations;
 mod pace;
 mod periodic;
 mod releases;
+mod retries;
 mod rotation;
 mod start_first;
 mod traps;

@@ -43,6 +43,18 @@ async fn a_second_pipeline_waits_and_a_third_gives_up() {
 
 #[tokio::test(start_paused = true)]
 #[ignore = "needs docker"]
+async fn of_two_pipelines_that_start_together_one_waits() {
+    let (swarm, operator) = deployed(&stack("1", "1")).await;
+    let (other, files) = (swarm.at("node-2"), [stack("2", "2"), stack("3", "3")]);
+    let (one, two) = tokio::join!(deploy(&operator, &files[0], &["--json"]), deploy(&other, &files[1], &["--json"]));
+    let (later, last) = if one.err.contains("got in first") { (&one, "2") } else { (&two, "3") };
+    says(later, &["this deploy follows it"]);
+    assert_eq!([one.exit(0).json()["outcome"].clone(), two.exit(0).json()["outcome"].clone()], ["done", "done"]);
+    assert_eq!([tag(&swarm, "api").await, tag(&swarm, "web").await], [last; 2]);
+}
+
+#[tokio::test(start_paused = true)]
+#[ignore = "needs docker"]
 async fn another_file_takes_over_and_proves_what_was_written() {
     for is_probed in [false, true] {
         for (written, next, exit) in [("2", "2", 0), ("2", "3", 0), ("late", "late", 1), ("crash", "3", 0)] {

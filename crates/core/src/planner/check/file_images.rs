@@ -9,7 +9,7 @@ use crate::plan::ServiceFate;
 use crate::planner::check::image_check_input::ImageCheckReason;
 use crate::planner::check::similar_stack::similar_stack;
 use crate::planner::check::stack_file::FileImage;
-use crate::planner::check::{Checked, local_images, signatures, stack_file};
+use crate::planner::check::{Checked, local_images, retries, signatures, stack_file};
 use crate::planner::{Draft, Inputs};
 use crate::reference::{ImageRef, same, short_named};
 use crate::swarm::Service;
@@ -116,6 +116,8 @@ pub(super) fn check(input: &Inputs<'_>, draft: &Draft<'_>) -> Checked {
             checked.findings.push(finding);
         }
     }
+    checked.findings = checked.findings.into_iter().map(|finding| retries::weigh(input, draft, finding)).collect();
+    checked.findings.dedup_by(|one, other| (&one.message, &one.services) == (&other.message, &other.services));
     checked
 }
 

@@ -23,6 +23,7 @@ pub(super) mod ports;
 mod registry;
 pub(crate) mod removed_secrets;
 pub mod replicas;
+mod retries;
 pub mod rollback_without_registry;
 mod room;
 pub mod running_image_checks;

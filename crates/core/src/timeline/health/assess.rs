@@ -145,6 +145,7 @@ impl<'t> Assessment<'t> {
             match incident.successor {
                 Some(_) if crashes.len() >= 2 => states.push(after(&crashes)),
                 Some(_) if self.timeline.workload != Workload::Server => states.push(HealthState::Failing),
+                Some(_) if incident.has_outlived_one_crash() => {}
                 Some(_) => lone_crashes.extend(crashes),
                 None if is_on_down_node && incident.slot.iter().any(|run| run.state == RunState::Lost) => {}
                 None if self.stays_down(&incident.slot[0])
@@ -160,7 +161,7 @@ impl<'t> Assessment<'t> {
                 None => states.push(HealthState::Restarting),
             }
         }
-        // One crash is no loop, unless no task of the revision has lasted yet.
+        // One crash is no loop, unless no task of the revision has got further yet.
         if !lone_crashes.is_empty() && !self.timeline.runs.iter().any(|run| run.is_current && run.has_lasted) {
             states.push(after(&lone_crashes));
         }

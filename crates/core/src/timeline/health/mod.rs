@@ -96,6 +96,11 @@ impl Health {
         self.recovery == Recovery::Begun
     }
 
+    /// Returns whether all tasks of a server run after one crash, and only time will tell whether it fails.
+    pub(crate) fn is_on_trial(&self) -> bool {
+        self.state == HealthState::Failing && self.workload == Workload::Server && self.fresh >= self.desired
+    }
+
     /// Returns the word for its state on a screen.
     pub fn label(&self) -> &'static str {
         if self.is_up_again() { "up again" } else { self.state.label() }

@@ -217,7 +217,10 @@ fn push_rewrite(
     draft.projected.insert(service.id.clone(), result);
     draft.targets.insert(service.id.clone(), after.places.clone());
     let mut step = Step { effect, ..service_step(world, service, StepAction::Update, StepKind::Image(image)) };
-    step.expects.was_failing = input.deploys_file() && workload == Workload::Server && has_own_trouble(world, service);
+    step.expects.was_failing = input.deploys_file()
+        && workload == Workload::Server
+        && has_own_trouble(world, service)
+        && !unchanged::is_on_trial(input, service);
     step.expects.has_served = workload == Workload::Server && jobs::has_served(input, service, after);
     draft.steps.push(step);
     if let Some(image) = &proposed.rebuilt {

@@ -7,8 +7,8 @@ use crate::plan::{PlannedGate, StepState, WatchReason};
 use crate::planner::order::precautions::probe;
 use crate::planner::{Draft, Inputs, about};
 use crate::swarm::{HealthState, Service};
-use crate::timeline::limits::UNATTENDED;
-use crate::timeline::{JobState, RunVerdict, Workload};
+use crate::timeline::limits::{UNATTENDED, USUAL_START};
+use crate::timeline::{Health, JobState, RunVerdict, Workload};
 
 /// Waits for a service that is still on its way, and names one that is in trouble. Returns whether its spec never worked.
 pub(super) fn look_after(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service, workload: Workload) -> bool {
@@ -17,7 +17,7 @@ pub(super) fn look_after(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Se
     let is_unproven = match workload {
         Workload::Job => input.world.timeline(service).job_state() != JobState::Completed,
         Workload::Periodic => false,
-        Workload::Server if deployed == Some(StepState::Updating) => true,
+        Workload::Server if deployed == Some(StepState::Updating) || is_on_trial(input, service) => true,
         Workload::Server if state.is_trouble() => false,
         Workload::Server => deployed == Some(StepState::Failed) || state == HealthState::Updating,
     };
@@ -32,6 +32,15 @@ pub(super) fn look_after(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Se
         return false;
     }
     draft.want_history(input, service);
+    if input.deploys_file() && is_broken_client(input, service) {
+        let mut step = watch_step(service, WatchReason::Client);
+        step.expects.was_failing = true;
+        draft.steps.push(step);
+        let finding =
+            about(service, Severity::Info, Code::AlreadyFailing, "an earlier deploy broke it, and it has to recover");
+        draft.findings.push(finding.service_hint(|name| format!("`pinnace why {name}` shows the cause")));
+        return false;
+    }
     let never_worked = workload == Workload::Server && never_worked(input, service, deployed);
     let message =
         if never_worked { "it has not worked since it was deployed" } else { "it is in trouble, and stays as it is" };
@@ -56,4 +65,19 @@ fn never_worked(input: &Inputs<'_>, service: &Service, deployed: Option<StepStat
     let began_with_it =
         began.zip(service.last_update()).is_some_and(|(began, written)| began.since(written) < UNATTENDED);
     has_own_trouble(world, service) && (began_with_it || service.is_rollout_paused())
+}
+
+pub(super) fn is_on_trial(input: &Inputs<'_>, service: &Service) -> bool {
+    input.world.health(&service.id).is_some_and(Health::is_on_trial)
+}
+
+/// Returns whether the last deploy that looked at a client left it in trouble, and it has been ever since.
+fn is_broken_client(input: &Inputs<'_>, service: &Service) -> bool {
+    let last = input.history.newest_first().find_map(|entry| {
+        let mut steps = entry.record.as_ref()?.plan.active().filter(|(_, step)| step.name == service.name);
+        let (at, step) = steps.next()?;
+        Some((entry, step.watches_client() && entry.step_state(at) != StepState::Done))
+    });
+    let began = input.world.health(&service.id).and_then(|health| health.since.filter(|_| !health.since_is_least));
+    last.is_some_and(|(entry, is_open)| is_open && began <= entry.slot.written.map(|end| end.after(USUAL_START)))
 }

@@ -1,0 +1,64 @@
+//! What failed in a deploy is a spec, and not its image alone: the same image with the missing variable is another try.
+
+use crate::finding::{Code, Finding, Severity};
+use crate::history::{DockerRollback, Reversal, RolledBack};
+use crate::plan::{ProposedService, ServiceFate, StepState};
+use crate::planner::{Draft, Inputs};
+use crate::reference::{ImageRef, digest_of, same};
+use crate::swarm::{PartsHash, RollbackOrigin, Service};
+
+/// Makes an info of a warning about an image, if the deploy changes what failed with it.
+pub(super) fn weigh(input: &Inputs<'_>, draft: &Draft<'_>, finding: Finding) -> Finding {
+    let named = || draft.proposed(input).filter(|proposed| finding.services.contains(&proposed.after.name));
+    let is_mended = if finding.is(Code::FailedHere) || finding.is(Code::BringsBack) {
+        named().all(|proposed| is_untried(input, proposed))
+    } else {
+        finding.is(Code::FailsElsewhere)
+            && named().all(|proposed| changes_all_that_fail(input, draft, proposed.after.image()))
+    };
+    if !is_mended || named().next().is_none() || input.restores_release() {
+        return finding;
+    }
+    let message = "this image has failed before, but with other settings".to_owned();
+    Finding { severity: Severity::Info, message, shared_hint: None, ..finding }.hint("")
+}
+
+fn changes_all_that_fail(input: &Inputs<'_>, draft: &Draft<'_>, image: &str) -> bool {
+    let is_changed = |service: &Service| {
+        draft.proposed(input).any(|proposed| proposed.after.id == service.id && proposed.fate != ServiceFate::Unchanged)
+    };
+    input.world.failing().filter(|service| same(service.image(), image)).all(is_changed)
+}
+
+/// Returns whether a service has never had the proposed spec. A person who rolled the image back may have seen any fault.
+fn is_untried(input: &Inputs<'_>, proposed: &ProposedService) -> bool {
+    let Inputs { world, group, .. } = *input;
+    let image = proposed.after.image();
+    let (Some(service), ServiceFate::Changed { rewrite, .. }, Ok(parsed)) =
+        (world.services.get(&proposed.after.id), &proposed.fate, ImageRef::parse(image))
+    else {
+        return false;
+    };
+    let reversal = RolledBack::of(world, group, service).find(&parsed, digest_of(image).as_ref());
+    if reversal == Some(Reversal::Ordered)
+        || DockerRollback::of(world, group, service).is_some_and(|rollback| rollback.by == RollbackOrigin::Client)
+    {
+        return false;
+    }
+    // The journal knows labels too, which may have been the fault: that of a probe, for example.
+    let mut tries = Vec::new();
+    for entry in input.history.newest_first() {
+        let Some(placed) = entry.record.as_ref().and_then(|record| record.plan.image_update(&service.id)) else {
+            continue;
+        };
+        if same(&placed.image.to.image, image) && entry.step_state(placed.at) != StepState::Untouched {
+            tries.extend(placed.step.rewrite().map(|earlier| earlier.to.labelled == rewrite.to.labelled));
+        }
+    }
+    if tries.is_empty() {
+        let template = PartsHash::of(&proposed.content.template.parts);
+        let tasks = world.tasks(&service.id).iter().filter(|task| same(&task.image, image));
+        tries.extend(tasks.filter_map(|task| Some(PartsHash::of(&task.parts.as_ref()?.parts) == template)));
+    }
+    if tries.is_empty() { rewrite.has_other_parts() } else { !tries.contains(&true) }
+}
