@@ -144,7 +144,7 @@ fn kept_and_carrying(plan: &Plan, progress: &Progress) -> (Vec<usize>, Vec<usize
         plan.steps.iter().enumerate().rev().filter(|(at, step)| step.action.is_active() && progress.carries(*at))
     {
         match step.inverse() {
-            Inverse::Stays => kept.extend((step.stage() == Stage::Removals).then_some(at)),
+            Inverse::Stays => kept.extend(step.removes_service().then_some(at)),
             _ if !progress.ordered_back && progress.is_past_return(plan, at) => kept.push(at),
             _ if progress.ordered_back || progress.state(at) != StepState::Done => carrying.push(at),
             Inverse::Needless => {}

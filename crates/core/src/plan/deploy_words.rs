@@ -47,7 +47,7 @@ impl Plan {
         let counts = [
             (count(|step| step.object().is_none()), "changed"),
             (count(Step::creates_service), "new"),
-            (count(|step| step.stage() == Stage::Removals), "removed"),
+            (count(Step::removes_service), "removed"),
             (source.unchanged.len(), "unchanged"),
             (source.skipped.len(), "left out"),
         ];

@@ -22,7 +22,9 @@ pub use document::{Detail, Difference, PlanDocument, PlanNote, StepEntry};
 pub use edits::{SpecEdit, edits};
 pub use ended_hold::EndedHold;
 pub use format::VERSION;
-pub(crate) use format::{DEPLOY_VERSION, FIRST_VERSION, GATED_VERSION, JOBS_VERSION, REBUILT_VERSION, TAGGED_VERSION};
+pub(crate) use format::{
+    DEPLOY_VERSION, FIRST_VERSION, GATED_VERSION, JOBS_VERSION, REBUILT_VERSION, TAGGED_VERSION, VERIFIED_VERSION,
+};
 pub use goal::{DriftResolution, Goal, RedeployImage, ReplicaTarget, RollbackChoice};
 pub use hotfix::{Hotfix, HotfixTargets};
 pub use model::{Acceptance, PlacedImageStep, Plan, PlanKind, identity};

@@ -169,7 +169,7 @@ impl Proposal {
         let own = self.services.iter().find(|service| service.after.name == step.name);
         match (step.replicas(), step.object()) {
             (Some(count), _) => own.is_some_and(|own| own.after.mode == ServiceMode::Replicated(count.to)),
-            (_, Some(ObjectStep::RemoveService { service })) => self.removed.contains(service),
+            (_, Some(ObjectStep::RemoveService { service, .. })) => self.removed.contains(service),
             (_, Some(ObjectStep::Watch { image, template, .. })) => {
                 own.is_some_and(|own| own.after.image() == image && own.after.template == *template)
             }

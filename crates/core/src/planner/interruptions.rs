@@ -1,6 +1,6 @@
 //! The tasks that a plan stops or starts, whatever its verb. Stakes and the gates of clusters are all found from this one list.
 
-use crate::plan::{Replicas, Rewrite, Stage, Step, TaskFate};
+use crate::plan::{Replicas, Rewrite, Step, TaskFate};
 use crate::planner::{Draft, Inputs};
 use crate::swarm::Service;
 
@@ -49,7 +49,7 @@ fn interrupted_by<'a>(input: &Inputs<'a>, draft: &Draft<'_>, at: usize, step: &S
         // Of a service that also gets a new spec, the restart weighs more than another number.
         let resized = step.rewrite().and_then(Rewrite::replicas).filter(|_| step.effect.restarts == 0);
         let (how, at_once) = match step.replicas().or(resized) {
-            _ if step.stage() == Stage::Removals => (How::Stop, step.effect.ends),
+            _ if step.removes_service() => (How::Stop, step.effect.ends),
             Some(Replicas { from: 0, .. }) => (How::Start, 0),
             Some(Replicas { from, to }) if to < from => {
                 (if to == 0 { How::Stop } else { How::Shrink }, step.effect.ends)

@@ -140,6 +140,22 @@ impl<'a> Database<'a> {
         self.is_server && !is_client && !self.is_sentinel()
     }
 
+    /// Returns whether it only borrows the image of a server, as a backup loop does. A script with a folder of data may start one.
+    pub(crate) fn is_client(self) -> bool {
+        let command = &self.service.names.command;
+        let has_data = if command.dumps {
+            self.service.storage.iter().any(|mount| product_in(mount).is_some())
+        } else {
+            self.data_mounts().next().is_some()
+        };
+        command.starts_other_program && !command.starts_patroni && !has_data && !self.is_labelled()
+    }
+
+    /// Like [`Self::of`], without clients.
+    pub(crate) fn server(service: &'a Service) -> Option<Self> {
+        Self::of(service).filter(|database| !database.is_client())
+    }
+
     pub(crate) fn may_be_cache(&self) -> bool {
         CACHES.iter().any(|name| self.is(name))
     }
@@ -172,7 +188,7 @@ fn product_in(mount: &WritableMount) -> Option<&'static Product> {
 
 /// Describes the database that two tasks of a service would both write to; `None` if it is none, or each has its own data.
 pub fn shared_database(service: &Service, tasks: TaskPair) -> Option<String> {
-    Database::of(service)?.shared_data(tasks)
+    Database::server(service)?.shared_data(tasks)
 }
 
 #[cfg(test)]
@@ -209,6 +225,21 @@ mod tests {
             member.labels.insert(format!("pgedge.{key}"), value.into());
         }
         assert!(shared_database(&member, TaskPair::Replicas).is_some_and(|text| text.contains("db node n1")));
+    }
+
+    #[test]
+    fn a_backup_loop_is_no_server() {
+        for (starts_other_program, dumps, target, is_server) in [
+            (false, false, "/backups", true),
+            (true, false, "/backups", false),
+            (true, true, "/out", false),
+            (true, false, "/pgdata", true),
+            (true, true, "/var/lib/postgresql/data", true),
+        ] {
+            let mut service = with_mounts("postgres:16", &[("vol", target)]);
+            (service.names.command.starts_other_program, service.names.command.dumps) = (starts_other_program, dumps);
+            assert_eq!(Database::server(&service).is_some(), is_server, "{target}");
+        }
     }
 
     #[test]

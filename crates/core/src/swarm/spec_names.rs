@@ -58,6 +58,7 @@ pub struct SpecNames {
 
 /// What the command and the health check of a spec say about its program; their arguments may hold secrets.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[expect(clippy::struct_excessive_bools, reason = "independent signs")]
 pub struct CommandSigns {
     /// The file name of the first word; empty without a command.
     pub program: String,
@@ -66,6 +67,8 @@ pub struct CommandSigns {
     pub asks_patroni: bool,
     /// Set if the command starts something else than a known database server, such as a client or a script.
     pub starts_other_program: bool,
+    /// Set if the command has a program that dumps a database.
+    pub dumps: bool,
     pub clustering: Option<Clustering>,
 }
 

@@ -58,7 +58,10 @@ impl Step {
 
     /// Returns whether its tasks have to stay up for the settle time.
     pub fn settles(&self) -> bool {
-        self.expects.workload == Workload::Server && self.needs_settling() && !self.only_watches()
+        self.expects.workload == Workload::Server
+            && self.needs_settling()
+            && !self.only_watches()
+            && !self.removes_service()
     }
 
     /// Returns whether a crash after its end still fails the deploy. The members of a database are judged by their gates.

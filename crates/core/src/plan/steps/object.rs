@@ -33,6 +33,9 @@ pub enum ObjectStep {
     },
     RemoveService {
         service: ServiceId,
+        /// The service that takes one of its ports. It is then removed just before that one starts.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        makes_way_for: Option<String>,
     },
     /// Waits until a service works with the spec that it has.
     Watch {
@@ -90,7 +93,10 @@ impl ObjectStep {
                 clean(&ImageRef::parse(image).map_or_else(|_| image.clone(), |image| image.short(true))),
             ),
             Self::Login { .. } => ("login".to_owned(), "yours is sent".to_owned()),
-            Self::RemoveService { .. } => ("removed".to_owned(), "once the rest works".to_owned()),
+            Self::RemoveService { makes_way_for: None, .. } => ("removed".to_owned(), "once the rest works".to_owned()),
+            Self::RemoveService { makes_way_for: Some(taker), .. } => {
+                ("removed".to_owned(), clean(&format!("before {taker} starts, which takes its port")))
+            }
             Self::Watch { .. } => {
                 ("unchanged".to_owned(), "not known to work yet, so the deploy waits for it".to_owned())
             }
@@ -102,7 +108,7 @@ impl ObjectStep {
 impl Describe for ObjectStep {
     fn target(&self) -> Target<'_> {
         match self {
-            Self::Login { service } | Self::RemoveService { service } => Target::Service(service),
+            Self::Login { service } | Self::RemoveService { service, .. } => Target::Service(service),
             _ => Target::Nothing,
         }
     }
@@ -147,7 +153,7 @@ impl Describe for ObjectStep {
     }
 
     fn touched(&self) -> Vec<&ServiceId> {
-        if let Self::RemoveService { service } = self { vec![service] } else { Vec::new() }
+        if let Self::RemoveService { service, .. } = self { vec![service] } else { Vec::new() }
     }
 
     fn held_by(&self, _: EditedObject<'_>) -> HeldValues {
@@ -206,7 +212,8 @@ impl Step {
         match self.object() {
             Some(ObjectStep::Create { .. } | ObjectStep::Relabel { .. }) => Stage::Resources,
             Some(ObjectStep::Login { .. }) => Stage::Logins,
-            Some(ObjectStep::RemoveService { .. }) => Stage::Removals,
+            Some(ObjectStep::RemoveService { makes_way_for: None, .. }) => Stage::Removals,
+            Some(ObjectStep::RemoveService { .. }) => Stage::Services,
             Some(ObjectStep::Watch { reason: WatchReason::Client, .. }) => Stage::Clients,
             _ if self.expects.workload == Workload::Periodic => Stage::Periodic,
             _ => Stage::Services,

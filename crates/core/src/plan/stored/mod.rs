@@ -139,7 +139,9 @@ fn tag(step: &Step) -> Option<String> {
 pub(super) fn oldest_format(step: &Step) -> u32 {
     // The control plane takes part in the step, or a gate of format 3 that must not be left out.
     let has_party = format_3::prefixed(kind(step), step).is_some();
-    if step.image().is_some_and(|image| image.rebuilt.is_some()) {
+    if step.removes_service() && step.rolls_out() {
+        super::VERIFIED_VERSION
+    } else if step.image().is_some_and(|image| image.rebuilt.is_some()) {
         super::REBUILT_VERSION
     } else if step.only_watches() || step.expects.is_binding() || (step.is_job() && step.action.is_active()) {
         super::JOBS_VERSION

@@ -6,7 +6,7 @@ use crate::finding::{Code, Finding, Severity};
 use crate::planner::check::Checked;
 use crate::planner::{Draft, Inputs};
 use crate::swarm::{Port, PortClaims, PublishMode, Service, member_of};
-use crate::text::sanitize::{clean, quoted};
+use crate::text::sanitize::clean;
 
 fn excludes(claims: &PortClaims, port: &Port, mode: PublishMode) -> bool {
     claims.get(port).is_some_and(|held| held.excludes(mode))
@@ -15,7 +15,9 @@ fn excludes(claims: &PortClaims, port: &Port, mode: PublishMode) -> bool {
 /// Refuses the ports that no order of the steps frees in time.
 pub(super) fn check(input: &Inputs<'_>, draft: &Draft<'_>) -> Checked {
     let mut checked = Checked::default();
-    let Some(proposal) = input.proposal.filter(|_| input.deploys_file()) else { return checked };
+    if !input.deploys_file() {
+        return checked;
+    }
     let results = || draft.proposed(input).map(|proposed| &proposed.after);
     let mut holders: BTreeMap<_, Vec<_>> = BTreeMap::new();
     for service in results().chain(input.world.services.values()) {
@@ -34,10 +36,7 @@ pub(super) fn check(input: &Inputs<'_>, draft: &Draft<'_>) -> Checked {
                 Some(_) => {
                     (", which waits for a port of this one", "swap them in two deploys, using a third port".to_owned())
                 }
-                None if proposal.removed.contains(&holder.id) => (
-                    ", which is removed only once the rest works",
-                    format!("deploy without that port first, or run `docker service rm {}`", quoted(&holder.name)),
-                ),
+                None if draft.steps.iter().any(|step| step.removes_service() && step.is_on(&holder.id)) => continue,
                 None => ("", "choose another port".to_owned()),
             };
             let message = format!("port {port} belongs to {}{why}", clean(&holder.name));

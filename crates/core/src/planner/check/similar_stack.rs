@@ -8,6 +8,9 @@ use crate::swarm::{GroupKey, GroupKind, member_of};
 use crate::text::fuzzy::nearest;
 use crate::world::World;
 
+/// Shorter words, such as `eu` and `us`, are all near to each other.
+const SHORTEST_WORD: usize = 3;
+
 /// Returns an error if a stack does not exist, and the file has most services of one with nearly its name.
 pub fn similar_stack(group: &GroupKey, images: &[FileImage], world: &World) -> Option<Finding> {
     if !world.member_ids(group).is_empty() {
@@ -18,8 +21,49 @@ pub fn similar_stack(group: &GroupKey, images: &[FileImage], world: &World) -> O
         let shared = world.members(other).filter(|it| names.contains(&format!("{}_{}", group.name, member_of(it))));
         other.kind == GroupKind::Stack && 2 * shared.count() > ids.len().min(names.len())
     });
-    let meant = nearest(&group.name, alike.map(|(other, _)| other.name.as_str()))?;
+    let meant = nearest(
+        &group.name,
+        alike.map(|(other, _)| other.name.as_str()).filter(|name| is_misspelt(&group.name, name)),
+    )?;
     let message = format!("there is no such stack, and `{meant}` has services of this file");
     let hint = format!("did you mean `{meant}`? For a first deploy, add `--allow {}`", Code::SimilarStack);
     Some(Finding::new(Severity::Error, Code::SimilarStack, group.to_string(), message).hint(hint))
+}
+
+/// Returns whether one name may be a slip for the other. Another number or another word names another stack.
+fn is_misspelt(name: &str, known: &str) -> bool {
+    let words = |name: &str| name.split(['-', '_', '.']).map(str::to_lowercase).collect::<Vec<_>>();
+    let (ours, theirs) = (words(name), words(known));
+    let has_number = |word: &str| word.contains(|letter: char| letter.is_ascii_digit());
+    let is_slip = |(ours, theirs): (&String, &String)| {
+        let is_word = theirs.len() >= SHORTEST_WORD && !(has_number(ours) && has_number(theirs));
+        ours == theirs || (is_word && nearest(ours, [theirs.as_str()]).is_some())
+    };
+    ours.concat() == theirs.concat() || (ours.len() == theirs.len() && ours.iter().zip(&theirs).all(is_slip))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_slip_is_within_a_word() {
+        for (name, known, expected) in [
+            ("shpo", "shop", true),
+            ("sh0p", "shop", true),
+            ("Shop_prod", "shop-prod", true),
+            ("shopprod", "shop-prod", true),
+            ("shop-prd", "shop-prod", true),
+            ("reveiw-101", "review-101", true),
+            ("pr-102", "pr-101", false),
+            ("pr102", "pr101", false),
+            ("review-3f2a9c1", "review-3f2a9d1", false),
+            ("shop-us", "shop-eu", false),
+            ("tenant-b", "tenant-a", false),
+            ("feature-logout", "feature-login", false),
+            ("bookshop-qa", "bookshop", false),
+        ] {
+            assert_eq!(is_misspelt(name, known), expected, "{name}");
+        }
+    }
 }

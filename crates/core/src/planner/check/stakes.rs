@@ -110,7 +110,8 @@ fn left_data(
             let hosts = Some(before.hosts()).filter(|hosts| !hosts.is_empty())?;
             let mut finding = data_stays(subject, Exposure::of(world, subject), &hosts, "restart")?;
             // During an incident a rollback needs no acknowledgement, unless it risks a database that works.
-            if input.is_rollback() && !(before.runs() && Database::of(subject).is_some()) {
+            let is_way_back = input.is_rollback() && !(before.runs() && Database::of(subject).is_some());
+            if is_way_back || (input.deploys_file() && Exposure::of(world, subject).may_share_data(hosts.len())) {
                 finding.severity = Severity::Info;
             }
             Some(finding)

@@ -43,7 +43,7 @@ fn block(draft: &mut Draft<'_>) {
     }
     for step in &mut draft.steps {
         // Nothing is removed unless all the rest works.
-        let lacks_rest = step.stage() == crate::plan::Stage::Removals && !blocked.is_empty();
+        let lacks_rest = step.removes_service() && !blocked.is_empty();
         if step.action.is_active() && (blocks_all || lacks_rest || blocked.contains(&step.name)) {
             step.action = StepAction::Blocked;
             // What comes after a job counts on it.

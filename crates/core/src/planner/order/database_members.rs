@@ -36,7 +36,7 @@ pub(crate) fn databases(input: &Inputs<'_>, draft: &Draft<'_>, is_chosen: impl F
     let mut all: Vec<(Vec<&Service>, Vec<usize>)> = Vec::new();
     for (at, step) in draft.steps.iter().enumerate().filter(|(_, step)| step.image().is_some() && is_chosen(step)) {
         let Some(service) = input.service(step) else { continue };
-        if Database::of(service).is_none_or(|database| database.is_sentinel()) {
+        if Database::server(service).is_none_or(|database| database.is_sentinel()) {
             continue;
         }
         match all.iter_mut().find(|(peers, _)| peers.iter().any(|peer| peer.id == service.id)) {

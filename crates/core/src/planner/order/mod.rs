@@ -3,6 +3,7 @@
 mod clients;
 pub(super) mod database_members;
 mod graph;
+mod handover;
 mod labelled_members;
 mod no_way_back;
 pub(super) mod patroni;
@@ -29,6 +30,7 @@ pub(super) fn arrange(input: &Inputs<'_>, draft: &mut Draft<'_>) {
     labelled_members::guard_labelled_members(input, draft);
     clients::watch_clients(input, draft);
     waves::form_waves(input, draft);
+    handover::free_ports(input, draft);
 }
 
 /// Adds a gate of a cluster. Its member has to be back before the next one stops, also in a rollback.

@@ -82,7 +82,7 @@ pub(crate) fn add_precautions(input: &Inputs<'_>, draft: &mut Draft<'_>) {
 pub(crate) fn pull(input: &Inputs<'_>, step: &Step, service: &Service) -> Result<Option<Pull>, &'static str> {
     let Some(image) = step.image() else { return Ok(None) };
     let chosen = input.options.care.pull_first;
-    let by_default = !input.is_rollback() && Database::of(service).is_some() && !image.keeps_image();
+    let by_default = !input.is_rollback() && Database::server(service).is_some() && !image.keeps_image();
     if step.effect.restarts == 0 || !chosen.unwrap_or(by_default) {
         return Ok(None);
     }

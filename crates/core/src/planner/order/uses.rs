@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use super::handover;
 use crate::plan::{Stage, Step, StepAction};
 use crate::planner::{Draft, Inputs};
 use crate::swarm::{Database, Service};
@@ -15,6 +16,8 @@ pub(super) struct Party<'a> {
     pub declared: Vec<usize>,
     /// The servers whose names are in its variables or arguments.
     pub named: Vec<usize>,
+    /// Set if it takes the port of a service that is removed, as after a rename.
+    is_successor: bool,
 }
 
 impl Party<'_> {
@@ -23,11 +26,11 @@ impl Party<'_> {
     }
 
     pub(super) fn is_new(&self) -> bool {
-        self.step.is_some_and(Step::creates_service)
+        self.step.is_some_and(Step::creates_service) && !self.is_successor
     }
 
     pub(super) fn is_database(&self) -> bool {
-        !self.is_job() && Database::of(self.service).is_some()
+        !self.is_job() && Database::server(self.service).is_some()
     }
 
     pub(super) fn is_disturbed(&self) -> bool {
@@ -55,6 +58,7 @@ pub(super) fn parties<'a>(input: &Inputs<'a>, draft: &'a Draft<'_>) -> Vec<Party
             service.names.aliases.iter().for_each(|alias| servers.entry(alias).or_default().push(at));
         }
     }
+    let removed: Vec<&Service> = handover::removed(input, draft).collect();
     let mut parties = Vec::new();
     for (own, (name, (service, step))) in all.into_iter().enumerate() {
         let declared = proposed.get(name).into_iter().flat_map(|proposed| &proposed.depends_on);
@@ -64,6 +68,7 @@ pub(super) fn parties<'a>(input: &Inputs<'a>, draft: &'a Draft<'_>) -> Vec<Party
             step,
             declared: declared.filter_map(|name| places.get(name)).copied().filter(|at| *at != own).collect(),
             named: named.copied().filter(|at| *at != own).collect(),
+            is_successor: removed.iter().any(|holder| handover::takes_port(input, draft, name, holder)),
         });
     }
     parties

@@ -146,6 +146,8 @@ pub struct TaskNeeds {
     pub max_per_node: u64,
     /// The binds and local volumes that it writes to, by path or name: they stay on their node.
     pub local_data: Vec<String>,
+    /// Set if one of them is known to be a folder of its node.
+    pub has_stack_volume: bool,
     /// The cluster volumes (CSI) that it mounts, by name. Nothing here says which nodes can mount them.
     pub cluster_volumes: Vec<String>,
     /// Set if it is spread by labels, and so not evenly by node.

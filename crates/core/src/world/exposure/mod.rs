@@ -59,10 +59,10 @@ impl<'a> Exposure<'a> {
 
     /// Returns the other services of its group that may be members of its database.
     pub(crate) fn peers(self) -> impl Iterator<Item = &'a Service> {
-        let own = Database::of(self.service);
+        let own = Database::server(self.service);
         let is_peer = move |other: &&Service| {
             other.id != self.service.id
-                && own.zip(Database::of(other)).is_some_and(|(own, other)| own.is_same_product(&other))
+                && own.zip(Database::server(other)).is_some_and(|(own, other)| own.is_same_product(&other))
         };
         cluster_members(self.service, self.world.members(&GroupKey::of(self.service)).filter(is_peer)).into_iter()
     }
@@ -91,6 +91,12 @@ impl<'a> Exposure<'a> {
         } else {
             &self.service.needs.local_data
         }
+    }
+
+    /// Returns whether it is only a guess that a new task misses its data: it keeps no database, and either runs on several `hosts`
+    /// already, or writes only to what may be a mount of a file server.
+    pub(crate) fn may_share_data(self, hosts: usize) -> bool {
+        Database::server(self.service).is_none() && (hosts > 1 || !self.service.needs.has_stack_volume)
     }
 
     /// Returns the host names of the nodes on which its tasks run, or were last. The engine forgets them when it is scaled to 0.

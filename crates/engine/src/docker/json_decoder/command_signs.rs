@@ -33,6 +33,7 @@ const SERVERS: [&str; 24] = [
     "start-single-node",
     "run.sh",
 ];
+const DUMPS: [&str; 5] = ["pg_dump", "pg_dumpall", "mysqldump", "mariadb-dump", "mongodump"];
 /// The words after which a shell takes the next one for a program.
 const STARTERS: [&str; 7] = ["-c", "-ec", "-ce", "exec", "&&", "&", "docker-entrypoint.sh"];
 
@@ -68,6 +69,7 @@ fn of_command(texts: &[&str]) -> CommandSigns {
         program: clean(file_name(first)),
         starts_patroni: has(&["patroni"]),
         asks_patroni: false,
+        dumps: has(&DUMPS),
         // An entrypoint hands options to its server.
         starts_other_program: !first.starts_with('-') && !programs.any(|word| SERVERS.contains(&file_name(word))),
         clustering: if has(&["--sentinel", "redis-sentinel", "valkey-sentinel"]) {

@@ -41,6 +41,7 @@ pub(super) fn needs(spec: &Value, ports: &[PublishedPort]) -> TaskNeeds {
         ports: ports.iter().filter_map(|port| port.claim(PublishMode::Host)).collect(),
         max_per_node: number(spec, "/TaskTemplate/Placement/MaxReplicas").unwrap_or(0),
         local_data: local_data(spec),
+        has_stack_volume: mounts.iter().any(is_stack_volume),
         has_preferences: !list(spec, "/TaskTemplate/Placement/Preferences").is_empty(),
         cluster_volumes: of_cluster.map(|mount| text(mount, "/Source")).collect(),
     }
@@ -57,6 +58,16 @@ pub(super) fn unreadable_log(spec: &Value) -> Option<String> {
         _ if has_copy => None,
         _ => Some(driver),
     }
+}
+
+/// Returns whether a mount is a writable volume that a stack makes as a folder on each node.
+fn is_stack_volume(mount: &Value) -> bool {
+    let options = &mount["VolumeOptions"];
+    let driver = &options["DriverConfig"];
+    options["Labels"][pinnace_core::swarm::STACK].is_string()
+        && !flag(mount, "/ReadOnly")
+        && matches!(text(driver, "/Name").as_str(), "" | "local")
+        && driver["Options"].as_object().is_none_or(serde_json::Map::is_empty)
 }
 
 /// Lists the binds and local volumes that a service writes to. A socket holds no data, and a local volume may be a

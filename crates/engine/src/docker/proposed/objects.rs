@@ -92,7 +92,7 @@ impl Docker {
         Ok(match step {
             ObjectStep::Create { resource } => self.resource(*resource, name).await?.is_some(),
             ObjectStep::CreateService { .. } => self.service_named(name).await?.is_some(),
-            ObjectStep::RemoveService { service } => if_found(self.get_for_update(service).await)?.is_none(),
+            ObjectStep::RemoveService { service, .. } => if_found(self.get_for_update(service).await)?.is_none(),
             ObjectStep::Relabel { .. } | ObjectStep::Login { .. } | ObjectStep::Watch { .. } => false,
         })
     }
@@ -127,7 +127,7 @@ impl Docker {
                 let login = self.proposed_login(name).map_or(UpdateCredentials::Stored, UpdateCredentials::Operator);
                 self.post_body(&what("sending the login to"), &now, now.raw.clone(), &login, "").await.map(drop)
             }
-            ObjectStep::RemoveService { service } => {
+            ObjectStep::RemoveService { service, .. } => {
                 let path = format!("/services/{}", encoded(service));
                 if_found(self.write(&what("removing"), Method::DELETE, &path, Bytes::new(), &[]).await).map(drop)
             }

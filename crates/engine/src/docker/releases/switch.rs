@@ -111,7 +111,11 @@ impl Docker {
     /// Removes all releases, and returns their number. The key goes first, so that nobody stores another one meanwhile.
     pub async fn disable_releases(&self) -> Result<usize, DockerError> {
         if let Some(found) = self.key_service().await? {
-            self.write_object(KEY_SERVICE, &ObjectStep::RemoveService { service: found.service.id }).await?;
+            self.write_object(
+                KEY_SERVICE,
+                &ObjectStep::RemoveService { service: found.service.id, makes_way_for: None },
+            )
+            .await?;
         }
         let mut refusal = None;
         let configs = self.release_configs().await?;

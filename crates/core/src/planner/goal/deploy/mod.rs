@@ -102,7 +102,7 @@ pub(crate) fn deploy(input: &Inputs<'_>, draft: &mut Draft<'_>, proposal: &Propo
         let hint = "leave out `--prune` to keep it";
         draft.findings.push(about(service, Severity::Warning, Code::ServiceRemoval, message).hint(hint));
         let ends = input.world.health(&service.id).map_or(0, |health| health.running);
-        let removal = ObjectStep::RemoveService { service: service.id.clone() };
+        let removal = ObjectStep::RemoveService { service: service.id.clone(), makes_way_for: None };
         let mut step = object_step(service, removal, TaskImpact { ends, ..TaskImpact::default() });
         step.expects.workload = jobs::workload(input, draft, service);
         draft.steps.push(step);
