@@ -248,8 +248,8 @@ pub fn plan_needs(draft: &PlanDraft, consent: &Consent) -> Vec<Need> {
     // The networks of a release are no part that is worth restoring alone.
     let only_prepares = plan.restored_release().is_some()
         && plan.active().all(|(_, step)| matches!(step.object(), Some(ObjectStep::Create { .. })));
-    let active = if only_prepares { 0 } else { plan.active().filter(|(_, step)| !step.only_watches()).count() };
-    let blocked = plan.steps.iter().filter(|step| step.action == StepAction::Blocked && !step.only_watches()).count();
+    let active = if only_prepares { 0 } else { plan.active().filter(|(_, step)| !step.writes_nothing()).count() };
+    let blocked = plan.steps.iter().filter(|step| step.action == StepAction::Blocked && !step.writes_nothing()).count();
     let is_blocked =
         plan.findings.iter().any(|finding| finding.severity == Severity::Error && finding.services.is_empty());
     let unverified = plan.unchecked().count();

@@ -21,6 +21,7 @@ pub mod registry;
 mod release_logins;
 pub mod shared_files;
 pub mod signatures;
+pub mod sites;
 mod task_checks;
 pub mod text_files;
 pub mod version_manifest;

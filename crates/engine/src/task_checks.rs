@@ -22,10 +22,11 @@ const TAIL: u32 = 1000;
 const LAST: usize = 5;
 const WIDEST: usize = 300;
 /// Asks all tasks at once, with the programs of `BusyBox`. The arguments are the port, the path or `-`, and the addresses.
-const SCRIPT: &str = r#"p=$1 u=$2; shift 2; type wget nc sed timeout >/dev/null || exit 127
+/// A name for `Host` follows the path, after a blank.
+const SCRIPT: &str = r#"p=$1 u=${2% *} h=; [ "$u" = "$2" ] || h=${2#* }; shift 2; type wget nc sed timeout >/dev/null || exit 127
 for a; do (
 if [ "$u" = - ]; then nc -w 3 "$a" "$p" -e true && r=connects
-else r=$(timeout 3 wget -S -O /dev/null -Y off "http://$a:$p$u" 2>&1 | sed -n 's/^ *HTTP\/[0-9.]* \([0-9]*\).*/\1/p' | sed 1q); fi
+else r=$(timeout 3 wget -S -O /dev/null -Y off ${h:+--header "Host: $h"} "http://$a:$p$u" 2>&1 | sed -n 's/^ *HTTP\/[0-9.]* \([0-9]*\).*/\1/p' | sed 1q); fi
 echo "pinnace $a ${r:-silent}") & done; wait"#;
 
 /// Where the address of a task is valid: in its networks; in the host's, that of its node.
@@ -87,7 +88,7 @@ impl Cluster {
         let answer = match &probe.path {
             Some(path) => {
                 let (client, url) = (self.docker.port_client(None).ok()?, base_url(false, host, port) + path);
-                client.call(&url, None, PATIENCE).await.ok().map(|(status, _)| ProbeAnswer::Status(status))
+                client.status(&url, probe.host.as_deref(), PATIENCE).await.map(ProbeAnswer::Status)
             }
             None => self.docker.connects(host, port, PATIENCE).await.then_some(ProbeAnswer::Connects),
         };
@@ -106,7 +107,9 @@ impl Cluster {
         let takes_job = |one: &&&Container| nodes.iter().any(|node| node.id == one.node && node.takes_tasks());
         let beside = containers.iter().find(takes_job).ok_or("no node of its tasks takes a job")?;
         let (port, image) = (probe.port.to_string(), job.image.clone().unwrap_or_default());
-        let words = ["sh", "-c", SCRIPT, "probe", &port, probe.path.as_deref().unwrap_or("-")];
+        let host = probe.host.as_ref().map(|host| format!(" {host}")).unwrap_or_default();
+        let request = format!("{}{host}", probe.path.as_deref().unwrap_or("-"));
+        let words = ["sh", "-c", SCRIPT, "probe", &port, &request];
         job.command = words.into_iter().chain(addresses.iter().copied()).map(str::to_owned).collect();
         if let Ok(image) = ImageRef::parse(&image) {
             job.login = self.credentials().header(&image).await.ok().flatten();

@@ -6,8 +6,10 @@ use clap::ArgGroup;
 use pinnace_core::finding::Code;
 use pinnace_core::plan::Hotfix;
 use pinnace_core::planner::GUESSES;
+use pinnace_engine::sites::{NamedSites, Site};
 
 use super::{AckArgs, CareArgs, PlanArgs, SharedApplyArgs, not_blank, parse_seconds};
+use crate::cli::failure::{Failure, usage};
 
 #[derive(Clone, Debug, clap::Args)]
 pub struct DeployArgs {
@@ -25,6 +27,8 @@ pub struct DeployArgs {
     /// Fail if the deploy is still stuck after this time; this limits neither a rollback nor a running job
     #[arg(long, value_name = "TIME", value_parser = parse_seconds)]
     pub timeout: Option<u64>,
+    #[command(flatten)]
+    pub verify: VerifyArgs,
     /// Remove the services that are not in the file, once the rest works
     #[arg(long)]
     pub prune: bool,
@@ -45,6 +49,44 @@ pub struct DeployArgs {
     pub quiet: Option<bool>,
     #[command(flatten)]
     pub how: ProposalArgs,
+}
+
+#[derive(Clone, clap::Args)]
+pub struct VerifyArgs {
+    /// Ask this address once the old tasks are gone; three answers of 200 to 399 in a row pass; can be repeated
+    #[arg(long, value_name = "URL")]
+    verify: Vec<String>,
+}
+
+impl VerifyArgs {
+    const MOST: usize = 20;
+
+    /// clap would quote a wrong address, with its secrets.
+    pub fn sites(&self) -> Result<Vec<NamedSites>, Failure> {
+        if self.verify.len() > Self::MOST {
+            return Err(usage(
+                format!("`--verify` takes at most {} addresses", Self::MOST),
+                "name the pages that matter most",
+            ));
+        }
+        let read = |(at, text): (usize, &String)| {
+            let which = if self.verify.len() > 1 {
+                format!("address {} of `--verify`", at + 1)
+            } else {
+                "`--verify`".to_owned()
+            };
+            Site::read(text).map_err(|why| {
+                usage(format!("{which}: {why}"), "write it as for a browser: `https://shop.example/health`")
+            })
+        };
+        Ok(NamedSites::of(self.verify.iter().enumerate().map(read).collect::<Result<_, _>>()?))
+    }
+}
+
+impl std::fmt::Debug for VerifyArgs {
+    fn fmt(&self, out: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        out.write_str("***")
+    }
 }
 
 #[derive(Clone, Debug, clap::Args)]
@@ -109,6 +151,8 @@ pub struct WaitArgs {
     /// Time that tasks have to stay up; default: `settle_seconds` of the configuration, or 10
     #[arg(long, value_name = "TIME", value_parser = parse_seconds)]
     pub settle: Option<u64>,
+    #[command(flatten)]
+    pub verify: VerifyArgs,
     /// Roll the deploy back if it fails or times out; the exit code stays 1
     #[arg(long, alias = "roll-back")]
     pub rollback: bool,

@@ -86,6 +86,11 @@ fn services(session: &Session, result: &ChangeResult<'_>) -> Document {
             document.paragraph(tone.of(sign), Tone::Plain.prose(format!("{}: {text}", join_names(&names, NAMED))));
         }
     }
+    let errors =
+        steps().filter_map(|(step, progress)| Some((progress.new_error.as_ref()?.describe(), step.named(naming))));
+    for (text, names) in grouped_as_met(errors) {
+        document.paragraph(Tone::Warning.of("  ! "), format!("{} {text}", join_names(&names, NAMED)));
+    }
     if !result.created.is_empty()
         && matches!(result.outcome.verdict, Verdict::Failed | Verdict::Partial | Verdict::Undone)
     {
@@ -99,7 +104,7 @@ fn services(session: &Session, result: &ChangeResult<'_>) -> Document {
 
 /// `None` if the step was not begun, its failure says it all, or it only made way for others.
 fn final_state(step: &Step, progress: &StepProgress) -> Option<(Tone, String)> {
-    let is_minor = step.watches_client() || (step.object().is_some() && !step.changes_service());
+    let is_minor = step.watches_client() || (step.object().is_some() && !step.changes_service() && !step.verifies());
     let tone = match progress.state {
         StepState::Untouched | StepState::Failed => return None,
         StepState::Done
@@ -107,6 +112,8 @@ fn final_state(step: &Step, progress: &StepProgress) -> Option<(Tone, String)> {
         {
             return None;
         }
+        // Its note has said why it was not asked.
+        StepState::Done if step.verifies() && !progress.notes.is_empty() => return None,
         StepState::Updating if progress.hold.stands() => return None,
         StepState::RolledBack if progress.is_refused => return None,
         StepState::Done | StepState::RolledBack if !progress.is_too_early() => Tone::Good,
@@ -144,7 +151,7 @@ fn verdict(session: &Session, result: &ChangeResult<'_>) -> (Stream, Document) {
             document.warning(&text);
             Stream::Error
         }
-        Verdict::Failed | Verdict::Partial => {
+        Verdict::Failed | Verdict::Partial | Verdict::NeedsAttention => {
             document.error(&text);
             Stream::Error
         }

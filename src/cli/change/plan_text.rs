@@ -153,7 +153,9 @@ impl PlanView<'_> {
     /// The brief view has each row once, with all steps that have it. The full one has a section for each step.
     fn sections(&self, content: &PlanDocument<'_>) -> Vec<Section> {
         let mut sections = Vec::new();
-        for (at, entry) in content.steps.iter().enumerate().filter(|(_, entry)| !entry.step.watches_client()) {
+        for (at, entry) in
+            content.steps.iter().enumerate().filter(|(_, entry)| !entry.step.watches_client() && !entry.step.verifies())
+        {
             sections.push(Section { mark: Mark::of(entry.step), steps: vec![at], rows: self.rows(entry) });
         }
         if self.detail == Detail::Full {

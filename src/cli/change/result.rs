@@ -66,7 +66,9 @@ impl<'a> ChangeResult<'a> {
         match self.outcome.verdict {
             Verdict::Done | Verdict::Undone => Exit::Done,
             Verdict::Failed => Exit::Trouble,
-            Verdict::TooEarly | Verdict::Partial | Verdict::Held | Verdict::Unfinished => Exit::Partial,
+            Verdict::TooEarly | Verdict::NeedsAttention | Verdict::Partial | Verdict::Held | Verdict::Unfinished => {
+                Exit::Partial
+            }
         }
     }
 
@@ -74,6 +76,7 @@ impl<'a> ChangeResult<'a> {
     pub fn label(&self) -> &'static str {
         match &self.run {
             RunOutcome::Ended(ChangeState::Done) if self.outcome.verdict == Verdict::TooEarly => "too-early",
+            RunOutcome::Ended(_) if self.outcome.verdict == Verdict::NeedsAttention => "needs-attention",
             RunOutcome::Ended(state) => state.label(),
             RunOutcome::Detached if self.progress.held().is_some() => "held",
             RunOutcome::Detached => "detached",
@@ -88,6 +91,7 @@ impl<'a> ChangeResult<'a> {
         let mut failures = Vec::new();
         let mut notes = Vec::new();
         let mut phases = Vec::new();
+        let mut new_errors = Vec::new();
         for (planned, step) in self.plan.steps.iter().zip(&self.progress.steps) {
             let name = &planned.name;
             checked.extend(step.checked.iter().map(|text| json!({ "service": name, "text": text })));
@@ -96,6 +100,11 @@ impl<'a> ChangeResult<'a> {
                 let diagnosis = self.diagnosis(name);
                 failures.push(
                     json!({ "service": name, "why": why, "hint": hint, "diagnosis": diagnosis, "output": output }),
+                );
+            }
+            if let Some(error) = &step.new_error {
+                new_errors.push(
+                    json!({ "service": name, "text": error.text, "count": error.count, "compared": error.is_compared }),
                 );
             }
             for note in step.notes.iter().map(|note| &**note).chain(step.doubt.as_deref()) {
@@ -116,6 +125,7 @@ impl<'a> ChangeResult<'a> {
         if self.plan.deploy.is_some() {
             report["created"] = json!(self.created);
             report["now"] = json!(self.running);
+            report["new_errors"] = new_errors.into();
         }
         report
     }

@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::change::{ChangeState, OpenQuestion, OperatorCommand, Question, Wait};
 use crate::plan::{Direction, Step, StepState};
-use crate::swarm::postmortem::OutputLine;
+use crate::swarm::postmortem::{NewError, OutputLine};
 use crate::swarm::{TaskState, has_started};
 use crate::text::hint::Hint;
 use crate::time::Time;
@@ -166,6 +166,12 @@ pub enum ChangeEventKind {
         #[serde(skip)]
         output: Vec<OutputLine>,
     },
+    /// What the new tasks of a step keep logging; it is not kept.
+    Erring {
+        unit: usize,
+        #[serde(skip)]
+        error: NewError,
+    },
     /// A note about a step that does not stop it.
     Noted {
         unit: usize,
@@ -246,6 +252,7 @@ impl ChangeEventKind {
                 | Self::Tasks { .. }
                 | Self::Logged { .. }
                 | Self::Quoted { .. }
+                | Self::Erring { .. }
                 | Self::Compared { .. }
                 | Self::Preferred { .. }
                 | Self::Halted { .. }

@@ -8,7 +8,7 @@ use super::{
     TaskLine, Wait,
 };
 use crate::plan::{Direction, Inverse, NoWayBack, Plan, PlannedGate, Step, StepState};
-use crate::swarm::postmortem::OutputLine;
+use crate::swarm::postmortem::{NewError, OutputLine};
 use crate::swarm::{TaskState, has_started};
 use crate::text::{Hint, Problem};
 use crate::time::Time;
@@ -42,6 +42,7 @@ pub struct StepProgress {
     pub failure: Option<Problem>,
     /// The end of the log of a new task that still ran at the failure.
     pub output: Vec<OutputLine>,
+    pub new_error: Option<NewError>,
     /// Further notes for display, without duplicates.
     pub notes: Vec<Hint>,
     /// The last lines in the log of the control plane's task.
@@ -300,6 +301,7 @@ impl Progress {
             | ChangeEventKind::Noted { unit, .. }
             | ChangeEventKind::Logged { unit, .. }
             | ChangeEventKind::Quoted { unit, .. }
+            | ChangeEventKind::Erring { unit, .. }
             | ChangeEventKind::Hold { unit, .. }
             | ChangeEventKind::Compared { unit, .. }
             | ChangeEventKind::Checked { unit, .. }
@@ -374,6 +376,7 @@ impl Progress {
                 step.failure = Some(Problem::new(why, hint.clone()));
             }
             ChangeEventKind::Quoted { output, .. } if step.output.is_empty() => step.output.clone_from(output),
+            ChangeEventKind::Erring { error, .. } => step.new_error = Some(error.clone()),
             ChangeEventKind::Hold { state, .. } => step.hold = *state,
             ChangeEventKind::Compared { comparison, .. } => step.comparison = Some(comparison.clone()),
             ChangeEventKind::Repairs { watch, doubt, .. } => (step.watch, step.doubt) = (Some(*watch), doubt.clone()),

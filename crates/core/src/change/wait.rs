@@ -155,6 +155,7 @@ impl Wait {
                 "its old process does not end: the engine kills it after the service's stop grace period"
             }
             Self::JobRuns { .. } => "if its tasks are meant to keep running, add the label `pinnace.workload=server`",
+            Self::Gate(GateWait::Site(_)) => "check the proxy, and its way to the service",
             Self::MonitorPeriod => "nothing to do: the engine waits for the service's monitor period and delay",
             _ => OTHERWISE,
         }

@@ -71,7 +71,7 @@ pub(super) fn is_by_deploy(world: &World, group: &GroupKey, service: &str, at: T
                 record
                     .plan
                     .active()
-                    .any(|(_, step)| step.name == service && step.object().is_some() && !step.only_watches())
+                    .any(|(_, step)| step.name == service && step.object().is_some() && !step.writes_nothing())
             })
     })
 }

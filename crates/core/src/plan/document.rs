@@ -107,7 +107,7 @@ impl Plan {
         let risks = all.iter().filter(|(note, _)| note.rank == Rank::Risk).count();
         let shown = if detail == Detail::Full { all.len() } else { all.len().min(risks + BRIEF_INFOS) };
         let named = if detail == Detail::Full || naming == Naming::Full { usize::MAX } else { NAMED };
-        let has_several = self.active().nth(1).is_some();
+        let has_several = self.active().nth(1).is_some() || self.steps.iter().any(Step::verifies);
         let mut notes = Vec::new();
         for (note, names) in &all[..shown] {
             let text =

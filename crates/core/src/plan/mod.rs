@@ -34,8 +34,8 @@ pub use options::{
 };
 pub(crate) use options::{default_policy, has_start_first, with_order};
 pub use proposal::{
-    DeploySource, EmptiedValue, FailedLookup, LostResource, Proposal, ProposedRelease, ProposedService, ReleaseChoice,
-    Rotation, ServiceFate, VariableGap,
+    DeploySource, EmptiedValue, FailedLookup, LostResource, Proposal, ProposedRelease, ProposedService, ProposedSite,
+    ReleaseChoice, Rotation, ServiceFate, VariableGap,
 };
 pub use saved::{SavedPlan, SavedPlanError};
 pub use scope::Scope;

@@ -23,6 +23,18 @@ pub struct Proposal {
     pub removed: Vec<ServiceId>,
     /// Set by `--with-registry-auth`.
     pub sends_logins: bool,
+    pub sites: Vec<ProposedSite>,
+}
+
+/// A site that has to work afterwards, and how it answers now.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ProposedSite {
+    /// Its address without credentials and query.
+    pub name: String,
+    /// The last wrong answer, if it gave one.
+    pub fault: Option<String>,
+    /// Set if it gave a good one.
+    pub has_worked: bool,
 }
 
 /// What of a release an operator wants back.

@@ -79,6 +79,12 @@ impl AwaitedDeploy {
         Self { settle, is_settle_chosen: false, began: now, services: services.iter().map(awaited).collect() }
     }
 
+    /// Returns whether the deploy has given a service another revision, or other labels.
+    pub fn has_changed(&self, service: &Service) -> bool {
+        let is_meant = self.services.get(&service.id).is_some_and(|awaited| awaited.earlier_rollback.is_none());
+        is_meant && (service.has_new_revision() || service.is_relabelled())
+    }
+
     pub fn judge(&mut self, world: &World, id: &ServiceId, now: Time) -> Standing {
         let others_start = self.services.iter().any(|(other, awaited)| other != id && awaited.is_starting);
         let Some((service, awaited)) = world.services.get(id).zip(self.services.get_mut(id)) else {

@@ -14,6 +14,7 @@ mod service_observation;
 mod start;
 mod unchanged;
 mod verdict;
+mod verification;
 
 pub use choice_descriptions::{CommandContext, contradiction_note, has_effect, offer};
 pub use conflict_descriptions::{OTHER_REVISION, meddled, node_overtaken, overtaken, replicas_set};
@@ -28,3 +29,4 @@ pub use service_observation::{EditedFieldsState, ReplicaChange, ServiceObservati
 use start::assess_start;
 pub use unchanged::assess_unchanged;
 pub use verdict::Verdict;
+pub use verification::{SiteAnswer, Verification};

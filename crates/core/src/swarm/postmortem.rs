@@ -55,6 +55,23 @@ impl RecurringError {
     }
 }
 
+/// An error that the new tasks of a service keep writing, masked.
+#[derive(Clone, Default, PartialEq, Eq, derive_more::Debug)]
+#[debug("..")]
+pub struct NewError {
+    pub text: String,
+    pub count: usize,
+    /// Set if the logs of old tasks were read, and lack it.
+    pub is_compared: bool,
+}
+
+impl NewError {
+    pub fn describe(&self) -> String {
+        let what = if self.is_compared { "an error that its old tasks did not" } else { "an error" };
+        format!("keeps logging {what}, {} times so far: {}", self.count, self.text)
+    }
+}
+
 /// The excerpt of a log, masked, and what it is about.
 #[derive(Clone, PartialEq, Eq, derive_more::Debug)]
 #[debug("..")]

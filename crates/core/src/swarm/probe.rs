@@ -23,11 +23,19 @@ pub struct Probe {
     pub path: Option<String>,
     /// The port at which a task's own node offers that port.
     pub published: Option<u16>,
+    /// What an HTTP request sends as `Host`, in place of the task's address.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub host: Option<String>,
 }
 
 impl Probe {
     /// The longest time for which a task that has started may answer wrongly.
     pub const GRACE: Duration = Duration::from_secs(10);
+
+    /// Returns whether a server has failed that gave a wrong status so many times in a row, and wrong ones for so long.
+    pub(crate) fn has_failed(rounds: u32, wrong_for: Duration) -> bool {
+        rounds >= CLEAR || wrong_for >= Self::GRACE
+    }
 
     /// Returns the probe that a service's label asks for, if that can be read.
     pub fn of_label(service: &Service) -> Option<Self> {
@@ -40,7 +48,7 @@ impl Probe {
         service.names.ports.iter().find(|port| port.mode == PublishMode::Host && port.leads_to_tcp(self.port))
     }
 
-    /// Reads `http://:PORT/PATH` or `tcp://:PORT`; `None` for `off`.
+    /// Reads `http://[HOST]:PORT/PATH` or `tcp://:PORT`; `None` for `off`.
     ///
     /// # Errors
     /// What is wrong with the text.
@@ -63,19 +71,25 @@ impl Probe {
             ("tcp", port) if path.len() <= 1 => (None, port),
             _ => return Err(format!("`{}` is neither `http://:PORT/PATH` nor `tcp://:PORT`", clean(text))),
         };
-        if !["", "localhost", "127.0.0.1", "0.0.0.0"].contains(&host) {
+        if path.is_none() && !["", "localhost", "127.0.0.1", "0.0.0.0"].contains(&host) {
             return Err(format!("a probe asks each task itself: leave out the host `{}`", clean(host)));
         }
+        if !host.chars().all(|letter| letter.is_ascii_alphanumeric() || "-_.".contains(letter)) {
+            return Err("its host may have only letters, digits, `-`, `_` and `.`".to_owned());
+        }
+        let host = (path.is_some() && !["", "0.0.0.0"].contains(&host)).then(|| host.to_owned());
         let port =
             port.parse().ok().filter(|port| *port > 0).ok_or_else(|| format!("`{}` is not a port", clean(port)))?;
-        Ok(Some(Self { port, path, published: None }))
+        Ok(Some(Self { port, path, published: None, host }))
     }
 }
 
 impl fmt::Display for Probe {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         match &self.path {
-            Some(path) => write!(out, "http://:{}{}", self.port, clean(path)),
+            Some(path) => {
+                write!(out, "http://{}:{}{}", clean(self.host.as_deref().unwrap_or_default()), self.port, clean(path))
+            }
             None => write!(out, "tcp://:{}", self.port),
         }
     }
@@ -103,7 +117,7 @@ impl ProbeAnswer {
         if matches!(self, Self::Silent | Self::Status(503)) {
             failing_for >= start_time.unwrap_or(Probe::GRACE)
         } else {
-            rounds >= CLEAR || failing_for >= Probe::GRACE
+            Probe::has_failed(rounds, failing_for)
         }
     }
 }
@@ -116,7 +130,9 @@ mod tests {
     fn a_probe_is_read_or_its_mistake_is_named() {
         let read = |text| Probe::read(text).map(|probe| probe.map(|probe| probe.to_string()).unwrap_or_default());
         for (text, meant) in [
-            (" HTTP://localhost:8080/Up?a=b ", "http://:8080/Up?a=b"),
+            (" HTTP://localhost:8080/Up?a=b ", "http://localhost:8080/Up?a=b"),
+            ("http://shop.example/up", "http://shop.example:80/up"),
+            ("http://0.0.0.0:81", "http://:81/"),
             ("http://", "http://:80/"),
             ("tcp://:5432/", "tcp://:5432"),
             ("Off", ""),
@@ -126,7 +142,8 @@ mod tests {
         for (text, why) in [
             ("https://:443/", "neither"),
             ("", "neither"),
-            ("http://web:80/", "host `web`"),
+            ("tcp://web:80", "host `web`"),
+            ("http://me@web:80/", "only letters"),
             ("tcp://", "not a port"),
             ("http://:0/", "not a port"),
             ("http://:80/a b", "no spaces"),

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use serde_json::Value;
 
 use crate::credentials::Redacted;
+use crate::sites::NamedSites;
 use pinnace_core::plan::Resource;
 use pinnace_core::swarm::id::ServiceId;
 use pinnace_core::time::Time;
@@ -18,6 +19,7 @@ const KEPT: usize = 32;
 pub(super) struct HeldSpecs {
     services: BTreeMap<String, Vec<Value>>,
     pub logins: BTreeMap<String, Redacted>,
+    pub sites: Vec<NamedSites>,
     pub resources: BTreeMap<(Resource, String), Value>,
     /// The templates as JSON, each with the time when the engine listed it last.
     endangered: BTreeMap<(ServiceId, Box<str>), Time>,

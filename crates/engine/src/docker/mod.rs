@@ -69,6 +69,7 @@ pub use restore::{PartValues, SourceSpec};
 pub use rollback_pace::PacedUpdate;
 pub(crate) use service_lists::{KnownServices, ServiceList};
 pub use service_update::{ServiceRevision, SpecEditState, UpdateCredentials};
+pub(crate) use task_postmortem::to_mask;
 pub(crate) use tls::CertificatePaths;
 
 pub(crate) fn hash_of(value: impl Hash) -> u64 {

@@ -45,6 +45,13 @@ impl Docker {
 }
 
 impl PortClient {
+    /// Returns the status of a GET that names this `host`, if there is an answer.
+    pub(crate) async fn status(&self, url: &str, host: Option<&str>, time: Duration) -> Option<u16> {
+        let headers = Vec::from_iter(host.map(|host| ("host", host.to_owned())));
+        let request = build("asking", Method::GET, url, Bytes::new(), &headers).ok()?;
+        Some(self.0.call("asking", request, EngineCallLimits { time, bytes: LONGEST }).await.ok()?.status.as_u16())
+    }
+
     /// Sends a GET, or a POST of this body, once. Returns the status and the body, which is null unless it is JSON.
     ///
     /// # Errors

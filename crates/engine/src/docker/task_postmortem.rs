@@ -98,14 +98,18 @@ fn tried_others(error: &str, options: &BTreeMap<String, String>) -> bool {
             || server.is_some_and(|server| !error.contains(server)))
 }
 
+/// Returns the variables and the command in the spec of a container, whose values its log may repeat.
+pub(crate) fn to_mask(spec: &Value) -> (Vec<String>, Vec<String>) {
+    (words(&spec["Env"]), [words(&spec["Command"]), words(&spec["Args"]), words(&spec["Healthcheck"]["Test"])].concat())
+}
+
 /// Returns whether the error may be above these lines.
 fn add_log(found: &mut Postmortem, log: &[LogEntry], spec: &Value) -> Result<bool, String> {
     let own: Vec<&LogEntry> = log.iter().filter(|line| line.origin != LogOrigin::Engine).collect();
     if let ([], [refusal, ..]) = (&own[..], log) {
         return Err(refusal.text.as_str().to_owned());
     }
-    let command = [words(&spec["Command"]), words(&spec["Args"]), words(&spec["Healthcheck"]["Test"])].concat();
-    let variables = words(&spec["Env"]);
+    let (variables, command) = to_mask(spec);
     let tail = LogTail::read(own.iter().map(|line| line.text.as_str()).collect(), &variables, &command);
     found.output = tail.output(&own);
     found.last_words = Ok(tail.last_words());

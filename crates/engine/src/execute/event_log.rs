@@ -32,6 +32,7 @@ pub(super) fn log_event(record: &ChangeRecord, event: &ChangeEventKind) {
         | ChangeEventKind::Repairs { .. }
         | ChangeEventKind::Halted { .. }
         | ChangeEventKind::Quoted { .. }
+        | ChangeEventKind::Erring { .. }
         | ChangeEventKind::Announced { .. }
         | ChangeEventKind::Compared { .. } => {}
         ChangeEventKind::Kept { release } => tracing::info!("change {change} is kept as release {release}"),

@@ -139,6 +139,7 @@ impl ChangeRun {
             labels.set_execution(None);
         })
         .await?;
+        Box::pin(self.look_for_new_errors()).await;
         if let Some(release) = Box::pin(self.keep_release()).await {
             self.emit(ChangeEventKind::Kept { release });
         }

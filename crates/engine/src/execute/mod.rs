@@ -10,6 +10,7 @@ mod gates;
 mod jobs;
 mod lease;
 mod main_loop;
+mod new_errors;
 mod relapse;
 mod releases;
 mod resume;

@@ -39,7 +39,7 @@ pub enum LogStyle {
     Vague,
 }
 
-fn variable<'a>(spec: &'a Spec, name: &str) -> Option<&'a str> {
+pub(super) fn variable<'a>(spec: &'a Spec, name: &str) -> Option<&'a str> {
     spec.container_list("Env").iter().find_map(|entry| entry.as_str()?.strip_prefix(name)?.strip_prefix('='))
 }
 

@@ -69,6 +69,11 @@ impl World {
             }
             _ => lines.push(line(began, 1, "ready to serve".to_owned())),
         }
+        // With `SIM_LOGS`, it writes that line once a second.
+        if let Some(text) = super::dependencies::variable(&task.spec, "SIM_LOGS") {
+            let seconds = (1..=ended.saturating_sub(began) / SECOND).rev().take(most);
+            lines.extend(seconds.map(|nth| line(began + nth * SECOND, 2, text.to_owned())));
+        }
         lines.extend(task.last_words.lines().map(|text| line(ended, 2, text.to_owned())));
         lines.extend(self.patroni_line(task, ended).map(|(at, text)| line(at, 2, text)));
         lines.sort_by_key(|line| line.at);

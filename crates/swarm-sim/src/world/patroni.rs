@@ -241,7 +241,7 @@ impl World {
         let (host, port) = authority.rsplit_once(':')?;
         match self.member_at(authority) {
             Some(member) => Some((200, self.rest(member, path)?)),
-            None => Some((self.probed(host, port)?, Value::Null)),
+            None => Some((self.probed(host, port, None)?, Value::Null)),
         }
     }
 

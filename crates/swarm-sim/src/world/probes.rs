@@ -3,6 +3,7 @@
 use serde_json::Value;
 
 use super::World;
+use super::dependencies::variable;
 use super::images::Behaviour;
 use super::model::{Task, TaskState};
 
@@ -21,11 +22,13 @@ impl World {
         ports.iter().find(|one| one["PublishedPort"].as_u64() == port.parse().ok())?["TargetPort"].as_u64()
     }
 
-    /// Returns the status with which the task at an address answers; `None` if none does.
-    pub fn probed(&self, host: &str, port: &str) -> Option<u16> {
+    /// Returns the status with which the task at an address answers; `None` if none does. With `SIM_HOST`, it has to be `named` so.
+    pub fn probed(&self, host: &str, port: &str, named: Option<&str>) -> Option<u16> {
         let is_there =
             |task: &&Task| address(task).as_deref() == Some(host) || self.published_port(task, host, port).is_some();
-        match self.behaviour(self.tasks.values().filter(|task| task.state == TaskState::Running).find(is_there)?) {
+        let task = self.tasks.values().filter(|task| task.state == TaskState::Running).find(is_there)?;
+        match self.behaviour(task) {
+            _ if variable(&task.spec, "SIM_HOST").is_some_and(|own| Some(own) != named) => Some(400),
             Behaviour::Answers(status) => Some(status).filter(|status| *status > 0),
             _ => Some(200),
         }
@@ -37,7 +40,11 @@ impl World {
         let ["sh", "-c", _, "probe", port, path, ref addresses @ ..] = words[..] else { return None };
         let word = |status: u16| if path == "-" { "connects".to_owned() } else { status.to_string() };
         let line = |address: &&str| {
-            format!("pinnace {address} {}", self.probed(address, port).map_or_else(|| "silent".to_owned(), word))
+            format!(
+                "pinnace {address} {}",
+                self.probed(address, port, path.split_once(' ').map(|(_, host)| host))
+                    .map_or_else(|| "silent".to_owned(), word)
+            )
         };
         Some(addresses.iter().map(line).collect::<Vec<_>>().join("\n"))
     }

@@ -10,6 +10,7 @@ use std::time::Duration;
 
 use pinnace_core::admission::{Need, plan_needs};
 use pinnace_core::finding::{Code, Severity};
+use pinnace_engine::sites::NamedSites;
 
 use pinnace_core::plan::{Goal, Hotfix, PlanOptions, Proposal, ReleaseChoice, ServiceFate};
 use pinnace_core::swarm::{GroupKey, member_of};
@@ -29,6 +30,7 @@ use crate::cli::{Exit, Failure, releases, trouble, usage};
 
 pub async fn deploy(cli: &CliContext, args: &DeployArgs) -> Result<Exit, Failure> {
     let group = stack_file::named_stack(&args.stack)?;
+    let sites = args.verify.sites()?;
     let mut session = Session::open(cli)?;
     if args.detach == Some(true) {
         session.out.remark("`--detach` is ignored: pinnace waits, so that it can roll back a deploy that fails");
@@ -72,7 +74,8 @@ pub async fn deploy(cli: &CliContext, args: &DeployArgs) -> Result<Exit, Failure
                 writes.warnings.iter().for_each(|warning| session.out.remark(&format!("docker: {warning}")));
             });
         }
-        Ok(docker.propose_stack(&command, writes).await?)
+        let sites = awaiting(&session, "the sites of `--verify`", NamedSites::propose(&sites, docker)).await;
+        Ok(Proposal { sites, ..docker.propose_stack(&command, writes).await? })
     };
     let ways = args.how.plan();
     let attempt = |turn| Box::pin(carry_out(&session, group.clone(), &args.how, &ways, &args.skip, turn, &propose));

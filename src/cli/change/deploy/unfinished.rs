@@ -194,6 +194,9 @@ impl Successor<'_> {
         !has_more
             && !plan.active().any(|(at, step)| is_removed_since(world, step, progress.steps[at].state))
             && plan.active().all(|(at, step)| {
+                if step.verifies() {
+                    return true;
+                }
                 // Docker does not create or remove again what it finds done.
                 let is_past = step.object().is_some()
                     && !step.creates_service()

@@ -12,6 +12,7 @@ mod periodic;
 mod releases;
 mod retries;
 mod rotation;
+mod sites;
 mod start_first;
 mod traps;
 mod twin;

@@ -5,6 +5,8 @@ mod line;
 mod recurring;
 mod topic;
 
+use std::collections::BTreeSet;
+
 use line::{Line, Severity};
 pub use line::{is_error, timestamp_length};
 
@@ -13,6 +15,7 @@ use crate::swarm::logs::LogEntry;
 use crate::swarm::postmortem::{LastWords, OutputLine, RecurringError, Topic};
 use crate::text::mask::Mask;
 use crate::text::sanitize::without_middle;
+use crate::time::Time;
 
 /// The most bytes that are kept of a line; its middle goes.
 const LENGTH: usize = 400;
@@ -61,8 +64,24 @@ impl<'a> LogTail<'a> {
 
     /// `entries` are those that it was read from.
     pub fn recurring_error(&self, entries: &[&LogEntry]) -> Option<RecurringError> {
-        let timed = self.lines.iter().zip(entries).filter_map(|(line, entry)| line.as_ref().zip(entry.at));
-        let (line, times) = recurring::find(timed)?;
+        self.most_frequent(self.timed(entries))
+    }
+
+    /// Like [`Self::recurring_error`], among the errors that the `old` log lacks. One that has not come `lately` was a part of the start.
+    pub fn new_error(&self, entries: &[&LogEntry], old: &LogTail<'_>, lately: Time) -> Option<RecurringError> {
+        let known = old.lines.iter().flatten().filter(|line| recurring::tells_of_error(line));
+        let known: BTreeSet<String> = known.map(Line::pattern).collect();
+        let recent = self.timed(entries).filter(|(line, at)| *at >= lately && recurring::tells_of_error(line));
+        let new = &recent.map(|(line, _)| line.pattern()).collect::<BTreeSet<_>>() - &known;
+        self.most_frequent(self.timed(entries).filter(|(line, _)| new.contains(&line.pattern())))
+    }
+
+    fn timed<'t>(&'t self, entries: &'t [&LogEntry]) -> impl Iterator<Item = (&'t Line, Time)> {
+        self.lines.iter().zip(entries).filter_map(|(line, entry)| line.as_ref().zip(entry.at))
+    }
+
+    fn most_frequent<'t>(&self, lines: impl Iterator<Item = (&'t Line, Time)>) -> Option<RecurringError> {
+        let (line, times) = recurring::find(lines)?;
         Some(RecurringError {
             words: self.words(&[line], 0),
             count: times.len(),
@@ -133,7 +152,6 @@ impl<'a> LogTail<'a> {
 mod tests {
     use super::*;
     use crate::swarm::logs::{LogOrigin, StyledText};
-    use crate::time::Time;
 
     fn entries(lines: &[&str]) -> Vec<LogEntry> {
         let entry = |(text, second): (&&str, i64)| LogEntry {
@@ -228,6 +246,22 @@ mod tests {
         assert_eq!(found.variables, ["PW"]);
         let long = last_words(&format!("error {}: the cause", "é".repeat(1500)), &[]).text;
         assert!(long.len() < 2 * LENGTH && long.ends_with(": the cause"));
+    }
+
+    #[test]
+    fn an_error_is_new_if_it_goes_on_and_the_old_log_lacks_it() {
+        let (request, old_error, error) = ("GET / 200", "ERROR mail 7 bounced", "ProgrammingError: no column total");
+        for (new, expected) in [
+            ([old_error, old_error, error].repeat(4), Some(error)),
+            ([old_error, request].repeat(6), None),
+            ([[error; 3], [request; 3], [request; 3], [request; 3]].concat(), None),
+            ([[request; 10].as_slice(), &[error; 2]].concat(), None),
+            (["GET / 500"].repeat(12), Some("GET / 500")),
+        ] {
+            let (entries, old) = (entries(&new), LogTail::read(vec![request, "ERROR mail 3 bounced"], &[], &[]));
+            let found = LogTail::read(new, &[], &[]).new_error(&Vec::from_iter(&entries), &old, Time(6000));
+            assert_eq!(found.as_ref().map(|error| error.words.text.as_str()), expected);
+        }
     }
 
     #[test]

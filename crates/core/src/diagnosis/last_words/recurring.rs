@@ -20,7 +20,7 @@ static SERVER_ERROR: LazyLock<Option<Regex>> = LazyLock::new(|| {
 pub(super) fn find<'a>(lines: impl Iterator<Item = (&'a Line, Time)>) -> Option<(&'a Line, Vec<Time>)> {
     let mut errors: BTreeMap<String, (&Line, Vec<Time>)> = BTreeMap::new();
     for (line, at) in lines {
-        if line.is_error() || SERVER_ERROR.as_ref().is_some_and(|status| status.is_match(&line.text)) {
+        if tells_of_error(line) {
             let known = errors.entry(line.pattern()).or_insert((line, Vec::new()));
             known.0 = line;
             known.1.push(at);
@@ -28,4 +28,8 @@ pub(super) fn find<'a>(lines: impl Iterator<Item = (&'a Line, Time)>) -> Option<
     }
     let frequent = errors.into_values().filter(|(_, times)| times.len() >= LEAST);
     frequent.max_by_key(|(line, times)| (line.is_error(), times.len(), line.severity))
+}
+
+pub(super) fn tells_of_error(line: &Line) -> bool {
+    line.is_error() || SERVER_ERROR.as_ref().is_some_and(|status| status.is_match(&line.text))
 }

@@ -60,7 +60,7 @@ impl Step {
     pub fn settles(&self) -> bool {
         self.expects.workload == Workload::Server
             && self.needs_settling()
-            && !self.only_watches()
+            && !self.writes_nothing()
             && !self.removes_service()
     }
 

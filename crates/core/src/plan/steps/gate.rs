@@ -162,6 +162,9 @@ pub enum GateWait {
     EarlierRun,
     #[display("it is still starting and may be migrating, so it goes back only afterwards")]
     FirstStart,
+    /// What a site lacks.
+    #[display("{_0}")]
+    Site(String),
 }
 
 impl GateWait {

@@ -1,4 +1,4 @@
-//! The steps of a deploy that edit no spec: they create something, remove a service, give one a login, or only watch it.
+//! The steps of a deploy that edit no spec: they create something, remove a service, give one a login, or only watch it or its site.
 //! None is taken back.
 
 use serde::{Deserialize, Serialize};
@@ -43,6 +43,8 @@ pub enum ObjectStep {
         image: String,
         template: UntouchedHash,
     },
+    /// Asks the site that the step is named after. Only the process that planned it has the whole address.
+    Verify,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -76,6 +78,7 @@ pub(crate) enum Stage {
     Resources,
     Services,
     Clients,
+    Sites,
     /// From here on the release works, and no failure takes it back.
     Periodic,
     /// A login overwrites the previous spec.
@@ -97,6 +100,7 @@ impl ObjectStep {
             Self::RemoveService { makes_way_for: Some(taker), .. } => {
                 ("removed".to_owned(), clean(&format!("before {taker} starts, which takes its port")))
             }
+            Self::Verify => ("verified".to_owned(), "once the old tasks are gone".to_owned()),
             Self::Watch { .. } => {
                 ("unchanged".to_owned(), "not known to work yet, so the deploy waits for it".to_owned())
             }
@@ -120,6 +124,7 @@ impl Describe for ObjectStep {
             Self::Login { .. } => "log in",
             Self::RemoveService { .. } => "remove",
             Self::Watch { .. } => "check",
+            Self::Verify => "verify",
         }
     }
 
@@ -131,6 +136,7 @@ impl Describe for ObjectStep {
             Self::Login { .. } => ("its login", "the operator's".to_owned()),
             Self::RemoveService { .. } => ("in the stack", "removed".to_owned()),
             Self::Watch { .. } => ("unchanged", "working".to_owned()),
+            Self::Verify => ("a site", "working".to_owned()),
         };
         Values { from: from.to_owned(), to }
     }
@@ -144,6 +150,7 @@ impl Describe for ObjectStep {
             Self::Login { .. } => format!("docker service update --with-registry-auth {}", quoted(&step.name)),
             Self::RemoveService { .. } => format!("docker service rm {}", quoted(&step.name)),
             Self::Watch { .. } => format!("docker service ps {}", quoted(&step.name)),
+            Self::Verify => format!("curl --fail {}", quoted(&step.name)),
             _ => format!("# {} comes from the stack file or release", clean(&step.name)),
         }
     }
@@ -172,6 +179,7 @@ impl Step {
             (Some(ObjectStep::Create { .. } | ObjectStep::CreateService { .. }), StepState::Updating) => "creating",
             (Some(ObjectStep::RemoveService { .. }), StepState::Updating) => "removing",
             (Some(ObjectStep::Watch { .. }), StepState::Updating) => "checking",
+            (Some(ObjectStep::Verify), StepState::Updating) => "verifying",
             (_, StepState::Done) if self.watches_client() => "still works",
             (_, StepState::Done)
                 if self.expects.workload == Workload::Job && self.stage() == Stage::Services && self.disturbs() =>
@@ -194,6 +202,14 @@ impl Step {
         matches!(self.object(), Some(ObjectStep::Watch { .. }))
     }
 
+    pub fn verifies(&self) -> bool {
+        self.stage() == Stage::Sites
+    }
+
+    pub(crate) fn writes_nothing(&self) -> bool {
+        self.only_watches() || self.verifies()
+    }
+
     pub fn watches_client(&self) -> bool {
         self.stage() == Stage::Clients
     }
@@ -212,6 +228,7 @@ impl Step {
         match self.object() {
             Some(ObjectStep::Create { .. } | ObjectStep::Relabel { .. }) => Stage::Resources,
             Some(ObjectStep::Login { .. }) => Stage::Logins,
+            Some(ObjectStep::Verify) => Stage::Sites,
             Some(ObjectStep::RemoveService { makes_way_for: None, .. }) => Stage::Removals,
             Some(ObjectStep::RemoveService { .. }) => Stage::Services,
             Some(ObjectStep::Watch { reason: WatchReason::Client, .. }) => Stage::Clients,

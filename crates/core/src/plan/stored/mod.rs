@@ -109,14 +109,15 @@ pub(super) struct Unit {
     extra: UnknownKeys,
 }
 
-const KINDS: [&str; 9] =
-    ["image", "revision", "rewrite", "object", "watch", "control-plane", "scale", "node", "node-labels"];
+const KINDS: [&str; 10] =
+    ["image", "revision", "rewrite", "object", "watch", "verify", "control-plane", "scale", "node", "node-labels"];
 
 fn kind(step: &Step) -> &str {
     match &step.kind {
         StepKind::Image(image) if image.restore().is_some() => "revision",
         StepKind::Image(image) if image.rewrite.is_some() => "rewrite",
         StepKind::Object(_) if step.only_watches() => "watch",
+        StepKind::Object(_) if step.verifies() => "verify",
         StepKind::Object(_) => "object",
         StepKind::Image(_) => "image",
         StepKind::ControlPlane(_) => "control-plane",
@@ -139,7 +140,10 @@ fn tag(step: &Step) -> Option<String> {
 pub(super) fn oldest_format(step: &Step) -> u32 {
     // The control plane takes part in the step, or a gate of format 3 that must not be left out.
     let has_party = format_3::prefixed(kind(step), step).is_some();
-    if step.removes_service() && step.rolls_out() {
+    if step.verifies()
+        || step.probe().is_some_and(|probe| probe.host.is_some())
+        || (step.removes_service() && step.rolls_out())
+    {
         super::VERIFIED_VERSION
     } else if step.image().is_some_and(|image| image.rebuilt.is_some()) {
         super::REBUILT_VERSION

@@ -44,6 +44,7 @@ pub(crate) fn form_waves(input: &Inputs<'_>, draft: &mut Draft<'_>) {
         step.wave = match step.stage() {
             Stage::Clients => Some(last_wave + 1),
             Stage::Periodic => Some(last_wave + 2),
+            Stage::Sites => Some(last_wave + 3),
             _ => place(step).filter(|at| !alone[*at]).map(|at| depths[at] + 1),
         };
         step.expects.precedes_job =

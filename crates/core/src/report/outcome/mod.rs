@@ -24,6 +24,8 @@ pub enum Verdict {
     /// It failed, and no service keeps an edit of it.
     Failed,
     Partial,
+    /// All of it is applied, but something is wrong that no rollback would mend.
+    NeedsAttention,
     /// A canary waits for the operator.
     Held,
     Unfinished,
@@ -79,10 +81,18 @@ impl EndedChange<'_> {
             None => Verdict::Unfinished,
             Some(ChangeState::Done) if self.progress.is_too_early() => Verdict::TooEarly,
             Some(ChangeState::Done) => Verdict::Done,
+            Some(_) if self.only_sites_fail_as_before() => Verdict::NeedsAttention,
             Some(_) if self.edits_left().next().is_some() => Verdict::Partial,
             Some(ChangeState::RolledBackByUser) => Verdict::Undone,
             Some(_) => Verdict::Failed,
         }
+    }
+
+    fn only_sites_fail_as_before(&self) -> bool {
+        let has_failed =
+            |(at, _): &(usize, &Step)| !matches!(self.progress.state(*at), StepState::Done | StepState::Untouched);
+        let mut failed = self.plan.active().filter(has_failed).peekable();
+        failed.peek().is_some() && failed.all(|(_, step)| step.verifies() && step.expects.was_failing)
     }
 
     /// Iterates over the steps whose edits stay, or may. A job and what a deploy has created always stay, and do not count.
@@ -106,6 +116,7 @@ impl EndedChange<'_> {
         match verdict {
             Verdict::Done => "done".to_owned(),
             Verdict::TooEarly => "too early to tell whether that helped".to_owned(),
+            Verdict::NeedsAttention => format!("the {noun} stays, because the site failed before it too"),
             Verdict::Held => "the canary runs, and the other tasks wait for your decision".to_owned(),
             Verdict::Unfinished if self.progress.lost.is_some() => format!("another client has taken the {noun} over"),
             Verdict::Unfinished => format!("the {noun} is unfinished"),
@@ -179,13 +190,13 @@ impl EndedChange<'_> {
             Verdict::Unfinished => return vec![NextAction::Resume],
             Verdict::Undone => return Vec::new(),
             _ if self.is_replaced() => return Vec::new(),
-            Verdict::Done | Verdict::Failed | Verdict::Partial => {}
+            Verdict::Done | Verdict::Failed | Verdict::Partial | Verdict::NeedsAttention => {}
         }
 
         let mut next = Vec::new();
         let failed =
             self.progress.steps.iter().position(|step| step.failure.is_some()).filter(|_| verdict != Verdict::Done);
-        next.extend(failed.map(NextAction::SeeCause));
+        next.extend(failed.filter(|at| !plan.steps[*at].verifies()).map(NextAction::SeeCause));
         // The way back from a rollback would bring what failed, and a restart has none.
         let can_be_undone = !plan.goes_back() && plan.kind != PlanKind::Redeploy && !plan.is_irreversible();
         if can_be_undone && verdict != Verdict::Failed && self.progress.has_way_back(plan) {

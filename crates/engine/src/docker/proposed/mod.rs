@@ -37,6 +37,7 @@ use super::restore::content;
 use super::service_update::ServiceRevision;
 use super::spec_parts::{ENVIRONMENT, set};
 use crate::credentials::Redacted;
+use crate::sites::NamedSites;
 
 impl Docker {
     /// Compares the writes of a deploy with the swarm as it is now.
@@ -224,6 +225,14 @@ impl Docker {
             (_, Some(ObjectStep::Login { .. })) => self.proposed_login(&step.name).is_some(),
             _ => true,
         }
+    }
+
+    pub(crate) fn hold_sites(&self, sites: &[NamedSites]) {
+        self.held().sites = sites.to_vec();
+    }
+
+    pub(crate) fn proposed_sites(&self, name: &str) -> Option<NamedSites> {
+        self.held().sites.iter().find(|sites| sites.name == name).cloned()
     }
 
     /// Returns the login that Docker would have sent with a service.

@@ -93,7 +93,9 @@ impl Docker {
             ObjectStep::Create { resource } => self.resource(*resource, name).await?.is_some(),
             ObjectStep::CreateService { .. } => self.service_named(name).await?.is_some(),
             ObjectStep::RemoveService { service, .. } => if_found(self.get_for_update(service).await)?.is_none(),
-            ObjectStep::Relabel { .. } | ObjectStep::Login { .. } | ObjectStep::Watch { .. } => false,
+            ObjectStep::Relabel { .. } | ObjectStep::Login { .. } | ObjectStep::Watch { .. } | ObjectStep::Verify => {
+                false
+            }
         })
     }
 
@@ -110,7 +112,7 @@ impl Docker {
                 let path = format!("/{}s/create", resource.word());
                 self.write(&what("creating"), Method::POST, &path, spec.to_string().into(), &[]).await.map(drop)
             }
-            ObjectStep::Watch { .. } => Ok(()),
+            ObjectStep::Watch { .. } | ObjectStep::Verify => Ok(()),
             ObjectStep::Relabel { resource } => self.update_resource(*resource, name, true).await,
             ObjectStep::CreateService { .. } => {
                 let mut spec = self.held().specs(name).pop().unwrap_or_default();

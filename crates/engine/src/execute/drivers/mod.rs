@@ -7,6 +7,7 @@ mod object;
 mod policies;
 mod scale;
 pub(super) mod service;
+mod site;
 pub(super) mod spec_edit;
 
 use async_trait::async_trait;
@@ -51,6 +52,7 @@ pub(super) fn driver(step: &Step) -> &dyn Driver {
         StepKind::ControlPlane(step) => step,
         StepKind::Scale(step) => step,
         StepKind::Node(step) => step,
+        StepKind::Object(_) if step.verifies() => &site::SiteDriver,
         StepKind::Object(step) => step,
         StepKind::Unknown(step) => step,
     }

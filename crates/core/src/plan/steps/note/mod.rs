@@ -178,6 +178,9 @@ pub(crate) enum Note {
     CanaryLosesParts(String),
     CreatedStays,
     LoginOverwritesPrevious,
+    SiteIsAsked,
+    /// With its answer.
+    SiteFails(String),
 
     // Jobs and periodic services.
     WaitsForRun,
@@ -341,6 +344,7 @@ impl Note {
             | Self::OneWayUpdate { .. }
             | Self::JobStays
             | Self::AlreadyFailing
+            | Self::SiteFails(_)
             | Self::KeptAfterOthersFail { .. }
             | Self::CanaryLosesParts(_)
             | Self::StopsRetry
@@ -364,6 +368,7 @@ impl Note {
             | Self::TargetLastUsed(..)
             | Self::ReleaseAge(..)
             | Self::HeadStart
+            | Self::SiteIsAsked
             | Self::LedLast
             | Self::EarlyEndFails { .. }
             | Self::WaitsForRun

@@ -132,6 +132,9 @@ impl Note {
             Self::CreatedStays => "it stays, even if the deploy fails".into(),
             Self::LoginOverwritesPrevious => "the login overwrites the previous spec, which Docker's own rollback uses".into(),
 
+            Self::SiteIsAsked => "it has to answer once the old tasks are gone".into(),
+            Self::SiteFails(answer) => format!("it fails now ({answer}); if it still does afterwards, nothing is rolled back"),
+
             Self::WaitsForRun => "an earlier run has not ended, and the deploy waits for it".into(),
             Self::StopsRetry => "this stops Docker's retry of the run that failed, which is running".into(),
             Self::ReplacesRetries => "this replaces Docker's retries of the run that failed".into(),

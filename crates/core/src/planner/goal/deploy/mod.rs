@@ -4,6 +4,7 @@ mod jobs;
 mod logins;
 mod release;
 mod resources;
+mod sites;
 mod tasks;
 mod unchanged;
 pub(super) mod undo;
@@ -107,6 +108,7 @@ pub(crate) fn deploy(input: &Inputs<'_>, draft: &mut Draft<'_>, proposal: &Propo
         step.expects.workload = jobs::workload(input, draft, service);
         draft.steps.push(step);
     }
+    sites::add(draft, &proposal.sites);
     if proposal.sends_logins && proposal.services.iter().all(|service| !service.has_login) {
         let message = "you have no login for the registries of this file, so unchanged services get none";
         draft.findings.push(input.finding(Severity::Info, Code::LoginSent, message));

@@ -1,5 +1,7 @@
 //! `pinnace wait`: waits until another client's deploy has worked or failed.
 
+mod verify;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
@@ -76,6 +78,7 @@ enum Probed {
 }
 
 pub async fn run(cli: &CliContext, args: &WaitArgs) -> Result<Exit, Failure> {
+    let sites = args.verify.sites()?;
     let session = Session::open(cli)?;
     let (clock, settle) = (session.cluster.docker.clock(), planning::settle(&session, args.settle));
     let deadline = clock.boottime().saturating_add(Duration::from_secs(args.timeout));
@@ -93,7 +96,7 @@ pub async fn run(cli: &CliContext, args: &WaitArgs) -> Result<Exit, Failure> {
     let mut deploy = AwaitedDeploy::new(&world, &services, settle, clock.now());
 
     deploy.is_settle_chosen = args.settle.is_some();
-    let outcome = loop {
+    let mut outcome = loop {
         let read = clock.now();
         for (id, row) in &mut rows {
             let standing = deploy.judge(&world, id, read);
@@ -128,8 +131,23 @@ pub async fn run(cli: &CliContext, args: &WaitArgs) -> Result<Exit, Failure> {
         };
     };
 
+    let mut verified = Vec::new();
+    if outcome <= Outcome::TooEarly {
+        verified = verify::run(&session, &group, sites, rows.keys().cloned().collect(), deadline, args.json).await;
+    }
     if !args.json {
         session.out.redraw(&Text::default());
+    }
+    // No service is known to be the cause of a site's failure, so all that the deploy changed go back.
+    let mut blamed = Vec::new();
+    if verified.iter().any(|site| site.result.is_err()) {
+        outcome = Outcome::Failed;
+        let services = rows.keys().filter_map(|id| world.services.get(id));
+        blamed.extend(
+            services
+                .filter(|service| deploy.has_changed(service) && !service.mode.is_job())
+                .map(|service| service.name.clone()),
+        );
     }
     rows.retain(|_, row| row.outcome == outcome);
     let mut release = None;
@@ -137,6 +155,7 @@ pub async fn run(cli: &CliContext, args: &WaitArgs) -> Result<Exit, Failure> {
     let ids: Vec<ServiceId> = rows.keys().cloned().collect();
     let mut report =
         json!({ "group": group, "outcome": outcome.label(), "failures": [], "recorded": [], "rollback": null });
+    report["verified"] = verified.iter().map(verify::Verified::to_json).collect();
     if outcome == Outcome::Failed && stores_releases(&session).await {
         // What crashes may be a release already.
         releases::mark_crashes(&session, &world, &group).await;
@@ -162,7 +181,8 @@ pub async fn run(cli: &CliContext, args: &WaitArgs) -> Result<Exit, Failure> {
             .values()
             .map(|row| json!({ "service": row.name, "why": row.text, "diagnosis": diagnosis(row) }))
             .collect();
-        let failed: Vec<_> = rows.values().filter(|row| !row.is_paused).map(|row| row.name.clone()).collect();
+        let failed: Vec<_> =
+            rows.values().filter(|row| !row.is_paused).map(|row| row.name.clone()).chain(blamed).collect();
         let mut document = Document::default();
         for row in rows.values() {
             let sign = if outcome == Outcome::Failed { Tone::Bad.of("✖ ") } else { Tone::Warning.of("! ") };
@@ -185,7 +205,7 @@ pub async fn run(cli: &CliContext, args: &WaitArgs) -> Result<Exit, Failure> {
     if args.json {
         session.out.json(&report);
     } else {
-        conclude(&session, &args.target, outcome, &rows, release, is_back);
+        conclude(&session, &args.target, outcome, &rows, &verified, release, is_back);
     }
     Ok(match outcome {
         Outcome::Done => Exit::Done,
@@ -207,26 +227,31 @@ fn conclude(
     target: &str,
     outcome: Outcome,
     rows: &BTreeMap<ServiceId, Row>,
+    verified: &[verify::Verified],
     release: Option<u64>,
     is_back: bool,
 ) {
     let out = &session.out;
     let back = if is_back { " and was rolled back" } else { "" };
+    let mut document = Document::default();
+    if outcome == Outcome::Done && !progress_text::is_logged(session) {
+        for (text, names) in grouped_as_met(rows.values().map(|row| (&row.text, &row.name))) {
+            document.paragraph(Tone::Good.of("  ✓ "), format!("{}: {text}", join_names(&names, NAMED)));
+        }
+    }
+    verified.iter().for_each(|site| site.add_to(&mut document));
+    out.print(&document);
+    let hint = verified.iter().find_map(|site| site.result.as_ref().err()).map_or("", |problem| &*problem.hint);
     match outcome {
         Outcome::Done => {
             let mut document = Document::default();
-            if !progress_text::is_logged(session) {
-                for (text, names) in grouped_as_met(rows.values().map(|row| (&row.text, &row.name))) {
-                    document.paragraph(Tone::Good.of("  ✓ "), format!("{}: {text}", join_names(&names, NAMED)));
-                }
-            }
             let kept = release.map(|number| format!(", and is kept as release {number}")).unwrap_or_default();
             document.paragraph("", Tone::Good.of("Done:") + format!(" the deploy of {target} works{kept}"));
             out.print(&document);
         }
         Outcome::TooEarly => out.warn(&format!("too early to tell whether the deploy of {target} works"), ""),
         Outcome::Open => out.failure(&format!("the deploy of {target} timed out{back}"), ""),
-        Outcome::Failed => out.failure(&format!("the deploy of {target} failed{back}"), ""),
+        Outcome::Failed => out.failure(&format!("the deploy of {target} failed{back}"), hint),
     }
 }
 

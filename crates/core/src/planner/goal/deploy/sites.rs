@@ -1,0 +1,18 @@
+//! The sites that have to answer after a deploy.
+
+use crate::plan::{Note, ObjectStep, ProposedSite, Step, StepAction, StepKind};
+use crate::planner::Draft;
+
+/// A site that has just answered well needs no step if nothing changes.
+pub(super) fn add(draft: &mut Draft<'_>, sites: &[ProposedSite]) {
+    let is_idle = draft.steps.iter().all(|step| step.action == StepAction::None);
+    for site in sites.iter().filter(|site| !is_idle || site.fault.is_some()) {
+        let mut step = Step::new(&site.name, StepAction::Update, StepKind::Object(ObjectStep::Verify));
+        step.expects.was_failing = !site.has_worked;
+        step.note(match &site.fault {
+            Some(fault) if !site.has_worked => Note::SiteFails(fault.clone()),
+            _ => Note::SiteIsAsked,
+        });
+        draft.steps.push(step);
+    }
+}

@@ -1,0 +1,89 @@
+//! Whether a site works, by what it answers a user. Its address is only known without credentials and query here.
+
+use std::time::Duration;
+
+use crate::swarm::{Probe, ProbeAnswer};
+use crate::time::span;
+
+#[derive(Clone, Debug, PartialEq, Eq, derive_more::Display)]
+pub enum SiteAnswer {
+    #[display("status {_0}")]
+    Status(u16),
+    /// With what happened instead.
+    #[display("{_0}")]
+    Silent(String),
+}
+
+impl SiteAnswer {
+    pub fn passes(&self) -> bool {
+        matches!(self, Self::Status(status) if ProbeAnswer::Status(*status).passes())
+    }
+
+    /// Returns whether the request may not have reached the application. A proxy takes a while to find new tasks.
+    pub fn is_unreached(&self) -> bool {
+        matches!(self, Self::Silent(_) | Self::Status(502..=504))
+    }
+}
+
+/// The answers of one site so far. Times are by any one clock.
+#[derive(Clone, Debug, Default)]
+pub struct Verification {
+    good: u32,
+    /// The last wrong status, and how often it came in a row.
+    wrong: Option<(SiteAnswer, u32)>,
+    wrong_since: Option<Duration>,
+    failing_since: Option<Duration>,
+}
+
+impl Verification {
+    /// The good answers in a row with which a site passes.
+    pub const ROUNDS: u32 = 3;
+
+    /// Takes the next answer. Returns the result once there is one: an error says how the site fails.
+    pub fn take(&mut self, answer: &SiteAnswer, now: Duration, stuck: Duration) -> Option<Result<(), String>> {
+        let last = self.wrong.take();
+        if answer.passes() {
+            self.good += 1;
+            return (self.good == Self::ROUNDS).then_some(Ok(()));
+        }
+        self.good = 0;
+        let failing_for = now.saturating_sub(*self.failing_since.get_or_insert(now));
+        if answer.is_unreached() {
+            return (failing_for >= stuck).then(|| Err(format!("{answer}, after {}", span(failing_for))));
+        }
+        let rounds = 1 + last.filter(|(last, _)| last == answer).map_or(0, |(_, rounds)| rounds);
+        self.wrong = Some((answer.clone(), rounds));
+        let wrong_for = now.saturating_sub(*self.wrong_since.get_or_insert(now));
+        Probe::has_failed(rounds, wrong_for).then(|| Err(answer.to_string()))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_site_passes_with_three_good_answers_in_a_row() {
+        // The answers come once a second, and repeat; 0 is silence.
+        for (answers, expected) in [
+            (&[200][..], (2, true)),
+            (&[302, 200, 399], (2, true)),
+            (&[0, 502, 503, 504, 200, 200, 200], (6, true)),
+            (&[404, 404, 200, 200, 200], (4, true)),
+            (&[500], (2, false)),
+            (&[502, 502, 400, 400, 400], (4, false)),
+            (&[200, 500], (11, false)),
+            (&[500, 404], (10, false)),
+            (&[502], (60, false)),
+            (&[0, 200, 200], (60, false)),
+        ] {
+            let mut verification = Verification::default();
+            let result = answers.iter().cycle().zip(0..100).find_map(|(status, second)| {
+                let answer = if *status == 0 { SiteAnswer::Silent(String::new()) } else { SiteAnswer::Status(*status) };
+                let result = verification.take(&answer, Duration::from_secs(second), Duration::from_secs(60))?;
+                Some((second, result.is_ok()))
+            });
+            assert_eq!(result, Some(expected), "{answers:?}");
+        }
+    }
+}

@@ -1,0 +1,66 @@
+//! The driver of the step that asks a site. It writes nothing.
+
+use async_trait::async_trait;
+use pinnace_core::change::{ChangeEventKind, Wait};
+use pinnace_core::plan::{GateWait, StepState};
+use pinnace_core::rollout::Verdict;
+use pinnace_core::text::problem::Problem;
+use pinnace_core::text::sanitize::quoted;
+
+use super::spec_edit::watch::{Observer, Posted, Watch, WatchEnd};
+use super::{Begun, Driver};
+use crate::execute::run::{ChangeRun, Turn};
+use crate::sites::{SiteCheck, SiteStanding};
+
+pub(super) struct SiteDriver;
+
+#[async_trait]
+impl Driver for SiteDriver {
+    async fn begin<'a>(&'a self, run: &mut ChangeRun, turn: Turn<'a>) -> Begun<'a> {
+        let Some(sites) = run.cluster.docker.proposed_sites(&turn.step.name) else {
+            run.note(turn.at, "not verified, because this command has no `--verify` for it");
+            run.emit(ChangeEventKind::Checked { unit: turn.at, text: "not verified".to_owned() });
+            return run.mark(turn.at, StepState::Done, None).await.map(|()| None);
+        };
+        run.mark(turn.at, StepState::Updating, None).await?;
+        let plan = &run.record.plan;
+        let servers = plan.active().filter(|(_, step)| step.rolls_out() && !step.is_job());
+        let services = servers.filter_map(|(_, step)| Some(step.service()?.id.clone())).collect();
+        let check = SiteCheck::new(sites, quoted(&plan.group.name), services);
+        Ok(Some(Posted { watch: Watch::begin(run, turn), observer: Box::new(check) }))
+    }
+}
+
+#[async_trait]
+impl Observer for SiteCheck {
+    async fn observe(&mut self, run: &mut ChangeRun, watch: &mut Watch<'_>) -> Option<WatchEnd> {
+        watch.rest = Some(Self::PAUSE);
+        let show = |run: &mut ChangeRun, text: String| {
+            let wait = Wait::Gate(GateWait::Site(text));
+            watch.show(run, [], String::new(), &Verdict::Pending(wait.clone()));
+            wait
+        };
+        let end = match self.look(&run.cluster.docker, run.options.stuck).await {
+            SiteStanding::Open(text) => {
+                show(run, text);
+                return None;
+            }
+            SiteStanding::Passed(text) => {
+                run.emit(ChangeEventKind::Checked { unit: watch.turn.at, text });
+                return Some(WatchEnd::Converged);
+            }
+            SiteStanding::Fails(text) => {
+                let wait = show(run, text);
+                run.time_out(watch.turn, Some(&wait))?
+            }
+            SiteStanding::Failed(problem) => WatchEnd::Failed(problem),
+        };
+        // The rollback is about to stop the tasks that may say why.
+        Box::pin(run.look_for_new_errors()).await;
+        Some(end)
+    }
+
+    async fn explain(&self, _: &ChangeRun, _: Turn<'_>, problem: Problem) -> Problem {
+        problem
+    }
+}

@@ -1,0 +1,91 @@
+//! The address of a site. Its credentials and its query may be secret, so only a request gets them.
+
+use base64::Engine as _;
+use http::{HeaderValue, Uri};
+use percent_encoding::{AsciiSet, CONTROLS, percent_decode_str, utf8_percent_encode};
+
+/// The longest address, in bytes.
+const LONGEST: usize = 4000;
+/// What a browser encodes in a path or a query.
+const ENCODED: &AsciiSet = &CONTROLS.add(b' ').add(b'"').add(b'<').add(b'>').add(b'`');
+
+#[derive(Clone)]
+pub struct Site {
+    /// Without credentials and query.
+    pub name: String,
+    /// Without credentials.
+    pub(super) uri: Uri,
+    pub(super) login: Option<HeaderValue>,
+}
+
+impl Site {
+    /// # Errors
+    /// What is wrong with the text, without any part of it.
+    pub fn read(text: &str) -> Result<Self, String> {
+        if text.len() > LONGEST {
+            return Err(format!("it has more than {LONGEST} bytes"));
+        }
+        let (scheme, rest) = text.trim().split_once("://").unwrap_or_default();
+        let scheme = scheme.to_ascii_lowercase();
+        if scheme != "http" && scheme != "https" {
+            return Err("it does not begin with `http://` or `https://`".to_owned());
+        }
+        let (authority, target) = rest.split_at(rest.find(['/', '?', '#']).unwrap_or(rest.len()));
+        let (login, host) = authority.rsplit_once('@').map_or((None, authority), |(login, host)| (Some(login), host));
+        let port = host.rsplit(']').next().unwrap_or(host).split_once(':').map(|(_, port)| port);
+        // A `/`, `?` or `#` in a password would make the user a host, and the rest of the password a path.
+        let is_cut = login.is_none()
+            && port.is_some()
+            && target.replace("/@", "").split('=').next().is_some_and(|rest| rest.contains('@'));
+        if is_cut || port.is_some_and(|port| port.parse::<u16>().is_err()) {
+            return Err("its port is no number, or its password has signs that need percent-encoding".to_owned());
+        }
+        let target = utf8_percent_encode(target.split('#').next().unwrap_or_default(), ENCODED).to_string();
+        let target = format!("/{}", target.strip_prefix('/').unwrap_or(&target));
+        let uri = format!("{scheme}://{host}{target}").parse::<Uri>().ok();
+        let uri = uri.filter(|uri| uri.host().is_some_and(|host| !host.is_empty())).ok_or("it has no valid host")?;
+        Ok(Self { name: format!("{scheme}://{host}{}", uri.path()), uri, login: login.and_then(basic) })
+    }
+}
+
+fn basic(login: &str) -> Option<HeaderValue> {
+    let mut plain: Vec<u8> = percent_decode_str(login).collect();
+    plain.extend((!login.contains(':')).then_some(b':'));
+    let mut value =
+        HeaderValue::try_from(format!("Basic {}", base64::engine::general_purpose::STANDARD.encode(plain))).ok()?;
+    value.set_sensitive(true);
+    Some(value)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_request_has_the_secrets() {
+        for (text, name, asked, login) in [
+            ("HTTPS://shop.example", "https://shop.example/", "/", None),
+            ("http://[::1]:80?token=hidden#top", "http://[::1]:80/", "/?token=hidden", None),
+            ("http://ci:hidden%2F@a:81/up?x", "http://a:81/up", "/up?x", Some("Basic Y2k6aGlkZGVuLw==")),
+            ("http://hidden@a/é b", "http://a/%C3%A9%20b", "/%C3%A9%20b", Some("Basic aGlkZGVuOg==")),
+            ("http://a:81/@me?to=x@y", "http://a:81/@me", "/@me?to=x@y", None),
+        ] {
+            let site = Site::read(text).unwrap();
+            assert_eq!((site.name.as_str(), site.uri.path_and_query().unwrap().as_str()), (name, asked));
+            assert_eq!(site.login.as_ref().map(|login| login.to_str().unwrap()), login);
+        }
+        let long = format!("http://a/?{}", "hidden".repeat(700));
+        for text in [
+            "hidden",
+            "ftp://hidden",
+            "http://",
+            "http://hidden@",
+            "http://ci:hid/den@a",
+            "http://ci:1/hidden@a",
+            "http://a b",
+            &long,
+        ] {
+            assert!(Site::read(text).is_err_and(|why| !why.contains("hid")), "{text}");
+        }
+    }
+}

@@ -1,0 +1,126 @@
+//! `--verify`: whether the sites of a stack answer, before a deploy and after it.
+
+mod address;
+mod request;
+
+use std::time::Duration;
+
+pub use address::Site;
+use futures_util::future::join_all;
+use pinnace_core::plan::ProposedSite;
+use pinnace_core::rollout::{SiteAnswer, Verification};
+use pinnace_core::swarm::id::ServiceId;
+use pinnace_core::swarm::{NodeState, Task};
+use pinnace_core::text::grouped_as_met;
+use pinnace_core::text::hint::Hint;
+use pinnace_core::text::problem::Problem;
+
+use crate::docker::Docker;
+
+/// The addresses that have one name, because they differ only in what is secret.
+#[derive(Clone)]
+pub struct NamedSites {
+    pub name: String,
+    sites: Vec<Site>,
+}
+
+impl NamedSites {
+    pub fn of(sites: Vec<Site>) -> Vec<Self> {
+        let by_name = grouped_as_met(sites.into_iter().map(|site| (site.name.clone(), site)));
+        by_name.into_iter().map(|(name, sites)| Self { name, sites }).collect()
+    }
+
+    /// Returns the clearest wrong answer, if there is one.
+    async fn ask(&self, docker: &Docker) -> SiteAnswer {
+        let answers = join_all(self.sites.iter().map(|site| request::ask(docker, site))).await;
+        let worst = answers.into_iter().min_by_key(|answer| (answer.passes(), answer.is_unreached()));
+        worst.unwrap_or_else(|| SiteAnswer::Silent("no address".to_owned()))
+    }
+
+    /// Asks them before a deploy, and keeps their addresses for its steps.
+    pub async fn propose(all: &[Self], docker: &Docker) -> Vec<ProposedSite> {
+        docker.hold_sites(all);
+        let propose = async |sites: &Self| {
+            let answers = join_all((0..Verification::ROUNDS).map(|_| sites.ask(docker))).await;
+            ProposedSite {
+                name: sites.name.clone(),
+                fault: answers.iter().find(|answer| !answer.passes()).map(ToString::to_string),
+                has_worked: answers.iter().any(SiteAnswer::passes),
+            }
+        };
+        join_all(all.iter().map(propose)).await
+    }
+}
+
+pub enum SiteStanding {
+    /// With what is still missing.
+    Open(String),
+    /// With the answer that has yet to become good.
+    Fails(String),
+    Passed(String),
+    Failed(Problem),
+}
+
+/// The check of a site after a deploy.
+pub struct SiteCheck {
+    sites: NamedSites,
+    /// The name of the stack, as a word of a command.
+    stack: String,
+    /// Those whose old tasks may still answer.
+    services: Vec<ServiceId>,
+    began: Option<Duration>,
+    verification: Verification,
+}
+
+impl SiteCheck {
+    /// The pause between two looks.
+    pub const PAUSE: Duration = Duration::from_secs(1);
+
+    pub fn new(sites: NamedSites, stack: String, services: Vec<ServiceId>) -> Self {
+        Self { sites, stack, services, began: None, verification: Verification::default() }
+    }
+
+    /// Looks once. Old tasks get the `stuck` time to end, and so does a site that cannot be reached.
+    pub async fn look(&mut self, docker: &Docker, stuck: Duration) -> SiteStanding {
+        let now = docker.clock().boottime();
+        if now < *self.began.get_or_insert(now) + stuck && self.has_old_tasks(docker).await {
+            return SiteStanding::Open("it is asked once the old tasks have stopped".to_owned());
+        }
+        self.services.clear();
+        let answer = self.sites.ask(docker).await;
+        match self.verification.take(&answer, docker.clock().boottime(), stuck) {
+            Some(Ok(())) => {
+                SiteStanding::Passed(format!("answered {} times in a row ({answer})", Verification::ROUNDS))
+            }
+            Some(Err(why)) if answer.is_unreached() => SiteStanding::Failed(Problem::new(
+                why,
+                "check that the proxy shares a network with the service, and uses its port",
+            )),
+            Some(Err(why)) => SiteStanding::Failed(Problem::new(
+                why,
+                Hint::logs(&self.stack) + " shows what the services have logged",
+            )),
+            None if answer.passes() => SiteStanding::Open(format!("{answer}, which has to repeat")),
+            None => SiteStanding::Fails(answer.to_string()),
+        }
+    }
+
+    /// What cannot be read may still be there.
+    async fn has_old_tasks(&mut self, docker: &Docker) -> bool {
+        while let Some(service) = self.services.last() {
+            let Ok(mut tasks) = docker.tasks_of(service).await else { return true };
+            tasks.retain(Task::lingers);
+            if !tasks.is_empty() {
+                let Ok(nodes) = docker.nodes().await else { return true };
+                let is_heard = |task: &Task| {
+                    nodes.iter().any(|node| task.node.as_ref() == Some(&node.id) && node.state == NodeState::Ready)
+                };
+                if tasks.iter().any(is_heard) {
+                    return true;
+                }
+            }
+            self.services.pop();
+        }
+        false
+    }
+}

@@ -1,0 +1,131 @@
+//! `--verify`, and the errors that new tasks log.
+
+use super::*;
+
+const SITE: &str = "http://10.77.0.1:8080/up";
+
+fn verify() -> String {
+    format!("--verify={}?token={MARKER}", SITE.replace("//", &format!("//ci:{MARKER}@")))
+}
+
+fn site(tag: &str, variables: &[&str]) -> Value {
+    let mut web = app(tag, variables, &json!({ "placement": { "constraints": ["node.hostname==node-1"] } }));
+    web["ports"] = json!(["8080:80"]);
+    json!({ "web": web, "worker": server(tag, &[]) })
+}
+
+fn answering(tag: &str, status: u16) -> Value {
+    site(tag, &[&format!("SIM_BEHAVIOUR=answers:{status}")])
+}
+
+#[tokio::test(start_paused = true)]
+#[ignore = "needs docker"]
+async fn a_site_decides_whether_a_deploy_stays() {
+    for (before, after, exit, kept, seconds) in [
+        (200, 200, 0, "2", 10..25),
+        (200, 302, 0, "2", 10..25),
+        (200, 500, 1, "1", 10..45),
+        (200, 502, 1, "1", 70..110),
+        (200, 0, 1, "1", 70..110),
+        (500, 200, 0, "2", 10..25),
+        (500, 500, 5, "2", 10..25),
+    ] {
+        let (swarm, operator) = deployed(&answering("1", before)).await;
+        let said = deploy(&operator, &answering("2", after), &[&verify(), "--stuck=60"]).await.exit(exit);
+        assert!(seconds.contains(&said.took.as_secs()) && said.has(SITE), "{before} {after} {said:?}");
+        assert_eq!([tag(&swarm, "web").await, tag(&swarm, "worker").await], [kept; 2]);
+        assert_no_marker(&swarm, &operator).await;
+    }
+}
+
+#[tokio::test(start_paused = true)]
+#[ignore = "needs docker"]
+async fn a_site_is_asked_also_if_nothing_changes_or_all_is_new() {
+    let operator = swarm(&[], "").at("node-1");
+    for _ in 0..2 {
+        let said = deploy(&operator, &answering("1", 404), &[&verify(), "--json"]).await.exit(5);
+        assert_eq!(
+            (&said.json()["outcome"], &said.json()["failures"][0]["service"]),
+            (&json!("needs-attention"), &json!(SITE))
+        );
+    }
+    deploy(&operator, &answering("1", 404), &[&verify(), "--dry-run", "--exit-code"]).await.exit(0);
+    deploy(&operator, &answering("1", 200), &[&verify()]).await.exit(0);
+    says(&deploy(&operator, &answering("1", 200), &[&verify()]).await.exit(0), &["nothing to do"]);
+    says(&deploy(&operator, &answering("1", 200), &[&format!("--verify={MARKER}")]).await.exit(2), &["`https://`"]);
+}
+
+#[tokio::test(start_paused = true)]
+#[ignore = "needs docker"]
+async fn a_site_is_asked_only_once_the_old_tasks_are_gone() {
+    let file = |tag, behaviour: &str| {
+        let mut file = site(tag, &[&format!("SIM_BEHAVIOUR={behaviour}")]);
+        file["web"]["stop_grace_period"] = json!("50s");
+        file["web"]["deploy"]["update_config"] = json!({ "order": "start-first" });
+        file
+    };
+    let (_swarm, operator) = deployed(&file("1", "stubborn")).await;
+    let said = deploy(&operator, &file("2", "answers:500"), &[&verify()]).await.exit(1);
+    assert!(said.took.as_secs() > 50, "{said:?}");
+}
+
+#[tokio::test(start_paused = true)]
+#[ignore = "needs docker"]
+async fn a_takeover_verifies_only_with_the_flag() {
+    for (options, exit) in [(&[verify()][..], 1), (&[], 0)] {
+        let (swarm, _) = deployed(&answering("1", 200)).await;
+        let file = answering("2", 500);
+        assert_eq!(deploy(&killed_at(&swarm, "web"), &file, &[&verify()]).await.code, None);
+        let options: Vec<&str> = options.iter().map(String::as_str).collect();
+        let said = deploy(&swarm.at("node-2"), &file, &options).await.exit(exit);
+        assert_eq!(said.has("not verified"), exit == 0, "{said:?}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+#[ignore = "needs docker"]
+async fn wait_asks_afterwards_and_goes_back_only_if_told_to() {
+    for (status, option, exit, kept) in
+        [(200, "--rollback", 0, "2"), (500, "--json", 1, "2"), (500, "--rollback", 1, "1")]
+    {
+        let (swarm, operator) = deployed(&answering("1", 200)).await;
+        pass(700).await;
+        docker_deploy(&swarm, &answering("2", status)).await;
+        says(&run(&operator, &["wait", "shop", &verify(), option]).await.exit(exit), &[SITE]);
+        assert_eq!([tag(&swarm, "web").await, tag(&swarm, "worker").await], [kept; 2]);
+    }
+    // No deploy is to blame.
+    let (swarm, operator) = deployed(&answering("1", 200)).await;
+    deploy(&operator, &answering("2", 500), &[]).await.exit(0);
+    pass(700).await;
+    run(&operator, &["wait", "shop", &verify(), "--rollback"]).await.exit(1);
+    assert_eq!(tag(&swarm, "web").await, "2");
+}
+
+#[tokio::test(start_paused = true)]
+#[ignore = "needs docker"]
+async fn the_summary_has_an_error_that_only_the_new_tasks_log() {
+    let logging = |tag, line: &str| site(tag, &[&format!("SIM_LOGS={line}"), &format!("DB_PASSWORD={MARKER}")]);
+    let (_swarm, operator) = deployed(&logging("1", "ERROR mail 17 bounced")).await;
+    assert!(!deploy(&operator, &logging("2", "ERROR mail 18 bounced"), &[]).await.exit(0).has("keeps logging"));
+    let said = deploy(&operator, &logging("3", &format!("ERROR no column total for {MARKER}")), &[]).await.exit(0);
+    says(&said, &["shop_web keeps logging an error that its old tasks did not", "ERROR no column total"]);
+
+    let said = deploy(&operator, &logging("500", "ERROR no template"), &[&verify(), "--json"]).await.exit(1);
+    assert_eq!(said.json()["new_errors"][0]["text"], "ERROR no template");
+}
+
+#[tokio::test(start_paused = true)]
+#[ignore = "needs docker"]
+async fn a_probe_sends_the_host_that_it_names() {
+    let file = |tag, host: &str| {
+        let labels = json!({ "labels": { "pinnace.probe": format!("http://{host}:8000/up") } });
+        json!({ "web": app(tag, &["SIM_HOST=shop.example"], &labels) })
+    };
+    let (_swarm, operator) = deployed(&file("1", "shop.example")).await;
+    says(&deploy(&operator, &file("2", ""), &[]).await.exit(1), &["status 400"]);
+    says(
+        &deploy(&operator, &file("2", "shop.example"), &[]).await.exit(0),
+        &["probe http://shop.example:8000/up passed"],
+    );
+}
