@@ -431,6 +431,9 @@ pub enum Verb {
         #[arg(long, short = 'f', alias = "compose-file", value_name = "FILE", help_heading = "Pins")]
         #[arg(conflicts_with_all = ["explain", "pin", "unpin", "pins"])]
         stack_file: Option<PathBuf>,
+        /// File with variables for the stack file, as for `deploy`
+        #[arg(long, value_name = "FILE", requires = "stack_file", help_heading = "Pins")]
+        env_file: Vec<PathBuf>,
         /// Let the check pass despite this finding, unless it is a missing signature; can be repeated
         #[arg(long, value_name = "CODE", value_delimiter = ',', value_parser = allowable, conflicts_with = "explain", help_heading = "Pins")]
         allow: Vec<Code>,

@@ -151,8 +151,8 @@ async fn verb(cli: &CliContext, verb: Verb) -> Result<Exit, Failure> {
         Verb::Pins { group: Some(group), write: Some(file), json, .. } => {
             Box::pin(change::stack_file::write(cli, &group, &file, json)).await
         }
-        Verb::Check { group: Some(group), stack_file: Some(file), allow, json, .. } => {
-            Box::pin(change::stack_file::check(cli, &group, &file, &allow, json)).await
+        Verb::Check { group: Some(group), stack_file: Some(file), env_file, allow, json, .. } => {
+            Box::pin(change::stack_file::check(cli, &group, &file, &env_file, &allow, json)).await
         }
         Verb::Pins { group: Some(group), permanent: true, json, .. } => show_pins::permanent(cli, &group, json).await,
         Verb::Pins { group, json, .. } => show_pins::run(cli, group.as_deref(), json).await,

@@ -1,7 +1,7 @@
 //! `pinnace pins --write` and `pinnace check --stack-file`: a stack's file beside its pins.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use pinnace_core::finding::Code;
 use pinnace_core::history::RolledBack;
@@ -18,6 +18,7 @@ use pinnace_core::text::sanitize::clean;
 use pinnace_core::text::saved_text::decode_exactly;
 use pinnace_core::world::World;
 use pinnace_core::world::selector::{self, NameMatchError};
+use pinnace_engine::docker::StackInput;
 use pinnace_engine::shared_files::rewrite;
 use pinnace_engine::text_files::{FileKind, is_standard_stream, name_of, read_file, read_text};
 
@@ -111,7 +112,16 @@ pub async fn write(cli: &CliContext, name: &str, file: &Path, json: bool) -> Res
 }
 
 /// Checks the images of a stack file before its deploy; an error is exit code 1.
-pub async fn check(cli: &CliContext, name: &str, file: &Path, allow: &[Code], json: bool) -> Result<Exit, Failure> {
+pub async fn check(
+    cli: &CliContext,
+    name: &str,
+    file: &Path,
+    env_files: &[PathBuf],
+    allow: &[Code],
+    json: bool,
+) -> Result<Exit, Failure> {
+    let variables =
+        StackInput::variables(env_files, &variables()).map_err(|why| usage(why, "correct it, and check again"))?;
     let session = Session::open(cli)?;
     let mut world = session.world().await?;
     if let Some(mistake) = &session.config.settings.locked_by {
@@ -129,7 +139,7 @@ pub async fn check(cli: &CliContext, name: &str, file: &Path, allow: &[Code], js
         _ => stack(&world, name)?,
     };
     let text = read_text(file, FileKind::StackFile).map_err(|why| unusable(file, why))?;
-    let mut images = check::stack_file::images(&group.name, &text, &variables()).map_err(|why| unusable(file, why))?;
+    let mut images = check::stack_file::images(&group.name, &text, &variables).map_err(|why| unusable(file, why))?;
     images.retain(|one| {
         scope == Scope::Group
             || world.members(&group).any(|service| service.name == one.service && scope.holds(service))

@@ -580,8 +580,18 @@ codes! {
         "the engine does not change the mode of a service";
         "Follow the hint; mostly, the new thing needs a new name.";
         "observed on Docker Engine 28.5";
-    UnsetVariable = "unset-variable", "warning":
-        "The stack file uses a variable that is not set, which would empty a value of the running service, or a part of it.";
+    PortUnprobed = "port-unprobed", "warning":
+        "A published port led to the port that the probe asks, and gets another target. The probe would pass although clients reach nothing.";
+        "its published port 8080:8000 no longer leads to port 80, which its probe asks";
+        "Correct the port, or let the probe ask the new target.";
+        "Docker Engine 28.5, measured through the routing mesh";
+    NameShared = "name-shared", "info":
+        "A service joins a network in which one of another stack answers to the same name, and a client uses that name. Docker then resolves it to either.";
+        "shop_db answers to the same name in a shared network, so shop_api may reach either";
+        "Let the clients use whole names, such as `shop_db`, or keep the services out of the shared network.";
+        "moby issues 40129 and 41532";
+    UnsetVariable = "unset-variable", "warning if it empties a value of the running service, else info":
+        "The stack file uses a variable that is not set, or is empty, so that a value or a part of it is missing.";
         "DB_PASSWORD is not set, and would be missing from its environment DB_URL";
         "Set it, or name its file with `--env-file`. Write `${NAME:-}` if it may be empty.";
         "observed with `docker stack deploy` 28";
@@ -606,7 +616,7 @@ codes! {
         "If the content is new, deploy with `--rotate`.";
         "observed with `docker stack deploy` 28";
     Rotation = "rotation", "info":
-        "How a deploy tells whether a secret needs a new version, and which old configs it may remove.";
+        "How a deploy tells whether a secret needs a new version, which old configs it may remove, and which other services keep an old version.";
         "a secret cannot be read, so its content is sent to shop_db_pw, and gets a new version if the engine refuses it";
         "Nothing to do.";
         "the engine never changes the content of a secret or a config";

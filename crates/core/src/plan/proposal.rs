@@ -116,19 +116,23 @@ impl ProposedService {
     }
 }
 
-/// A value of the running service that an unset variable would empty, wholly or in part.
+/// A value that is empty for want of a variable, wholly or in part.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct EmptiedValue {
     pub variable: String,
     /// In words: `environment DB_URL`.
     pub part: String,
     pub gap: VariableGap,
+    /// Set if the running service has what would be missing.
+    pub is_live: bool,
 }
 
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub enum VariableGap {
     #[default]
     Unset,
+    /// As a CI system sets one for a secret that it does not have.
+    Empty,
     /// This `.env` has it, and was not read.
     Unread(String),
     /// Its value in this file uses another variable, which is not set.

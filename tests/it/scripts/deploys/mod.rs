@@ -12,6 +12,7 @@ mod periodic;
 mod releases;
 mod retries;
 mod rotation;
+mod side_effects;
 mod sites;
 mod start_first;
 mod traps;

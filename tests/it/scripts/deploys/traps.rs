@@ -25,6 +25,34 @@ async fn an_unset_variable_does_not_empty_a_value_unasked() {
 
 #[tokio::test(start_paused = true)]
 #[ignore = "needs docker"]
+async fn an_empty_variable_stops_a_deploy_only_if_it_empties_a_live_value() {
+    let operator = swarm(&[], "").at("node-1");
+    let env_file = operator.home().join("prod.env");
+    let with_file = ["--env-file", env_file.to_str().unwrap()];
+    std::fs::write(&env_file, "SHOP_PASSWORD=one").unwrap();
+    deploy(&operator, &json!({ "api": server("1", &["PW=$SHOP_PASSWORD"]) }), &with_file).await.exit(0);
+    for (variables, values, exit, told) in [
+        ("SHOP_PASSWORD=", &["PW=$SHOP_PASSWORD"][..], 3, "SHOP_PASSWORD is empty"),
+        ("SHOP_PASSWORD=", &["PW=${SHOP_PASSWORD:-}"], 7, ""),
+        ("", &["PW=one", "KEY=$SHOP_KEY"], 7, "SHOP_KEY is not set"),
+        ("SHOP_KEY=", &["PW=one", "KEY=$SHOP_KEY"], 7, "SHOP_KEY is empty"),
+        ("SHOP_KEY=ab$cdefgh", &["PW=one", "KEY=$SHOP_KEY"], 7, "SHOP_KEY uses a variable"),
+    ] {
+        std::fs::write(&env_file, variables).unwrap();
+        let options = [&with_file[..], &["--dry-run", "--exit-code"]].concat();
+        let said = deploy(&operator, &json!({ "api": server("1", values) }), &options).await.exit(exit);
+        assert!(said.has(told) && said.has("would be missing") != told.is_empty() && !said.has("cdefgh"), "{said:?}");
+    }
+
+    std::fs::write(&env_file, "SHOP_TAG=2").unwrap();
+    let file = stack_file(operator.home(), &json!({ "api": server("${SHOP_TAG}", &[]) }));
+    let check = ["check", "shop", "-f", file.to_str().unwrap()];
+    run(&operator, &check).await.exit(2);
+    run(&operator, &[&check[..], &with_file].concat()).await.exit(0);
+}
+
+#[tokio::test(start_paused = true)]
+#[ignore = "needs docker"]
 async fn an_unchanged_line_keeps_its_digest_when_the_registry_fails() {
     let (swarm, _) = deployed(&shop()).await;
     let before = specs(&swarm).await;

@@ -317,6 +317,8 @@ fn no_finding_is_left_out() {
         Code::ReplicasReset,
         Code::MayNotHelp,
         Code::UnsetVariable,
+        Code::PortUnprobed,
+        Code::NameShared,
         Code::NotResolved,
         Code::LeftOut,
         Code::WorkloadUnknown,

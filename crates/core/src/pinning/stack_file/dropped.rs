@@ -44,7 +44,7 @@ struct OfService {
     image_mistake: Option<String>,
 }
 
-/// A value with a variable that is not set, and has no default.
+/// A value with a variable that is not set or empty, and has no default for that.
 #[derive(Clone, derive_more::Debug)]
 pub struct UnsetUse {
     pub variable: String,
@@ -106,8 +106,20 @@ impl DroppedParts {
         self.0.get(service).into_iter().flat_map(|own| &own.depends_on)
     }
 
-    pub fn unset(&self, service: &str) -> impl Iterator<Item = &UnsetUse> {
-        self.0.get(service).into_iter().flat_map(|own| own.unset.values().flatten())
+    /// A default after `:-` makes up for both; one after `-` only for a variable that is not set.
+    fn unset<'a>(text: &'a str, variables: &Variables) -> BTreeSet<&'a str> {
+        let is_missing = |name: &str, rule: &str| match variables.get(name) {
+            None => rule.is_empty(),
+            Some(value) => value.is_empty() && !rule.starts_with(':') && rule != "-",
+        };
+        let missing = |part| match part {
+            Part::Variable(name, rule) if is_missing(name, rule) => Some(name),
+            _ => None,
+        };
+        match parts(text) {
+            Ok(parts) => parts.into_iter().filter_map(missing).collect(),
+            Err(_) => names(text).filter(|name| is_missing(name, "")).collect(),
+        }
     }
 
     pub fn image_mistake(&self) -> Option<&str> {
@@ -120,7 +132,7 @@ impl UnsetUse {
     pub fn was_empty_in(&self, value: &str) -> bool {
         let Ok(mut parts) = parts(&self.text) else { return false };
         parts.retain(|part| *part != Part::Text(""));
-        let is_it = |part: &Part<'_>| *part == Part::Variable(&self.variable, "");
+        let is_it = |part: &Part<'_>| matches!(part, Part::Variable(name, _) if *name == self.variable);
         let pattern = |own: &str| {
             let pieces = parts.iter().map(|part| match part {
                 Part::Text(text) => regex::escape(text),
@@ -186,7 +198,7 @@ mod tests {
             let text = format!(
                 "x: &x {{user: $U}}\nvolumes: {{data: {{name: '${{ENV}}_data'}}}}\nservices: {{api: {{{service}}}}}"
             );
-            parts.add("f", &text, &[("SET".into(), "1".into())].into()).unwrap();
+            parts.add("f", &text, &[("SET".into(), "1".into()), ("E".into(), String::new())].into()).unwrap();
         }
         parts
     }
@@ -195,6 +207,10 @@ mod tests {
     fn unset_variables_are_found_in_the_value_that_counts() {
         for (files, expected) in [
             (&["environment: {A: 'x${PW}y$SET', B: '${PW:-}', C: $$PW, D: ''}"][..], "environment A PW"),
+            (
+                &["environment: {A: $E, B: '${E:-}', C: '${E-}', D: '${E-x}', F: '${E:-x}'}"],
+                "environment A E, environment D E",
+            ),
             (&["environment: [A=$PW, PASSED, SET]"], "environment A PW, environment PASSED PASSED"),
             (&["environment: {PASSED: }, labels: [plain]"], "environment PASSED PASSED"),
             (&["environment: {A: $PW, B: $PW}", "environment: [A=1]"], "environment B PW"),

@@ -8,7 +8,7 @@ const LONGEST: usize = 128 << 10;
 const DEEPEST: usize = 16;
 
 /// Adds the variables of a file to those of earlier files. `shell` has the environment, which wins. Returns the variables in whose
-/// values another one was not set: that may have been a part of a password.
+/// values another one was not set, or empty in the environment: that may have been a part of a password.
 ///
 /// # Errors
 /// What is wrong, with its line and without a value.
@@ -51,7 +51,8 @@ fn entry<'a>(
     let rest = rest.trim_start_matches(blanks);
     let mut look_up = |used: &str, has_rule: bool| {
         let value = shell.get(used).or_else(|| variables.get(used)).cloned();
-        incomplete.extend((value.is_none() && !has_rule && !shell.contains_key(name)).then(|| name.to_owned()));
+        let is_missing = value.is_none() || shell.get(used).is_some_and(String::is_empty);
+        incomplete.extend((is_missing && !has_rule && !shell.contains_key(name)).then(|| name.to_owned()));
         value
     };
     let (value, rest) = match rest.chars().next() {

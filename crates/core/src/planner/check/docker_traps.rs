@@ -2,37 +2,43 @@
 
 use super::Checked;
 use crate::finding::{Code, Finding, Severity};
-use crate::plan::{EmptiedValue, FailedLookup, ProposedService, VariableGap};
-use crate::planner::{Draft, Inputs, about};
+use crate::plan::{EmptiedValue, FailedLookup, ProposedService, ServiceFate, VariableGap};
+use crate::planner::{Draft, Inputs, NAMED, about};
 use crate::reference::ImageRef;
-use crate::text::{clean, quoted};
+use crate::text::{clean, grouped_as_met, join_names, quoted};
 
 pub(super) fn check(input: &Inputs<'_>, draft: &Draft<'_>) -> Checked {
     let mut checked = Checked::default();
     for proposed in draft.proposed(input) {
         checked.findings.extend(unresolved(input, proposed));
-        for EmptiedValue { variable, part, gap } in &proposed.emptied {
-            let (what, hint) = match gap {
-                VariableGap::Unset => (
-                    "is not set",
-                    format!("set it, or name its file with `--env-file`; write `${{{variable}:-}}` if it may be empty"),
-                ),
-                VariableGap::Unread(file) => (
-                    "is not set",
-                    format!("{file} has it, but Docker does not read that: add `--env-file {}`", quoted(file)),
-                ),
-                VariableGap::Incomplete(file) => (
-                    "uses a variable that is not set",
-                    format!("correct it in {file}; single quotes keep a `$` as it is"),
-                ),
-            };
-            let message = clean(&format!("{variable} {what}, and would be missing from its {part}"));
-            checked
-                .findings
-                .push(about(&proposed.after, Severity::Warning, Code::UnsetVariable, message).hint(clean(&hint)));
+        let is_told = |value: &&EmptiedValue| value.is_live || proposed.fate != ServiceFate::Unchanged;
+        let values = proposed.emptied.iter().filter(is_told);
+        for ((variable, gap, is_live), parts) in
+            grouped_as_met(values.map(|value| ((&value.variable, &value.gap, value.is_live), &value.part)))
+        {
+            let (what, hint) = describe(variable, gap);
+            let message =
+                clean(&format!("{variable} {what}, and would be missing from its {}", join_names(&parts, NAMED)));
+            let severity = if is_live { Severity::Warning } else { Severity::Info };
+            checked.findings.push(about(&proposed.after, severity, Code::UnsetVariable, message).hint(clean(&hint)));
         }
     }
     checked
+}
+
+fn describe(variable: &str, gap: &VariableGap) -> (&'static str, String) {
+    let allow = format!("write `${{{variable}:-}}` if it may be empty");
+    match gap {
+        VariableGap::Unset => ("is not set", format!("set it, or name its file with `--env-file`; {allow}")),
+        VariableGap::Empty => ("is empty", format!("check the name of its secret in the pipeline; {allow}")),
+        VariableGap::Unread(file) => {
+            ("is not set", format!("{file} has it, but Docker does not read that: add `--env-file {}`", quoted(file)))
+        }
+        VariableGap::Incomplete(file) => (
+            "uses a variable that is not set or empty",
+            format!("correct it in {file}; single quotes keep a `$` as it is"),
+        ),
+    }
 }
 
 fn unresolved(input: &Inputs<'_>, proposed: &ProposedService) -> Option<Finding> {

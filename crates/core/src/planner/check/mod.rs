@@ -17,6 +17,7 @@ pub(super) mod nodes;
 pub(crate) mod old_passwords;
 pub(crate) mod other_causes;
 pub(super) mod other_changes;
+mod other_stacks;
 mod pin_text;
 pub mod planned_update;
 pub(super) mod ports;
@@ -64,12 +65,13 @@ pub(super) struct Checked {
     pub concurrent: Vec<ChangeId>,
 }
 
-pub(super) const CHECKS: [fn(&Inputs<'_>, &Draft<'_>) -> Checked; 9] = [
+pub(super) const CHECKS: [fn(&Inputs<'_>, &Draft<'_>) -> Checked; 10] = [
     decisions::check,
     docker_traps::check,
     file_images::check,
     nodes::check,
     other_changes::check,
+    other_stacks::check,
     ports::check,
     stakes::check,
     step_checks::check,

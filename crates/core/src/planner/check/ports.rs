@@ -1,11 +1,12 @@
-//! The ports that a deploy moves between services. A port of the routing mesh belongs to one service only.
+//! The ports that a deploy moves between services, or leads elsewhere. A port of the routing mesh belongs to one service only.
 
 use std::collections::BTreeMap;
 
 use crate::finding::{Code, Finding, Severity};
 use crate::planner::check::Checked;
-use crate::planner::{Draft, Inputs};
-use crate::swarm::{Port, PortClaims, PublishMode, Service, member_of};
+use crate::planner::{Draft, Inputs, about};
+use crate::swarm::safety_labels::PROBE_LABEL;
+use crate::swarm::{Port, PortClaims, Probe, PublishMode, PublishedPort, Service, member_of};
 use crate::text::sanitize::clean;
 
 fn excludes(claims: &PortClaims, port: &Port, mode: PublishMode) -> bool {
@@ -26,6 +27,7 @@ pub(super) fn check(input: &Inputs<'_>, draft: &Draft<'_>) -> Checked {
         }
     }
     for after in results() {
+        checked.findings.extend(input.world.services.get(&after.id).and_then(|before| unprobed(before, after)));
         let own = input.world.services.get(&after.id).map(Service::port_claims).unwrap_or_default();
         for (port, mode) in after.port_claims().into_iter().filter(|(port, mode)| own.get(port) != Some(mode)) {
             let holder = holders[&port].iter().find(|(other, held)| other.name != after.name && held.excludes(mode));
@@ -46,4 +48,20 @@ pub(super) fn check(input: &Inputs<'_>, draft: &Draft<'_>) -> Checked {
         }
     }
     checked
+}
+
+/// Warns of a published port that led to the probed one, and gets another target.
+fn unprobed(before: &Service, after: &Service) -> Option<Finding> {
+    let probe = Probe::of_label(after)?;
+    let probed = Probe::of_label(before).map_or(probe.port, |earlier| earlier.port);
+    let port = after.names.ports.iter().find(|port| {
+        let led_there = |old: &PublishedPort| old.published == port.published && old.leads_to_tcp(probed);
+        port.protocol == "tcp"
+            && port.target != probed
+            && port.target != probe.port
+            && before.names.ports.iter().any(led_there)
+    })?;
+    let message = format!("its published port {port:#} no longer leads to port {}, which its probe asks", probe.port);
+    let hint = format!("correct its `ports`, or let `{PROBE_LABEL}` ask port {}", port.target);
+    Some(about(after, Severity::Warning, Code::PortUnprobed, message).hint(hint))
 }

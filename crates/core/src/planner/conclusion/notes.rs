@@ -77,6 +77,9 @@ fn note_effects(input: &Inputs<'_>, draft: &Draft<'_>, step: &mut Step, others_f
     if let Err(why) = pull(input, step, service) {
         step.note(Note::NotPulledFirst(why.to_string()));
     }
+    if step.probe().is_some() && image.health_check == Some(false) && step.effect.restarts > 0 {
+        step.note(Note::RequestsBeforeProbe);
+    }
     // In a pipeline it would come with every release.
     if !is_rollback && step.canary().is_none() && !image.keeps_image() && !input.deploys_file() {
         step.add_notes(unchecked_risk(draft.subject(service), step.effect.restarts, image.health_check));

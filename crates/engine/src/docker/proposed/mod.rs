@@ -86,15 +86,15 @@ impl Docker {
             as_stored(&mut spec, &self.api().await?);
             self.resolve_ids(&mut spec).await?;
             let member = name.get(command.stack.len() + 1..).unwrap_or_default();
-            let mut emptied = Vec::new();
+
             if let Some(now) = &now {
                 corrections::keep_unchanged(&mut spec, now, command.resolve_image != "never");
             }
             let (is_local, rebuilt) = Box::pin(self.follow_local_build(&mut spec, now.as_ref())).await?;
             if let Some(now) = &now {
                 self.force_if_needed(&mut spec, now).await?;
-                emptied = command.input.emptied(member, &now.spec, &spec);
             }
+            let emptied = command.input.emptied(member, now.as_ref().map_or(&Value::Null, |now| &now.spec), &spec);
             proposal.refusals.extend(refusals::of_service(&spec, has_ingress).map(|refusal| (name.clone(), refusal)));
             let image =
                 posted.pointer(IMAGE).and_then(Value::as_str).filter(|image| digest_of(image).is_none() && !is_local);

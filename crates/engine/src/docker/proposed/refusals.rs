@@ -45,16 +45,20 @@ pub(super) fn of_service(spec: &Value, has_ingress: bool) -> Option<Problem> {
     })
 }
 
+pub(super) fn size_limit(resource: Resource) -> Option<usize> {
+    match resource {
+        Resource::Network => None,
+        Resource::Secret => Some(511_999),
+        Resource::Config => Some(1_023_999),
+    }
+}
+
 /// For a secret or config that does not exist yet.
 pub(super) fn of_resource(resource: Resource, spec: &Value) -> Option<Problem> {
-    let limit = match resource {
-        Resource::Network => return None,
-        Resource::Secret => 512_000,
-        Resource::Config => 1_024_000,
-    };
+    let limit = size_limit(resource)?;
     let size = spec["Data"].as_str().unwrap_or_default().trim_end_matches('=').len() * 3 / 4;
-    if !(1..limit).contains(&size) && !spec["Driver"].is_object() {
-        let why = format!("a {} must have 1 to {} bytes, and this one has {size}", resource.word(), limit - 1);
+    if !(1..=limit).contains(&size) && !spec["Driver"].is_object() {
+        let why = format!("a {} must have 1 to {limit} bytes, and this one has {size}", resource.word());
         return Some(Problem::new(why, "check its `file`"));
     }
     of_name(spec, 64, "-_.")

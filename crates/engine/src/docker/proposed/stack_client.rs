@@ -12,8 +12,8 @@ use std::sync::{Arc, Mutex};
 
 use bytes::Bytes;
 use http::{Method, Request, Response, StatusCode};
-use http_body_util::Full;
-use hyper::body::Incoming;
+use http_body_util::{BodyExt as _, Full};
+use hyper::body::{Body as _, Incoming};
 use hyper_util::rt::TokioIo;
 use pinnace_core::plan::{FailedLookup, Resource};
 use pinnace_core::reference::ImageRef;
@@ -22,6 +22,7 @@ use pinnace_core::text::sanitize::clean;
 use serde_json::{Value, json};
 use tokio::net::UnixListener;
 
+use super::refusals;
 use crate::credentials::Redacted;
 use crate::docker::client::{Docker, LOOKUP, READ, build};
 use crate::docker::error::{DockerError, without_values};
@@ -201,13 +202,25 @@ impl Docker {
         request: Request<Incoming>,
         writes: &Mutex<StackWrites>,
     ) -> Result<Response<Full<Bytes>>, DockerError> {
-        let (head, body) = request.into_parts();
+        let (head, mut body) = request.into_parts();
         let path: Vec<&str> = head.uri.path().split('/').skip(1).skip_while(|part| part.starts_with("v1.")).collect();
         let login = head.headers.get("x-registry-auth").and_then(|login| login.to_str().ok());
         let resource = [Resource::Network, Resource::Secret, Resource::Config]
             .into_iter()
             .find(|kind| path.first().and_then(|first| first.strip_suffix('s')) == Some(kind.word()));
 
+        if body.size_hint().lower() > LARGEST as u64 {
+            // Docker reads the answer only once it has sent all, and then names what it could not write.
+            while let Some(Ok(_)) = body.frame().await {}
+            let limit = resource
+                .and_then(refusals::size_limit)
+                .map(|limit| format!(", which takes {limit} bytes"))
+                .unwrap_or_default();
+            return Ok(reply(
+                StatusCode::BAD_REQUEST,
+                &json!({ "message": format!("it is too large for the swarm{limit}") }),
+            ));
+        }
         if head.method != Method::GET && head.method != Method::HEAD {
             let spec: Value =
                 serde_json::from_slice(&read_body(WHAT, "docker", body, LARGEST).await?).unwrap_or_default();

@@ -48,6 +48,8 @@ impl StackInput {
         let mut known = from_files.clone();
         known.retain(|name, _| !input.gaps.contains_key(name));
         known.extend(shell.clone());
+        let empty = known.iter().filter(|(_, value)| value.is_empty());
+        input.gaps.extend(empty.map(|(name, _)| (name.clone(), VariableGap::Empty)));
         for file in files {
             let name = name_of(file);
             let bytes = read_file(file, FileKind::StackFile).map_err(|why| format!("{name}: {why}"))?;
@@ -62,6 +64,19 @@ impl StackInput {
         }
         input.mistake = input.mistake.take().or_else(|| input.dropped.image_mistake().map(str::to_owned));
         Ok(input)
+    }
+
+    /// Returns the variables that a stack file would get: those of the `shell`, and then those of the files.
+    ///
+    /// # Errors
+    /// Like [`Self::read`].
+    pub fn variables(env_files: &[PathBuf], shell: &Variables) -> Result<Variables, String> {
+        let mut all = Variables::new();
+        for file in env_files {
+            read_variables(file, shell, &mut all).map_err(|why| format!("{}: {why}", name_of(file)))?;
+        }
+        all.extend(shell.clone());
+        Ok(all)
     }
 
     /// Says why the image of a service is not what its line seems to say.
@@ -100,9 +115,9 @@ impl StackInput {
         Ok(())
     }
 
-    /// Lists the values of a service that change for want of a variable.
+    /// Lists the values of a service that lack a variable. `now` is null for a new service.
     pub(super) fn emptied(&self, member: &str, now: &Value, proposed: &Value) -> Vec<EmptiedValue> {
-        let is_lost = |unset: &&UnsetUse| {
+        let is_lost = |unset: &UnsetUse| {
             let [had, gets] = [now, proposed].map(|spec| values(spec, unset));
             let was_empty = had.iter().any(|value| unset.was_empty_in(value)) || unset.was_empty_in(&had.join(" "));
             had.iter().any(|value| !value.is_empty() && !gets.contains(value)) && !was_empty
@@ -111,8 +126,9 @@ impl StackInput {
             variable: unset.variable.clone(),
             part: format!("{} {}", unset.key, unset.name).trim_end().to_owned(),
             gap: self.gaps.get(&unset.variable).cloned().unwrap_or_default(),
+            is_live: is_lost(unset),
         };
-        self.dropped.unset(member).filter(is_lost).map(describe).collect()
+        self.dropped.unset(member).map(describe).collect()
     }
 }
 

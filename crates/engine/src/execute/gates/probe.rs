@@ -9,6 +9,7 @@ use pinnace_core::rollout::{ServiceObservation, Verdict};
 use pinnace_core::swarm::{Probe, ProbeAnswer};
 use pinnace_core::text::hint::Hint;
 use pinnace_core::text::problem::Problem;
+use pinnace_core::timeline::limits::SLACK;
 
 use super::{Gate, Ruled, Ruling, Sight};
 use crate::docker::Job;
@@ -20,13 +21,16 @@ use crate::execute::run::ChangeRun;
 const FAILING: Duration = Duration::from_secs(1);
 const HELD: Duration = Duration::from_secs(10);
 
+const EXPOSED: &str =
+    "a new task fails its probe and already gets its share of the requests; a health check would keep them from it";
+
 /// The most old tasks that are asked for comparison.
 const CONTROLS: usize = 2;
 
 pub(super) struct ProbeGate {
     probe: Probe,
     last: Round,
-    /// What the operator was last told to be undecided.
+    /// What the operator was last told of.
     told: Option<GateWait>,
 }
 
@@ -78,7 +82,13 @@ impl Gate for ProbeGate {
                 let hint = Hint::logs(&run.name_of(watch.turn.at)) + " shows the task's output";
                 return Ok(Ruling::Fail(Problem::new(wait.to_string(), hint)));
             }
-            GateWait::Probe { is_undecided: false, .. } => return Ok(Ruling::Wait(wait)),
+            GateWait::Probe { is_undecided: false, .. } => {
+                let is_exposed = watch.turn.step.image().is_some_and(|image| image.health_check == Some(false));
+                if is_exposed && failing_for >= SLACK && self.told.replace(wait.clone()).is_none() {
+                    watch.note(run, EXPOSED.to_owned());
+                }
+                return Ok(Ruling::Wait(wait));
+            }
             GateWait::Probe { probe, answer, .. } => {
                 format!("probe {probe} is inconclusive: the old tasks fail it too ({answer})")
             }

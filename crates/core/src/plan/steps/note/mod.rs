@@ -140,6 +140,11 @@ pub(crate) enum Note {
     ReleaseAge(u64, Duration),
     HeadStart,
     LedLast,
+    RequestsBeforeProbe,
+    /// With the other services that are in it.
+    LeavesNetwork(String, Vec<String>),
+    /// With the variable that has it.
+    InitialPassword(String),
 
     // What happens if it fails.
     NoHealthCheck {
@@ -338,6 +343,9 @@ impl Note {
             Self::Outage
             | Self::AllAtOnce(AllAtOnceCost::Outage)
             | Self::NoHealthCheck { .. }
+            | Self::RequestsBeforeProbe
+            | Self::LeavesNetwork(..)
+            | Self::InitialPassword(_)
             | Self::StopFirstRollback
             | Self::RollsBackTo { reruns_job: true, .. }
             | Self::RollsBackTo { doubt: Some(TargetDoubt::Failed), .. }

@@ -88,6 +88,10 @@ impl Note {
             Self::ReleaseAge(number, ago) => format!("release {number} was stored {} ago", age(*ago)),
             Self::HeadStart => "it has no health check, and a job behind it is not retried: unless `--settle` is given, it gets the stuck time to start".into(),
             Self::LedLast => "it led last, so it starts first".into(),
+            Self::RequestsBeforeProbe => "a new task gets requests as soon as it runs, whatever its probe says; a health check prevents that".into(),
+            Self::LeavesNetwork(network, others) if others.is_empty() => format!("it leaves the network {network}"),
+            Self::LeavesNetwork(network, others) => format!("it leaves the network {network}, which it shares with {}", join_names(others, NAMED)),
+            Self::InitialPassword(variable) => format!("{variable} counts only for an empty volume: the database keeps its password until you change it there"),
 
             Self::NoHealthCheck { is_certain, lost, restarts } => {
                 let known = if *is_certain { "" } else { " known" };

@@ -4,6 +4,7 @@ mod jobs;
 mod logins;
 mod release;
 mod resources;
+mod side_effects;
 mod sites;
 mod tasks;
 mod unchanged;
@@ -224,6 +225,7 @@ fn push_rewrite(
         && has_own_trouble(world, service)
         && !unchanged::is_on_trial(input, service);
     step.expects.has_served = workload == Workload::Server && jobs::has_served(input, service, after);
+    step.add_notes(side_effects::notes(input, draft, service, after, rewrite));
     draft.steps.push(step);
     if let Some(image) = &proposed.rebuilt {
         rebuilt::mark_last_step(input, draft, image);

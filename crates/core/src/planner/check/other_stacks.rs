@@ -1,0 +1,94 @@
+//! What a deploy means for the services of other stacks.
+
+use std::collections::BTreeSet;
+
+use super::Checked;
+use crate::finding::{Code, Finding, Severity};
+use crate::plan::{ObjectStep, Proposal, Resource, Rotation, ServiceFate};
+use crate::planner::{Draft, Inputs, NAMED, about};
+use crate::swarm::{GroupKey, Service};
+use crate::text::{clean, join_names};
+
+pub(super) fn check(input: &Inputs<'_>, draft: &Draft<'_>) -> Checked {
+    let mut checked = Checked::default();
+    let Some(proposal) = input.proposal.filter(|_| input.deploys_file()) else { return checked };
+    checked.findings.extend(old_versions(input, proposal));
+    for proposed in draft.proposed(input) {
+        let before = match &proposed.fate {
+            ServiceFate::Created(_) => None,
+            ServiceFate::Changed { before, .. } => Some(&**before),
+            ServiceFate::Unchanged => continue,
+        };
+        checked.findings.extend(shared_name(input, draft, &proposed.after, before));
+    }
+    checked
+}
+
+fn is_foreign(input: &Inputs<'_>, service: &Service) -> bool {
+    GroupKey::of(service) != *input.group
+}
+
+fn base_of(name: &str) -> &str {
+    Rotation::split_name(name).map_or(name, |(base, _)| base)
+}
+
+/// Names the services that keep an earlier version of a secret or config which gets a new one, or may in a dry run.
+fn old_versions(input: &Inputs<'_>, proposal: &Proposal) -> Vec<Finding> {
+    let mut rotated = Vec::new();
+    for (name, step) in &proposal.resources {
+        if let (ObjectStep::Create { resource }, Some((base, _))) = (step, Rotation::split_name(name)) {
+            rotated.push((*resource, base, "gets"));
+        }
+    }
+    let undecided = proposal.rotation.compared.iter().filter(|name| proposal.kept_secrets.contains(name));
+    rotated.extend(undecided.map(|name| (Resource::Secret, base_of(name), "may get")));
+
+    let mut found = Vec::new();
+    for (resource, base, verb) in rotated {
+        let uses_it = |service: &&Service| {
+            let names = if resource == Resource::Secret { &service.names.secrets } else { &service.names.configs };
+            is_foreign(input, service) && names.iter().any(|name| base_of(name) == base)
+        };
+        let users: BTreeSet<&str> =
+            input.world.services.values().filter(uses_it).map(|service| service.name.as_str()).collect();
+        if !users.is_empty() {
+            let users = join_names(&Vec::from_iter(users), NAMED);
+            let message =
+                format!("the {} {base} {verb} a new version, and the old one stays in {users}", resource.word());
+            let hint = "give those services the new version's name, and deploy them too";
+            found.push(input.finding(Severity::Info, Code::Rotation, clean(&message)).hint(hint));
+        }
+    }
+    found
+}
+
+/// Finds a name that a client uses, and to which both a service of another stack and this one answer from now on.
+fn shared_name(input: &Inputs<'_>, draft: &Draft<'_>, after: &Service, before: Option<&Service>) -> Option<Finding> {
+    let world = input.world;
+    let meet = |one: &Service, other: &Service| {
+        one.names.networks.iter().any(|id| other.names.networks.iter().any(|own| own == id))
+    };
+    let (mut rivals, mut clients) = (BTreeSet::new(), BTreeSet::new());
+    for name in after.names.aliases.iter() {
+        let own =
+            draft.proposed(input).map(|proposed| &proposed.after).filter(|client| client.names.hosts.contains(name));
+        for client in world.naming(name).filter(|client| is_foreign(input, client)).chain(own) {
+            let had_name = before.is_some_and(|before| before.names.aliases.contains(name) && meet(before, client));
+            let is_rival = |other: &&Service| is_foreign(input, other) && other.id != client.id;
+            if client.name != after.name && !had_name && meet(after, client) {
+                for rival in world.answering(client, name).filter(is_rival) {
+                    rivals.insert(rival.name.as_str());
+                    clients.insert(client.name.as_str());
+                }
+            }
+        }
+    }
+    let verb = if rivals.len() == 1 { "answers" } else { "answer" };
+    let whole = *rivals.first()?;
+    let [rivals, clients] = [rivals, clients].map(|names| join_names(&Vec::from_iter(names), NAMED));
+    let message = format!("{rivals} {verb} to the same name in a shared network, so {clients} may reach either");
+    Some(
+        about(after, Severity::Info, Code::NameShared, clean(&message))
+            .hint(clean(&format!("use whole names, such as {whole}"))),
+    )
+}
