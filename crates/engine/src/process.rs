@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
 
 use pinnace_core::swarm::id::ChangeId;
+use pinnace_core::text::sanitize::clean;
 use sha2::{Digest as _, Sha256};
 use uuid::Uuid;
 
@@ -115,9 +116,29 @@ fn boot_id() -> String {
     format!("{}/{}", boot.trim(), space.trim_start_matches("pid:"))
 }
 
-/// Names the user, the user behind `sudo`, the SSH connection's origin, and the host.
+/// CI systems, each with its variables for the person who started a job and for the commit.
+const PIPELINES: [(&str, &[&str], &str); 2] = [
+    ("GitHub", &["GITHUB_TRIGGERING_ACTOR", "GITHUB_ACTOR"], "GITHUB_SHA"),
+    ("GitLab", &["GITLAB_USER_LOGIN"], "CI_COMMIT_SHA"),
+];
+/// The most characters of a name that a pipeline gives.
+const LONGEST_NAME: usize = 64;
+
+/// Names who started the job of a pipeline, and its commit.
+fn pipeline_user(var: impl Fn(&str) -> Option<String>) -> Option<String> {
+    PIPELINES.into_iter().find_map(|(system, users, commit)| {
+        let user: String = users.iter().find_map(|name| var(name))?.chars().take(LONGEST_NAME).collect();
+        let commit = var(commit).map(|commit| format!(", commit {commit:.7}")).unwrap_or_default();
+        Some(clean(&format!("{user} ({system}{commit})")))
+    })
+}
+
+/// Names the user of a pipeline; else the user, the user behind `sudo` and the SSH connection's origin. The host follows.
 fn operator() -> String {
     let var = |name: &str| std::env::var(name).ok().filter(|value| !value.is_empty());
+    if let Some(user) = pipeline_user(var) {
+        return format!("{user} on {}", host());
+    }
     let uid = rustix::process::getuid().as_raw();
     let users = std::fs::read_to_string("/etc/passwd").unwrap_or_default();
     let mut text = user(&users, uid).or_else(|| var("USER")).unwrap_or_else(|| uid.to_string());
@@ -160,6 +181,21 @@ fn inherited(processes: &Path, name: &str) -> Option<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_pipeline_names_its_user_and_commit() {
+        for (variables, expected) in [
+            ("GITHUB_ACTOR=octocat GITHUB_SHA=3f2a9c1e77", Some("octocat (GitHub, commit 3f2a9c1)")),
+            ("GITHUB_ACTOR=octocat GITHUB_TRIGGERING_ACTOR=ops", Some("ops (GitHub)")),
+            ("GITLAB_USER_LOGIN=ops CI_COMMIT_SHA=3f2a9c1e77", Some("ops (GitLab, commit 3f2a9c1)")),
+            ("CI_COMMIT_SHA=3f2a9c1e77", None),
+        ] {
+            let var = |name: &str| {
+                variables.split(' ').find_map(|entry| Some(entry.strip_prefix(name)?.strip_prefix('=')?.to_owned()))
+            };
+            assert_eq!(pipeline_user(var).as_deref(), expected);
+        }
+    }
 
     #[test]
     fn users_have_names() {

@@ -8,6 +8,7 @@ use pinnace_core::text::grouped_as_met;
 use pinnace_core::text::name_list::join_names;
 use pinnace_core::text::sanitize::quoted;
 use pinnace_core::time::span;
+use pinnace_core::timeline::Surplus;
 use pinnace_core::timeline::limits::RECENT;
 
 use super::progress_text::{describe_state, is_logged};
@@ -198,6 +199,9 @@ fn command(session: &Session, result: &ChangeResult<'_>, action: NextAction) -> 
                 "it rolls back the canary".to_owned()
             };
             format!("`pinnace resume {change}{cluster} --continue` releases the rest; with `--roll-back` {back}")
+        }
+        NextAction::RemoveJob(at) => {
+            format!("`docker service rm {}` stops that; {}", quoted(&plan.steps[at].name), Surplus::REMEDY)
         }
         NextAction::DeployAgain => "the same `pinnace deploy` finishes it".to_owned(),
         NextAction::Resume => {

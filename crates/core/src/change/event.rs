@@ -172,6 +172,10 @@ pub enum ChangeEventKind {
         #[serde(skip)]
         error: NewError,
     },
+    /// The engine keeps starting the job of a step that is about to be done; it is not kept.
+    Repeats {
+        unit: usize,
+    },
     /// A note about a step that does not stop it.
     Noted {
         unit: usize,
@@ -253,6 +257,7 @@ impl ChangeEventKind {
                 | Self::Logged { .. }
                 | Self::Quoted { .. }
                 | Self::Erring { .. }
+                | Self::Repeats { .. }
                 | Self::Compared { .. }
                 | Self::Preferred { .. }
                 | Self::Halted { .. }

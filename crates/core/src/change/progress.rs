@@ -43,6 +43,8 @@ pub struct StepProgress {
     /// The end of the log of a new task that still ran at the failure.
     pub output: Vec<OutputLine>,
     pub new_error: Option<NewError>,
+    /// Set if the engine keeps starting its job.
+    pub repeats: bool,
     /// Further notes for display, without duplicates.
     pub notes: Vec<Hint>,
     /// The last lines in the log of the control plane's task.
@@ -302,6 +304,7 @@ impl Progress {
             | ChangeEventKind::Logged { unit, .. }
             | ChangeEventKind::Quoted { unit, .. }
             | ChangeEventKind::Erring { unit, .. }
+            | ChangeEventKind::Repeats { unit }
             | ChangeEventKind::Hold { unit, .. }
             | ChangeEventKind::Compared { unit, .. }
             | ChangeEventKind::Checked { unit, .. }
@@ -377,6 +380,7 @@ impl Progress {
             }
             ChangeEventKind::Quoted { output, .. } if step.output.is_empty() => step.output.clone_from(output),
             ChangeEventKind::Erring { error, .. } => step.new_error = Some(error.clone()),
+            ChangeEventKind::Repeats { .. } => step.repeats = true,
             ChangeEventKind::Hold { state, .. } => step.hold = *state,
             ChangeEventKind::Compared { comparison, .. } => step.comparison = Some(comparison.clone()),
             ChangeEventKind::Repairs { watch, doubt, .. } => (step.watch, step.doubt) = (Some(*watch), doubt.clone()),

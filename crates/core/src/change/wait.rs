@@ -46,6 +46,8 @@ pub enum Wait {
     JobRuns {
         host: String,
     },
+    /// For a job of which the engine has made more tasks than were asked for.
+    FurtherRun,
     /// For a task that outlives those that crashed.
     Recovery,
     /// For a service in this state to work.
@@ -196,6 +198,7 @@ impl fmt::Display for Wait {
             }
             Self::MonitorPeriod => write!(out, "all tasks run; the engine's monitor period is not over yet"),
             Self::JobRuns { host } => write!(out, "the job is still running on {host}"),
+            Self::FurtherRun => write!(out, "Docker has started the job more often than asked, and may do so again"),
             Self::Recovery => write!(out, "tasks have failed, and their replacements are not working yet"),
             Self::Health(state) => write!(out, "its state is {}", state.label()),
             Self::EndsNotChosen => write!(out, "the engine has not chosen yet which tasks end"),

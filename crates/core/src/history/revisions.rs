@@ -157,12 +157,12 @@ pub(crate) fn is_failing(world: &World, service: &Service, present: &Revision) -
         }
 }
 
-/// Returns whether a service is in trouble, and not only because one of its nodes is down or drained.
+/// Returns whether a service is in trouble, and not only because one of its nodes is down or drained, or its manager repeats it.
 pub(crate) fn has_own_trouble(world: &World, service: &Service) -> bool {
     world.health(&service.id).is_some_and(|health| {
         let by_node =
             health.state == HealthState::NodeDown || (health.state == HealthState::Pending && !health.left.is_empty());
-        health.state.is_trouble() && !by_node
+        health.state.is_trouble() && !by_node && !health.repeats()
     })
 }
 

@@ -11,7 +11,7 @@ use crate::rollout::{assess_image, assess_start};
 use crate::swarm::{GroupKey, HealthState, PORTS, RollbackOrigin, Service, ServiceId, UpdateState};
 use crate::time::Time;
 use crate::timeline::limits::{RECENT, SLACK};
-use crate::timeline::{RepairWatch, Run, RunState, Workload};
+use crate::timeline::{RepairWatch, Run, RunState, Surplus, Workload};
 use crate::world::World;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -25,6 +25,8 @@ pub enum Standing {
     Completed,
     /// Its tasks have stayed up, but so did those that crashed.
     TooEarly(String),
+    /// It has completed more often than asked.
+    Repeated(Surplus),
     /// The engine paused its rollout, through no fault of the revision.
     Paused(String),
     Failed(String),
@@ -136,6 +138,8 @@ impl AwaitedDeploy {
         let settle = if self.is_settle_chosen { self.settle } else { awaited.repair.length(self.settle) };
         let state = world.state(id);
         let standing = match if is_new { assess_start(&look, others_start) } else { assess_image(&look) } {
+            Verdict::Converged if let Some(surplus) = timeline.surplus() => Standing::Repeated(surplus),
+            Verdict::Pending(Wait::FurtherRun) => Standing::Waits(Wait::FurtherRun),
             // Only the engine counts the completed tasks of a job without those of its earlier runs.
             _ if service.mode.is_job() && state == HealthState::Finished => Standing::Completed,
             // Nothing more will happen, or only in the next period.
@@ -155,7 +159,8 @@ impl AwaitedDeploy {
             }
             Verdict::Superseded { what } => Standing::Failed(what),
         };
-        awaited.is_starting = !matches!(standing, Standing::Works(_) | Standing::Completed) && look.failure().is_none();
+        awaited.is_starting = !matches!(standing, Standing::Works(_) | Standing::Completed | Standing::Repeated(_))
+            && look.failure().is_none();
         standing
     }
 }

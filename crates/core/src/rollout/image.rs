@@ -13,6 +13,7 @@ use crate::swarm::rollout_end::{LATE, watch_time};
 use crate::swarm::{FailureAction, Task, TaskState, UpdateState};
 use crate::text::Problem;
 use crate::timeline::Workload;
+use crate::timeline::limits::SLACK;
 
 const STILL_NEW: &str = "the engine ended its rollback, but the new image is still in the spec";
 
@@ -127,6 +128,13 @@ fn paused_without_fault(look: &ServiceObservation<'_>, cause: Problem) -> Verdic
 /// responding nodes, no old task is left, and the engine has finished.
 fn outstanding(look: &ServiceObservation<'_>, state: Option<&UpdateState>) -> Option<Wait> {
     let Some(wanted) = look.wanted() else { return Some(Wait::NoNodeTakesTasks) };
+    let timeline = look.timeline();
+    match timeline.surplus() {
+        Some(surplus) if surplus.goes_on => return None,
+        Some(_) if timeline.has_open_attempt() => return look.running_job().or(Some(Wait::FurtherRun)),
+        Some(_) if timeline.last_completion() > Some(look.setting.now.before(SLACK)) => return Some(Wait::FurtherRun),
+        _ => {}
+    }
     let up = look.up().len() as u64;
     if up < wanted {
         return look.running_job().or_else(|| Some(look.missing(up, wanted)));

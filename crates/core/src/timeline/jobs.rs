@@ -29,11 +29,18 @@ pub enum JobState {
     Retrying,
     /// Its first attempt has no node yet.
     Pending,
+    /// It has completed, and Docker keeps starting it again.
+    Repeating,
     Completed,
 }
 
 impl Timeline<'_> {
     pub fn job_state(&self) -> JobState {
+        match self.surplus() {
+            Some(surplus) if surplus.goes_on => return JobState::Repeating,
+            Some(_) if self.has_open_attempt() => return JobState::Running,
+            _ => {}
+        }
         if matches!(self.service.mode, ServiceMode::ReplicatedJob(wanted) if self.service.completed >= Some(wanted)) {
             return JobState::Completed;
         }

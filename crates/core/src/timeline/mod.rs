@@ -10,6 +10,7 @@ mod log;
 mod repair;
 mod run;
 mod standing;
+mod surplus;
 mod workload;
 
 use std::collections::BTreeMap;
@@ -26,6 +27,7 @@ pub use repair::RepairWatch;
 pub use run::{Run, RunState};
 pub(crate) use standing::{Clue, Sign};
 pub use standing::{Evidence, RunVerdict};
+pub use surplus::Surplus;
 pub use workload::{SCHEDULER_LABEL, Workload};
 
 use crate::swarm::{Node, NodeId, RestartCondition, Service, Task, TaskState, share_slot, tasks_by_slot};

@@ -33,6 +33,7 @@ pub(super) fn log_event(record: &ChangeRecord, event: &ChangeEventKind) {
         | ChangeEventKind::Halted { .. }
         | ChangeEventKind::Quoted { .. }
         | ChangeEventKind::Erring { .. }
+        | ChangeEventKind::Repeats { .. }
         | ChangeEventKind::Announced { .. }
         | ChangeEventKind::Compared { .. } => {}
         ChangeEventKind::Kept { release } => tracing::info!("change {change} is kept as release {release}"),

@@ -68,7 +68,8 @@ pub(super) struct TaskPollSelector {
 fn is_open_job(service: &Service) -> bool {
     let completed = service.completed.unwrap_or(0);
     match service.mode {
-        ServiceMode::ReplicatedJob(wanted) => completed < wanted,
+        // After a completion too many, the engine may keep making tasks.
+        ServiceMode::ReplicatedJob(wanted) => completed != wanted,
         ServiceMode::GlobalJob => completed == 0 || service.running > Some(0) || service.desired > Some(0),
         _ => false,
     }
@@ -87,7 +88,8 @@ fn is_trouble(service: &Service, open_nodes: &[Node]) -> bool {
     is_short(service, open_nodes)
         // No count says that a task of a global job failed.
         || service.mode == ServiceMode::GlobalJob
-        || service.is_held()
+ || matches!(service.mode, ServiceMode::ReplicatedJob(wanted) if service.completed > Some(wanted) || service.running > Some(0))
+ || service.is_held()
         || service.update.as_ref().is_some_and(|update| update.state != UpdateState::Completed)
 }
 

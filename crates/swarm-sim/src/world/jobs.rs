@@ -1,7 +1,7 @@
 //! The orchestrators of jobs: tasks that run to completion; every update of the service starts a new iteration.
 
 use super::World;
-use super::model::{Id, NodeState, TaskSlot, TaskState};
+use super::model::{Id, NodeState, Task, TaskSlot, TaskState};
 
 impl World {
     /// Returns the job's current iteration, after marking the live tasks of older ones for removal.
@@ -44,11 +44,43 @@ impl World {
                 used.push(*number);
             }
         }
+        let of_run = || self.tasks_of(id).filter(|task| task.iteration == Some(iteration));
+        let completed = of_run().filter(|task| task.state == TaskState::Complete).count() as u64;
+        // The engine subtracts unsigned numbers, so one completion too many leaves it endlessly many to make.
+        if completed > total {
+            if !of_run().any(Task::is_alive) {
+                let slot = used.iter().max().map_or(0, |last| last + 1);
+                self.make_task(id, &TaskSlot::Nth(slot), TaskState::Complete);
+            }
+            return;
+        }
         let more = total.saturating_sub(done + open).min(at_once.saturating_sub(open));
         let free: Vec<u64> =
             (0..).filter(|slot| !used.contains(slot)).take(usize::try_from(more).unwrap_or(0)).collect();
         for slot in free {
             self.make_job_task(id, &TaskSlot::Nth(slot));
+        }
+    }
+
+    /// A new leader starts a replicated job that has failed for good once more.
+    pub(super) fn rerun_failed_jobs(&mut self) {
+        let mut due = Vec::new();
+        for service in self.services.values() {
+            let Some(job) = service.job else { continue };
+            for (slot, tasks) in self.slots.get(&service.id).into_iter().flatten() {
+                let last = tasks.iter().filter_map(|id| self.tasks.get(id)).max_by_key(|task| task.created);
+                let has_failed = |task: &Task| {
+                    task.iteration == Some(job.iteration)
+                        && task.state == TaskState::Failed
+                        && !self.should_restart(&task.id)
+                };
+                if matches!(slot, TaskSlot::Nth(_)) && last.is_some_and(has_failed) {
+                    due.push((Id::clone(&service.id), slot.clone()));
+                }
+            }
+        }
+        for (service, slot) in due {
+            self.make_task(&service, &slot, TaskState::Complete);
         }
     }
 

@@ -188,6 +188,7 @@ impl World {
             self.write_service(&service, |_| ());
         }
         self.forget_delays();
+        self.rerun_failed_jobs();
         self.settle();
         Ok(())
     }

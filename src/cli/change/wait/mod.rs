@@ -48,6 +48,8 @@ struct Row {
 enum Outcome {
     Done,
     TooEarly,
+    /// Docker keeps starting a job.
+    Repeats,
     #[default]
     Open,
     Failed,
@@ -58,6 +60,7 @@ impl Outcome {
         match self {
             Self::Done => "done",
             Self::TooEarly => "too-early",
+            Self::Repeats => "needs-attention",
             Self::Open => "timed-out",
             Self::Failed => "failed",
         }
@@ -132,7 +135,7 @@ pub async fn run(cli: &CliContext, args: &WaitArgs) -> Result<Exit, Failure> {
     };
 
     let mut verified = Vec::new();
-    if outcome <= Outcome::TooEarly {
+    if outcome < Outcome::Open {
         verified = verify::run(&session, &group, sites, rows.keys().cloned().collect(), deadline, args.json).await;
     }
     if !args.json {
@@ -192,7 +195,7 @@ pub async fn run(cli: &CliContext, args: &WaitArgs) -> Result<Exit, Failure> {
                 diagnoses::add(&mut document, &found, &[]);
             }
         }
-        if args.rollback && outcome != Outcome::TooEarly && !failed.is_empty() {
+        if args.rollback && outcome >= Outcome::Open && !failed.is_empty() {
             (report["rollback"], is_back) =
                 Box::pin(roll_back(cli, &session, group.clone(), scope, failed, args)).await?;
         }
@@ -209,7 +212,7 @@ pub async fn run(cli: &CliContext, args: &WaitArgs) -> Result<Exit, Failure> {
     }
     Ok(match outcome {
         Outcome::Done => Exit::Done,
-        Outcome::TooEarly => Exit::Partial,
+        Outcome::TooEarly | Outcome::Repeats => Exit::Partial,
         Outcome::Open | Outcome::Failed => Exit::Trouble,
     })
 }
@@ -250,6 +253,7 @@ fn conclude(
             out.print(&document);
         }
         Outcome::TooEarly => out.warn(&format!("too early to tell whether the deploy of {target} works"), ""),
+        Outcome::Repeats => out.failure(&format!("Docker keeps repeating a job of {target}"), ""),
         Outcome::Open => out.failure(&format!("the deploy of {target} timed out{back}"), ""),
         Outcome::Failed => out.failure(&format!("the deploy of {target} failed{back}"), hint),
     }
@@ -317,6 +321,9 @@ async fn judge(
             (Outcome::Failed, format!("{why}; `docker service update --detach {id}` continues it"))
         }
         Standing::TooEarly(why) => (Outcome::TooEarly, format!("{why}; a longer `--settle` keeps watching")),
+        Standing::Repeated(surplus) => {
+            (if surplus.goes_on { Outcome::Repeats } else { Outcome::Done }, surplus.describe())
+        }
         Standing::Completed => (Outcome::Done, "no run has failed".to_owned()),
         Standing::Works(settle) => {
             let probe = probe.map(|probe| format!(", and probe {probe} passed")).unwrap_or_default();

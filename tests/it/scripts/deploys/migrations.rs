@@ -56,7 +56,11 @@ async fn a_failed_job_touches_no_server_and_is_tried_again() {
         let (swarm, operator) = deployed(&release("1", &job("1", 1, 0))).await;
         for policy in ["roll-back-all", "continue"] {
             let said = deploy(&operator, &release("2", &job("2", 30, 1)), &["--on-failure", policy]).await.exit(1);
-            says(&said, &["Docker does not retry it"]);
+            let has_job_mode = job("1", 1, 0)["deploy"]["mode"] == "replicated-job";
+            says(
+                &said,
+                &[if has_job_mode { "whenever a manager becomes the leader" } else { "Docker does not retry it" }],
+            );
         }
         assert_eq!(runs(&swarm, "migrate").await, "1 complete, 2 failed, 2 failed");
         assert_eq!(runs(&swarm, "api").await, "1 running");
@@ -228,4 +232,53 @@ async fn a_periodic_service_that_has_not_run_does_not_stop_a_revert() {
     }
     says(&deploy(&operator, &file("1.0.0"), &[]).await.exit(3), &["--ack=downgrade:nightly"]);
     deploy(&operator, &file("1.1.0"), &[]).await.exit(0);
+}
+
+#[tokio::test(start_paused = true)]
+#[ignore = "needs docker"]
+async fn a_new_leader_reruns_only_a_failed_job_with_a_job_mode() {
+    for (job, expected) in both_kinds().into_iter().zip(["1 failed, 1 failed", "1 failed"]) {
+        let swarm = swarm(&[], "");
+        deploy(&swarm.at("node-1"), &json!({ "migrate": job("1", 1, 1) }), &[]).await.exit(1);
+        swarm.sim.with(|world| world.elect("node-2")).unwrap();
+        pass(60).await;
+        assert_eq!(runs(&swarm, "migrate").await, expected);
+    }
+}
+
+#[tokio::test(start_paused = true)]
+#[ignore = "needs docker"]
+async fn a_job_that_docker_keeps_repeating_needs_attention_until_it_has_no_job_mode() {
+    let [with_mode, without] = both_kinds();
+    let (swarm, operator) = deployed(&release("1", &with_mode("1", 4, 0))).await;
+    for node in ["node-2", "node-1"] {
+        swarm.sim.with(|world| world.elect(node)).unwrap();
+    }
+    // The second is the same again, and the third is not held up by the repeats.
+    for tag in ["2", "2", "3"] {
+        let said = deploy(&operator, &release(tag, &with_mode(tag, 4, 0)), &[]).await.exit(5);
+        says(&said, &["times instead of 1", "leads for the second time", "`docker service rm shop_migrate`"]);
+        assert_eq!(super::tag(&swarm, "api").await, tag);
+    }
+    says(&run(&operator, &["status", "shop"]).await.exit(1), &["keeps starting it"]);
+    says(&run(&operator, &["why", "shop_migrate"]).await.exit(1), &["leads for the second time", "docker service rm"]);
+    says(&run(&operator, &["wait", "shop", "--rollback"]).await.exit(5), &["keeps repeating"]);
+
+    swarm.sim.with(|world| world.remove_service("shop_migrate")).unwrap();
+    deploy(&operator, &release("3", &without("3", 4, 0)), &[]).await.exit(0);
+    pass(60).await;
+    assert_eq!(runs(&swarm, "migrate").await, "3 complete");
+}
+
+#[tokio::test(start_paused = true)]
+#[ignore = "needs docker"]
+async fn a_global_job_that_ran_twice_is_waited_for_and_named() {
+    let swarm = swarm(&[], "");
+    for node in ["node-2", "node-1"] {
+        swarm.sim.with(|world| world.elect(node)).unwrap();
+    }
+    let mut everywhere = job("1", 4, 0);
+    everywhere["deploy"]["mode"] = json!("global-job");
+    says(&deploy(&swarm.at("node-1"), &json!({ "tune": everywhere }), &[]).await.exit(0), &["6 times instead of 3"]);
+    assert_eq!(runs(&swarm, "tune").await, ["1 complete"; 6].join(", "));
 }

@@ -10,6 +10,9 @@ use crate::timeline::RunState;
 use crate::timeline::limits::{LONGEST_PULL, SETTLED, UNATTENDED};
 
 pub(super) fn find<'a>(trouble: &Trouble<'a>) -> Vec<Suspect<'a>> {
+    if trouble.health.repeats() {
+        return vec![Suspect::new(Cause::RepeatedJob, Link::Proven)];
+    }
     let mut found = placement(trouble);
     found.extend(
         trouble.health.gave_up.map(|attempts| Suspect::new(Cause::RestartsUsedUp(attempts), Link::KeepsItDown)),

@@ -124,6 +124,8 @@ pub(super) enum Cause<'a> {
     Image,
     Placement,
     RestartsUsedUp(u64),
+    /// The engine keeps starting a job that has completed.
+    RepeatedJob,
 }
 
 pub(super) struct UsedService<'a> {

@@ -12,6 +12,7 @@ use crate::text::sentence::statement;
 use crate::text::size::memory;
 use crate::text::{clean, join_names, quoted};
 use crate::time::{Time, span};
+use crate::timeline::Surplus;
 use crate::world::RootRemedy;
 use crate::world::exposure::Exposure;
 
@@ -180,6 +181,11 @@ impl Trouble<'_> {
                 remedy("see what each node lacks", Remedy::SeePlacement(name.to_owned())),
             )
             .certain(true),
+            Cause::RepeatedJob => {
+                let next = step(format!("remove it; {}", Surplus::REMEDY), "docker service rm", name);
+                Worded::new(SuspectKind::Restarts, name, Surplus::CAUSE, next)
+                    .because("That is a fault of Docker's (moby#53632).")
+            }
             Cause::RestartsUsedUp(attempts) => {
                 let text =
                     format!("its restarts are used up (max_attempts {attempts}), so Docker starts no more tasks");

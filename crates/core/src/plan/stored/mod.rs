@@ -15,12 +15,13 @@ use self::notes::StoredNotes;
 use super::steps::StepForm;
 use crate::plan::{
     CandidateNode, CredentialOrigin, DEPLOY_VERSION, DelegatedStep, FIRST_VERSION, GATED_VERSION, ImageRecord,
-    ImageStep, NodeStep, Pace, PlannedGate, ScaleStep, SpecEdit, SpecImage, Step, StepAction, StepKind, StepParts,
-    TAGGED_VERSION, TaskForecast, TaskImpact, UnknownKeys, UnknownStep, risks,
+    ImageStep, NodeStep, Pace, PlannedGate, ScaleStep, SpecEdit, SpecImage, Stage, Step, StepAction, StepKind,
+    StepParts, TAGGED_VERSION, TaskForecast, TaskImpact, UnknownKeys, UnknownStep, risks,
 };
 use crate::swarm::databases::control_plane::Delegation;
 use crate::swarm::databases::patroni::MemberRule;
 use crate::swarm::{REPLICAS, UntouchedHash};
+use crate::timeline::Workload;
 
 /// The kind of object that a unit edits.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -140,7 +141,9 @@ fn tag(step: &Step) -> Option<String> {
 pub(super) fn oldest_format(step: &Step) -> u32 {
     // The control plane takes part in the step, or a gate of format 3 that must not be left out.
     let has_party = format_3::prefixed(kind(step), step).is_some();
-    if step.verifies()
+    let parks = step.stage() == Stage::Logins && step.expects.workload == Workload::Periodic;
+    if parks
+        || step.verifies()
         || step.probe().is_some_and(|probe| probe.host.is_some())
         || (step.removes_service() && step.rolls_out())
     {

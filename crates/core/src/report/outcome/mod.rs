@@ -43,6 +43,8 @@ pub enum NextAction {
     /// Redeploy again, so that all tasks are new.
     RestartAll,
     KeepWatching,
+    /// Stop the repeats of the job of the step with this index.
+    RemoveJob(usize),
     /// Release or roll back the canary of the step with this index.
     DecideCanary(usize),
     /// Run the same deploy, which finishes this one.
@@ -79,6 +81,7 @@ impl EndedChange<'_> {
         match self.state {
             None if self.progress.held().is_some() && self.progress.lost.is_none() => Verdict::Held,
             None => Verdict::Unfinished,
+            Some(ChangeState::Done) if self.repeated_job().is_some() => Verdict::NeedsAttention,
             Some(ChangeState::Done) if self.progress.is_too_early() => Verdict::TooEarly,
             Some(ChangeState::Done) => Verdict::Done,
             Some(_) if self.only_sites_fail_as_before() => Verdict::NeedsAttention,
@@ -86,6 +89,10 @@ impl EndedChange<'_> {
             Some(ChangeState::RolledBackByUser) => Verdict::Undone,
             Some(_) => Verdict::Failed,
         }
+    }
+
+    fn repeated_job(&self) -> Option<usize> {
+        self.progress.steps.iter().position(|step| step.repeats)
     }
 
     fn only_sites_fail_as_before(&self) -> bool {
@@ -116,6 +123,12 @@ impl EndedChange<'_> {
         match verdict {
             Verdict::Done => "done".to_owned(),
             Verdict::TooEarly => "too early to tell whether that helped".to_owned(),
+            Verdict::NeedsAttention if let Some(at) = self.repeated_job() => {
+                format!(
+                    "the {noun} is applied, but Docker keeps repeating the job {}",
+                    self.plan.steps[at].named(naming)
+                )
+            }
             Verdict::NeedsAttention => format!("the {noun} stays, because the site failed before it too"),
             Verdict::Held => "the canary runs, and the other tasks wait for your decision".to_owned(),
             Verdict::Unfinished if self.progress.lost.is_some() => format!("another client has taken the {noun} over"),
@@ -183,6 +196,7 @@ impl EndedChange<'_> {
         let plan = self.plan;
         match verdict {
             Verdict::TooEarly => return vec![NextAction::KeepWatching],
+            Verdict::NeedsAttention if let Some(at) = self.repeated_job() => return vec![NextAction::RemoveJob(at)],
             Verdict::Held => return Vec::from_iter(self.progress.held().map(NextAction::DecideCanary)),
             Verdict::Unfinished if plan.deploys_file() && !plan.goes_back() && self.progress.lost.is_none() => {
                 return vec![NextAction::DeployAgain, NextAction::Resume];

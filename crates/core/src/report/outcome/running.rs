@@ -144,6 +144,10 @@ fn job_state(world: &World, job: &Service, plan: &Plan, progress: &Progress, at:
         JobState::Running => "is still running",
         JobState::Pending => "has not started, and will once it has a node",
         JobState::Retrying => "has failed, and Docker keeps retrying it",
+        JobState::Repeating => "has completed, and Docker keeps starting it again",
+        JobState::Failed if job.mode.is_job() => {
+            "has failed; Docker runs it again whenever a manager becomes the leader"
+        }
         JobState::Failed => "has failed, and Docker does not retry it",
     })
 }

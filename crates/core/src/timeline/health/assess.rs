@@ -197,7 +197,10 @@ impl<'t> Assessment<'t> {
     fn at_rest(&self, has_failed: bool) -> Option<HealthState> {
         let Timeline { service, runs, .. } = self.timeline;
         let completed = service.completed.unwrap_or(0);
+        let surplus = self.timeline.surplus();
         let is_finished = match service.mode {
+            _ if surplus.is_some_and(|surplus| surplus.goes_on) => return Some(HealthState::Restarting),
+            _ if surplus.is_some() && self.timeline.has_open_attempt() => false,
             // Its volumes are not free before its last task has ended.
             ServiceMode::Replicated(0) if self.running > 0 => return Some(HealthState::Updating),
             ServiceMode::Replicated(0) => return Some(HealthState::Stopped),
@@ -252,6 +255,14 @@ impl<'t> Assessment<'t> {
 
     fn error(&self, state: HealthState) -> Option<TaskError> {
         let Timeline { service, .. } = self.timeline;
+        if let Some(surplus) = self.timeline.surplus().filter(|surplus| surplus.goes_on) {
+            return Some(TaskError {
+                text: surplus.describe(),
+                node: None,
+                at: self.timeline.last_completion(),
+                image: service.image().to_owned(),
+            });
+        }
         let fails = state.is_loop() || state == HealthState::Failing;
         let errors = self.timeline.slots().filter_map(|slot| {
             let is_well = |run: &Run<'_>| run.has_lasted && !ended_alone(run);

@@ -101,6 +101,11 @@ impl Health {
         self.state == HealthState::Failing && self.workload == Workload::Server && self.fresh >= self.desired
     }
 
+    /// Returns whether Docker keeps starting a job that has completed.
+    pub fn repeats(&self) -> bool {
+        self.state == HealthState::Restarting && self.workload == Workload::Job
+    }
+
     /// Returns the word for its state on a screen.
     pub fn label(&self) -> &'static str {
         if self.is_up_again() { "up again" } else { self.state.label() }

@@ -3,6 +3,7 @@
 use bytes::Bytes;
 use http::Method;
 use pinnace_core::plan::{ObjectStep, Resource};
+use pinnace_core::swarm::{REPLICAS, ServiceMode};
 use pinnace_core::text::sanitize::clean;
 use serde_json::Value;
 
@@ -11,6 +12,7 @@ use super::stored_form::{REFERENCES, objects};
 use crate::docker::DockerError;
 use crate::docker::client::{Docker, encoded};
 use crate::docker::service_update::{ServiceRevision, UpdateCredentials};
+use crate::docker::spec_parts::set;
 
 pub(super) fn if_found<T>(read: Result<T, DockerError>) -> Result<Option<T>, DockerError> {
     match read {
@@ -99,6 +101,17 @@ impl Docker {
         })
     }
 
+    /// Returns the text of a spec. A scheduled service whose last run has ended gets 0 replicas, or a write would start another.
+    async fn without_next_run(&self, now: &ServiceRevision) -> Result<String, DockerError> {
+        let has_replicas = now.service.has_scheduler() && matches!(now.service.mode, ServiceMode::Replicated(1..));
+        if !has_replicas || self.tasks_of(&now.service.id).await?.iter().any(|task| !task.state.is_over()) {
+            return Ok(now.raw.clone());
+        }
+        let mut spec = now.spec.clone();
+        set(&mut spec, REPLICAS, Some(0.into()));
+        Ok(spec.to_string())
+    }
+
     /// Makes the write of a step whose values this process has.
     pub(crate) async fn write_object(&self, name: &str, step: &ObjectStep) -> Result<(), DockerError> {
         let what = |doing: &str| format!("{doing} {}", clean(name));
@@ -127,7 +140,8 @@ impl Docker {
             ObjectStep::Login { service } => {
                 let now = self.get_for_update(service).await?;
                 let login = self.proposed_login(name).map_or(UpdateCredentials::Stored, UpdateCredentials::Operator);
-                self.post_body(&what("sending the login to"), &now, now.raw.clone(), &login, "").await.map(drop)
+                let body = self.without_next_run(&now).await?;
+                self.post_body(&what("sending the login to"), &now, body, &login, "").await.map(drop)
             }
             ObjectStep::RemoveService { service, .. } => {
                 let path = format!("/services/{}", encoded(service));

@@ -8,7 +8,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
-use pinnace_core::change::{OperatorCommand, TaskLine, Wait};
+use pinnace_core::change::{ChangeEventKind, OperatorCommand, TaskLine, Wait};
 use pinnace_core::image::registry::{Fact, LookupError, ResolvedImage};
 use pinnace_core::journal::TemporaryPolicy;
 use pinnace_core::plan::{Direction, EditedObject, ImageStep, Replaced, SpecEdit, Step};
@@ -21,8 +21,8 @@ use pinnace_core::swarm::reason::Reason;
 use pinnace_core::swarm::{FailureAction, Node, Task, TaskState, TemplateParts, UntouchedHash, nodes_by_id};
 use pinnace_core::text::problem::Problem;
 use pinnace_core::time::Time;
-use pinnace_core::timeline::Setting;
 use pinnace_core::timeline::limits::SLACK;
+use pinnace_core::timeline::{Setting, Surplus};
 
 use super::spec_edit::watch::{Watch, WatchEnd};
 use super::spec_edit::{Preparation, RETRY, Revision, TRIES};
@@ -241,6 +241,8 @@ pub(crate) struct ServiceMemory {
     continued: u32,
     /// The most tasks that counted as up because they had completed.
     completed: usize,
+    /// How often its job has started, if that is more often than asked.
+    surplus: Option<Surplus>,
 }
 
 impl ServiceMemory {
@@ -265,6 +267,7 @@ impl ServiceMemory {
         watch.up.set(look.up().into_iter().map(str::to_owned).collect(), seen.now);
         let look = ServiceObservation { steady: seen.now.saturating_sub(watch.up.since), ..look };
         watch.policy_wait = look.policy_wait();
+        self.surplus = look.timeline().surplus().or(self.surplus);
         // The engine pauses once for each batch of a one-shot.
         let completed = seen
             .tasks
@@ -294,6 +297,12 @@ impl ServiceMemory {
         seen: &Reading,
         verdict: Verdict,
     ) -> Option<WatchEnd> {
+        if let Some(surplus) = self.surplus.take_if(|_| !matches!(verdict, Verdict::Pending(_))) {
+            watch.note(run, format!("{}: {}", surplus.describe(), Surplus::CAUSE));
+            if surplus.goes_on {
+                run.emit(ChangeEventKind::Repeats { unit: watch.turn.at });
+            }
+        }
         if run.obeyed.contains(&OperatorCommand::EndWatch)
             && matches!(verdict, Verdict::Converged | Verdict::Pending(Wait::MonitorPeriod))
             && run.progress.is_only_watched(&run.record.plan)

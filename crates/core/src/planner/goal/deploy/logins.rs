@@ -5,7 +5,7 @@ use super::object_step;
 use crate::finding::{Code, Severity};
 use crate::plan::{Note, ObjectStep, ProposedService, TaskImpact};
 use crate::planner::{Draft, Inputs, about};
-use crate::swarm::{Database, PLACEMENT, Service, TemplateParts};
+use crate::swarm::{Database, PLACEMENT, Service, ServiceMode, TemplateParts};
 use crate::timeline::Workload;
 
 pub(super) fn send(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service, proposed: &ProposedService) {
@@ -13,13 +13,19 @@ pub(super) fn send(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service,
         return;
     }
     draft.want_history(input, service);
-    if would_rerun(input, service) {
+    let is_parked = service.has_scheduler() && !service.mode.is_job() && service.mode != ServiceMode::Global;
+    if would_rerun(input, service) && !is_parked {
         let message = "it keeps its login, because a new one would run it again";
         return draft.findings.push(about(service, Severity::Info, Code::LoginSent, message));
     }
     let effect = add_restarts(input, service, proposed, TaskImpact::default());
     let mut step = object_step(service, ObjectStep::Login { service: service.id.clone() }, effect);
     step.note(Note::LoginOverwritesPrevious);
+    if is_parked {
+        step.expects.workload = Workload::Periodic;
+        let is_resting = input.world.tasks(&service.id).iter().all(|task| task.state.is_over());
+        step.add_notes((is_resting && service.mode != ServiceMode::Replicated(0)).then_some(Note::Parked));
+    }
     let roll_back = "roll it back first, unless it fails for lack of a login";
     let harm = if service.is_rollout_paused() && !input.world.timeline(service).is_paused_by_its_end() {
         Some(("its rollout is paused, and the login would continue it", roll_back))
@@ -39,7 +45,9 @@ pub(super) fn send(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service,
 pub(super) fn would_rerun(input: &Inputs<'_>, service: &Service) -> bool {
     let timeline = input.world.timeline(service);
     let has_ended = timeline.slots().any(|slot| slot[0].task.state.is_over());
-    timeline.workload == Workload::Job || service.mode.is_job() || (timeline.may_be_job() && has_ended)
+    let is_meant_to_end =
+        timeline.workload == Workload::Job || service.mode.is_job() || (timeline.may_be_job() && has_ended);
+    is_meant_to_end && service.mode != ServiceMode::Replicated(0)
 }
 
 /// Adds the tasks that another login replaces. Nobody can read whether it is another one.
