@@ -1,20 +1,16 @@
 #!/usr/bin/env python3
 """Plays a month of releases of the stack in docs/deploys.md on the lab, under requests, with that page's command. PINNACE is the program."""
 import collections
-import json
 import os
 import pathlib
 import shlex
 import subprocess
 import sys
 import tempfile
-import threading
-import time
-import urllib.error
-import urllib.request
 
 sys.dont_write_bytecode = True
 
+from customer import Customer
 from patroni import docker, wait_for
 from shop import builds
 
@@ -24,35 +20,9 @@ COMMAND = next(shlex.split(line) for line in MANUAL.splitlines() if line.startsw
 PROGRAM = os.path.abspath(os.environ["PINNACE"])
 
 
-class Customer(threading.Thread):
-    """Orders five times a second."""
-
-    def __init__(self):
-        super().__init__(daemon=True)
-        self.url = f"http://{docker('node', 'inspect', 'node-1', '--format', '{{.Status.Addr}}').strip()}:8080/"
-        self.opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
-        self.answers = []
-
-    def run(self):
-        while True:
-            try:
-                self.answers.append({"status": 200, **json.load(self.opener.open(self.url, timeout=5))})
-            except urllib.error.HTTPError as error:
-                self.answers.append({"status": error.code})
-            except (OSError, ValueError):
-                self.answers.append({"status": 0})
-            time.sleep(0.2)
-
-    def next_tags(self):
-        """Returns the releases that answer the next requests."""
-        first = len(self.answers) + 1
-        wait_for("further requests", lambda: len(self.answers) >= first + 6)
-        return {answer.get("tag") for answer in self.answers[first:]}
-
-
 class Month:
     def __init__(self, folder):
-        self.folder, self.customer, self.releases = folder, Customer(), 0
+        self.folder, self.customer, self.releases = folder, Customer(8080), 0
         self.database, self.proxy = builds.postgres("15.1"), builds.nginx()
 
     def start(self, tag, variables="DB_PASSWORD='pa$sword'"):

@@ -32,9 +32,9 @@ with sqlalchemy.create_engine(os.environ["DATABASE_URL"]).connect() as connectio
 """
 
 
-def make_system(work, into):
+def make_system(work, into, packages=PACKAGES):
     root = work / "root"
-    unpack(root, work / "debs", PACKAGES)
+    unpack(root, work / "debs", packages)
     (root / "etc/passwd").write_text("root:x:0:0::/root:/bin/sh\npostgres:x:999:999::/tmp:/bin/sh\n")
     (root / "etc/group").write_text("root:x:0:\npostgres:x:999:\n")
     (root / "var/lib/postgresql/data").mkdir(parents=True, mode=0o700)
@@ -42,11 +42,11 @@ def make_system(work, into):
     pack(root, into / "layer.tar")
 
 
-def push(name, tag, files, **settings):
+def push(name, tag, files, system=None, **settings):
     to = registry(os.environ["PINNACE_LAB_REGISTRY"])
     top = layer_of({path: text.encode() for path, text in {**files, "build": tag}.items()})
     variables = ["PATH=/usr/local/bin:/usr/bin:/usr/sbin", "LANG=C.UTF-8", "PGDATA=/var/lib/postgresql/data"]
-    put_image(to, f"month/{name}", tag, [cached("shop", make_system)], top, {"Env": variables, **settings})
+    put_image(to, f"month/{name}", tag, [system or cached("shop", make_system)], top, {"Env": variables, **settings})
     return f"{to.host}/month/{name}:{tag}"
 
 
