@@ -1,68 +1,14 @@
 //! The jobs of pinnace run once, also where Swarm's own jobs do not: under a manager that leads for the second time (moby#53632).
 
-use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex};
 
 use serde_json::{Value, json};
 
-use crate::lab::{Engine, Group, Image, Lab, Program, SpareLab, name, part, wait_for};
+use crate::lab::{Engine, Group, Image, Lab, Program, SecondTerm, SpareLab, agreed_leader, name, part, wait_for};
 use crate::support::proxy::{Act, Proxy, When};
 
 /// Words by which the spec of each kind of job is known.
 const KINDS: [&str; 4] = ["-pull-", "-probe", "echo ready", "echo step-down"];
-
-/// Returns the nodes as a manager lists them; none while it has no leader.
-fn nodes(lab: &Lab, manager: usize) -> Vec<Value> {
-    serde_json::from_str(&lab.engine(manager).ask("GET", "/nodes", "").1).unwrap_or_default()
-}
-
-fn leader(nodes: &[Value]) -> Option<usize> {
-    let leader = nodes.iter().find(|node| node["ManagerStatus"]["Leader"] == true)?;
-    leader["Description"]["Hostname"].as_str()?.strip_prefix("node-")?.parse().ok()
-}
-
-/// Waits until all nodes are ready and name the same leader, and returns it.
-fn agreed_leader(lab: &Lab) -> usize {
-    let is_ready =
-        |node: &Value| node["Status"]["State"] == "ready" && node["ManagerStatus"]["Reachability"] == "reachable";
-    wait_for("three ready managers with one leader", 60, || {
-        let views = [1, 2, 3].map(|manager| nodes(lab, manager));
-        let first = leader(&views[0])?;
-        views.iter().all(|view| leader(view) == Some(first) && view.iter().all(is_ready)).then_some(first)
-    })
-}
-
-/// A swarm whose leader has led before. Dropping it restarts each engine, which ends that state for the next test.
-struct SecondTerm<'a>(&'a SpareLab);
-
-impl<'a> SecondTerm<'a> {
-    fn begin(spare: &'a SpareLab) -> Self {
-        let term = Self(spare);
-        let mut deposed = BTreeSet::new();
-        loop {
-            let old = agreed_leader(&spare.lab);
-            if !deposed.insert(old) {
-                return term;
-            }
-            spare.node(old, "cut");
-            wait_for("another leader", 60, || leader(&nodes(&spare.lab, old % 3 + 1)).filter(|new| *new != old));
-            spare.node(old, "heal");
-        }
-    }
-}
-
-impl Drop for SecondTerm<'_> {
-    fn drop(&mut self) {
-        for action in ["heal", "stop", "start"] {
-            std::thread::scope(|scope| {
-                for node in 1..=3 {
-                    let spare = self.0;
-                    scope.spawn(move || spare.node(node, action));
-                }
-            });
-        }
-    }
-}
 
 fn tasks(engine: &Engine, service: &str) -> Vec<Value> {
     engine.list("tasks", &[("service", service)])

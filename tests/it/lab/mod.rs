@@ -2,6 +2,7 @@
 //!
 //! A test that uses it is ignored with a reason that `tests/README.md` lists, and fails if it is run without one.
 
+mod elections;
 mod engine;
 mod group;
 mod program;
@@ -14,6 +15,7 @@ use std::time::{Duration, Instant};
 
 use serde_json::{Value, json};
 
+pub use elections::{SecondTerm, agreed_leader};
 pub use engine::{Engine, raw_spec};
 pub use group::{Group, for_any_docker, instance, part};
 pub use program::{Program, Running, Said};

@@ -28,6 +28,7 @@ pub(crate) fn is_revision_id(text: &str) -> bool {
 
 /// A revision, as in the copy that a rollback would restore.
 #[derive(Clone, Debug, PartialEq, Eq)]
+#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub struct Revision {
     /// The image, the platforms and the force counter.
     pub places: EditableFields,

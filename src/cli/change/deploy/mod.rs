@@ -64,12 +64,13 @@ pub async fn deploy(cli: &CliContext, args: &DeployArgs) -> Result<Exit, Failure
     }
     // After an earlier change has ended, the file is read again.
     let warned = std::sync::Once::new();
+    let is_first = world.members(&group).next().is_none();
     let propose = || async {
         let writes =
             awaiting(&session, "Docker, which asks the registry of each image", docker.rehearse(&command)).await;
         let writes = docker_errors::explain(writes, &command.input)?;
         // They are about the file, so they would come with each of its deploys.
-        if args.how.dry_run || session.is_verbose || world.members(&group).next().is_none() {
+        if args.how.dry_run || session.is_verbose || is_first {
             warned.call_once(|| {
                 writes.warnings.iter().for_each(|warning| session.out.remark(&format!("docker: {warning}")));
             });

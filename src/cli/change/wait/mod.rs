@@ -242,7 +242,9 @@ fn conclude(
             document.paragraph(Tone::Good.of("  ✓ "), format!("{}: {text}", join_names(&names, NAMED)));
         }
     }
-    verified.iter().for_each(|site| site.add_to(&mut document));
+    for site in verified {
+        site.add_to(&mut document);
+    }
     out.print(&document);
     let hint = verified.iter().find_map(|site| site.result.as_ref().err()).map_or("", |problem| &*problem.hint);
     match outcome {

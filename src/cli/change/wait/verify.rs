@@ -30,7 +30,7 @@ impl Verified {
         match &self.result {
             Ok(text) => document.paragraph(Tone::Good.of("  ✓ "), format!("{}: {text}", self.name)),
             Err(problem) => {
-                document.paragraph(Tone::Bad.of("✖ "), Tone::Strong.of(format!("{}: ", self.name)) + &problem.why)
+                document.paragraph(Tone::Bad.of("✖ "), Tone::Strong.of(format!("{}: ", self.name)) + &problem.why);
             }
         }
     }

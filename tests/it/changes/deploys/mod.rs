@@ -1,6 +1,7 @@
 //! Stack files on a real swarm, with the real `docker`. `scripts/deploys/` has more cases on the simulator.
 
 mod every_key;
+mod jobs;
 mod releases;
 
 use std::collections::{BTreeMap, BTreeSet};

@@ -2,7 +2,7 @@
 
 use super::*;
 
-const SITE: &str = "http://10.77.0.1:8080/up";
+const SITE: &str = "http://10.77.0.11:8080/up";
 
 fn verify() -> String {
     format!("--verify={}?token={MARKER}", SITE.replace("//", &format!("//ci:{MARKER}@")))

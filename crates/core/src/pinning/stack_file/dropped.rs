@@ -106,20 +106,8 @@ impl DroppedParts {
         self.0.get(service).into_iter().flat_map(|own| &own.depends_on)
     }
 
-    /// A default after `:-` makes up for both; one after `-` only for a variable that is not set.
-    fn unset<'a>(text: &'a str, variables: &Variables) -> BTreeSet<&'a str> {
-        let is_missing = |name: &str, rule: &str| match variables.get(name) {
-            None => rule.is_empty(),
-            Some(value) => value.is_empty() && !rule.starts_with(':') && rule != "-",
-        };
-        let missing = |part| match part {
-            Part::Variable(name, rule) if is_missing(name, rule) => Some(name),
-            _ => None,
-        };
-        match parts(text) {
-            Ok(parts) => parts.into_iter().filter_map(missing).collect(),
-            Err(_) => names(text).filter(|name| is_missing(name, "")).collect(),
-        }
+    pub fn unset(&self, service: &str) -> impl Iterator<Item = &UnsetUse> {
+        self.0.get(service).into_iter().flat_map(|own| own.unset.values().flatten())
     }
 
     pub fn image_mistake(&self) -> Option<&str> {
@@ -145,12 +133,20 @@ impl UnsetUse {
     }
 }
 
+/// A default after `:-` makes up for both; one after `-` only for a variable that is not set.
 fn unset<'a>(text: &'a str, variables: &Variables) -> BTreeSet<&'a str> {
-    let without_default = |part| if let Part::Variable(name, "") = part { Some(name) } else { None };
-    let mut all: BTreeSet<&str> = parts(text)
-        .map_or_else(|_| names(text).collect(), |parts| parts.into_iter().filter_map(without_default).collect());
-    all.retain(|name| !variables.contains_key(*name));
-    all
+    let is_missing = |name: &str, rule: &str| match variables.get(name) {
+        None => rule.is_empty(),
+        Some(value) => value.is_empty() && !rule.starts_with(':') && rule != "-",
+    };
+    let missing = |part| match part {
+        Part::Variable(name, rule) if is_missing(name, rule) => Some(name),
+        _ => None,
+    };
+    match parts(text) {
+        Ok(parts) => parts.into_iter().filter_map(missing).collect(),
+        Err(_) => names(text).filter(|name| is_missing(name, "")).collect(),
+    }
 }
 
 /// Reads `NAME: value` or a list of `NAME=value`. A variable without a value takes that of the environment.

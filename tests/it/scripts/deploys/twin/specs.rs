@@ -11,6 +11,14 @@ enum Kind {
     Periodic,
 }
 
+/// Where the migration runs.
+#[derive(Clone, Copy, PartialEq)]
+enum Migration {
+    Job,
+    Entrypoint { has_check: bool },
+}
+
+#[derive(Clone)]
 struct Story {
     kinds: BTreeMap<String, Kind>,
     /// Empty for a first deploy.
@@ -18,19 +26,22 @@ struct Story {
     new: Value,
     /// Set if a server or a job of the new file fails by itself.
     is_bad: bool,
+    /// The new file with the same images, and variables with which nothing fails by itself.
+    fixed: Value,
 }
 
 impl Story {
     /// A database, a migration and up to four others, each of which may use an earlier one.
-    fn draw(seed: u64) -> Self {
+    fn draw(seed: u64, migration: Migration) -> Self {
         let mut dice = Dice(seed);
         let mut pick = |count: usize| dice.below(count);
-        let mut story = Self { kinds: BTreeMap::new(), old: json!({}), new: json!({}), is_bad: false };
+        let mut story =
+            Self { kinds: BTreeMap::new(), old: json!({}), new: json!({}), is_bad: false, fixed: json!({}) };
         let is_first = pick(4) == 0;
         let mut servers: Vec<String> = Vec::new();
         let mut schema = "1";
         for nth in 0..3 + pick(4) {
-            let kind = *[Kind::Server, Kind::Job]
+            let kind = *[Kind::Server, if migration == Migration::Job { Kind::Job } else { Kind::Server }]
                 .get(nth)
                 .unwrap_or(&[Kind::Server, Kind::Server, Kind::Job, Kind::Periodic][pick(4)]);
             let name = ["db", "migrate", "d", "c", "b", "a"][nth].to_owned();
@@ -46,8 +57,8 @@ impl Story {
             // Under Docker, a smoke test without retries passes only by testing the old server.
             let is_smoke_test = kind == Kind::Job && used.as_ref().is_some_and(|used| used != "db");
             let deploy = deploy_section(kind, pick(4).max(usize::from(is_smoke_test)), nth == 0);
-            let version = |tag: &str| {
-                let is_bad = is_bad && tag == "2";
+            let has_check = nth == 1 && migration == Migration::Entrypoint { has_check: true };
+            let version = |tag: &str, is_bad: bool| {
                 let mut variables: Vec<String> = used.iter().map(|used| format!("SIM_USES={used}:1")).collect();
                 variables.extend(needs_schema.then(|| format!("SIM_SCHEMA=shop_migrate:{}", schema.min(tag))));
                 variables.push(match kind {
@@ -56,12 +67,19 @@ impl Story {
                     _ => format!("SIM_BEHAVIOUR=exit-after:{seconds}:{}", u8::from(is_bad)),
                 });
                 variables.push(format!("SIM_MIGRATES={tag}"));
+                variables.extend((has_check && !is_bad).then(|| format!("SIM_BEHAVIOUR=healthy-after:{seconds}")));
                 let image = if nth == 0 { format!("{HUB}/redis:7.2.{tag}") } else { format!("{HUB}/app:{tag}") };
-                json!({ "image": image, "environment": variables, "deploy": deploy, "depends_on": depends_on })
+                let mut service =
+                    json!({ "image": image, "environment": variables, "deploy": deploy, "depends_on": depends_on });
+                if has_check {
+                    service["healthcheck"] = json!({ "test": "true", "interval": "1s", "start_period": "30m" });
+                }
+                service
             };
-            story.new[&name] = version(tag);
+            story.new[&name] = version(tag, is_bad);
+            story.fixed[&name] = version(tag, false);
             if !is_new {
-                story.old[&name] = version("1");
+                story.old[&name] = version("1", false);
             }
             if nth == 1 {
                 schema = tag;
@@ -125,19 +143,37 @@ fn deploy_section(kind: Kind, variant: usize, is_database: bool) -> Value {
     }
 }
 
-/// Returns whether Docker's stack came up, and what pinnace did wrong.
-async fn play(story: &Story) -> (bool, Vec<String>) {
+/// Returns Docker's specs if its stack comes up.
+async fn by_docker(story: &Story) -> Option<BTreeMap<String, Value>> {
     let twin = story.swarm().await;
     docker_deploy(&twin, &story.new).await;
     pass(STUCK).await;
-    let comes_up = story.broken(&twin).await.is_empty() && !story.is_bad;
+    if story.broken(&twin).await.is_empty() && !story.is_bad { Some(specs(&twin).await) } else { None }
+}
 
+/// Returns what pinnace does wrong with the fix of a release that has failed. The failure must add no warning.
+async fn retry(story: &Story, swarm: &Swarm) -> Option<String> {
+    let fix = Story { new: story.fixed.clone(), is_bad: false, ..story.clone() };
+    let expected = by_docker(&fix).await?;
+    let untried = deploy(&fix.swarm().await.at("node-1"), &fix.new, &["--dry-run", "--json"]).await.json();
+    let warnings = untried["findings"].as_array().unwrap().iter().filter(|finding| finding["severity"] == "warning");
+    let acks: Vec<String> = warnings.map(|finding| format!("--ack={}", finding["code"].as_str().unwrap())).collect();
+    let said = deploy(&swarm.at("node-1"), &fix.new, &acks.iter().map(String::as_str).collect::<Vec<_>>()).await;
+    let broken = fix.broken(swarm).await;
+    let is_right = said.code == Some(0) && broken.is_empty() && specs(swarm).await == expected;
+    (!is_right).then(|| format!("its fix does not come up, with {broken:?} broken:\n{}{}", said.out, said.err))
+}
+
+/// Returns whether Docker's stack came up, and what pinnace did wrong.
+async fn play(story: &Story) -> (bool, Vec<String>) {
+    let expected = by_docker(story).await;
+    let comes_up = expected.is_some();
     let swarm = story.swarm().await;
     let operator = swarm.at("node-1");
     let said = deploy(&operator, &story.new, &["--ack"]).await;
     let broken = story.broken(&swarm).await;
     let mut faults = Vec::new();
-    if comes_up && (said.code != Some(0) || specs(&swarm).await != specs(&twin).await) {
+    if comes_up && (said.code != Some(0) || Some(specs(&swarm).await) != expected) {
         faults.push("Docker brings it up, and pinnace fails or leaves other specs".to_owned());
     }
     if said.code == Some(0) && (story.is_bad || !broken.is_empty()) {
@@ -152,21 +188,40 @@ async fn play(story: &Story) -> (bool, Vec<String>) {
             faults.push(format!("the job {name} was written again: {}", runs(&swarm, name).await));
         }
     }
+    if story.is_bad {
+        faults.extend(retry(story, &swarm).await);
+    }
     faults.extend((!faults.is_empty()).then(|| format!("{}\n{}{}", story.new, said.out, said.err)));
     (comes_up, faults)
 }
 
-#[test]
-#[ignore = "needs docker"]
-fn a_deploy_brings_up_what_docker_does_and_exits_with_0_only_then() {
-    let seeds = seeds(number("PINNACE_SEQUENCES").unwrap_or(20));
+fn play_all(count: u64, migration: Migration) {
+    let seeds = seeds(number("PINNACE_SEQUENCES").unwrap_or(count));
     let mut faults = Vec::new();
     let mut good = 0;
     for seed in seeds.clone() {
-        let (comes_up, found) = on_paused_clock(play(&Story::draw(seed)));
+        let (comes_up, found) = on_paused_clock(play(&Story::draw(seed, migration)));
         good += usize::from(comes_up);
         faults.extend(found.iter().map(|fault| format!("seed {seed}: {fault}")));
     }
     assert!(faults.is_empty(), "{}", faults.join("\n"));
     assert!(good >= seeds.count() / 4, "Docker brought up only {good} stacks");
+}
+
+#[test]
+#[ignore = "needs docker"]
+fn a_deploy_brings_up_what_docker_does_and_exits_with_0_only_then() {
+    play_all(20, Migration::Job);
+}
+
+#[test]
+#[ignore = "needs docker"]
+fn so_it_does_with_a_migration_in_the_entrypoint() {
+    play_all(12, Migration::Entrypoint { has_check: true });
+}
+
+#[test]
+#[ignore = "needs docker"]
+fn so_it_does_with_a_migration_in_the_entrypoint_and_no_health_check() {
+    play_all(12, Migration::Entrypoint { has_check: false });
 }
