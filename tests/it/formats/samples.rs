@@ -323,3 +323,14 @@ fn a_deploy_with_a_job_keeps_what_it_expects() {
     let steps = &record.plan.steps;
     assert!(steps[0].is_job() && steps[1].settles() && steps[3].watches_client() && !steps[4].settles());
 }
+
+#[test]
+fn a_deploy_keeps_its_site_its_early_removal_and_the_host_of_its_probe() {
+    let written = config(include_str!("../../journal/v8/verified.json"));
+    let record: ChangeRecord = serde_json::from_value(written.data.clone()).unwrap();
+    assert!(keeps(&written.data, &serde_json::to_value(&record).unwrap()) && !is_newer(&record));
+    assert_eq!((record.v, identity(&record.plan)), (8, record.plan.id.clone()));
+    let steps = &record.plan.steps;
+    assert!(steps[0].rolls_out() && steps[2].verifies());
+    assert_eq!(steps[1].probe().unwrap().host.as_deref(), Some("site.example"));
+}

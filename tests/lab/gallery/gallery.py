@@ -21,7 +21,7 @@ ROOT_URLCONF = "gallery"
 DEFAULT_AUTO_FIELD = "django.db.models.AutoField"
 DATABASES = {"default": {"ENGINE": "django.db.backends.postgresql", "HOST": "db", "NAME": "postgres", "USER": "postgres",
                          "PASSWORD": os.environ["DB_PASSWORD"], "OPTIONS": {"connect_timeout": 2}}}
-LOGGING = {"version": 1, "handlers": {"console": {"class": "logging.StreamHandler"}}, "root": {"handlers": ["console"]}}
+LOGGING = {"version": 1, "disable_existing_loggers": False, "handlers": {"console": {"class": "logging.StreamHandler"}}, "root": {"handlers": ["console"]}}
 if RELEASE["fault"] == "variable":
     EMAIL_HOST = os.environ["MAIL_HOST"]
 

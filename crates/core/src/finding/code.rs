@@ -303,7 +303,7 @@ codes! {
         "it keeps a database in /var/lib/postgresql/data (`pgdata`), and may take 120 s to stop: after 60 s Docker starts the new server beside it";
         "If it can take that long, scale it to 0, make the change, and scale it back. Otherwise acknowledge it.";
         "SwarmKit's restart supervisor; confirmed on Docker Engine 28.5.2";
-    SharedStorage = "shared-storage", "warning":
+    SharedStorage = "shared-storage", "warning; in the deploy of a file, info":
         "The tasks write to bind mounts or named volumes: a new task shares them with the current ones, or finds those of its own node.";
         "its tasks write to `/srv/uploads`: new ones write to the same data, or to that of another node";
         "Make sure that the program allows both.";

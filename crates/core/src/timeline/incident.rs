@@ -70,7 +70,7 @@ impl<'t> Incident<'t> {
     }
 
     /// Returns whether its task has run for long enough to take a single crash for a part of its start.
-    pub fn has_outlived_one_crash(&self) -> bool {
+    pub(super) fn has_outlived_one_crash(&self) -> bool {
         self.successor.is_some_and(|run| run.uptime.at_least >= (run.crash_time + SLACK).clamp(SETTLED, PATIENCE))
     }
 }

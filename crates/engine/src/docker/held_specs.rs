@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use serde_json::Value;
 
 use crate::credentials::Redacted;
-use crate::sites::NamedSites;
+use crate::http::NamedSites;
 use pinnace_core::plan::Resource;
 use pinnace_core::swarm::id::ServiceId;
 use pinnace_core::time::Time;

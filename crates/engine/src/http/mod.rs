@@ -1,4 +1,4 @@
-//! The HTTP client shared by engines and registries: connections, also over SSH, TLS settings and the connection pool.
+//! The HTTP client shared by engines, registries and sites: connections, also over SSH, TLS settings and the connection pool.
 //!
 //! Limits of time and size, redirects and credentials differ, and each side implements its own.
 
@@ -7,6 +7,7 @@ mod error;
 mod pool;
 mod proxy;
 mod request_log;
+mod site;
 mod ssh;
 mod tls_setup;
 
@@ -16,6 +17,7 @@ pub(crate) use self::error::{ConnectError, deepest, find};
 pub(crate) use self::pool::{HttpResponse, PooledClient, pool};
 pub use self::proxy::Proxies;
 pub(crate) use self::request_log::send;
+pub use self::site::{NamedSites, Site};
 pub(crate) use self::ssh::{SshHost, SshTarget};
 pub use self::tls_setup::install_crypto;
 pub(crate) use self::tls_setup::{TlsConfigProvider, Trust, client_config, read_certificates, read_identity};

@@ -75,6 +75,12 @@ fn is_open_job(service: &Service) -> bool {
     }
 }
 
+/// Only its tasks show whether a job runs more often than asked.
+fn may_repeat(service: &Service) -> bool {
+    let ServiceMode::ReplicatedJob(wanted) = service.mode else { return false };
+    service.completed > Some(wanted) || service.running > Some(0)
+}
+
 /// Returns whether fewer tasks run than should, according to a list of services.
 fn is_short(service: &Service, open_nodes: &[Node]) -> bool {
     // The engine's count of a global service leaves out tasks that wait for their restart delay.
@@ -88,8 +94,8 @@ fn is_trouble(service: &Service, open_nodes: &[Node]) -> bool {
     is_short(service, open_nodes)
         // No count says that a task of a global job failed.
         || service.mode == ServiceMode::GlobalJob
- || matches!(service.mode, ServiceMode::ReplicatedJob(wanted) if service.completed > Some(wanted) || service.running > Some(0))
- || service.is_held()
+ || may_repeat(service)
+        || service.is_held()
         || service.update.as_ref().is_some_and(|update| update.state != UpdateState::Completed)
 }
 

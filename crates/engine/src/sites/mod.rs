@@ -1,35 +1,21 @@
 //! `--verify`: whether the sites of a stack answer, before a deploy and after it.
 
-mod address;
 mod request;
 
 use std::time::Duration;
 
-pub use address::Site;
 use futures_util::future::join_all;
 use pinnace_core::plan::ProposedSite;
 use pinnace_core::rollout::{SiteAnswer, Verification};
 use pinnace_core::swarm::id::ServiceId;
 use pinnace_core::swarm::{NodeState, Task};
-use pinnace_core::text::grouped_as_met;
 use pinnace_core::text::hint::Hint;
 use pinnace_core::text::problem::Problem;
 
 use crate::docker::Docker;
-
-/// The addresses that have one name, because they differ only in what is secret.
-#[derive(Clone)]
-pub struct NamedSites {
-    pub name: String,
-    sites: Vec<Site>,
-}
+pub use crate::http::{NamedSites, Site};
 
 impl NamedSites {
-    pub fn of(sites: Vec<Site>) -> Vec<Self> {
-        let by_name = grouped_as_met(sites.into_iter().map(|site| (site.name.clone(), site)));
-        by_name.into_iter().map(|(name, sites)| Self { name, sites }).collect()
-    }
-
     /// Returns the clearest wrong answer, if there is one.
     async fn ask(&self, docker: &Docker) -> SiteAnswer {
         let answers = join_all(self.sites.iter().map(|site| request::ask(docker, site))).await;

@@ -2,7 +2,7 @@
 //!
 //! A stack file says the same with variables. `SIM_USES` has the address, and `SIM_STARTS` has the seconds until a
 //! server listens. With `SIM_SCHEMA=JOB:N`, a task needs a completed run of that service whose `SIM_MIGRATES` is N or more.
-//! If that service is a server, its task migrates while it starts.
+//! If that service is a server, its task migrates while it starts. With `SIM_SCHEMA=N`, any service will do, and the spec names none.
 
 use serde::Deserialize;
 use serde_json::json;
@@ -54,8 +54,10 @@ pub(super) fn names_dependency(spec: &Spec) -> bool {
 impl World {
     /// Returns what a task logs because its migration has not completed.
     pub(super) fn schema_error(&self, task: &Task) -> Option<String> {
-        let (job, version) = variable(&task.spec, "SIM_SCHEMA")?.split_once(':')?;
-        let runs = self.find_service(job).into_iter().flat_map(|job| self.tasks_of(&job.id));
+        let schema = variable(&task.spec, "SIM_SCHEMA")?;
+        let (job, version) = schema.split_once(':').map_or((None, schema), |(job, version)| (Some(job), version));
+        let jobs = self.services.values().filter(|service| job.is_none_or(|job| job == service.spec.name));
+        let runs = jobs.flat_map(|job| self.tasks_of(&job.id));
         let newest = runs
             .filter(|run| run.state == TaskState::Complete || self.has_migrated_at_start(run))
             .filter_map(|run| number(&run.spec, "SIM_MIGRATES"))

@@ -138,7 +138,11 @@ impl World {
     pub(super) fn task_changed(&mut self, id: &Id) {
         let Some(task) = self.tasks.get(id) else { return };
         let (service, slot, over) = (Id::clone(&task.service), task.slot.clone(), task.state > TaskState::Running);
-        if task.desired == TaskState::Remove && (over || task.node.is_none()) {
+        let is_gone = task.desired == TaskState::Remove && (over || task.node.is_none());
+        if over && !self.waiting.is_empty() {
+            self.schedule_soon();
+        }
+        if is_gone {
             self.forget_task(id);
             self.stop_was_awaited(id, &service, &slot);
             return;
@@ -149,9 +153,6 @@ impl World {
         self.restart_if_it_ended(id);
         self.job_sees(id);
         self.rollout_sees(&service, id);
-        if over && !self.waiting.is_empty() {
-            self.schedule_soon();
-        }
         self.plan_step(id);
     }
 

@@ -14,7 +14,7 @@ pub(super) fn migrating(tag: &str, seconds: u64, has_check: bool) -> Value {
 }
 
 fn scheduler(tag: &str, schema: &str) -> Value {
-    server(tag, &[&format!("SIM_SCHEMA=shop_web:{schema}")])
+    server(tag, &[&format!("SIM_SCHEMA={schema}")])
 }
 
 #[tokio::test(start_paused = true)]

@@ -221,9 +221,10 @@ async fn a_port_is_given_up_before_it_is_taken() {
     };
     let (swarm, operator) = deployed(&with_ports([("a", 81), ("b", 82)])).await;
     let before = specs(&swarm).await;
-    for ports in [[("a", 82), ("b", 81)], [("a", 83), ("b", 83)], [("a", 81), ("renamed", 82)]] {
+    for ports in [[("a", 82), ("b", 81)], [("a", 83), ("b", 83)]] {
         says(&deploy(&operator, &with_ports(ports), &["--prune", "--ack"]).await.exit(1), &["error engine-refuses"]);
     }
+    says(&deploy(&operator, &with_ports([("a", 81), ("renamed", 82)]), &[]).await.exit(1), &["error engine-refuses"]);
     for (ports, giver, taker) in [([("a", 82), ("b", 83)], "b", "a"), ([("a", 83), ("b", 81)], "a", "b")] {
         let is_first = |said: Said, one, other| {
             said.out.find(&format!("shop_{one}: stayed up")) < said.out.find(&format!("shop_{other}: updating"))

@@ -45,12 +45,13 @@ async fn a_second_pipeline_waits_and_a_third_gives_up() {
 #[ignore = "needs docker"]
 async fn of_two_pipelines_that_start_together_one_waits() {
     let (swarm, operator) = deployed(&stack("1", "1")).await;
-    let (other, files) = (swarm.at("node-2"), [stack("2", "2"), stack("3", "3")]);
+    let file = |commit| json!({ "api": server("2", &[commit]), "web": server("2", &[]) });
+    let (other, files) = (swarm.at("node-2"), [file("COMMIT=a"), file("COMMIT=b")]);
     let (one, two) = tokio::join!(deploy(&operator, &files[0], &["--json"]), deploy(&other, &files[1], &["--json"]));
-    let (later, last) = if one.err.contains("got in first") { (&one, "2") } else { (&two, "3") };
+    let (later, last) = if one.err.contains("got in first") { (&one, "COMMIT=a") } else { (&two, "COMMIT=b") };
     says(later, &["this deploy follows it"]);
     assert_eq!([one.exit(0).json()["outcome"].clone(), two.exit(0).json()["outcome"].clone()], ["done", "done"]);
-    assert_eq!([tag(&swarm, "api").await, tag(&swarm, "web").await], [last; 2]);
+    assert_eq!(specs(&swarm).await["shop_api"]["TaskTemplate"]["ContainerSpec"]["Env"], json!([last]));
 }
 
 #[tokio::test(start_paused = true)]

@@ -49,3 +49,23 @@ async fn in_a_pipe() {
     }
     insta::assert_snapshot!(terminal.shown);
 }
+
+#[tokio::test(start_paused = true)]
+#[ignore = "needs docker"]
+async fn with_a_site_to_verify() {
+    let mut terminal = Terminal::calm();
+    let command = format!("{DEPLOY} --verify http://10.77.0.11:8080/");
+    for (build, variables, code) in [
+        (2, "SIM_BEHAVIOUR: 'answers:404'", 5),
+        (3, "MAIL_HOST: $MAIL_HOST", 0),
+        (4, "SIM_BEHAVIOUR: 'answers:500', SIM_LOGS: 'ERROR no column orders.total'", 1),
+    ] {
+        let placed = "placement: {constraints: [node.hostname==prod-swarm-manager-01]}";
+        let service = format!("image: '{}', ports: ['8080:80'], environment: {{{variables}}}", backend(build));
+        let text = format!("services:\n  invoicing-api: {{{service}, deploy: {{{placed}}}}}\n");
+        std::fs::write(terminal.operator.home().join("stack.yml"), text).unwrap();
+        terminal.run(&command, code).await;
+        pass(600).await;
+    }
+    insta::assert_snapshot!(terminal.shown);
+}

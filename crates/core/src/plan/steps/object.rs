@@ -194,7 +194,7 @@ impl Step {
         matches!(self.object(), Some(ObjectStep::CreateService { .. }))
     }
 
-    pub fn removes_service(&self) -> bool {
+    pub(crate) fn removes_service(&self) -> bool {
         matches!(self.object(), Some(ObjectStep::RemoveService { .. }))
     }
 

@@ -37,7 +37,7 @@ use super::restore::content;
 use super::service_update::ServiceRevision;
 use super::spec_parts::{ENVIRONMENT, set};
 use crate::credentials::Redacted;
-use crate::sites::NamedSites;
+use crate::http::NamedSites;
 
 impl Docker {
     /// Compares the writes of a deploy with the swarm as it is now.

@@ -60,13 +60,14 @@ impl Story {
             let has_check = nth == 1 && migration == Migration::Entrypoint { has_check: true };
             let version = |tag: &str, is_bad: bool| {
                 let mut variables: Vec<String> = used.iter().map(|used| format!("SIM_USES={used}:1")).collect();
-                variables.extend(needs_schema.then(|| format!("SIM_SCHEMA=shop_migrate:{}", schema.min(tag))));
+                let source = if migration == Migration::Job { "shop_migrate:" } else { "" };
+                variables.extend(needs_schema.then(|| format!("SIM_SCHEMA={source}{}", schema.min(tag))));
                 variables.push(match kind {
                     Kind::Server if is_bad => "SIM_BEHAVIOUR=exit-after:4:1".to_owned(),
                     Kind::Server => format!("SIM_STARTS={}", seconds - 3),
                     _ => format!("SIM_BEHAVIOUR=exit-after:{seconds}:{}", u8::from(is_bad)),
                 });
-                variables.push(format!("SIM_MIGRATES={tag}"));
+                variables.extend((nth == 1).then(|| format!("SIM_MIGRATES={tag}")));
                 variables.extend((has_check && !is_bad).then(|| format!("SIM_BEHAVIOUR=healthy-after:{seconds}")));
                 let image = if nth == 0 { format!("{HUB}/redis:7.2.{tag}") } else { format!("{HUB}/app:{tag}") };
                 let mut service =

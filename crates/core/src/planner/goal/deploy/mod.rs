@@ -234,7 +234,12 @@ fn push_rewrite(
 
 fn check_replicas(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service, from: u64, to: u64) {
     let world = input.world;
-    draft.findings.extend(replicas::check(input.group, service, from, to, world));
+    let mut findings = replicas::check(input.group, service, from, to, world);
+    // A file that asks for both replicas and a mount means them to go together.
+    for finding in findings.iter_mut().filter(|finding| input.deploys_file() && finding.is(Code::SharedStorage)) {
+        finding.severity = Severity::Info;
+    }
+    draft.findings.extend(findings);
     if to > from {
         let (_, warning) = replicas::place(service, to - from, world, &mut world.loads());
         draft.findings.extend(warning.map(|warning| warning.about(&[service], world)));

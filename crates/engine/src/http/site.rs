@@ -3,6 +3,7 @@
 use base64::Engine as _;
 use http::{HeaderValue, Uri};
 use percent_encoding::{AsciiSet, CONTROLS, percent_decode_str, utf8_percent_encode};
+use pinnace_core::text::grouped_as_met;
 
 /// The longest address, in bytes.
 const LONGEST: usize = 4000;
@@ -14,8 +15,8 @@ pub struct Site {
     /// Without credentials and query.
     pub name: String,
     /// Without credentials.
-    pub(super) uri: Uri,
-    pub(super) login: Option<HeaderValue>,
+    pub(crate) uri: Uri,
+    pub(crate) login: Option<HeaderValue>,
 }
 
 impl Site {
@@ -55,6 +56,20 @@ fn basic(login: &str) -> Option<HeaderValue> {
         HeaderValue::try_from(format!("Basic {}", base64::engine::general_purpose::STANDARD.encode(plain))).ok()?;
     value.set_sensitive(true);
     Some(value)
+}
+
+/// The addresses that have one name, because they differ only in what is secret.
+#[derive(Clone)]
+pub struct NamedSites {
+    pub name: String,
+    pub(crate) sites: Vec<Site>,
+}
+
+impl NamedSites {
+    pub fn of(sites: Vec<Site>) -> Vec<Self> {
+        let by_name = grouped_as_met(sites.into_iter().map(|site| (site.name.clone(), site)));
+        by_name.into_iter().map(|(name, sites)| Self { name, sites }).collect()
+    }
 }
 
 #[cfg(test)]
