@@ -25,7 +25,7 @@ class Month:
         self.folder, self.customer, self.releases = folder, Customer(8080), 0
         self.database, self.proxy = builds.postgres("15.1"), builds.nginx()
 
-    def start(self, tag, variables="DB_PASSWORD='pa$sword'"):
+    def start(self, tag, variables="DB_PASSWORD='pa$w0rd'"):
         """Starts a pipeline on a fresh machine."""
         self.releases += 1
         home = self.folder / str(self.releases)
@@ -41,7 +41,7 @@ class Month:
     def expect(self, what, pipeline, code, serves, schema, says=""):
         output = pipeline.communicate()[0]
         print(f"== {what}: exit code {pipeline.returncode}\n{output}", flush=True)
-        assert pipeline.returncode == code and says in output and "sword" not in output, what
+        assert pipeline.returncode == code and says in output and "w0rd" not in output, what
         assert (tags := self.customer.next_tags()) == {serves}, tags
         assert sql("select version_num from alembic_version") == [str(schema)]
         assert tag_of("worker") == tag_of("report") == serves

@@ -52,12 +52,12 @@ class Month:
         (home / "pinnace").mkdir(parents=True)
         (home / "pinnace/config.toml").write_text(f"probe_image = '{self.probe}'\n")
         (home / "stack.yml").write_text(stack or self.stack)
-        variables = {"IMAGE": image, "DATABASE": self.database, "EDGE": EDGE, "DB_PASSWORD": "pa$sword"}
+        variables = {"IMAGE": image, "DATABASE": self.database, "EDGE": EDGE, "DB_PASSWORD": "pa$w0rd"}
         environment = {**os.environ, **variables, "XDG_STATE_HOME": str(home), "XDG_CONFIG_HOME": str(home), "no_proxy": "*"}
         command = [PROGRAM, "deploy", STACK, "--stack-file", "stack.yml", "--verify", self.customer.url]
         done = subprocess.run(command, cwd=home, env=environment, text=True, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, check=False)
         print(f"== {what}: exit code {done.returncode}\n{done.stdout}", flush=True)
-        assert done.returncode == code and says in done.stdout and "sword" not in done.stdout, what
+        assert done.returncode == code and says in done.stdout and "w0rd" not in done.stdout, what
         if code == 0:
             self.serving, self.stack = image, stack or self.stack
         for service in ("web", "worker", "scheduler"):
