@@ -90,7 +90,7 @@ fn services(session: &Session, result: &ChangeResult<'_>) -> Document {
     let errors =
         steps().filter_map(|(step, progress)| Some((progress.new_error.as_ref()?.describe(), step.named(naming))));
     for (text, names) in grouped_as_met(errors) {
-        document.paragraph(Tone::Warning.of("  ! "), format!("{} {text}", join_names(&names, NAMED)));
+        document.paragraph(Tone::Warning.of("  ! "), format!("{}: {text}", join_names(&names, NAMED)));
     }
     if !result.created.is_empty()
         && matches!(result.outcome.verdict, Verdict::Failed | Verdict::Partial | Verdict::Undone)

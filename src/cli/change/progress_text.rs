@@ -161,7 +161,7 @@ impl Printer<'_> {
                     return Vec::new();
                 };
                 let is_said = *state == StepState::Failed && progress.failure.is_some() && !self.is_verbose;
-                if is_said || (*state == StepState::Updating && step.watches_client()) {
+                if is_said || (*state == StepState::Updating && (step.watches_client() || progress.has_relapsed)) {
                     return Vec::new();
                 }
                 let took = if self.is_verbose { took(progress, Some(step)) } else { String::new() };

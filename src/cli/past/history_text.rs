@@ -108,7 +108,8 @@ fn add_details(table: &mut Table, session: &Session, change: &HistoryChange) {
         ((&step.outcome, difference(step, session.is_verbose)), if is_short { &step.member } else { &step.service })
     });
     for ((outcome, difference), names) in grouped_as_met(steps) {
-        let outcome = if *outcome == change.outcome { Text::default() } else { Text::from(" · ") + result(outcome) };
+        let is_plain = *outcome == change.outcome && outcome != "failed";
+        let outcome = if is_plain { Text::default() } else { Text::from(" · ") + result(outcome) };
         table.below(Tone::Quiet.of(format!("{}: {difference}", join_names(&names, usize::MAX))) + outcome);
     }
 }

@@ -144,6 +144,11 @@ impl Progress {
         Self { steps: vec![StepProgress::default(); units], ..Self::default() }
     }
 
+    /// Returns when the last of the servers came up.
+    pub fn all_up_since(&self, plan: &Plan) -> Option<Time> {
+        plan.active().filter(|(_, step)| step.settles()).filter_map(|(at, _)| self.steps[at].up_since).max()
+    }
+
     /// Returns the question that the slot has to show.
     pub fn open_question(&self, plan: &Plan) -> Option<OpenQuestion> {
         match self.asking.as_ref().or(self.left_open.as_ref()) {

@@ -48,7 +48,9 @@ impl Excuse {
             Self::Part { at, is_certain } => match &plan.steps[at] {
                 job if job.is_job() => format!("it may need {}, which had not completed", job.name),
                 server if is_certain => format!("it may need {}, which was still starting", server.name),
-                server => format!("{} may not be ready yet, so it gets {}", server.name, span(stuck)),
+                server => {
+                    format!("{} has no health check and may still be starting, so it gets {}", server.name, span(stuck))
+                }
             },
             Self::Node => format!("that is the node's fault, so it gets {TRIES} tries"),
             Self::Restart => "that is the node's fault, and the job has not run, so it is started again".to_owned(),

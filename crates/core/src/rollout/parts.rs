@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use crate::change::Progress;
-use crate::plan::{Plan, Step, StepState};
+use crate::plan::{ObjectStep, Plan, Step, StepState};
 use crate::reference::ImageRef;
 use crate::time::Time;
 use crate::timeline::Workload;
@@ -88,6 +88,9 @@ impl Parts<'_> {
 }
 
 fn is_same_program(own: &Step, other: &Step) -> bool {
-    let image = |step: &Step| ImageRef::parse(&step.values(str::to_owned).to).ok();
+    let image = |step: &Step| match step.object() {
+        Some(ObjectStep::CreateService { image, .. }) => ImageRef::parse(image).ok(),
+        _ => ImageRef::parse(&step.image()?.to.image).ok(),
+    };
     image(own).zip(image(other)).is_some_and(|(own, other)| own.same_repository(&other))
 }

@@ -67,8 +67,8 @@ pub struct NewError {
 
 impl NewError {
     pub fn describe(&self) -> String {
-        let what = if self.is_compared { "an error that its old tasks did not" } else { "an error" };
-        format!("keeps logging {what}, {} times so far: {}", self.count, self.text)
+        let compared = if self.is_compared { ", and the old ones did not" } else { "" };
+        format!("its new tasks logged this error {} times{compared}: {}", self.count, self.text)
     }
 }
 

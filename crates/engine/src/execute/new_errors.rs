@@ -10,6 +10,7 @@ use pinnace_core::plan::StepState;
 use pinnace_core::swarm::logs::{LogEntry, LogOrigin};
 use pinnace_core::swarm::postmortem::NewError;
 use pinnace_core::swarm::{Task, TaskState};
+use pinnace_core::time::Time;
 
 use super::run::ChangeRun;
 use crate::docker::{Docker, to_mask};
@@ -29,7 +30,9 @@ impl ChangeRun {
         let mut steps = self.steps_in(|state| state == StepState::Done);
         steps.retain(|(_, step)| step.settles() && step.rolls_out() && step.effect.restarts + step.effect.starts > 0);
         let docker = self.cluster.docker.clone();
-        let found = steps.iter().map(|(_, step)| tokio::time::timeout(PATIENCE, new_error(&docker, &step.name)));
+        let all_up = self.progress.all_up_since(&self.record.plan);
+        let found =
+            steps.iter().map(|(_, step)| tokio::time::timeout(PATIENCE, new_error(&docker, &step.name, all_up)));
         for ((unit, _), found) in steps.iter().zip(join_all(found).await) {
             if let Ok(Some(error)) = found {
                 self.emit(ChangeEventKind::Erring { unit: *unit, error });
@@ -38,7 +41,8 @@ impl ChangeRun {
     }
 }
 
-async fn new_error(docker: &Docker, name: &str) -> Option<NewError> {
+/// An error that has not come since `all_up` was for want of a part that was still starting.
+async fn new_error(docker: &Docker, name: &str, all_up: Option<Time>) -> Option<NewError> {
     let read = docker.service_named(name).await.ok()?.filter(|read| read.service.unreadable_log.is_none())?;
     let mut tasks = docker.tasks_of(&read.service.id).await.ok()?;
     tasks.sort_by_key(|task| Reverse(task.created));
@@ -49,7 +53,7 @@ async fn new_error(docker: &Docker, name: &str) -> Option<NewError> {
     old.retain(|task| task.lingers() || (task.state == TaskState::Shutdown && task.since >= Some(began)));
 
     let now = docker.clock().now();
-    let lately = now.before(now.since(began) / 2);
+    let lately = now.before(now.since(began) / 2).max(all_up.unwrap_or(began));
     let (variables, command) = to_mask(read.container_spec());
     let lines = logs(docker, &new).await?;
     let (entries, tail) = (Vec::from_iter(&lines), LogTail::read(texts(&lines), &variables, &command));

@@ -44,7 +44,7 @@ async fn a_second_pipeline_waits_and_a_third_gives_up() {
 #[tokio::test(start_paused = true)]
 #[ignore = "needs docker"]
 async fn of_two_pipelines_that_start_together_one_waits() {
-    let (swarm, operator) = deployed(&stack("1", "1")).await;
+    let (swarm, operator) = deployed(&json!({ "api": server("1", &[]), "web": server("1", &[]) })).await;
     let file = |commit| json!({ "api": server("2", &[commit]), "web": server("2", &[]) });
     let (other, files) = (swarm.at("node-2"), [file("COMMIT=a"), file("COMMIT=b")]);
     let (one, two) = tokio::join!(deploy(&operator, &files[0], &["--json"]), deploy(&other, &files[1], &["--json"]));

@@ -67,5 +67,6 @@ async fn with_a_site_to_verify() {
         terminal.run(&command, code).await;
         pass(600).await;
     }
+    terminal.run("history billing", 0).await;
     insta::assert_snapshot!(terminal.shown);
 }

@@ -6,7 +6,7 @@ use crate::diagnosis::cause::causes;
 use crate::diagnosis::{DiagnosisSuspect, NextStep, Remedy, SuspectKind};
 use crate::history::Write;
 use crate::image::registry::{Fact, FactQuery, Facts, LookupError};
-use crate::reference::ImageRef;
+use crate::reference::{ImageRef, same, short};
 use crate::swarm::{Availability, Node, NodeState, ServiceMode};
 use crate::text::sentence::statement;
 use crate::text::size::memory;
@@ -119,7 +119,12 @@ impl Trouble<'_> {
                     .because("It has failed from its first task.")
             }
             Cause::EarlierRevision => {
-                Worded::new(SuspectKind::Deploy, name, "its earlier revision", mend_root(name, None))
+                let other = self.failures.first().filter(|task| !same(&task.image, self.service.image()));
+                let text = other.map_or_else(
+                    || "its earlier revision".to_owned(),
+                    |task| format!("its revision with {}", clean(&short(&task.image))),
+                );
+                Worded::new(SuspectKind::Deploy, name, text, mend_root(name, None))
                     .because("That has since been replaced.")
             }
             Cause::PausedBy(node) => {

@@ -100,8 +100,11 @@ impl ObjectStep {
             Self::RemoveService { makes_way_for: Some(taker), .. } => {
                 ("removed".to_owned(), clean(&format!("before {taker} starts, which takes its port")))
             }
-            Self::Verify => ("verified".to_owned(), "once the old tasks are gone".to_owned()),
-            Self::Watch { .. } => {
+            Self::Verify => ("asked".to_owned(), "once the old tasks are gone".to_owned()),
+            Self::Watch { reason: WatchReason::Client, .. } => {
+                ("unchanged".to_owned(), "and must still work".to_owned())
+            }
+            Self::Watch { reason: WatchReason::Unproven, .. } => {
                 ("unchanged".to_owned(), "not known to work yet, so the deploy waits for it".to_owned())
             }
         };

@@ -17,8 +17,12 @@ pub(super) fn check(input: &Inputs<'_>, draft: &Draft<'_>) -> Checked {
             grouped_as_met(values.map(|value| ((&value.variable, &value.gap, value.is_live), &value.part)))
         {
             let (what, hint) = describe(variable, gap);
-            let message =
-                clean(&format!("{variable} {what}, and would be missing from its {}", join_names(&parts, NAMED)));
+            let message = clean(&match &parts[..] {
+                [part] if **part == format!("environment {variable}") => {
+                    format!("{variable} {what}, so its tasks get no value for it")
+                }
+                _ => format!("{variable} {what}, and would be missing from its {}", join_names(&parts, NAMED)),
+            });
             let severity = if is_live { Severity::Warning } else { Severity::Info };
             checked.findings.push(about(&proposed.after, severity, Code::UnsetVariable, message).hint(clean(&hint)));
         }

@@ -129,7 +129,7 @@ impl EndedChange<'_> {
                     self.plan.steps[at].named(naming)
                 )
             }
-            Verdict::NeedsAttention => format!("the {noun} stays, because the site failed before it too"),
+            Verdict::NeedsAttention => format!("the {noun} is applied, but the site still fails, as it did before"),
             Verdict::Held => "the canary runs, and the other tasks wait for your decision".to_owned(),
             Verdict::Unfinished if self.progress.lost.is_some() => format!("another client has taken the {noun} over"),
             Verdict::Unfinished => format!("the {noun} is unfinished"),
