@@ -1,4 +1,5 @@
 """The time of a deploy beside that of `docker stack deploy`, on the lab, and the cost of its plan."""
+import functools
 import json
 import os
 import resource
@@ -6,7 +7,8 @@ import statistics
 import subprocess
 import time
 
-from benchmark.figures import OPTIONS, ROOT, duration, ratio_of, row, verdict
+from benchmark.figures import OPTIONS, ROOT, by_turns, duration, ratio_of, row, verdict
+from benchmark.limits import NOISE
 from benchmark.programs import environment
 from benchmark.rollbacks import SETTLE, docker
 from benchmark.swarms import simulated, world
@@ -27,9 +29,10 @@ def by_docker(stack: str, count: int, image: str) -> None:
         time.sleep(0.25)
 
 
-def pinnace(*command: str, given: str = "") -> None:
+def pinnace(*command: str, given: str = "", program: str | None = None, code: int = 0) -> None:
     env = {**environment(os.environ["DOCKER_HOST"].removeprefix("unix://")), "PATH": os.environ["PATH"]}
-    subprocess.run([OPTIONS.program, *command, "--ack"], env=env, input=given, text=True, check=True, stdout=subprocess.DEVNULL)
+    done = subprocess.run([program or OPTIONS.program, *command, "--ack"], env=env, input=given, text=True, check=False, capture_output=True)
+    assert done.returncode == code, done.stdout + done.stderr
 
 
 def by_deploy(stack: str, count: int, image: str) -> None:
@@ -68,7 +71,32 @@ def deploys() -> list[object]:
             own, other = statistics.median(ours), statistics.median(rival)
             rows.append(row(f"New image for {services}, by {name}", duration(own), f"`docker stack deploy` {duration(other)}",
                             ratio_of(ours, rival), verdict("at most the settle time longer", own <= other + SETTLE)))
-    return rows
+    return [*rows, broken_release()]
+
+
+def broken_release() -> object:
+    """Three services get a command that lacks a module, until the deploy has rolled them back."""
+    stack, good = f"bench-{os.getpid()}-broken", stack_file(3, build(0))
+
+    def back(program: str) -> float:
+        file = json.loads(good)
+        for nth in range(3):
+            file["services"][f"s{nth}"]["command"] = ["sh", "-c", f"echo ModuleNotFoundError: No module named m{time.monotonic_ns()}; exit 1"]
+        begun = time.monotonic()
+        pinnace("deploy", stack, "--stack-file", "-", given=json.dumps(file), program=program, code=1)
+        return time.monotonic() - begun
+
+    try:
+        pinnace("deploy", stack, "--stack-file", "-", given=good)
+        programs = filter(None, (OPTIONS.program, OPTIONS.baseline))
+        ours, *baseline = by_turns({program: functools.partial(back, program) for program in programs}, min(OPTIONS.turns, 5)).values()
+    finally:
+        docker("stack", "rm", stack)
+    what, own = "A broken release is back", duration(statistics.median(ours))
+    if not baseline:
+        return row(what, own)
+    ratio = ratio_of(ours, baseline[0])
+    return row(what, own, f"the baseline {duration(statistics.median(baseline[0]))}", ratio, verdict(f"at most {NOISE} ×", ratio <= NOISE))
 
 
 def plan_cost(socket: str, count: int) -> float:
