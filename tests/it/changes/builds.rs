@@ -211,7 +211,7 @@ fn a_rebuild_that_crashes_is_the_cause() {
     stack.deploy(&image).exit(0);
     stack.build_with(&image, r#"ENTRYPOINT ["sh", "-c", "exit 1"]"#);
     let said = stack.deploy(&image).exit(1);
-    assert!(said.has("the update from") && !said.has("earlier revision"), "{said:?}");
+    assert!(said.has("the update from dev to"), "{said:?}");
     assert_eq!(stack.running_id(), first);
 }
 
@@ -226,9 +226,7 @@ fn a_tag_whose_node_lacked_the_image_has_not_run_there() {
     }
     stack.deploy_on(&image, "node.hostname == node-2", &["--unverified"]).exit(1);
     let listed = stack.program.run(&["history", &stack.service(), "--json"]).exit(0).json();
-    let results = |list: &str| {
-        let rows = listed[list].as_array().unwrap().iter().filter(|row| row["image"] == image);
-        rows.map(|row| row["result"].clone()).collect::<Vec<_>>()
-    };
-    assert!(!results("revisions").is_empty() && !results("revisions").contains(&json!("ran")), "{listed:#}");
+    let is_moved = |row: &&Value| row["image"] == image && row["difference"] == "placement constraints";
+    let moved = listed["revisions"].as_array().unwrap().iter().find(is_moved).unwrap();
+    assert_eq!(moved["result"], "failed", "{listed:#}");
 }

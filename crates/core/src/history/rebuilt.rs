@@ -1,6 +1,8 @@
 //! Images that a node has built again under the same tag. They have no digest, so a service gets such a build by its id, and
 //! everything else then tells the builds apart as it does for digests.
 
+use std::collections::BTreeSet;
+
 use super::service_steps::{ServiceChangeEntry, steps};
 use crate::image::registry::{FactQuery, Facts, LocalImage, is_answered};
 use crate::plan::{ImageStep, Rebuilt};
@@ -110,6 +112,11 @@ pub(crate) fn id_behind<'a>(world: &'a World, group: &GroupKey, service: &Servic
         .filter_map(|step| image_step(step, service))
         .find(|step| step.from.image == tag || step.to.image == tag)?;
     last.replaced_id()
+}
+
+/// Returns the queries for the records that [`ran_by_tag`] goes by.
+pub(crate) fn unread_builds(world: &World, service: &Service) -> BTreeSet<FactQuery> {
+    if has_id(service) { steps(world, &GroupKey::of(service), service).1 } else { BTreeSet::new() }
 }
 
 /// Returns whether a task ran what its service has now, but by the tag that named that build then.

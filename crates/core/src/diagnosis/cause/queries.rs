@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use super::chain::Chain;
 use super::trouble::Trouble;
+use crate::history::rebuilt::unread_builds;
 use crate::image::registry::{FactQuery, Facts};
 use crate::reference::without_digest;
 use crate::swarm::{GroupKey, Service};
@@ -60,6 +61,7 @@ fn open<'a>(
         left -= 1;
         // They may have the only revision to go back to.
         wants.extend(world.release_query(&GroupKey::of(service)));
+        wants.extend(unread_builds(world, service));
         if let Some(task) = trouble.failures.first().filter(|task| task.lacked_its_image()) {
             let (image, public) = (facts.image(&task.image), FactQuery::Public(task.image.to_string()));
             wants.extend((!image.answered()).then(|| FactQuery::Image(task.image.to_string())));

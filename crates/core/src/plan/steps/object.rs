@@ -139,7 +139,7 @@ impl Describe for ObjectStep {
             Self::Login { .. } => ("its login", "the operator's".to_owned()),
             Self::RemoveService { .. } => ("in the stack", "removed".to_owned()),
             Self::Watch { .. } => ("unchanged", "working".to_owned()),
-            Self::Verify => ("a site", "working".to_owned()),
+            Self::Verify => ("not asked", "verified".to_owned()),
         };
         Values { from: from.to_owned(), to }
     }
