@@ -53,6 +53,7 @@ impl Story {
             let needs_schema = nth > 1 && kind == Kind::Server && pick(2) == 0;
             let mut depends_on = Vec::from_iter(used.clone().filter(|_| pick(2) == 0));
             depends_on.extend((needs_schema && pick(2) == 0).then(|| "migrate".to_owned()));
+            depends_on.dedup();
             let seconds = [3, 3, 20, 45][pick(4)];
             // Under Docker, a smoke test without retries passes only by testing the old server.
             let is_smoke_test = kind == Kind::Job && used.as_ref().is_some_and(|used| used != "db");
