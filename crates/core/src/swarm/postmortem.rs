@@ -90,7 +90,7 @@ pub struct LastWords {
     pub(crate) addresses: Vec<(HostName, String)>,
 }
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) enum Topic {
     /// A host name did not resolve.
     Unresolved,
@@ -111,6 +111,7 @@ pub(crate) enum Topic {
     /// The program's own error, which its data may bring about at any time.
     OwnError,
     OtherError,
+    #[default]
     NoError,
 }
 

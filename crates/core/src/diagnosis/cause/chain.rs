@@ -1,23 +1,22 @@
-//! The rule about the services that a failing one uses, which it follows to the root of its trouble.
+//! Follows the services that a failing one uses to the root of its trouble, and asks the rules about each.
 
 use std::cmp::Reverse;
 use std::time::Duration;
 
-use super::own_causes;
-use super::suspect::{Cause, Event, Link, Objection, Suspect, UsedService, decide};
-use super::trouble::{AT_ONCE, Trouble};
+use super::prepare;
+use super::suspect::{Cause, Event, Link, Suspect, UsedService, decide};
+use super::trouble::Trouble;
 use crate::history::Write;
 use crate::swarm::host_names::HostName;
 use crate::swarm::postmortem::Topic;
-use crate::swarm::{HealthState, REPLICAS, STACK, Service, ServiceMode, Task, TaskState, has_started};
+use crate::swarm::{HealthState, REPLICAS, STACK, Service, ServiceMode, has_started};
 use crate::timeline::Workload;
-use crate::timeline::limits::{CERTAIN_DEPLOY, PATIENCE, SLACK, UNATTENDED};
 use crate::world::{RootRemedy, ServiceEventKind, World};
 
 /// The most services that are looked at for one diagnosis.
 const VISITS: usize = 32;
-/// How long before the oldest known failure a change may be, once Docker has forgotten the first.
-const SHORTLY_BEFORE: Duration = Duration::from_secs(900);
+/// Tasks that were made within this time of a write came with it.
+const ROLLOUT: Duration = Duration::from_secs(120);
 
 #[derive(Default)]
 pub(super) struct Chain<'a> {
@@ -31,85 +30,33 @@ pub(super) struct Chain<'a> {
 impl<'a> Chain<'a> {
     /// Returns the suspects of a trouble as far as no other trouble bears on them, undecided.
     pub fn suspects(&mut self, trouble: &Trouble<'a>) -> Vec<Suspect<'a>> {
-        let mut found = own_causes::find(trouble);
+        let mut found = own_suspects(trouble);
         // No other service is to blame for a program that never started.
         if trouble.topic().is_own() || !trouble.witness().is_some_and(|task| has_started(&task.state, &task.error)) {
             return found;
         }
         let named = trouble.named_services();
         let names_host = !named.is_empty() || trouble.last_words().is_some_and(|words| !words.addresses.is_empty());
-        let (services, link) = if names_host {
-            (named, Link::Named)
-        } else {
-            (trouble.world.used_by(trouble.service).collect(), Link::Used)
-        };
+        let services = if names_host { named } else { trouble.world.used_by(trouble.service).collect() };
         let mut used = self.behind(trouble.world, trouble.service, services);
         used.extend(gone(trouble).into_iter().filter(|gone| !names_host || trouble.misses(gone.name)));
         // Of equal suspects, what is down comes first; then what can be undone, and the nearest in time.
         used.sort_by_key(|used| Reverse((!used.event.is_change(), used.remedy.is_some(), used.at)));
         for used in used {
             if !found.iter().any(|known| matches!(&known.cause, Cause::Service(known) if known.name == used.name)) {
-                found.push(self.judge(trouble, used, link));
+                found.push(self.judge(trouble, used, names_host));
             }
         }
         found
     }
 
-    fn judge(&mut self, trouble: &Trouble<'a>, mut used: UsedService<'a>, link: Link) -> Suspect<'a> {
-        if has_returned(trouble, &used) {
-            return Suspect::new(Cause::Service(UsedService { event: Event::Returned, remedy: None, ..used }), link);
+    fn judge(&mut self, trouble: &Trouble<'a>, used: UsedService<'a>, is_named: bool) -> Suspect<'a> {
+        let suspect = prepare::peer(trouble, &used, is_named).suspect(used);
+        if let (Cause::Service(used), Some(_)) = (&suspect.cause, suspect.link) {
+            let clients = prepare::other_clients(trouble, used).into_iter();
+            self.bystanders.extend(clients.filter(|client| trouble.world.is_serving(&client.id)));
         }
-        let limit = match (used.event.is_change(), trouble.is_start_forgotten) {
-            // A timeout is as likely about the way to it.
-            (true, true) if trouble.topic() != Topic::Timeout => SHORTLY_BEFORE,
-            (false, true) => UNATTENDED,
-            _ => PATIENCE,
-        };
-        let is_before = used.at.is_none_or(|at| trouble.is_after(at));
-        let is_near = used.at.is_none_or(|at| trouble.began.since(at) <= limit);
-        // A service that the error names and that is down explains it, however long ago its own cause began.
-        let fails = |name: &&str| {
-            trouble
-                .world
-                .service_named(name)
-                .and_then(|service| Trouble::of(trouble.world, service))
-                .is_some_and(|other| is_down(&other))
-        };
-        let is_direct = link == Link::Named && used.through.iter().all(fails);
-        let (link, objection) = match used.event {
-            Event::Absent => (Some(Link::NoSuchName), None),
-            Event::Changed(_) | Event::Restarted => {
-                used.fails_others = is_near && broke_other_client(trouble, &used);
-                let is_linked =
-                    is_near && (link == Link::Named || trouble.topic().is_about_peer() || used.fails_others);
-                let works = is_linked && self.works_for_others(trouble, &mut used);
-                let objection = if is_before {
-                    works.then_some(Objection::WorksForOthers)
-                } else {
-                    Some(Objection::TroubleIsOlder)
-                };
-                (is_linked.then_some(link), objection)
-            }
-            _ if is_direct => (Some(link), None),
-            _ => (is_near.then_some(link), (!is_before).then_some(Objection::TroubleIsOlder)),
-        };
-        Suspect { cause: Cause::Service(used), link, objection }
-    }
-
-    /// Looks at the other tasks and clients of a service that changed.
-    fn works_for_others(&mut self, trouble: &Trouble<'a>, used: &mut UsedService<'a>) -> bool {
-        let world = trouble.world;
-        let mut has_working_client = false;
-        for client in other_clients(trouble, used).into_iter().filter(|client| world.is_serving(&client.id)) {
-            self.bystanders.push(client);
-            let complains = world.recurring_error(&client.id).is_some_and(|error| error.words.topic.is_about_peer());
-            used.fails_others |= complains;
-            has_working_client |= !complains;
-        }
-        // That it works now says nothing about a failure while it restarted.
-        let fails_on = trouble.failures.first().and_then(|task| task.since) > used.at.map(|at| at.after(AT_ONCE));
-        trouble.survivors().iter().any(|task| task.created > used.at)
-            || (has_working_client && !used.fails_others && fails_on)
+        suspect
     }
 
     /// Lists what happened to the services that a client uses, and to those that they use.
@@ -124,7 +71,7 @@ impl<'a> Chain<'a> {
             let mut further = Vec::new();
             if service.mode == ServiceMode::Replicated(0) {
                 found.push(stopped(world, service));
-            } else if let Some(trouble) = Trouble::of(world, service).filter(is_down) {
+            } else if let Some(trouble) = Trouble::of(world, service).filter(Trouble::is_down) {
                 let mut suspects = self.suspects(&trouble);
                 decide(&mut suspects);
                 suspects.retain(Suspect::holds);
@@ -134,7 +81,7 @@ impl<'a> Chain<'a> {
                     // Of two that use each other, neither is the root without a cause of its own.
                     None if world.used_by(service).any(|other| self.is_on_path(other)) => {}
                     _ => {
-                        let at = deployed.or((!trouble.is_start_forgotten).then_some(trouble.began));
+                        let at = deployed.or((!trouble.began.is_forgotten).then_some(trouble.began.at));
                         let remedy = deployed.map(|_| RootRemedy::RollBack);
                         found.push(UsedService { remedy, ..UsedService::of(service, Event::Fails, at) });
                     }
@@ -163,49 +110,21 @@ impl<'a> Chain<'a> {
     }
 }
 
-fn other_clients<'a>(trouble: &Trouble<'a>, used: &UsedService<'a>) -> Vec<&'a Service> {
-    let clients = used.service.into_iter().flat_map(|server| trouble.world.clients_of(server));
-    let others = clients.filter(|client| client.id != trouble.service.id).take(VISITS);
-    others.filter(|client| !used.through.contains(&&*client.name)).collect()
-}
-
-/// Returns whether another client has failed to connect since a service changed.
-fn broke_other_client<'a>(trouble: &Trouble<'a>, used: &UsedService<'a>) -> bool {
-    let down = other_clients(trouble, used).into_iter().filter(|client| !trouble.world.is_serving(&client.id));
-    let mut troubles = down.filter_map(|client| Trouble::of(trouble.world, client));
-    troubles.any(|other| other.topic().is_about_peer() && used.at.is_some_and(|at| other.is_after(at)))
+/// Returns the suspects in a service's own spec and tasks.
+fn own_suspects<'a>(trouble: &Trouble<'a>) -> Vec<Suspect<'a>> {
+    if trouble.health.repeats() {
+        return vec![Suspect::new(Cause::RepeatedJob, Link::Proven)];
+    }
+    let mut found = prepare::placement(trouble).suspects();
+    found.extend(prepare::failure(trouble).and_then(|facts| facts.suspect()));
+    let memory = found.iter().find(|suspect| matches!(suspect.cause, Cause::Memory)).and_then(|suspect| suspect.link);
+    found.extend(prepare::deploy(trouble, memory).and_then(|facts| facts.suspect()));
+    found
 }
 
 /// Returns whether a service's own deploy is among its causes.
 pub(super) fn blames_deploy(suspects: &[Suspect<'_>]) -> bool {
     suspects.iter().any(|suspect| suspect.holds() && matches!(suspect.cause, Cause::Deploy(_)))
-}
-
-/// Returns whether a service failed until the one that it uses got new tasks, and has had no failed start since they run.
-fn has_returned(trouble: &Trouble<'_>, used: &UsedService<'_>) -> bool {
-    let (Some(service), Some(at), Some(failed)) = (used.service, used.at, trouble.failures.first()) else {
-        return false;
-    };
-    let mut tasks = trouble.world.tasks(&service.id).iter().filter(|task| task.desired <= TaskState::Running);
-    // Tasks that were made before the trouble may have waited for a node.
-    let late_start =
-        tasks.clone().filter_map(|task| task.since).min().filter(|up| up.since(trouble.began) > CERTAIN_DEPLOY);
-    let Some(at) = (!trouble.is_after(at)).then_some(at).or(late_start) else { return false };
-    let delay = trouble.service.restart_delay;
-    let failed_until_then = failed.since.is_some_and(|end| at.since(end) <= AT_ONCE + delay);
-    // A task is created before its restart delay.
-    let started = failed.created.unwrap_or_default().after(delay);
-    let was_not_up = |task: &Task| match task.since {
-        Some(up) if task.state == TaskState::Running => started.since(up) <= SLACK,
-        since => started.since(since.unwrap_or(at)) <= AT_ONCE,
-    };
-    failed_until_then && used.event.is_change() && trouble.health.gave_up.is_none() && tasks.any(was_not_up)
-}
-
-fn is_down(trouble: &Trouble<'_>) -> bool {
-    let health = trouble.health;
-    let serves = health.running > 0 && !health.state.is_loop() && health.state != HealthState::Degraded;
-    health.state.is_trouble() && !serves && trouble.survivors().is_empty()
 }
 
 fn stopped<'a>(world: &World, service: &'a Service) -> UsedService<'a> {
@@ -222,7 +141,7 @@ fn stopped<'a>(world: &World, service: &'a Service) -> UsedService<'a> {
 fn last_start<'a>(world: &'a World, service: &'a Service) -> Option<UsedService<'a>> {
     let restarted = world.timeline(service).restart();
     match Write::last(world, service) {
-        Some(write) if restarted.is_none_or(|at| at.since(write.at) <= PATIENCE) => {
+        Some(write) if restarted.is_none_or(|at| at.since(write.at) <= ROLLOUT) => {
             let (at, remedy) = (Some(write.at), service.rollback().is_none().then_some(RootRemedy::RollBack));
             Some(UsedService { remedy, ..UsedService::of(service, Event::Changed(write), at) })
         }

@@ -1,12 +1,13 @@
 //! What is wrong, and why: the one diagnosis that rows, panels, verbs and rollbacks read.
 //!
-//! `trouble` says what has to be explained. The rules in `own_causes`, `chain` and `ranking` find suspects with their signs, and
-//! `suspect::decide` says which of them hold.
+//! `trouble` says what has to be explained. `chain` and `ranking` find what may be to blame, `prepare` collects the facts about it,
+//! `rules` turns those into signs, and `suspect::decide` says which suspects hold.
 
 mod chain;
-mod own_causes;
+mod prepare;
 mod queries;
 mod ranking;
+mod rules;
 mod suspect;
 mod symptom;
 mod trouble;

@@ -1,17 +1,16 @@
 //! Compares the services in trouble with each other: which nodes their failures share, and which services are their roots.
 
-use std::collections::{BTreeMap, BTreeSet};
-use std::convert::identity;
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use super::chain::{Chain, blames_deploy};
-use super::suspect::{Cause, Event, Link, Suspect, decide};
+use super::prepare;
+use super::rules::node;
+use super::suspect::{Cause, Event, Suspect, decide};
 use super::trouble::Trouble;
 use crate::history::{TargetSearch, has_own_trouble, whole_way_back, widen_to_last_deploy};
 use crate::image::registry::Facts;
-use crate::swarm::postmortem::Topic;
-use crate::swarm::reason::Fault;
-use crate::swarm::{GroupKey, GroupKind, NodeId, Service, ServiceId, Task};
+use crate::swarm::{GroupKey, GroupKind, NodeId, Service, ServiceId};
 use crate::world::{Causes, Root, RootRemedy, World};
 
 /// The most services that are compared.
@@ -99,88 +98,15 @@ pub(crate) fn is_innocent(world: &World, service: &Service) -> bool {
 }
 
 fn decided<'a>(mut suspects: Vec<Suspect<'a>>, trouble: &Trouble<'a>, causes: &Causes) -> Vec<Suspect<'a>> {
-    let link = if suspects.iter().any(|suspect| matches!(suspect.cause, Cause::Disk)) {
-        Link::ExplainsEngineError
-    } else if trouble.survivors().is_empty() {
-        Link::OthersFailThere
-    } else {
-        Link::WorksElsewhere
-    };
+    let link = node::link(&suspects, !trouble.survivors().is_empty());
     let shared = causes.nodes.iter().filter(|(_, victims)| victims.contains(&trouble.service.id));
     suspects.extend(shared.filter_map(|(id, _)| Some(Suspect::new(Cause::Node(trouble.world.nodes.get(id)?), link))));
     decide(&mut suspects);
     suspects
 }
 
-/// Finds the nodes on which a revision fails that works elsewhere, or on which alone unrelated services fail in one way.
 fn shared_nodes(all: &[(Vec<Suspect<'_>>, Trouble<'_>)]) -> BTreeMap<NodeId, Vec<ServiceId>> {
-    let mut confined: BTreeMap<&NodeId, Vec<&Trouble<'_>>> = BTreeMap::new();
-    for (suspects, trouble) in all.iter().filter(|(_, trouble)| !trouble.is_replaced && !trouble.failures.is_empty()) {
-        let is_explained = suspects.iter().filter(|suspect| suspect.holds()).any(|suspect| match &suspect.cause {
-            Cause::Service(used) => !used.event.is_change(),
-            Cause::Disk | Cause::RestartsUsedUp(_) => false,
-            Cause::Deploy(_) | Cause::FirstDeploy if suspect.link == Some(Link::FailedFromFirstTask) => {
-                !is_about_machine(trouble)
-            }
-            _ => true,
-        });
-        // Tasks that one outage ended together have no node in common.
-        let repeats = trouble.failures.iter().filter(|task| task.series() == trouble.failures[0].series()).count() > 1;
-        let (bad, good) = (trouble.failing_nodes(), trouble.working_nodes());
-        if repeats && !is_explained && bad.is_disjoint(&good) && bad.len() <= good.len().max(1) {
-            for node in bad {
-                confined.entry(node).or_default().push(trouble);
-            }
-        }
-    }
-    let mut found = BTreeMap::<NodeId, Vec<ServiceId>>::new();
-    for (node, troubles) in confined {
-        for trouble in &troubles {
-            if works_elsewhere(trouble) || troubles.iter().any(|other| fail_alike(trouble, other, node)) {
-                found.entry(node.clone()).or_default().push(trouble.service.id.clone());
-            }
-        }
-    }
-    found
-}
-
-fn works_elsewhere(trouble: &Trouble<'_>) -> bool {
-    trouble.survivors().iter().any(|task| task.since < trouble.failures[0].since)
-}
-
-fn is_about_machine(trouble: &Trouble<'_>) -> bool {
-    matches!(trouble.topic(), Topic::Disk | Topic::Machine) || trouble.failures[0].reason().fault() == Fault::Node
-}
-
-/// In a small swarm, two services that are broken in their own ways often share a node by chance, and so do two clients of one host.
-fn fail_alike(one: &Trouble<'_>, other: &Trouble<'_>, node: &NodeId) -> bool {
-    if one.service.id == other.service.id || one.world.nodes.len() < 2 {
-        return false;
-    }
-    if is_about_machine(one) && is_about_machine(other) {
-        return true;
-    }
-    let mut reached = [one, other].into_iter().map(|trouble| is_reached_elsewhere(trouble, node));
-    // Timeouts are about the node's routes, wherever they lead. Any other error is an answer, and says nothing about another host.
-    if one.topic() == Topic::Timeout && other.topic() == Topic::Timeout {
-        reached.any(identity)
-    } else {
-        reached.all(identity)
-    }
-}
-
-/// Returns whether a task on another node works with the host that a service cannot connect to.
-fn is_reached_elsewhere(trouble: &Trouble<'_>, node: &NodeId) -> bool {
-    let world = trouble.world;
-    let works = |client: &Service| {
-        let is_elsewhere = |task: &Task| task.node.as_ref() != Some(node);
-        // After its first crash, a client looks healthy until the second.
-        world.is_serving(&client.id) && world.timeline(client).survivors().any(is_elsewhere)
-    };
-    let named = trouble.named_services().into_iter().flat_map(|server| world.clients_of(server));
-    let hosts: BTreeSet<_> =
-        trouble.last_words().iter().flat_map(|words| &words.addresses).map(|(host, _)| *host).collect();
-    let naming = hosts.iter().flat_map(|host| world.naming(*host));
-
-    trouble.topic().is_about_peer() && (works_elsewhere(trouble) || named.chain(naming).any(works))
+    let unexplained =
+        all.iter().filter(|(suspects, trouble)| !node::is_explained(suspects, prepare::is_about_machine(trouble)));
+    node::shared(&unexplained.filter_map(|(_, trouble)| prepare::nodes(trouble)).collect::<Vec<_>>())
 }

@@ -4,18 +4,17 @@ use std::cmp::Reverse;
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use super::rules::Beginning;
+use super::rules::limits::STILL_FAILING;
 use crate::history::Write;
 use crate::history::rebuilt::ran_by_tag;
 use crate::swarm::host_names::HostName;
 use crate::swarm::postmortem::{LastWords, Postmortem, Topic};
 use crate::swarm::{FailureAction, HealthState, NodeId, Service, Task, TaskState, UpdateState};
 use crate::time::Time;
-use crate::timeline::limits::{CERTAIN_DEPLOY, RECENT, SLACK};
+use crate::timeline::limits::{RECENT, SLACK};
 use crate::timeline::{Health, Run, Timeline};
 use crate::world::World;
-
-/// The time after an event within which a failure came with it.
-pub(super) const AT_ONCE: Duration = Duration::from_secs(25);
 
 pub(in crate::diagnosis) struct Trouble<'a> {
     pub world: &'a World,
@@ -24,9 +23,7 @@ pub(in crate::diagnosis) struct Trouble<'a> {
     pub timeline: Timeline<'a>,
     /// The newest first.
     pub failures: Vec<&'a Task>,
-    pub began: Time,
-    /// Set if it may have begun before: the engine keeps five tasks of a slot.
-    pub is_start_forgotten: bool,
+    pub began: Beginning,
     pub deploy: Option<Write<'a>>,
     /// Set if the failures are those of a revision that the service no longer has.
     pub is_replaced: bool,
@@ -66,7 +63,7 @@ impl<'a> Trouble<'a> {
             Some(_) => Write::between(first?, own?),
             None => Write::last(world, service),
         };
-        let (began, is_start_forgotten) = if is_wrong {
+        let (at, is_forgotten) = if is_wrong {
             (health.since.unwrap_or(now), health.since_is_least || health.since.is_none())
         } else {
             let first = first?;
@@ -75,14 +72,14 @@ impl<'a> Trouble<'a> {
                 replaced.is_none() && failures.len() > 2 && tasks.iter().all(|task| task.created >= first.created),
             )
         };
+        let is_rollout_start = service.update.as_ref().is_some_and(|update| update.started == Some(at));
         Some(Self {
             world,
             service,
             health,
             timeline,
             failures,
-            began,
-            is_start_forgotten,
+            began: Beginning { at, is_forgotten, is_rollout_start },
             deploy,
             is_replaced: replaced.is_some(),
             is_taken_back,
@@ -94,11 +91,11 @@ impl<'a> Trouble<'a> {
         self.health.state == HealthState::Ok && !self.is_taken_back
     }
 
-    /// Returns whether the trouble can have begun after an event. Once Docker has forgotten the first crashes, `began` is the start of
-    /// the rollout that they paused, which does not put them before the other writes of that deploy.
-    pub(crate) fn is_after(&self, event: Time) -> bool {
-        let is_rollout_start = self.service.update.as_ref().is_some_and(|update| update.started == Some(self.began));
-        event.since(self.began) <= if is_rollout_start { CERTAIN_DEPLOY } else { SLACK }
+    /// Returns whether its clients get no answer from it.
+    pub(crate) fn is_down(&self) -> bool {
+        let health = self.health;
+        let serves = health.running > 0 && !health.state.is_loop() && health.state != HealthState::Degraded;
+        health.state.is_trouble() && !serves && self.survivors().is_empty()
     }
 
     /// Returns the task whose log may say why: the one that ended last, else one that does not become healthy or stays down.
@@ -120,7 +117,7 @@ impl<'a> Trouble<'a> {
         let is_of_revision =
             self.deploy.as_ref().zip(found.created).is_none_or(|(deploy, created)| deploy.at.since(created) <= SLACK);
         let is_of_series = self.failures.iter().any(|task| task.id == found.task);
-        (found.task == witness.id || is_of_series || (read >= self.began && is_of_revision)).then_some(found)
+        (found.task == witness.id || is_of_series || (read >= self.began.at && is_of_revision)).then_some(found)
     }
 
     pub(crate) fn last_words(&self) -> Option<&'a LastWords> {
@@ -186,7 +183,7 @@ impl<'a> Trouble<'a> {
             self.timeline.runs.iter().filter(|run| run.has_crashed() && !run.has_lasted).map(|run| run.task.since);
         let remembered =
             self.world.task_log(&self.service.id).remembered.iter().filter(|known| known.clue.is_failure());
-        let shortly_before = deploy.at.before(AT_ONCE + self.service.restart_delay)..deploy.at;
+        let shortly_before = deploy.at.before(STILL_FAILING + self.service.restart_delay)..deploy.at;
         listed.chain(remembered.map(|known| known.clue.at)).flatten().any(|at| shortly_before.contains(&at))
     }
 
@@ -201,6 +198,6 @@ impl<'a> Trouble<'a> {
             Some(run) if run.is_running() => run.task.lifetime(),
             _ => Duration::ZERO,
         };
-        self.began.since(deployed).saturating_sub(wait.min(Task::AWAITED_STOP))
+        self.began.at.since(deployed).saturating_sub(wait.min(Task::AWAITED_STOP))
     }
 }

@@ -1,7 +1,8 @@
 //! The words for a suspect, and the next step that follows from it.
 
+use super::rules::limits::SLOW_CRASH;
 use super::suspect::{Cause, Event, Link, Objection, Suspect, UsedService};
-use super::trouble::{AT_ONCE, Trouble};
+use super::trouble::Trouble;
 use crate::diagnosis::cause::causes;
 use crate::diagnosis::{DiagnosisSuspect, NextStep, Remedy, SuspectKind};
 use crate::history::Write;
@@ -208,7 +209,7 @@ impl Trouble<'_> {
     pub(super) fn not_known(&self, suspects: &[Suspect<'_>]) -> Worded {
         let mut reasons: Vec<String> =
             suspects.iter().filter_map(doubt).take(2).map(|doubt| statement(&doubt)).collect();
-        if reasons.is_empty() && self.is_start_forgotten {
+        if reasons.is_empty() && self.began.is_forgotten {
             reasons.push("Docker no longer shows when the trouble began.".to_owned());
         }
         Worded::new(SuspectKind::Unknown, "", "not known", mend_root(&self.service.name, None))
@@ -216,11 +217,11 @@ impl Trouble<'_> {
     }
 
     fn before_the_trouble(&self, at: Time) -> String {
-        if !self.is_after(at) {
+        if !self.began.may_follow(at) {
             return "after the trouble began".to_owned();
         }
-        let failure = if self.is_start_forgotten { "oldest failure that Docker still has" } else { "trouble began" };
-        let time = self.began.since(at);
+        let failure = if self.began.is_forgotten { "oldest failure that Docker still has" } else { "trouble began" };
+        let time = self.began.at.since(at);
         format!("{} before the {failure}", if time.as_secs() == 0 { "just".to_owned() } else { span(time) })
     }
 
@@ -257,7 +258,9 @@ impl Trouble<'_> {
             match link {
                 Some(Link::NamedEdit) => "The error points to what it changed.",
                 Some(Link::Defect) => "Every task of that revision runs into such an error.",
-                _ if self.crash_times().any(|time| time >= AT_ONCE) => "Since then, each task has ended after a while.",
+                _ if self.crash_times().any(|time| time >= SLOW_CRASH) => {
+                    "Since then, each task has ended after a while."
+                }
                 _ => "Tasks failed right after it.",
             },
         )

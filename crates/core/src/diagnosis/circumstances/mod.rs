@@ -54,7 +54,7 @@ impl Circumstances {
         for one in std::iter::once(service).chain(used.iter().copied()) {
             own.extend(left_data(world, one).filter(|fact| !own.contains(fact)));
         }
-        let began = trouble.as_ref().map(|trouble| trouble.began).or(recurring.map(|error| error.first));
+        let began = trouble.as_ref().map(|trouble| trouble.began.at).or(recurring.map(|error| error.first));
         Self {
             recurring_error: recurring.map(describe_recurring),
             hosts: words.map(|words| hosts(world, service, words, &named)).unwrap_or_default(),
@@ -169,7 +169,7 @@ fn health_check(trouble: &Trouble<'_>) -> Option<String> {
         HealthCheck::Defined { fails_after } => fails_after + trouble.service.health_start.unwrap_or_default(),
         _ => newest.uptime.at_most,
     };
-    Some(if trouble.is_start_forgotten {
+    Some(if trouble.began.is_forgotten {
         format!("its health check does not pass in the {} that it allows", span(allowed))
     } else {
         format!(

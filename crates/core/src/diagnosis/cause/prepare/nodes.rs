@@ -1,0 +1,50 @@
+//! The facts about the nodes on which a service fails and works.
+
+use std::collections::BTreeSet;
+
+use crate::diagnosis::cause::rules::node::NodeFacts;
+use crate::diagnosis::cause::trouble::Trouble;
+use crate::swarm::NodeId;
+use crate::swarm::postmortem::Topic;
+use crate::swarm::reason::Fault;
+
+/// `None` unless its present revision has failed twice in one slot, in a swarm of several nodes. Tasks that one outage ended together
+/// have no node in common.
+pub(in crate::diagnosis::cause) fn nodes<'a>(trouble: &Trouble<'a>) -> Option<NodeFacts<'a>> {
+    let (newest, earlier) = trouble.failures.split_first()?;
+    let repeats = earlier.iter().any(|task| task.series() == newest.series());
+    if trouble.is_replaced || !repeats || trouble.world.nodes.len() < 2 {
+        return None;
+    }
+    let failing = trouble.failing_nodes();
+    let works_elsewhere = trouble.survivors().iter().any(|task| task.since < newest.since);
+    Some(NodeFacts {
+        service: trouble.service.id.clone(),
+        working: trouble.working_nodes(),
+        works_elsewhere,
+        is_about_machine: is_about_machine(trouble),
+        topic: trouble.topic(),
+        is_reached_elsewhere: trouble.topic().is_about_peer()
+            && (works_elsewhere || has_client_elsewhere(trouble, &failing)),
+        failing,
+    })
+}
+
+pub(in crate::diagnosis::cause) fn is_about_machine(trouble: &Trouble<'_>) -> bool {
+    matches!(trouble.topic(), Topic::Disk | Topic::Machine)
+        || trouble.failures.first().is_some_and(|task| task.reason().fault() == Fault::Node)
+}
+
+/// Returns whether another service, on another node, works with the host that a service cannot connect to.
+fn has_client_elsewhere(trouble: &Trouble<'_>, failing: &BTreeSet<&NodeId>) -> bool {
+    let world = trouble.world;
+    let named = trouble.named_services().into_iter().flat_map(|server| world.clients_of(server));
+    let hosts = trouble.last_words().into_iter().flat_map(|words| &words.addresses);
+    let naming = hosts.flat_map(|(host, _)| world.naming(*host));
+
+    // After its first crash, a client looks healthy until the second.
+    let mut working = named.chain(naming).filter(|client| world.is_serving(&client.id));
+    working.any(|client| {
+        world.timeline(client).survivors().filter_map(|task| task.node.as_ref()).any(|node| !failing.contains(node))
+    })
+}

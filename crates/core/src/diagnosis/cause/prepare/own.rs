@@ -1,0 +1,120 @@
+//! The facts about a service's own spec and tasks: its nodes, its last failure, and its deploy.
+
+use crate::diagnosis::cause::rules::deploy::{DeployFacts, Fate, Pointer, Start};
+use crate::diagnosis::cause::rules::limits::FIRST_FAILURE;
+use crate::diagnosis::cause::rules::placement::PlacementFacts;
+use crate::diagnosis::cause::rules::resource::FailureFacts;
+use crate::diagnosis::cause::suspect::Link;
+use crate::diagnosis::cause::trouble::Trouble;
+use crate::swarm::postmortem::Topic;
+use crate::swarm::{HealthState, TaskState};
+use crate::time::Time;
+use crate::timeline::RunState;
+
+pub(in crate::diagnosis::cause) fn placement<'a>(trouble: &Trouble<'a>) -> PlacementFacts<'a> {
+    let Trouble { world, service, health, .. } = *trouble;
+    let tasks = world.tasks(&service.id);
+    let mut facts = PlacementFacts { gave_up: health.gave_up, ..PlacementFacts::default() };
+    let last_failure = trouble.failures.first().and_then(|task| task.since);
+    let was_evicted =
+        health.state.is_trouble() && tasks.iter().any(|task| task.was_evicted() && last_failure < task.since);
+    if !was_evicted && !matches!(health.state, HealthState::NodeDown | HealthState::Pending | HealthState::Paused) {
+        return facts;
+    }
+
+    let is_unplaced = tasks.iter().any(|task| task.is_unplaced() && task.desired <= TaskState::Complete);
+    if is_unplaced || health.state == HealthState::NodeDown {
+        facts.left = health.left.iter().filter_map(|id| world.nodes.get(id)).collect();
+    }
+    facts.lacks_node =
+        is_unplaced || (!world.nodes.is_empty() && !world.candidates(service).iter().any(|node| node.takes_tasks()));
+
+    // The engine counts any end of a new task as a failure, also for a drain.
+    if let Some(update) = &service.update
+        && service.is_rollout_paused()
+    {
+        let mut displaced =
+            trouble.timeline.runs.iter().filter(|run| !run.has_failed() && run.state != RunState::Completed);
+        let named = displaced.find(|run| update.message.contains(&run.task.id));
+        facts.paused_by = named.and_then(|run| world.nodes.get(run.task.node.as_ref()?));
+    }
+    facts
+}
+
+pub(in crate::diagnosis::cause) fn failure<'a>(trouble: &Trouble<'a>) -> Option<FailureFacts<'a>> {
+    let task = *trouble.failures.first()?;
+    let postmortem = trouble.postmortem();
+    Some(FailureFacts {
+        error: &task.error,
+        exit_code: task.exit_code,
+        topic: trouble.topic(),
+        uptime: trouble.run_of(task)?.uptime.at_most,
+        lacked_image: task.lacked_its_image(),
+        has_memory_limit: trouble.service.memory_limit.is_some(),
+        was_out_of_memory: postmortem.and_then(|found| found.was_out_of_memory),
+        stale_volume: postmortem.and_then(|found| found.stale_volume.as_ref()),
+    })
+}
+
+/// `memory` is what links the failures to a lack of memory.
+pub(in crate::diagnosis::cause) fn deploy<'a>(trouble: &Trouble<'a>, memory: Option<Link>) -> Option<DeployFacts<'a>> {
+    let written = trouble.deploy.as_ref().map(|write| write.at).or(trouble.service.created)?;
+    Some(DeployFacts {
+        write: trouble.deploy.clone(),
+        fate: fate(trouble),
+        start: start(trouble, written),
+        began: trouble.began,
+        quiet_time: trouble.quiet_time(written),
+        crash_times: trouble.crash_times().collect(),
+        topic: trouble.topic(),
+        points_to: pointer(trouble),
+        memory,
+        failed_before: trouble.failed_before_deploy(),
+        has_survivors: !trouble.survivors().is_empty(),
+    })
+}
+
+fn fate(trouble: &Trouble<'_>) -> Fate {
+    if trouble.is_taken_back {
+        Fate::TakenBack
+    } else if trouble.is_replaced {
+        Fate::Replaced
+    } else if trouble.service.is_rollout_paused() && !trouble.failures.is_empty() {
+        Fate::PausedByFailure
+    } else if trouble.passed_monitor() {
+        Fate::PassedMonitor
+    } else {
+        Fate::Stands
+    }
+}
+
+fn start(trouble: &Trouble<'_>, written: Time) -> Start {
+    let Some(first) = trouble.failures.last() else {
+        // A drain pauses a rollout too, and then all tasks run.
+        let is_short = trouble.health.running < trouble.health.desired;
+        return if is_short && trouble.began.at.since(written) < FIRST_FAILURE {
+            Start::NeverUp
+        } else {
+            Start::NoFailure
+        };
+    };
+    let is_first = first.created.is_some_and(|created| created.since(written) < FIRST_FAILURE);
+    if is_first && trouble.run_of(first).is_some_and(|run| run.never_came_up) { Start::NeverUp } else { Start::Up }
+}
+
+fn pointer(trouble: &Trouble<'_>) -> Pointer {
+    let Some(words) = trouble.last_words() else { return Pointer::Nothing };
+    let mut edited = trouble.deploy.iter().flat_map(|write| &write.edits).flat_map(|edit| &edit.names);
+    if edited.any(|name| words.variables.contains(name)) {
+        Pointer::Edit
+    } else if matches!(&words.addresses[..], [(_, host)] if host.contains('.')) {
+        Pointer::OutsideHost
+    } else if words.topic == Topic::Timeout
+        && !trouble.named_services().is_empty()
+        && trouble.failing_nodes().len() == 1
+    {
+        Pointer::Route
+    } else {
+        Pointer::Nothing
+    }
+}

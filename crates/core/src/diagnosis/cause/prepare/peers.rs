@@ -1,0 +1,82 @@
+//! The facts about a service that a failing one uses, and about its other clients.
+
+use crate::diagnosis::cause::rules::limits::{LATE_START, RESTART, STILL_FAILING};
+use crate::diagnosis::cause::rules::peer::{Client, PeerFacts};
+use crate::diagnosis::cause::suspect::UsedService;
+use crate::diagnosis::cause::trouble::Trouble;
+use crate::swarm::{Service, Task, TaskState};
+use crate::timeline::limits::SLACK;
+use crate::world::World;
+
+/// The most other clients of a server that are looked at.
+const CLIENTS: usize = 32;
+
+pub(in crate::diagnosis::cause) fn peer<'a>(
+    trouble: &Trouble<'a>,
+    used: &UsedService<'a>,
+    is_named: bool,
+) -> PeerFacts {
+    let world = trouble.world;
+    let mut between = used.through.iter().map(|name| Trouble::of(world, world.service_named(name)?));
+    PeerFacts {
+        began: trouble.began,
+        last_failure: trouble.failures.first().and_then(|task| task.since),
+        topic: trouble.topic(),
+        is_named,
+        is_behind_running: is_named && between.any(|other| other.is_none_or(|other| !other.is_down())),
+        has_returned: has_returned(trouble, used),
+        has_later_survivor: trouble.survivors().iter().any(|task| task.created > used.at),
+        other_clients: other_clients(trouble, used)
+            .into_iter()
+            .filter_map(|other| client(world, other, used))
+            .collect(),
+    }
+}
+
+/// Lists the other clients of a service that changed. Nothing about one that is down depends on them.
+pub(in crate::diagnosis::cause) fn other_clients<'a>(
+    trouble: &Trouble<'a>,
+    used: &UsedService<'a>,
+) -> Vec<&'a Service> {
+    if !used.event.is_change() {
+        return Vec::new();
+    }
+    let clients = used.service.into_iter().flat_map(|server| trouble.world.clients_of(server));
+    let others = clients.filter(|client| client.id != trouble.service.id).take(CLIENTS);
+    others.filter(|client| !used.through.contains(&&*client.name)).collect()
+}
+
+/// `None` for a client that says nothing about its server.
+fn client(world: &World, client: &Service, used: &UsedService<'_>) -> Option<Client> {
+    if world.is_serving(&client.id) {
+        return Some(match world.recurring_error(&client.id) {
+            Some(error) if error.words.topic.is_about_peer() => Client::Complains,
+            _ => Client::Works,
+        });
+    }
+    // Few logs are read in a large outage, which spares most clients their timelines.
+    world.postmortem(&client.id)?;
+    let trouble = Trouble::of(world, client)?;
+    (trouble.topic().is_about_peer() && trouble.began.may_follow(used.at?)).then_some(Client::Broke)
+}
+
+/// Returns whether a service failed until the one that it uses got new tasks, and has had no failed start since they run.
+fn has_returned(trouble: &Trouble<'_>, used: &UsedService<'_>) -> bool {
+    let (Some(service), Some(at), Some(failed)) = (used.service, used.at, trouble.failures.first()) else {
+        return false;
+    };
+    let mut tasks = trouble.world.tasks(&service.id).iter().filter(|task| task.desired <= TaskState::Running);
+    // Tasks that were made before the trouble may have waited for a node.
+    let late_start =
+        tasks.clone().filter_map(|task| task.since).min().filter(|up| up.since(trouble.began.at) > LATE_START);
+    let Some(at) = (!trouble.began.may_follow(at)).then_some(at).or(late_start) else { return false };
+    let delay = trouble.service.restart_delay;
+    let failed_until_then = failed.since.is_some_and(|end| at.since(end) <= STILL_FAILING + delay);
+    // A task is created before its restart delay.
+    let started = failed.created.unwrap_or_default().after(delay);
+    let was_not_up = |task: &Task| match task.since {
+        Some(up) if task.state == TaskState::Running => started.since(up) <= SLACK,
+        since => started.since(since.unwrap_or(at)) <= RESTART,
+    };
+    failed_until_then && used.event.is_change() && trouble.health.gave_up.is_none() && tasks.any(was_not_up)
+}

@@ -1,0 +1,197 @@
+//! The rule about a service's own last deploy.
+
+use std::time::Duration;
+
+use super::Beginning;
+use super::limits::{FIRST_FAILURE, FRESH_DEPLOY, SLOW_CRASH};
+use crate::diagnosis::cause::suspect::{Cause, Link, Objection, Suspect};
+use crate::history::Write;
+use crate::swarm::postmortem::Topic;
+use crate::timeline::limits::{LONGEST_PULL, SETTLED};
+
+/// How the tasks of a deploy began.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(in crate::diagnosis::cause) enum Start {
+    /// None has failed, and none was missing from the start.
+    #[default]
+    NoFailure,
+    /// The first one never came up.
+    NeverUp,
+    /// They came up, and failed sooner or later.
+    Up,
+}
+
+/// What became of a deploy.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(in crate::diagnosis::cause) enum Fate {
+    #[default]
+    Stands,
+    /// The engine completed it, which it would not have if tasks had failed as soon as they do now.
+    PassedMonitor,
+    PausedByFailure,
+    TakenBack,
+    /// A later deploy has ended the failures.
+    Replaced,
+}
+
+/// What an error points to.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(in crate::diagnosis::cause) enum Pointer {
+    #[default]
+    Nothing,
+    /// A variable that the deploy changed.
+    Edit,
+    OutsideHost,
+    /// A service that does not answer, and was tried from one node only. An image does not change that route.
+    Route,
+}
+
+#[derive(Clone, Default)]
+pub(in crate::diagnosis::cause) struct DeployFacts<'a> {
+    /// `None` if the service has had no deploy since it was created.
+    pub write: Option<Write<'a>>,
+    pub fate: Fate,
+    pub start: Start,
+    pub began: Beginning,
+    /// For how long its revision can have run before the trouble.
+    pub quiet_time: Duration,
+    /// The times after which its tasks crash now.
+    pub crash_times: Vec<Duration>,
+    pub topic: Topic,
+    pub points_to: Pointer,
+    /// What links the failures to a lack of memory.
+    pub memory: Option<Link>,
+    pub failed_before: bool,
+    /// Set if other tasks of its revision work.
+    pub has_survivors: bool,
+}
+
+impl<'a> DeployFacts<'a> {
+    pub fn suspect(&self) -> Option<Suspect<'a>> {
+        match &self.write {
+            None if self.has_survivors || !self.failed_from_first_task() => None,
+            None => Some(Suspect {
+                objection: (self.points_to == Pointer::OutsideHost).then_some(Objection::OtherHost),
+                ..Suspect::new(Cause::FirstDeploy, Link::FailedFromFirstTask)
+            }),
+            Some(_) if self.fate == Fate::Replaced => Some(Suspect::new(Cause::EarlierRevision, Link::EndedWithIt)),
+            Some(write) => Some(Suspect {
+                cause: Cause::Deploy(write.clone()),
+                link: self.link(write),
+                objection: self.objection(write),
+            }),
+        }
+    }
+
+    /// Returns whether the trouble began no later after the deploy than its tasks crash now. The first of them also pulled the image.
+    fn failed_from_first_task(&self) -> bool {
+        let longest = self.crash_times.iter().filter(|time| **time < LONGEST_PULL).max();
+        match self.start {
+            Start::NoFailure => false,
+            Start::NeverUp => true,
+            Start::Up => self.quiet_time < longest.map_or(FIRST_FAILURE, |time| 2 * *time + SETTLED),
+        }
+    }
+
+    fn failed_from_start(&self) -> bool {
+        matches!(self.fate, Fate::TakenBack | Fate::PausedByFailure) || self.failed_from_first_task()
+    }
+
+    fn link(&self, write: &Write<'_>) -> Option<Link> {
+        // A leak takes its time in each task, while too much data ends them at once.
+        let leaks =
+            self.memory.is_some() && write.images.is_some() && self.crash_times.iter().any(|time| *time >= SLOW_CRASH);
+        if self.failed_from_start() {
+            return Some(match self.points_to {
+                _ if leaks => Link::ExplainsEngineError,
+                Pointer::Edit => Link::NamedEdit,
+                _ => Link::FailedFromFirstTask,
+            });
+        }
+
+        if self.began.at.since(write.at) > FRESH_DEPLOY {
+            return None;
+        }
+        let is_lack_told = self.memory == Some(Link::Proven) || self.topic == Topic::Memory;
+        match self.points_to {
+            _ if leaks && is_lack_told && self.began.is_forgotten => Some(Link::ExplainsEngineError),
+            Pointer::Edit => Some(Link::NamedEdit),
+            _ => (self.topic == Topic::Defect).then_some(Link::Defect),
+        }
+    }
+
+    fn objection(&self, write: &Write<'_>) -> Option<Objection> {
+        if self.failed_before || !self.began.may_follow(write.at) {
+            return Some(Objection::TroubleIsOlder);
+        }
+        if !self.failed_from_start() {
+            if !self.began.is_forgotten {
+                return Some(Objection::RanWell(self.quiet_time));
+            }
+            if self.fate == Fate::PassedMonitor {
+                return Some(Objection::PassedMonitor);
+            }
+        }
+        match self.points_to {
+            Pointer::Edit => None,
+            _ if self.has_survivors => Some(Objection::WorksForOthers),
+            Pointer::OutsideHost => Some(Objection::OtherHost),
+            Pointer::Route if write.edits.is_empty() => Some(Objection::OtherHost),
+            Pointer::Route | Pointer::Nothing => None,
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::time::Time;
+
+    const LATER: Duration = Duration::from_secs(600);
+
+    fn at_once() -> DeployFacts<'static> {
+        let write = Write { at: Time(0), images: Some(("app:1", "app:2")), edits: Vec::new() };
+        DeployFacts { write: Some(write), start: Start::Up, ..DeployFacts::default() }
+    }
+
+    fn later(is_forgotten: bool) -> DeployFacts<'static> {
+        let began = Beginning { at: Time(0).after(LATER), is_forgotten, is_rollout_start: false };
+        DeployFacts { began, quiet_time: LATER, ..at_once() }
+    }
+
+    #[test]
+    fn a_deploy_is_linked_by_its_first_task_or_by_the_error() {
+        let first = Some(Link::FailedFromFirstTask);
+        let defect = DeployFacts { topic: Topic::Defect, ..later(true) };
+        for (row, (facts, link, objection)) in [
+            (at_once(), first, None),
+            (DeployFacts { write: None, ..at_once() }, first, None),
+            (DeployFacts { fate: Fate::PausedByFailure, ..later(true) }, first, None),
+            (DeployFacts { fate: Fate::Replaced, ..at_once() }, Some(Link::EndedWithIt), None),
+            (later(true), None, None),
+            (later(false), None, Some(Objection::RanWell(LATER))),
+            (defect.clone(), Some(Link::Defect), None),
+            (
+                DeployFacts { fate: Fate::PassedMonitor, ..defect.clone() },
+                Some(Link::Defect),
+                Some(Objection::PassedMonitor),
+            ),
+            (DeployFacts { points_to: Pointer::Edit, has_survivors: true, ..later(true) }, Some(Link::NamedEdit), None),
+            (
+                DeployFacts { memory: Some(Link::Proven), crash_times: vec![SLOW_CRASH], ..later(true) },
+                Some(Link::ExplainsEngineError),
+                None,
+            ),
+            (DeployFacts { failed_before: true, ..at_once() }, first, Some(Objection::TroubleIsOlder)),
+            (DeployFacts { has_survivors: true, ..at_once() }, first, Some(Objection::WorksForOthers)),
+            (DeployFacts { points_to: Pointer::OutsideHost, ..at_once() }, first, Some(Objection::OtherHost)),
+            (DeployFacts { points_to: Pointer::Route, ..at_once() }, first, Some(Objection::OtherHost)),
+        ]
+        .into_iter()
+        .enumerate()
+        {
+            let suspect = facts.suspect().unwrap();
+            assert_eq!((suspect.link, suspect.objection), (link, objection), "row {row}");
+        }
+    }
+}

@@ -1,0 +1,111 @@
+//! The rule about the nodes that failures have in common.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use crate::diagnosis::cause::suspect::{Cause, Link, Suspect};
+use crate::swarm::postmortem::Topic;
+use crate::swarm::{NodeId, ServiceId};
+
+/// Where a service fails again and again.
+#[derive(Clone, Default)]
+pub(in crate::diagnosis::cause) struct NodeFacts<'a> {
+    pub service: ServiceId,
+    pub failing: BTreeSet<&'a NodeId>,
+    pub working: BTreeSet<&'a NodeId>,
+    /// Set if a task of its revision ran through its last failure.
+    pub works_elsewhere: bool,
+    pub is_about_machine: bool,
+    pub topic: Topic,
+    /// Set if a task on another node works with the host that it cannot connect to.
+    pub is_reached_elsewhere: bool,
+}
+
+/// Returns whether a failure has a cause that leaves nothing for a node to explain.
+pub(in crate::diagnosis::cause) fn is_explained(suspects: &[Suspect<'_>], is_about_machine: bool) -> bool {
+    suspects.iter().filter(|suspect| suspect.holds()).any(|suspect| match &suspect.cause {
+        Cause::Service(used) => !used.event.is_change(),
+        Cause::Disk | Cause::RestartsUsedUp(_) => false,
+        Cause::Deploy(_) | Cause::FirstDeploy if suspect.link == Some(Link::FailedFromFirstTask) => !is_about_machine,
+        _ => true,
+    })
+}
+
+/// Finds the nodes on which a revision fails that works elsewhere, or on which alone unrelated services fail in one way.
+pub(in crate::diagnosis::cause) fn shared(all: &[NodeFacts<'_>]) -> BTreeMap<NodeId, Vec<ServiceId>> {
+    let confined: Vec<_> = all.iter().filter(|facts| facts.is_confined()).collect();
+    let mut found = BTreeMap::<NodeId, Vec<ServiceId>>::new();
+    for facts in &confined {
+        for &node in &facts.failing {
+            let mut neighbours =
+                confined.iter().filter(|other| other.service != facts.service && other.failing.contains(node));
+            if facts.works_elsewhere || neighbours.any(|other| facts.fails_like(other)) {
+                found.entry(node.clone()).or_default().push(facts.service.clone());
+            }
+        }
+    }
+    found
+}
+
+/// Returns what ties such a node to a service with these other suspects.
+pub(in crate::diagnosis::cause) fn link(suspects: &[Suspect<'_>], has_survivors: bool) -> Link {
+    if suspects.iter().any(|suspect| matches!(suspect.cause, Cause::Disk)) {
+        Link::ExplainsEngineError
+    } else if has_survivors {
+        Link::WorksElsewhere
+    } else {
+        Link::OthersFailThere
+    }
+}
+
+impl NodeFacts<'_> {
+    fn is_confined(&self) -> bool {
+        self.failing.is_disjoint(&self.working) && self.failing.len() <= self.working.len().max(1)
+    }
+
+    /// In a small swarm, two services that are broken in their own ways often share a node by chance, and so do two clients of one host.
+    fn fails_like(&self, other: &Self) -> bool {
+        if self.is_about_machine && other.is_about_machine {
+            return true;
+        }
+        // Timeouts are about the node's routes, wherever they lead. Any other error is an answer, and says nothing about another host.
+        if self.topic == Topic::Timeout && other.topic == Topic::Timeout {
+            self.is_reached_elsewhere || other.is_reached_elsewhere
+        } else {
+            self.is_reached_elsewhere && other.is_reached_elsewhere
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_node_is_suspect_only_with_something_to_compare() {
+        let [bad, good] = ["bad", "good"].map(NodeId::from);
+        let fails = |name: &str| NodeFacts { service: name.into(), failing: [&bad].into(), ..NodeFacts::default() };
+        let machine = |name| NodeFacts { is_about_machine: true, ..fails(name) };
+        let connects = |name, topic, is_reached_elsewhere| NodeFacts { topic, is_reached_elsewhere, ..fails(name) };
+        for (row, (all, victims)) in [
+            (vec![fails("a"), fails("b")], 0),
+            (vec![machine("a")], 0),
+            (vec![machine("a"), machine("b")], 2),
+            (vec![NodeFacts { works_elsewhere: true, working: [&good].into(), ..fails("a") }], 1),
+            (vec![NodeFacts { works_elsewhere: true, working: [&good, &bad].into(), ..fails("a") }], 0),
+            (vec![connects("a", Topic::Timeout, true), connects("b", Topic::Timeout, false)], 2),
+            (vec![connects("a", Topic::Connection, true), connects("b", Topic::Connection, false)], 0),
+        ]
+        .into_iter()
+        .enumerate()
+        {
+            assert_eq!(shared(&all).get(&bad).map_or(0, Vec::len), victims, "row {row}");
+        }
+    }
+
+    #[test]
+    fn its_link_is_the_strongest_sign() {
+        assert_eq!(link(&[], false), Link::OthersFailThere);
+        assert_eq!(link(&[], true), Link::WorksElsewhere);
+        assert_eq!(link(&[Suspect::new(Cause::Disk, Link::Proven)], true), Link::ExplainsEngineError);
+    }
+}

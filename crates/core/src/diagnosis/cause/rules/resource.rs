@@ -1,0 +1,79 @@
+//! The rule about what the task that failed last has lacked.
+
+use std::time::Duration;
+
+use crate::diagnosis::cause::suspect::{Cause, Link, Suspect};
+use crate::swarm::postmortem::{StaleVolume, Topic};
+use crate::swarm::reason::{Reason, missing_bind_source, reports_exit, reports_full_disk, reports_out_of_memory};
+use crate::timeline::limits::SETTLED;
+
+#[derive(Clone, Copy, Default)]
+pub(in crate::diagnosis::cause) struct FailureFacts<'a> {
+    /// The engine's error.
+    pub error: &'a str,
+    pub exit_code: Option<i64>,
+    /// What its log's error is about.
+    pub topic: Topic,
+    pub uptime: Duration,
+    pub lacked_image: bool,
+    pub has_memory_limit: bool,
+    /// `None` if its container was not read.
+    pub was_out_of_memory: Option<bool>,
+    pub stale_volume: Option<&'a StaleVolume>,
+}
+
+impl<'a> FailureFacts<'a> {
+    pub fn suspect(&self) -> Option<Suspect<'a>> {
+        let (cause, link) = match Reason::of(self.error) {
+            _ if reports_full_disk(self.error) => (Cause::Disk, Link::Proven),
+            _ if let Some(path) = missing_bind_source(self.error) => (Cause::BindSource(path), Link::Proven),
+            _ if let Some(volume) = self.stale_volume
+                && !reports_exit(self.error) =>
+            {
+                (Cause::Volume(volume), Link::Proven)
+            }
+            _ if self.lacked_image => (Cause::Image, Link::Proven),
+            Reason::PortTaken => (Cause::Port, Link::Proven),
+            _ if self.was_out_of_memory == Some(true) => (Cause::Memory, Link::Proven),
+            _ if self.topic == Topic::Disk => (Cause::Disk, Link::Named),
+            _ if self.topic == Topic::Memory || reports_out_of_memory(self.error) => (Cause::Memory, Link::Named),
+            Reason::Unhealthy => return None,
+            _ if self.may_have_hit_its_limit() => (Cause::Memory, Link::Named),
+            _ => return None,
+        };
+        Some(Suspect::new(cause, link))
+    }
+
+    fn may_have_hit_its_limit(&self) -> bool {
+        // The engine sometimes misses that the kernel killed a container which had only just started.
+        let is_ruled_out = self.was_out_of_memory.is_some() && self.uptime >= SETTLED;
+        self.exit_code == Some(137) && self.has_memory_limit && !is_ruled_out
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_engine_proves_a_lack_and_a_log_names_it() {
+        let plain = FailureFacts { uptime: SETTLED, ..FailureFacts::default() };
+        let killed = FailureFacts { exit_code: Some(137), has_memory_limit: true, ..plain };
+        for (row, (facts, link)) in [
+            (plain, None),
+            (FailureFacts { error: "mkdir /x: no space left on device", ..plain }, Some(Link::Proven)),
+            (FailureFacts { topic: Topic::Disk, ..plain }, Some(Link::Named)),
+            (FailureFacts { lacked_image: true, ..plain }, Some(Link::Proven)),
+            (killed, Some(Link::Named)),
+            (FailureFacts { has_memory_limit: false, ..killed }, None),
+            (FailureFacts { was_out_of_memory: Some(true), ..killed }, Some(Link::Proven)),
+            (FailureFacts { was_out_of_memory: Some(false), ..killed }, None),
+            (FailureFacts { was_out_of_memory: Some(false), uptime: Duration::ZERO, ..killed }, Some(Link::Named)),
+        ]
+        .into_iter()
+        .enumerate()
+        {
+            assert_eq!(facts.suspect().filter(Suspect::holds).and_then(|suspect| suspect.link), link, "row {row}");
+        }
+    }
+}
