@@ -180,7 +180,13 @@ fn compare_crashes<'a>(slot: &mut [Run<'a>], timeline: &Timeline<'_>, early: &mu
         let later = slot[..at].iter().rev().filter_map(uptime).take(2).max();
         let earlier = slot[at + 1..].iter().filter_map(uptime).take(2).max();
         let alone = if run::may_have_died_with_its_node(crash.task, timeline.setting) { SETTLED } else { LONGEST_PULL };
-        let needed = later.or(earlier).map_or(alone, |others| time_to_outlive(others).max(USUAL_START));
+        // One longer life does not end a loop: a worker may only have waited longer for the job that kills it.
+        let follows_loop = slot[at + 1..].iter().map_while(uptime).count() >= 2;
+        let needed = match (later, earlier) {
+            (None, Some(others)) if follows_loop => time_to_outlive(others).max(alone).max(USUAL_START),
+            (Some(others), _) | (None, Some(others)) => time_to_outlive(others).max(USUAL_START),
+            (None, None) => alone,
+        };
         slot[at].has_lasted =
             timeline.workload == Workload::Server && !crash.never_came_up && crash.uptime.at_least >= needed;
         // The life of the first of several includes the pull, and perhaps a time before the trouble.

@@ -87,6 +87,11 @@ impl World {
         self.causes.running_logs.get(service).map(|(found, read)| (&**found, *read))
     }
 
+    /// Returns whether the log of a running task could be read.
+    pub(crate) fn knows_running_log(&self, service: &ServiceId) -> bool {
+        self.running_log(service).is_some_and(|(found, _)| found.last_words.is_ok())
+    }
+
     pub(crate) fn last_log_read(&self, service: &ServiceId) -> Option<Time> {
         self.postmortem(service).into_iter().chain(self.running_log(service)).map(|(_, read)| read).max()
     }

@@ -103,18 +103,25 @@ async fn play(seed: u64) -> Option<String> {
     is_wrong.then_some(incident.story)
 }
 
+/// The worlds among the first 300 in which the advice is wrong, and why.
+const KNOWN_WRONG: [(u64, &str); 0] = [];
+
 #[test]
-fn advice_touches_something_innocent_in_at_most_one_world_of_fifty() {
+fn advice_touches_something_innocent_only_in_the_known_worlds() {
     let seeds =
         number("PINNACE_SEED").map_or(0..number("PINNACE_SEQUENCES").unwrap_or(50).max(50), |seed| seed..seed + 1);
-    let mut wrong = Vec::new();
-    for seed in seeds.clone() {
+    let mut surprises = Vec::new();
+    for seed in seeds {
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().start_paused(true).build().unwrap();
-        wrong.extend(runtime.block_on(play(seed)).map(|story| format!("seed {seed}:\n{story}")));
+        match (runtime.block_on(play(seed)), KNOWN_WRONG.iter().find(|(known, _)| *known == seed)) {
+            (Some(story), None) => surprises.push(format!("seed {seed} is wrong:\n{story}")),
+            (None, Some((_, reason))) => surprises.push(format!("seed {seed} is right now, and listed with: {reason}")),
+            _ => {}
+        }
     }
-    println!("{}\nwrong in {} of {} worlds", wrong.join("\n"), wrong.len(), seeds.clone().count());
-    assert!(wrong.len() <= seeds.count() / 50);
+    assert!(surprises.is_empty(), "{}", surprises.join("\n"));
 }
+
 #[tokio::test(start_paused = true)]
 async fn a_deploy_during_an_outage_further_down_is_not_blamed() {
     for cause in [Cause::RootScaledToZero, Cause::RootRemoved] {

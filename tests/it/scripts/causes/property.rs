@@ -69,7 +69,7 @@ async fn play(seed: u64, cause: Cause) -> Option<String> {
     let nodes = if cause == Cause::NodeDown { &["node-1", "node-2"][..] } else { &["node-1", "node-2", "node-3"] };
     let mut is_wrong = false;
     // The engine has the first failures, then only the events, then neither.
-    for (seconds, has_events) in [(25, true), (120 + dice.number(480), true), (10, false)] {
+    for (seconds, has_events) in [(25, true), (120 + dice.number(600), true), (10, false)] {
         if !has_events {
             for nth in 0..256 {
                 let label = format!("build={nth}");

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use super::prepare;
 use super::suspect::{Cause, Event, Link, Suspect, UsedService, decide};
-use super::trouble::Trouble;
+use super::trouble::{Trouble, was_failing};
 use crate::history::Write;
 use crate::swarm::host_names::HostName;
 use crate::swarm::postmortem::Topic;
@@ -139,11 +139,15 @@ fn stopped<'a>(world: &World, service: &'a Service) -> UsedService<'a> {
 
 /// Returns the deploy or the restart with which the tasks of a running service began.
 fn last_start<'a>(world: &'a World, service: &'a Service) -> Option<UsedService<'a>> {
-    let restarted = world.timeline(service).restart();
+    let timeline = world.timeline(service);
+    let restarted = timeline.restart();
     match Write::last(world, service) {
         Some(write) if restarted.is_none_or(|at| at.since(write.at) <= ROLLOUT) => {
-            let (at, remedy) = (Some(write.at), service.rollback().is_none().then_some(RootRemedy::RollBack));
-            Some(UsedService { remedy, ..UsedService::of(service, Event::Changed(write), at) })
+            let at = Some(write.at);
+            let is_repair = was_failing(world, &timeline, write.at);
+            // To undo a repair would bring back what failed.
+            let remedy = (!is_repair && service.rollback().is_none()).then_some(RootRemedy::RollBack);
+            Some(UsedService { is_repair, remedy, ..UsedService::of(service, Event::Changed(write), at) })
         }
         _ => Some(UsedService::of(service, Event::Restarted, Some(restarted?))),
     }

@@ -19,7 +19,7 @@ pub(crate) use ranking::{breaks_others, is_innocent, may_undo_last_deploy};
 pub use ranking::{causes, is_suspect_node, outgrows_memory_limit, root_to_mend, way_back, way_before_last_deploy};
 pub use symptom::{Symptom, short_error};
 
-use self::suspect::Cause;
+use self::suspect::{Cause, Objection};
 pub(super) use self::trouble::Trouble;
 use crate::diagnosis::{Diagnosis, SuspectKind};
 use crate::image::registry::Facts;
@@ -80,8 +80,10 @@ pub fn diagnose(world: &World, facts: &Facts, service: &Service) -> Option<Diagn
 pub(crate) fn doubt_about_deploy(world: &World, service: &Service, goes_further: bool) -> Option<String> {
     let trouble = Trouble::of(world, service).filter(|trouble| trouble.health.state.is_trouble())?;
     let deploy = ranking::rank(&trouble).into_iter().find(|suspect| matches!(suspect.cause, Cause::Deploy(_)))?;
-    words::doubt(&deploy)
-        .filter(|_| !(goes_further && matches!(deploy.objection, Some(suspect::Objection::TroubleIsOlder))))
+    match deploy.objection {
+        Some(Objection::TroubleIsOlder | Objection::UnprovenImage) if goes_further => None,
+        _ => words::doubt(&deploy),
+    }
 }
 
 /// Diagnoses a node that failures have in common; `None` for any other.

@@ -46,6 +46,14 @@ pub(super) enum Objection {
     /// The error names another host.
     OtherHost,
     TroubleIsOlder,
+    /// The change ended an outage, and nothing shows that the trouble began after it.
+    WasRepair,
+    /// It is an edit of a new image that is not known to have worked.
+    UnprovenImage,
+    /// Other clients run, and their logs were not read.
+    OthersUnread,
+    /// A task has lasted on that node since.
+    HasEnded,
     /// Another suspect has a link too, and nothing tells them apart.
     Rival,
 }
@@ -138,12 +146,23 @@ pub(super) struct UsedService<'a> {
     pub through: Vec<&'a str>,
     /// Set if another of its clients fails too.
     pub fails_others: bool,
+    /// Set if the event is a change that ended its own failures.
+    pub is_repair: bool,
     pub remedy: Option<RootRemedy>,
 }
 
 impl<'a> UsedService<'a> {
     pub(super) fn new(name: &'a str, event: Event<'a>, at: Option<Time>) -> Self {
-        Self { name, service: None, event, at, through: Vec::new(), fails_others: false, remedy: None }
+        Self {
+            name,
+            service: None,
+            event,
+            at,
+            through: Vec::new(),
+            fails_others: false,
+            is_repair: false,
+            remedy: None,
+        }
     }
 
     pub(super) fn of(service: &'a Service, event: Event<'a>, at: Option<Time>) -> Self {

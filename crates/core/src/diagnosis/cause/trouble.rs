@@ -167,24 +167,19 @@ impl<'a> Trouble<'a> {
 
     /// Returns whether the engine completed the deploy, which it would not have if tasks had failed as soon as they do now.
     pub(crate) fn passed_monitor(&self) -> bool {
-        let (service, policy) = (self.service, &self.service.policy);
-        let is_completed = service.update.as_ref().is_some_and(|update| update.state == UpdateState::Completed);
+        let is_completed = self.service.update.as_ref().is_some_and(|update| update.state == UpdateState::Completed);
+        self.service.has_new_revision() && is_completed && self.fails_within_monitor()
+    }
+
+    /// Returns whether its tasks fail so soon that the engine would stop a rollout for it.
+    pub(crate) fn fails_within_monitor(&self) -> bool {
+        let service = self.service;
+        let policy = &service.policy;
         let is_watched = policy.on_failure != FailureAction::Continue && policy.max_failure_ratio == 0.0;
         let longest = self.failures.iter().map(|task| task.lifetime().saturating_sub(service.restart_delay)).max();
         // A busy node reports a crash late.
         let is_quick = longest.is_some_and(|run| run + Duration::from_secs(1) < policy.monitor);
-        service.has_new_revision() && is_completed && is_watched && is_quick
-    }
-
-    /// Returns whether the revision before its deploy was failing when that came.
-    pub(crate) fn failed_before_deploy(&self) -> bool {
-        let Some(deploy) = &self.deploy else { return false };
-        let listed =
-            self.timeline.runs.iter().filter(|run| run.has_crashed() && !run.has_lasted).map(|run| run.task.since);
-        let remembered =
-            self.world.task_log(&self.service.id).remembered.iter().filter(|known| known.clue.is_failure());
-        let shortly_before = deploy.at.before(STILL_FAILING + self.service.restart_delay)..deploy.at;
-        listed.chain(remembered.map(|known| known.clue.at)).flatten().any(|at| shortly_before.contains(&at))
+        is_watched && is_quick
     }
 
     /// Returns for how long the revision of a deploy can have run before the trouble. Its tasks may have waited for old ones to stop.
@@ -200,4 +195,13 @@ impl<'a> Trouble<'a> {
         };
         self.began.at.since(deployed).saturating_sub(wait.min(Task::AWAITED_STOP))
     }
+}
+
+/// Returns whether a service was failing when a write came.
+pub(super) fn was_failing(world: &World, timeline: &Timeline<'_>, written: Time) -> bool {
+    let service = timeline.service;
+    let listed = timeline.runs.iter().filter(|run| run.has_crashed() && !run.has_lasted).map(|run| run.task.since);
+    let remembered = world.task_log(&service.id).remembered.iter().filter(|known| known.clue.is_failure());
+    let shortly_before = written.before(STILL_FAILING + service.restart_delay)..written;
+    listed.chain(remembered.map(|known| known.clue.at)).flatten().any(|at| shortly_before.contains(&at))
 }

@@ -93,7 +93,14 @@ pub(super) fn spare_node(node: &Node, can_move: bool) -> NextStep {
 pub(super) fn doubt(suspect: &Suspect<'_>) -> Option<String> {
     Some(match (&suspect.cause, suspect.objection?) {
         (Cause::Service(used), Objection::WorksForOthers) => format!("{} changed, but works for others", used.name),
-        (Cause::Service(_), _) => return None,
+        (Cause::Service(used), Objection::OthersUnread) => {
+            format!("{} changed, but its other clients run; their logs were not read", used.name)
+        }
+        (Cause::Service(_), _) | (_, Objection::WasRepair | Objection::OthersUnread) => return None,
+        (_, Objection::HasEnded) => "what its failed tasks lacked is there again".to_owned(),
+        (_, Objection::UnprovenImage) => {
+            "it got a new image shortly before its last edit, and that image is not known to have worked".to_owned()
+        }
         (_, Objection::RanWell(time)) => {
             format!("the first known failure came {} after its last deploy, so the two may be unrelated", span(time))
         }
@@ -212,8 +219,13 @@ impl Trouble<'_> {
         if reasons.is_empty() && self.began.is_forgotten {
             reasons.push("Docker no longer shows when the trouble began.".to_owned());
         }
-        Worded::new(SuspectKind::Unknown, "", "not known", mend_root(&self.service.name, None))
-            .because(reasons.join(" "))
+        let name = &self.service.name;
+        let next = if suspects.iter().any(|suspect| suspect.objection == Some(Objection::UnprovenImage)) {
+            remedy("choose a revision from before both", Remedy::ChooseRevision(name.clone()))
+        } else {
+            mend_root(name, None)
+        };
+        Worded::new(SuspectKind::Unknown, "", "not known", next).because(reasons.join(" "))
     }
 
     fn before_the_trouble(&self, at: Time) -> String {

@@ -234,7 +234,9 @@ fn describe_server(world: &World, client: &Service, server: &Service) -> Option<
     };
     let runs = |other: &&Service| other.id != client.id && world.state(&other.id) == HealthState::Ok;
     let other = world.clients_of(server).take(NEIGHBOURS).find(runs);
-    let other =
-        other.map(|other| format!("; {} uses it too, and runs on {}", other.name, world.host_names(&up(other))));
+    let other = other.map(|other| match world.recurring_error(&other.id) {
+        Some(_) => format!("; {} uses it too, and logs errors", other.name),
+        None => format!("; {} uses it too, and runs on {}", other.name, world.host_names(&up(other))),
+    });
     Some(format!("the error names {}, which {state}{}", server.name, other.unwrap_or_default()))
 }

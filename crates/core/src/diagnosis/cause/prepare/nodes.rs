@@ -43,7 +43,9 @@ fn has_client_elsewhere(trouble: &Trouble<'_>, failing: &BTreeSet<&NodeId>) -> b
     let naming = hosts.flat_map(|(host, _)| world.naming(*host));
 
     // After its first crash, a client looks healthy until the second.
-    let mut working = named.chain(naming).filter(|client| world.is_serving(&client.id));
+    let mut working = named
+        .chain(naming)
+        .filter(|client| world.is_serving(&client.id) && world.recurring_error(&client.id).is_none());
     working.any(|client| {
         world.timeline(client).survivors().filter_map(|task| task.node.as_ref()).any(|node| !failing.contains(node))
     })

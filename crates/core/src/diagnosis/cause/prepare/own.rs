@@ -5,11 +5,13 @@ use crate::diagnosis::cause::rules::limits::FIRST_FAILURE;
 use crate::diagnosis::cause::rules::placement::PlacementFacts;
 use crate::diagnosis::cause::rules::resource::FailureFacts;
 use crate::diagnosis::cause::suspect::Link;
-use crate::diagnosis::cause::trouble::Trouble;
+use crate::diagnosis::cause::trouble::{Trouble, was_failing};
+use crate::history::ran_here;
 use crate::swarm::postmortem::Topic;
-use crate::swarm::{HealthState, TaskState};
+use crate::swarm::{GroupKey, HealthState, TaskState, UpdateState};
 use crate::time::Time;
 use crate::timeline::RunState;
+use crate::world::ServiceEventKind;
 
 pub(in crate::diagnosis::cause) fn placement<'a>(trouble: &Trouble<'a>) -> PlacementFacts<'a> {
     let Trouble { world, service, health, .. } = *trouble;
@@ -52,6 +54,8 @@ pub(in crate::diagnosis::cause) fn failure<'a>(trouble: &Trouble<'a>) -> Option<
         lacked_image: task.lacked_its_image(),
         has_memory_limit: trouble.service.memory_limit.is_some(),
         was_out_of_memory: postmortem.and_then(|found| found.was_out_of_memory),
+        has_ended: trouble.health.state == HealthState::Paused
+            && trouble.survivors().iter().any(|later| later.node == task.node && later.since > task.since),
         stale_volume: postmortem.and_then(|found| found.stale_volume.as_ref()),
     })
 }
@@ -69,9 +73,26 @@ pub(in crate::diagnosis::cause) fn deploy<'a>(trouble: &Trouble<'a>, memory: Opt
         topic: trouble.topic(),
         points_to: pointer(trouble),
         memory,
-        failed_before: trouble.failed_before_deploy(),
+        failed_before: trouble.deploy.is_some() && was_failing(trouble.world, &trouble.timeline, written),
+        unproven_image: unproven_image(trouble),
         has_survivors: !trouble.survivors().is_empty(),
     })
+}
+
+/// Returns when a service got the image that its last edit kept, unless a task has lasted with it or Docker completed its rollout.
+fn unproven_image(trouble: &Trouble<'_>) -> Option<Time> {
+    let Trouble { world, service, .. } = *trouble;
+    let edit = trouble.deploy.as_ref().filter(|write| write.images.is_none())?;
+    let (_, deployed) = world.replaced_images(&service.id).last()?;
+    let mut between = world
+        .remembered_events()
+        .iter()
+        .filter(|event| event.service == service.id && (deployed..edit.at).contains(&event.at));
+    let was_completed = between.any(|event| event.kind == ServiceEventKind::Rollout(UpdateState::Completed));
+    if was_completed && trouble.fails_within_monitor() {
+        return None;
+    }
+    (!ran_here(world, &GroupKey::of(service), service, service.image())).then_some(deployed)
 }
 
 fn fate(trouble: &Trouble<'_>) -> Fate {

@@ -51,7 +51,9 @@ fn client(world: &World, client: &Service, used: &UsedService<'_>) -> Option<Cli
     if world.is_serving(&client.id) {
         return Some(match world.recurring_error(&client.id) {
             Some(error) if error.words.topic.is_about_peer() => Client::Complains,
-            _ => Client::Works,
+            Some(_) => Client::LogsErrors,
+            None if world.knows_running_log(&client.id) => Client::Works,
+            None => Client::Unread,
         });
     }
     // Few logs are read in a large outage, which spares most clients their timelines.

@@ -3,10 +3,11 @@
 use std::time::Duration;
 
 use super::Beginning;
-use super::limits::{FIRST_FAILURE, FRESH_DEPLOY, SLOW_CRASH};
+use super::limits::{EDIT_FOLLOWS, FIRST_FAILURE, FRESH_DEPLOY, SLOW_CRASH};
 use crate::diagnosis::cause::suspect::{Cause, Link, Objection, Suspect};
 use crate::history::Write;
 use crate::swarm::postmortem::Topic;
+use crate::time::Time;
 use crate::timeline::limits::{LONGEST_PULL, SETTLED};
 
 /// How the tasks of a deploy began.
@@ -62,6 +63,8 @@ pub(in crate::diagnosis::cause) struct DeployFacts<'a> {
     /// What links the failures to a lack of memory.
     pub memory: Option<Link>,
     pub failed_before: bool,
+    /// When it got its image, if that is not known to have worked since.
+    pub unproven_image: Option<Time>,
     /// Set if other tasks of its revision work.
     pub has_survivors: bool,
 }
@@ -132,12 +135,14 @@ impl<'a> DeployFacts<'a> {
                 return Some(Objection::PassedMonitor);
             }
         }
+        let edits_new_image =
+            write.images.is_none() && self.unproven_image.is_some_and(|at| write.at.since(at) <= EDIT_FOLLOWS);
         match self.points_to {
             Pointer::Edit => None,
             _ if self.has_survivors => Some(Objection::WorksForOthers),
             Pointer::OutsideHost => Some(Objection::OtherHost),
             Pointer::Route if write.edits.is_empty() => Some(Objection::OtherHost),
-            Pointer::Route | Pointer::Nothing => None,
+            Pointer::Route | Pointer::Nothing => edits_new_image.then_some(Objection::UnprovenImage),
         }
     }
 }
@@ -145,7 +150,6 @@ impl<'a> DeployFacts<'a> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::time::Time;
 
     const LATER: Duration = Duration::from_secs(600);
 
@@ -162,12 +166,21 @@ mod tests {
     #[test]
     fn a_deploy_is_linked_by_its_first_task_or_by_the_error() {
         let first = Some(Link::FailedFromFirstTask);
+        let edit = DeployFacts {
+            write: Some(Write { at: Time(0), images: None, edits: Vec::new() }),
+            unproven_image: Some(Time(-60_000)),
+            ..at_once()
+        };
         let defect = DeployFacts { topic: Topic::Defect, ..later(true) };
         for (row, (facts, link, objection)) in [
             (at_once(), first, None),
             (DeployFacts { write: None, ..at_once() }, first, None),
             (DeployFacts { fate: Fate::PausedByFailure, ..later(true) }, first, None),
             (DeployFacts { fate: Fate::Replaced, ..at_once() }, Some(Link::EndedWithIt), None),
+            (edit.clone(), first, Some(Objection::UnprovenImage)),
+            (DeployFacts { unproven_image: None, ..edit.clone() }, first, None),
+            (DeployFacts { unproven_image: Some(Time(-86_400_000)), ..edit.clone() }, first, None),
+            (DeployFacts { points_to: Pointer::Edit, ..edit.clone() }, Some(Link::NamedEdit), None),
             (later(true), None, None),
             (later(false), None, Some(Objection::RanWell(LATER))),
             (defect.clone(), Some(Link::Defect), None),

@@ -20,3 +20,5 @@ pub const CHANGE_BEFORE_FORGOTTEN: Duration = Duration::from_secs(900);
 pub const OUTAGE_BEFORE_FORGOTTEN: Duration = Duration::from_secs(3600);
 /// A server whose tasks started this long after its client began to fail was away until then.
 pub const LATE_START: Duration = Duration::from_secs(10);
+/// An edit this soon after a new image may be an attempt to fix it.
+pub const EDIT_FOLLOWS: Duration = Duration::from_secs(1800);

@@ -11,7 +11,12 @@ use crate::time::Time;
 /// How another client of a server fares.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(in crate::diagnosis::cause) enum Client {
+    /// It runs, and keeps logging no error.
     Works,
+    /// It runs, and its log was not read.
+    Unread,
+    /// It runs, and logs errors that may or may not be about the server.
+    LogsErrors,
     /// It runs, and logs errors about a peer.
     Complains,
     /// It has crashed with errors about a peer since the server changed.
@@ -75,6 +80,9 @@ impl PeerFacts {
     }
 
     fn objection_to_change(&self, used: &UsedService<'_>) -> Option<Objection> {
+        if used.is_repair && self.began.is_forgotten {
+            return Some(Objection::WasRepair);
+        }
         if self.has_later_survivor {
             return Some(Objection::WorksForOthers);
         }
@@ -82,7 +90,10 @@ impl PeerFacts {
         if used.fails_others || self.last_failure <= used.at.map(|at| at.after(RESTART)) {
             return None;
         }
-        self.has(Client::Works).then_some(Objection::WorksForOthers)
+        if self.has(Client::Works) {
+            return Some(Objection::WorksForOthers);
+        }
+        (self.has(Client::Unread) && !self.has(Client::LogsErrors)).then_some(Objection::OthersUnread)
     }
 
     fn has(&self, client: Client) -> bool {
@@ -109,6 +120,14 @@ mod tests {
     }
 
     #[test]
+    fn a_repair_is_suspect_only_if_the_trouble_is_known_to_follow_it() {
+        for (is_forgotten, objection) in [(true, Some(Objection::WasRepair)), (false, None)] {
+            let repair = UsedService { is_repair: true, ..UsedService::new("db", Event::Restarted, Some(Time(0))) };
+            assert_eq!(after(30, is_forgotten).suspect(repair).objection, objection);
+        }
+    }
+
+    #[test]
     fn a_server_is_linked_by_its_name_and_the_time() {
         let used = Some(Link::Used);
         let works = Some(Objection::WorksForOthers);
@@ -123,6 +142,8 @@ mod tests {
             (Event::Restarted, PeerFacts { topic: Topic::Timeout, ..after(600, true) }, None, None),
             (Event::Restarted, PeerFacts { topic: Topic::OtherError, ..beside(&[]) }, None, None),
             (Event::Restarted, PeerFacts { topic: Topic::OtherError, ..beside(&[Client::Broke]) }, used, None),
+            (Event::Restarted, beside(&[Client::LogsErrors, Client::Unread]), used, None),
+            (Event::Restarted, beside(&[Client::Unread]), used, Some(Objection::OthersUnread)),
             (Event::Restarted, beside(&[Client::Works]), used, works),
             (Event::Restarted, beside(&[Client::Works, Client::Complains]), used, None),
             (Event::Restarted, PeerFacts { has_later_survivor: true, ..beside(&[]) }, used, works),

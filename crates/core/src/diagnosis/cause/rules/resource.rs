@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use crate::diagnosis::cause::suspect::{Cause, Link, Suspect};
+use crate::diagnosis::cause::suspect::{Cause, Link, Objection, Suspect};
 use crate::swarm::postmortem::{StaleVolume, Topic};
 use crate::swarm::reason::{Reason, missing_bind_source, reports_exit, reports_full_disk, reports_out_of_memory};
 use crate::timeline::limits::SETTLED;
@@ -16,6 +16,8 @@ pub(in crate::diagnosis::cause) struct FailureFacts<'a> {
     pub topic: Topic,
     pub uptime: Duration,
     pub lacked_image: bool,
+    /// Set if only the paused rollout is left of the failure: a later task has lasted on the same node.
+    pub has_ended: bool,
     pub has_memory_limit: bool,
     /// `None` if its container was not read.
     pub was_out_of_memory: Option<bool>,
@@ -41,7 +43,7 @@ impl<'a> FailureFacts<'a> {
             _ if self.may_have_hit_its_limit() => (Cause::Memory, Link::Named),
             _ => return None,
         };
-        Some(Suspect::new(cause, link))
+        Some(Suspect { objection: self.has_ended.then_some(Objection::HasEnded), ..Suspect::new(cause, link) })
     }
 
     fn may_have_hit_its_limit(&self) -> bool {
@@ -64,6 +66,7 @@ mod tests {
             (FailureFacts { error: "mkdir /x: no space left on device", ..plain }, Some(Link::Proven)),
             (FailureFacts { topic: Topic::Disk, ..plain }, Some(Link::Named)),
             (FailureFacts { lacked_image: true, ..plain }, Some(Link::Proven)),
+            (FailureFacts { lacked_image: true, has_ended: true, ..plain }, None),
             (killed, Some(Link::Named)),
             (FailureFacts { has_memory_limit: false, ..killed }, None),
             (FailureFacts { was_out_of_memory: Some(true), ..killed }, Some(Link::Proven)),
