@@ -2,6 +2,7 @@
 
 mod deploy;
 mod releases;
+mod top;
 
 use std::path::PathBuf;
 
@@ -13,6 +14,7 @@ use pinnace_core::planner::GUESSES;
 use pinnace_core::swarm::Probe;
 use pinnace_core::swarm::logs::parse_seconds;
 pub use releases::{ReleasesArgs, ReleasesVerb, RemovalArgs};
+pub use top::TopArgs;
 
 use super::{docker_spellings, help};
 
@@ -383,10 +385,16 @@ pub enum Verb {
     Why {
         /// GROUP, GROUP/SERVICE, or the name of a service; for a group, explains its failing services. Also takes a node
         target: String,
+        /// Also measure disks, and the tasks of other nodes, with a temporary service
+        #[arg(long)]
+        all_nodes: bool,
         /// Print JSON
         #[arg(long, help_heading = "Output")]
         json: bool,
     },
+    /// Show the CPU and memory of services against their limits, and the CPU, memory and disk of nodes
+    #[command(after_help = help::TOP, alias = "stats")]
+    Top(TopArgs),
     /// List tasks, as `docker service ps` does
     #[command(hide = true)]
     Tasks {
@@ -484,7 +492,7 @@ pub enum Verb {
     /// Wait until a deploy by another tool works; exit code 1 and the cause if it does not
     #[command(after_help = help::WAIT)]
     Wait(WaitArgs),
-    /// Change variables or limits of a service
+    /// Change variables, limits or constraints of a service
     #[command(after_help = help::SET)]
     Set(SetArgs),
     /// Roll back to what worked before

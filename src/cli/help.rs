@@ -5,7 +5,7 @@ use std::fmt::Write as _;
 use clap::Command;
 
 const PURPOSES: [(&str, &[&str]); 7] = [
-    ("Find what is wrong", &["console", "status", "why", "logs"]),
+    ("Find what is wrong", &["console", "status", "why", "logs", "top"]),
     ("Fix it", &["rollback", "set", "scale", "redeploy", "node", "resume"]),
     ("Deploy and update", &["deploy", "wait", "check", "plan", "apply", "pins"]),
     ("See what happened", &["history", "releases", "events", "report", "record", "replay"]),
@@ -59,6 +59,11 @@ Examples:
   pinnace why shop_api          its error, the likely cause and the next step; exit code 1 if something is wrong
   pinnace why stack/shop        every failing service of the stack, the root cause first
   pinnace why worker-3          what fails on a node, and where its tasks went if it is drained or lost";
+pub(super) const TOP: &str = "\
+Examples:
+  pinnace top                             the services, as far as their engines can be asked
+  pinnace top --all-nodes --sort disk     everything, the fullest disk first
+  pinnace top shop_api                    each of its tasks";
 pub(super) const RELEASES: &str = "\
 Examples:
   pinnace releases enable             once per swarm

@@ -145,7 +145,8 @@ async fn verb(cli: &CliContext, verb: Verb) -> Result<Exit, Failure> {
         Verb::Logs(args) => Box::pin(logs::run(cli, &args)).await,
         Verb::Where(asked) => Box::pin(image_search::run(cli, &asked)).await,
         Verb::Tasks { target } => live::tasks::run(cli, target.as_deref()).await,
-        Verb::Why { target, json } => why::run(cli, &target, json).await,
+        Verb::Why { target, all_nodes, json } => Box::pin(why::run(cli, &target, all_nodes, json)).await,
+        Verb::Top(args) => Box::pin(live::top::run(cli, &args)).await,
         Verb::Outdated(asked) => Box::pin(images::outdated::run(cli, &asked)).await,
         Verb::Keep(asked) => Box::pin(images::keep::run(cli, &asked)).await,
         Verb::Pins { group: Some(group), write: Some(file), json, .. } => {

@@ -22,6 +22,7 @@ pub fn reads_each(verb: &Verb) -> bool {
         Verb::Status { .. }
         | Verb::Report(_)
         | Verb::Why { .. }
+        | Verb::Top(_)
         | Verb::History { .. }
         | Verb::Outdated(_)
         | Verb::Keep(_) => true,
@@ -38,6 +39,7 @@ pub fn wants_json(verb: &Verb) -> bool {
         | Verb::Why { json, .. }
         | Verb::Journal { verb: JournalVerb::Check { json } } => *json,
         Verb::Outdated(asked) | Verb::Keep(asked) => asked.json,
+        Verb::Top(asked) => asked.json,
         Verb::Logs(asked) => asked.json,
         Verb::Events(asked) => asked.json,
         Verb::Report(asked) => asked.json,

@@ -12,6 +12,7 @@ use pinnace_core::reference::ImageRef;
 use pinnace_core::settings::Settings;
 use pinnace_core::swarm::GroupKey;
 use pinnace_core::swarm::id::ChangeId;
+use pinnace_core::swarm::usage::SAMPLER_LIFE;
 use pinnace_engine::docker::Docker;
 use pinnace_engine::execute::{ExecuteOptions, change_id};
 use pinnace_engine::logs::{LogRequest, last_lines, read_logs};
@@ -102,6 +103,19 @@ impl EffectRunner {
             Effect::WatchRegistries { cluster, hosts } => self.on(cluster, |task| task.watch.ping(hosts)),
             Effect::SendQueries { cluster, wants } => self.on(cluster, |task| task.watch.ask(wants)),
             Effect::Record { cluster, recording } => self.on(cluster, |task| task.watch.record(recording)),
+            Effect::StartSampler { cluster } => {
+                let Some(remote) = self.clusters.get(&cluster).map(|task| task.watch.cluster.clone()) else { return };
+                let image = self.settings.probe_image.clone();
+                self.handle.spawn(async move {
+                    if let Err(fault) = remote.start_sampler(&image, SAMPLER_LIFE).await {
+                        inbox.send(notice(
+                            Severity::Warning,
+                            format!("cannot start the sampler: {}", fault.why()),
+                            fault.hint(),
+                        ));
+                    }
+                });
+            }
             Effect::FollowLogs { cluster, log, services, since } => {
                 stop(&mut self.logs);
                 let Some(docker) = self.docker(cluster) else { return };
@@ -152,12 +166,12 @@ impl EffectRunner {
                     inbox.send(Msg::VariablesRead { service, result });
                 }));
             }
-            Effect::ProposeHotfix { cluster, service, hotfix } => {
+            Effect::ProposeHotfix { cluster, service, edits } => {
                 // The answer to an edit that was cancelled must not pass for that of this one.
                 stop(&mut self.proposing);
                 let Some(docker) = self.docker(cluster) else { return };
                 self.proposing = Some(self.handle.spawn(async move {
-                    let proposed = docker.propose_hotfix(&service, &[hotfix]).await;
+                    let proposed = docker.propose_hotfix(&service, &edits).await;
                     let result = proposed.map(Arc::new).map_err(|fault| fault.to_string());
                     inbox.send(Msg::HotfixProposed { service, result });
                 }));

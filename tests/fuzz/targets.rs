@@ -44,9 +44,24 @@ pub const TARGETS: &[FuzzTarget] = &[
     ("registry", &[], answers::registry),
     ("packages", &[], packages),
     ("databases", &[], databases),
+    ("sample", &[], sample),
     ("recording", &[], recording),
     ("release", &["tests/releases"], release),
 ];
+
+/// Reads the lines of a node's sampler.
+fn sample(data: &[u8]) {
+    let samples: Vec<_> = text(data).lines().filter_map(pinnace_engine::docker::Sample::read).collect();
+    for pair in samples.windows(2) {
+        let (node, tasks) = pair[1].usage_since(&pair[0]);
+        assert!(
+            [node.cpu_percent, node.memory_bytes.percent(), node.disk_bytes.percent()]
+                .iter()
+                .all(|share| *share <= 100)
+        );
+        assert!(tasks.iter().all(|(_, usage)| usage.throttled_percent <= 100));
+    }
+}
 
 fn text(data: &[u8]) -> Cow<'_, str> {
     String::from_utf8_lossy(data)

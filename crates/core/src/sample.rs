@@ -71,6 +71,7 @@ pub fn service(name: &str, image: &str) -> Service {
         constraints: Vec::new(),
         needs: TaskNeeds::default(),
         memory_limit: None,
+        cpu_limit: None,
         rollback_config: None,
         policy: UpdatePolicy::default(),
         restart: RestartCondition::Any,

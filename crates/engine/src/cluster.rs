@@ -11,7 +11,7 @@ use pinnace_core::swarm::ControlPlaneSettings;
 use tokio::sync::OnceCell;
 
 use crate::credentials::{CredentialStore, Redacted, RegistryCredential};
-use crate::docker::Docker;
+use crate::docker::{Docker, Sampler};
 use crate::journal::{Journal, LocalLog, LocalLogError};
 use crate::private_files::safe_name;
 use crate::registry::{ConnectionPolicy, EngineFallbackResolver, RegistryClient, RegistrySettings};
@@ -32,6 +32,8 @@ pub struct Cluster {
     pub(crate) versions: VersionManifestLoader,
     /// How the control plane of its databases is reached, if that is configured.
     pub(crate) control_plane: Option<ControlPlaneSettings>,
+    /// The sampler of usage that this process has started.
+    pub(crate) sampler: Arc<tokio::sync::Mutex<Option<Sampler>>>,
     registries: Arc<LazyRegistry>,
     state: Option<PathBuf>,
 }
@@ -49,7 +51,16 @@ impl Cluster {
         let journal = Journal::new(docker.clone());
         let registries = LazyRegistry { credentials, settings: RegistrySettings::default(), client: OnceCell::new() };
         let (resolver, versions) = (Arc::default(), VersionManifestLoader::default());
-        Self { docker, journal, resolver, versions, control_plane: None, registries: Arc::new(registries), state: None }
+        Self {
+            docker,
+            journal,
+            resolver,
+            versions,
+            control_plane: None,
+            sampler: Arc::default(),
+            registries: Arc::new(registries),
+            state: None,
+        }
     }
 
     /// Makes the handle of the cluster behind an engine, with a registry client that the caller has made.

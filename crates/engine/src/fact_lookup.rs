@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::StreamExt as _;
-use pinnace_core::diagnosis::{cause, circumstances};
+use pinnace_core::diagnosis::{cause, circumstances, concerns, running_logs};
 use pinnace_core::image::registry::{
     Fact, FactQuery, FactSource, FactUpdate, Facts, ImageFilesState, ImageInfo, LayerReadProgress, LookupError,
     PackageList, ResolvedImage, Tags, VersionManifest,
@@ -98,6 +98,14 @@ impl Cluster {
                 break;
             }
         }
+    }
+
+    /// Reads what may be wrong with these services although they run, but for their usage. What cannot be read stays unknown.
+    pub async fn learn_concerns(&self, services: &[ServiceId], world: &mut World) {
+        let services: Vec<_> = services.iter().filter_map(|id| world.services.get(id)).collect();
+        let mut wants = running_logs::queries(world, &services);
+        wants.extend(concerns::queries(world, &services));
+        let _ = self.learn(&wants, world, &mut Facts::default()).await;
     }
 
     /// Resolves the queries that the check of a pin document needs.
@@ -241,6 +249,7 @@ impl Cluster {
                 let found = Box::pin(self.postmortem(task)).await;
                 seen(Observation::Postmortem(service.clone(), Box::new(found)))
             }
+            FactQuery::Usage(query) => seen(Observation::Usage(Box::new(Box::pin(self.usage(query)).await))),
             FactQuery::Checkup(task) => {
                 let found = Box::pin(self.checkup(task)).await;
                 learned(FactUpdate::Checkup(task.clone(), found, self.docker.clock().now()))

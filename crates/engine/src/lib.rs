@@ -24,6 +24,7 @@ pub mod signatures;
 pub mod sites;
 mod task_checks;
 pub mod text_files;
+mod usage;
 pub mod version_manifest;
 pub mod watch;
 

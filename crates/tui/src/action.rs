@@ -43,6 +43,8 @@ actions! {
     AddVariable, "add-variable", "add a variable", "Adds a variable, typed as NAME=VALUE, and shows the plan.";
     Unset, "unset", "remove", "Plans the removal of the selected variable or limit.";
     NodeActions, "node-actions", "drain, pause …", "Lists what can be done with this node: drain, pause, activate, label, promote, demote or remove it; the picked action opens its plan.";
+    Usage, "usage", "usage", "Lists the CPU and memory of services, and the CPU, memory and disk of nodes.";
+    MeasureNodes, "measure-nodes", "measure all nodes", "Starts a temporary service that measures each node, its disk and its tasks.";
     Outdated, "outdated", "outdated", "Lists the services that have a newer build or version, and plans their updates.";
     Open, "open", "open", "Opens the selected row, or confirms the choice.";
     Logs, "logs", "logs", "Shows the logs of the selected task, service or group.";
@@ -93,6 +95,7 @@ actions! {
     LaterTask, "later-task", "later task", "Shows the task that came after this one in its slot; after the newest, all tasks.";
     Follow, "follow", "follow", "Follows the end of the log, or holds the lines on the screen.";
     Wrap, "wrap", "wrap", "Wraps long lines, or cuts them off; the arrows move sideways.";
+    RawLines, "raw-lines", "raw JSON", "Shows lines of JSON as they were written, or by their level and message.";
     Since, "since", "since", "Reads the log from a given time, such as 5m ago or 03:10.";
     SaveLog, "save-log", "save", "Saves the shown lines to a file, with time and task.";
 
@@ -182,6 +185,7 @@ named! {
         Change, "change", "A change: running, unfinished or ended.";
         History, "history", "The history of changes.";
         Candidates, "candidates", "The rollback candidates of a service, and the releases of a stack.";
+        Usage, "usage", "What services and nodes use of CPU, memory and disk.";
         Outdated, "outdated", "The services that have a newer build or version.";
         Logs, "logs", "The logs of a task, a service or a group.";
         Image, "image", "The details of an image.";

@@ -198,6 +198,8 @@ pub enum Effect {
         /// The queries to send.
         wants: BTreeSet<FactQuery>,
     },
+    /// Starts the sampler of usage, whose readings come with the next queries; a failure is answered by a notice.
+    StartSampler { cluster: ClusterId },
     /// Connects a cluster that was only listed so far.
     Connect { cluster: ClusterId },
     /// Reads the swarm again, at once.
@@ -224,7 +226,7 @@ pub enum Effect {
     /// Reads the limits and variables of a service, and the value of one; answered by [`Msg::VariablesRead`].
     ReadVariables { cluster: ClusterId, service: ServiceId, reveal: Option<String> },
     /// Hands a hotfix to the engine's client, which writes nothing yet; answered by [`Msg::HotfixProposed`].
-    ProposeHotfix { cluster: ClusterId, service: ServiceId, hotfix: Hotfix },
+    ProposeHotfix { cluster: ClusterId, service: ServiceId, edits: Vec<Hotfix> },
     /// Compares a release with the swarm; answered by [`Msg::ReleaseProposed`].
     ProposeRelease { cluster: ClusterId, choice: ReleaseChoice },
     /// Saves lines of a log to a file; answered by a notice.

@@ -109,6 +109,7 @@ pub enum ActionToConfirm {
     Quit,
     /// Applying the plan.
     Apply,
+    StartSampler,
     /// Sending this order to a change.
     OperatorCommand(OperatorCommand),
 }
@@ -129,6 +130,7 @@ impl ActionToConfirm {
     pub(crate) fn label(self) -> &'static str {
         match self {
             Self::Quit => "quit",
+            Self::StartSampler => "start it",
             Self::Apply => Action::Apply.label(),
             Self::OperatorCommand(OperatorCommand::Continue) => Action::ContinuePastFailure.label(),
             Self::OperatorCommand(OperatorCommand::RollBack) => Action::Rollback.label(),

@@ -109,6 +109,12 @@ pub struct SetArgs {
     /// CPU limit of each task, such as `0.5`; 0 removes it
     #[arg(long, group = "edit", value_name = "CPUS", value_parser = Hotfix::cpu)]
     pub limit_cpu: Option<Hotfix>,
+    /// Add a placement constraint, such as `node.hostname==worker-1`; it replaces another `==` of that key; can be repeated
+    #[arg(long, group = "edit", value_name = "CONSTRAINT", value_parser = Hotfix::constraint)]
+    pub constraint_add: Vec<String>,
+    /// Remove a placement constraint; can be repeated
+    #[arg(long, group = "edit", value_name = "CONSTRAINT", value_parser = Hotfix::constraint)]
+    pub constraint_rm: Vec<String>,
     #[command(flatten)]
     pub how: ProposalArgs,
 }

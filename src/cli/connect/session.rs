@@ -181,6 +181,9 @@ impl Session {
         }
         let docker = endpoint.connect(read_only)?;
         docker.expect_swarm(table.and_then(|own| own.swarm.as_deref()).unwrap_or_default());
+        if let Some(node_host) = &config.settings.node_host {
+            docker.reach_nodes_at(node_host);
+        }
         let credentials = operator_credentials();
         let state = state_folder();
         let keep = CacheFolder { folder: state.clone(), read_only };

@@ -23,6 +23,8 @@ pub(super) const OF_SERVICE: &[Edit] = &[
     ("--env-rm", "set @ --env-rm %"),
     ("--limit-memory", "set @ --limit-memory %"),
     ("--limit-cpu", "set @ --limit-cpu %"),
+    ("--constraint-add", "set @ --constraint-add %"),
+    ("--constraint-rm", "set @ --constraint-rm %"),
     ("--force", "redeploy @"),
     ("--rollback", "rollback @"),
 ];
@@ -98,10 +100,7 @@ pub(super) const SPELLINGS: &[(&[&str], Meaning)] = &[
     (&["unpin"], Meaning::Advice("`pinnace apply STACK --unpin SERVICE` clears a pin")),
     (&["context"], Meaning::Advice("use `docker context`; `pinnace --context NAME` chooses one")),
     (&["login", "logout"], Meaning::Advice("pinnace uses the credentials of `docker login`")),
-    (
-        &["network", "volume", "swarm", "system", "container", "image", "build", "pull", "push", "stats", "top"],
-        Meaning::LeftToDocker,
-    ),
+    (&["network", "volume", "swarm", "system", "container", "image", "build", "pull", "push"], Meaning::LeftToDocker),
     (
         &["service", "stack"],
         Meaning::Advice(

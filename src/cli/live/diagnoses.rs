@@ -1,7 +1,9 @@
 //! Reads and prints diagnoses, for `why`, `status`, `report` and a failed change.
 
-use pinnace_core::diagnosis::Diagnosis;
 use pinnace_core::diagnosis::cause::diagnose;
+use pinnace_core::diagnosis::circumstances::next_step;
+use pinnace_core::diagnosis::concerns::{self, Concern};
+use pinnace_core::diagnosis::{Diagnosis, NextStep};
 use pinnace_core::image::registry::{FactQuery, Facts};
 use pinnace_core::swarm::id::ServiceId;
 use pinnace_core::swarm::{HealthState, Service};
@@ -49,21 +51,38 @@ pub fn of(session: &Session, world: &World, facts: &Facts, service: &Service) ->
 
 /// Lets the command of the next step name the cluster, as this one did.
 pub fn in_cluster(session: &Session, mut diagnosis: Diagnosis) -> Diagnosis {
-    if let Some(next) = diagnosis.next.as_mut().filter(|next| next.command.starts_with("pinnace ")) {
+    diagnosis.next = diagnosis.next.map(|next| step_in_cluster(session, next));
+    diagnosis
+}
+
+pub fn step_in_cluster(session: &Session, mut next: NextStep) -> NextStep {
+    if next.command.starts_with("pinnace ") {
         next.command += &session.option();
     }
-    diagnosis
+    next
+}
+
+/// Returns what to do about a service, also about one that runs.
+pub fn next(session: &Session, world: &World, facts: &Facts, service: &Service) -> Option<NextStep> {
+    next_step(world, service, diagnose(world, facts, service).as_ref()).map(|next| step_in_cluster(session, next))
+}
+
+pub fn concerns(session: &Session, world: &World, service: &Service) -> Vec<Concern> {
+    concerns::of(world, service)
+        .into_iter()
+        .map(|concern| Concern { next: step_in_cluster(session, concern.next), ..concern })
+        .collect()
 }
 
 /// Adds the lines of a diagnosis, with further facts between its log and its causes. Its next step comes last, as a hint.
 pub fn add(document: &mut Document, diagnosis: &Diagnosis, facts: &[(&'static str, String)]) {
     let causes = Diagnosis { next: None, ..diagnosis.clone() }.cause_lines();
     document.labelled(INDENT, &[&diagnosis.log_lines(), facts, &causes].concat());
-    add_next(document, diagnosis);
+    add_next(document, diagnosis.next.as_ref());
 }
 
-pub fn add_next(document: &mut Document, diagnosis: &Diagnosis) {
-    match &diagnosis.next {
+pub fn add_next(document: &mut Document, next: Option<&NextStep>) {
+    match next {
         Some(next) if next.command.is_empty() => document.hint(INDENT, &next.text),
         Some(next) => document.hint(INDENT, &format!("{}: `{}`", next.text, next.command)),
         None => {}

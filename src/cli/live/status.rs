@@ -2,7 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use pinnace_core::diagnosis::cause::{blame, diagnose_node};
+use pinnace_core::diagnosis::cause::{blame, diagnose, diagnose_node};
+use pinnace_core::diagnosis::circumstances::next_step;
+use pinnace_core::diagnosis::running_logs;
 use pinnace_core::history::returned::Returned;
 use pinnace_core::history::{DockerRollback, changed_since_good};
 
@@ -47,15 +49,25 @@ pub async fn run(cli: &CliContext, group: Option<&str>, asks: bool, json: bool) 
         BTreeMap::new()
     });
     let facts = diagnoses::read(&session, &mut world, is_shown).await;
+    let ids: Vec<_> =
+        world.services.values().filter(|service| is_shown(service)).map(|service| service.id.clone()).collect();
+    session.cluster.learn_concerns(&ids, &mut world).await;
     let now = session.cluster.docker.clock().now();
     let shown = world.services.values().filter(|service| is_shown(service));
     let mut services: Vec<(HealthState, StatusService)> = shown
         .filter_map(|service| Some((service, world.health(&service.id)?)))
         .map(|(service, health)| {
             let returned = returned.get(&service.id).map(|back| returned_of(back, now));
-            let diagnosis = diagnoses::of(&session, &world, &facts, service);
+            let diagnosis = diagnose(&world, &facts, service);
+            let next =
+                next_step(&world, service, diagnosis.as_ref()).map(|next| diagnoses::step_in_cluster(&session, next));
+            let diagnosis = diagnosis.map(|found| diagnoses::in_cluster(&session, found));
+            let concerns = diagnoses::concerns(&session, &world, service);
             let drifted_from = drifted.remove(&service.id);
-            (health.state, StatusService { returned, drifted_from, diagnosis, ..row(&world, service, health) })
+            (
+                health.state,
+                StatusService { returned, drifted_from, diagnosis, concerns, next, ..row(&world, service, health) },
+            )
         })
         .collect();
     services.sort_by(|(a_state, a), (b_state, b)| {
@@ -66,6 +78,7 @@ pub async fn run(cli: &CliContext, group: Option<&str>, asks: bool, json: bool) 
         cluster: session.name.clone(),
         nodes: Vec::new(),
         services: services.into_iter().map(|(_, row)| row).collect(),
+        unread_logs: running_logs::unread(&world, ids.iter().filter_map(|id| world.services.get(id))),
         unreadable: world.unreadable().collect(),
         databases: databases::managed(&world),
         // With the key, this would read every release.
@@ -152,6 +165,8 @@ fn row(world: &World, service: &Service, health: &Health) -> StatusService {
         returned: None,
         drifted_from: None,
         diagnosis: None,
+        concerns: Vec::new(),
+        next: None,
         rolled_back: DockerRollback::of(world, &GroupKey::of(service), service).map(|rollback| StatusRolledBack {
             by: if rollback.by == RollbackOrigin::Engine { "engine" } else { "client" }.to_owned(),
             at: rollback.at,

@@ -4,11 +4,13 @@ use std::collections::BTreeSet;
 
 use pinnace_core::diagnosis::SuspectKind;
 use pinnace_core::diagnosis::cause::blame;
+use pinnace_core::diagnosis::running_logs::describe_unread;
 use pinnace_core::journal::ReleaseLoss;
-use pinnace_core::swarm::{GroupKey, Naming, PublishedPort, Service, Task};
+use pinnace_core::swarm::{GroupKey, HealthState, Naming, PublishedPort, Service, Task};
 use pinnace_core::text::grouped_as_met;
 use pinnace_core::text::name_list::counted;
 use pinnace_core::text::sanitize::quoted;
+use pinnace_core::text::sentence::statement;
 use pinnace_core::time::{Time, age};
 use pinnace_core::wire::v1::{StatusNode, StatusOutput, StatusService};
 use pinnace_core::world::World;
@@ -52,12 +54,24 @@ pub(super) fn print(
     document.gap();
     let troubled =
         rows.iter().filter(|(service, row)| world.state(&service.id).is_trouble() || row.returned.is_some()).count();
-    document.paragraph("", service_verdict(troubled, rows.len()) + " " + node_verdict(&status.nodes));
+    let ailing = rows.iter().filter(|(service, row)| is_ailing(world, service, row)).count();
+    document.paragraph("", service_verdict(troubled, ailing, rows.len()) + " " + node_verdict(&status.nodes));
+    if let Some(unread) = describe_unread(&status.unread_logs) {
+        document.paragraph("", Tone::Quiet.of(statement(&unread)));
+    }
     for missing in &status.unreadable {
         document.paragraph(Tone::Warning.of("! "), missing);
     }
     for (service, row) in &rows {
-        add_problem(&mut document, session, world, service, row);
+        if is_ailing(world, service, row) {
+            document.gap();
+            for concern in &row.concerns {
+                document.paragraph("", Tone::Warning.of(&row.name) + " " + &concern.text);
+            }
+            diagnoses::add_next(&mut document, row.next.as_ref());
+        } else {
+            add_problem(&mut document, session, world, service, row);
+        }
     }
     session.out.print(&document);
 
@@ -81,17 +95,23 @@ fn services(session: &Session, world: &World, rows: &[(&Service, &StatusService)
     // The rows come worst first, and so do their groups.
     let by_group = rows.iter().map(|(service, row)| ((naming == Naming::Short).then_some(&row.group), (service, row)));
     for (service, row) in grouped_as_met(by_group).into_iter().flat_map(|(_, rows)| rows) {
-        let (sign, tone) = look(world.state(&service.id));
+        let (sign, tone) =
+            if is_ailing(world, service, row) { ("! ", Tone::Warning) } else { look(world.state(&service.id)) };
+        let stalled = world.image_before_stall(service);
         let name = list.name_cell(service, tone.of(sign));
         let tasks = format!("{}/{}", row.running, row.desired);
         list.table.row([
             name,
             tone.of(&row.state),
             tasks.into(),
-            session.out.image(&row.image).into(),
+            session.out.image(stalled.unwrap_or(&row.image)).into(),
             ports(service, world.tasks(&service.id), naming == Naming::Short && !session.is_verbose).into(),
         ]);
 
+        if stalled.is_some() {
+            list.table
+                .below(Tone::Warning.of(format!("↳ its update to {} finds no node", session.out.image(&row.image))));
+        }
         if let Some(pinned) = &row.drifted_from {
             list.table.below(Tone::Warning.of(format!("↳ drifted from its pin, {}", session.out.image(pinned))));
         }
@@ -150,10 +170,17 @@ fn nodes(nodes: &[StatusNode], lists_all: bool) -> Table {
     table
 }
 
-fn service_verdict(troubled: usize, all: usize) -> Text {
+/// Returns whether concerns are all that is wrong with a service.
+fn is_ailing(world: &World, service: &Service, row: &StatusService) -> bool {
+    let is_root = row.diagnosis.as_ref().is_some_and(|found| found.is_wrong);
+    !row.concerns.is_empty() && world.state(&service.id) == HealthState::Ok && !is_root
+}
+
+fn service_verdict(troubled: usize, ailing: usize, all: usize) -> Text {
     let services = counted(all, "service");
     match (troubled, all) {
         (_, 0) => Text::from("There is no service."),
+        (0, _) if ailing > 0 => Tone::Warning.of(format!("{services}, {ailing} running with problems.")),
         (0, _) => Tone::Good.of(format!("{services}, none in trouble.")),
         (1, _) => Tone::Bad.of(format!("1 of {services} needs attention.")),
         _ => Tone::Bad.of(format!("{troubled} of {services} need attention.")),
@@ -194,9 +221,10 @@ fn add_problem(document: &mut Document, session: &Session, world: &World, servic
             row.diagnosis.iter().filter(|found| !found.victims.is_empty()).map(|found| ("", blame(&found.victims))),
         );
     }
+    lines.extend(row.concerns.iter().map(|concern| ("also", concern.text.clone())));
     document.labelled(INDENT, &lines);
-    if let Some(diagnosis) = row.diagnosis.as_ref().filter(|found| found.is_wrong) {
-        diagnoses::add_next(document, diagnosis);
+    if row.diagnosis.as_ref().is_some_and(|found| found.is_wrong) {
+        diagnoses::add_next(document, row.next.as_ref());
     }
 }
 

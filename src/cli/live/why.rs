@@ -5,23 +5,25 @@ use pinnace_core::diagnosis::circumstances::{Circumstances, absences};
 use pinnace_core::diagnosis::placement::{
     ConditionState, NodeVerdict, PlacementDiagnosis, RemedyAction, diagnose, waits_for_placement,
 };
-use pinnace_core::diagnosis::{Diagnosis, NextStep, SuspectKind, health_check};
+use pinnace_core::diagnosis::{Diagnosis, NextStep, SuspectKind, concerns, health_check, running_logs};
 use pinnace_core::history::{DockerRollback, TargetSearch};
 use pinnace_core::image::registry::{FactQuery, Facts};
 use pinnace_core::plan::Scope;
 use pinnace_core::report::node_report::{describe_moves, node_report};
+use pinnace_core::report::usage::{UsageList, UsageOrder};
 use pinnace_core::swarm::databases::Effort;
 use pinnace_core::swarm::id::NodeId;
-use pinnace_core::swarm::{GroupKey, NodeState, Service};
-use pinnace_core::text::name_list::plural;
-
+use pinnace_core::swarm::usage::UsageQuery;
+use pinnace_core::swarm::{GroupKey, HealthState, Node, NodeState, Service};
+use pinnace_core::text::name_list::{join_names, plural};
+use pinnace_core::text::sentence::statement;
 use pinnace_core::time::Time;
 use pinnace_core::wire::v1::{
     PendingCondition, PendingNode, PendingRemedy, PendingSentence, PendingService, WhyNode, WhyOutput,
 };
 use pinnace_core::world::{World, selector};
 
-use super::{databases, diagnoses, node_conditions};
+use super::{databases, diagnoses, measure, node_conditions, top};
 use crate::cli::connect::session::{CliContext, Session};
 use crate::cli::{Exit, Failure};
 use crate::out::{Document, Fit, Table, Text, Tone};
@@ -32,7 +34,7 @@ const MOST: usize = 15;
 const ROUNDS: usize = 8;
 
 /// Prints the diagnosis of a service, of those of a group that have one, or of a node; exit code 1 if something is wrong.
-pub async fn run(cli: &CliContext, target: &str, json: bool) -> Result<Exit, Failure> {
+pub async fn run(cli: &CliContext, target: &str, all_nodes: bool, json: bool) -> Result<Exit, Failure> {
     let session = Session::open(cli)?;
     let stuck = session.config.settings.stuck();
     let mut world = session.world().await?.with_stuck_time(stuck);
@@ -40,22 +42,29 @@ pub async fn run(cli: &CliContext, target: &str, json: bool) -> Result<Exit, Fai
     let (group, scope) = match selector::subject(&world, target) {
         Ok(found) => found,
         Err(unknown) => match selector::node(&world, target) {
-            Ok(node) => return of_node(&session, &mut world, &node, json).await,
+            Ok(node) => {
+                measure::read(&session, &mut world, &UsageQuery::default(), all_nodes).await?;
+                return of_node(&session, &mut world, &node, json).await;
+            }
             Err(_) => return Err(unknown.into()),
         },
     };
     let is_named = scope != Scope::Group || world.members(&group).count() == 1;
     databases::read(&session, &mut world, |other| *other == group, Effort::Watch).await?;
     let is_meant = |service: &Service| GroupKey::of(service) == group && scope.holds(service);
+    let meant: Vec<_> = world.members(&group).filter(|one| is_meant(one)).map(|one| one.id.clone()).collect();
     let facts = if is_named {
-        let ids: Vec<_> = world.members(&group).filter(|one| is_meant(one)).map(|one| one.id.clone()).collect();
-        diagnoses::read_named(&session, &mut world, &ids).await
+        diagnoses::read_named(&session, &mut world, &meant).await
     } else {
         diagnoses::read(&session, &mut world, is_meant).await
     };
+    session.cluster.learn_concerns(&meant, &mut world).await;
+    let query = measure::query_for_limits(&session, &world, &meant);
+    measure::read(&session, &mut world, &query, all_nodes).await?;
     let mut services: Vec<Service> = world.members(&group).filter(|one| is_meant(one)).cloned().collect();
     services.retain(|one| {
         is_named
+            || !concerns::of(&world, one).is_empty()
             || waits_for_placement(&world, &one.id)
             || health_check::suspect(&world, one).is_some()
             || diagnoses::of(&session, &world, &facts, one).is_some()
@@ -99,34 +108,68 @@ pub async fn run(cli: &CliContext, target: &str, json: bool) -> Result<Exit, Fai
                 remedy: None,
             });
         }
+        let next = match &diagnosis {
+            Some(found) if is_in_table => found.next.clone(),
+            _ => diagnoses::next(&session, &world, &facts, service),
+        };
         let circumstances = Circumstances::of(&world, &facts, service);
         document.gap();
         if !(waits && is_in_table) {
             headline(&mut document, &world, service, diagnosis.as_ref());
             diagnoses::add(
                 &mut document,
-                &diagnosis.clone().unwrap_or_default(),
+                &Diagnosis { next: next.clone(), ..diagnosis.clone().unwrap_or_default() },
                 &[check.clone(), circumstances.lines(now)].concat(),
             );
         }
         add_placement(&mut document, service, &placement);
-        views.push(PendingService { diagnosis, circumstances, ..view(service, &placement, check) });
+        let concerns = diagnoses::concerns(&session, &world, service);
+        views.push(PendingService { diagnosis, circumstances, concerns, next, ..view(service, &placement, check) });
     }
+    let meant: Vec<&Service> = meant.iter().filter_map(|id| world.services.get(id)).collect();
+    let unread_logs = running_logs::unread(&world, meant.iter().copied());
     if json {
-        session.out.json(&WhyOutput { services: views, node: None });
-    } else if views.is_empty() {
-        session.out.success(&format!("no service of {} is in trouble", group.name));
+        session.out.json(&WhyOutput { services: views, node: None, unread_logs });
     } else {
+        if views.is_empty() {
+            session.out.success(&format!("no service of {} is in trouble", group.name));
+        }
+        document.gap();
+        if all_nodes {
+            document.table(node_usage(&world, None));
+        }
+        for gap in running_logs::describe_unread(&unread_logs).into_iter().chain(unmeasured(&world, &meant)) {
+            document.paragraph("", Tone::Quiet.prose(statement(&gap)));
+        }
         session.out.print(&document);
     }
     Ok(if is_wrong { Exit::Trouble } else { Exit::Done })
 }
 
+/// Names the running services of which it is not known whether they are at their limits.
+fn unmeasured(world: &World, services: &[&Service]) -> Option<String> {
+    let limited = services.iter().filter(|service| service.has_limit() && !world.state(&service.id).is_trouble());
+    let unmeasured =
+        limited.filter(|service| world.running_tasks(&service.id).any(|task| world.task_usage(task).is_none()));
+    let names: Vec<&str> = unmeasured.map(|service| service.name.as_str()).collect();
+    let how = if world.is_sampling() { "" } else { "; `--all-nodes` measures other nodes too" };
+    (!names.is_empty()).then(|| format!("not checked for CPU and memory limits: {}{how}", join_names(&names, 3)))
+}
+
+fn node_usage(world: &World, only: Option<&Node>) -> Table {
+    let mut list = UsageList::of(world, [], only, false);
+    list.sort(UsageOrder::Name);
+    top::node_table(&list.nodes)
+}
+
 fn headline(document: &mut Document, world: &World, service: &Service, diagnosis: Option<&Diagnosis>) {
     let Some(health) = world.health(&service.id) else { return };
-    let (_, tone) = diagnoses::look(health.state);
+    let state = match health.state {
+        HealthState::Ok if !concerns::of(world, service).is_empty() => Tone::Warning.of("running with problems"),
+        state => diagnoses::look(state).1.of(state.label()),
+    };
     let tasks = format!(", {}/{} tasks run", health.running, health.desired);
-    document.paragraph("", Tone::Strong.of(&service.name) + ": " + tone.of(health.state.label()) + tasks);
+    document.paragraph("", Tone::Strong.of(&service.name) + ": " + state + tasks);
     let rollback = DockerRollback::of(world, &GroupKey::of(service), service).map(|rollback| rollback.describe());
     for line in diagnosis.map(|found| found.symptom.clone()).into_iter().chain(rollback) {
         document.paragraph("  ", line);
@@ -136,7 +179,7 @@ fn headline(document: &mut Document, world: &World, service: &Service, diagnosis
 /// Returns the lines about the health check that may explain a service's trouble.
 async fn health_check(session: &Session, world: &World, service: &Service) -> Vec<(&'static str, String)> {
     match health_check::suspect(world, service) {
-        Some(task) => session.cluster.checkup(&task.id).await.lines(world, task, &session.config.settings.node_host),
+        Some(task) => session.cluster.checkup(&task.id).await.lines(world, task, session.config.settings.shell_host()),
         None => Vec::new(),
     }
 }
@@ -158,6 +201,7 @@ async fn of_node(session: &Session, world: &mut World, id: &NodeId, json: bool) 
     if json {
         out.json(&WhyOutput {
             services: Vec::new(),
+            unread_logs: Vec::new(),
             node: Some(WhyNode { diagnosis, ..WhyNode::new(&node.hostname, &report) }),
         });
     } else {
@@ -185,6 +229,10 @@ async fn of_node(session: &Session, world: &mut World, id: &NodeId, json: bool) 
         }
         for (service, node) in &report.on_one_node {
             document.paragraph(Tone::Warning.of("  ! "), format!("{service}: all its running tasks are on {node}"));
+        }
+        if world.is_sampling() {
+            document.gap();
+            document.table(node_usage(world, Some(node)));
         }
         out.print(&document);
     }
@@ -293,6 +341,8 @@ fn view(service: &Service, found: &PlacementDiagnosis, check: &[(&str, String)])
         notes: found.notes.iter().cloned().chain(check).collect(),
         remedies: remedies.collect(),
         diagnosis: None,
+        concerns: Vec::new(),
+        next: None,
         circumstances: Circumstances::default(),
     }
 }

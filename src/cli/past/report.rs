@@ -1,20 +1,27 @@
 //! `pinnace report`: a handover in Markdown.
 
+use std::collections::BTreeMap;
+
+use futures_util::future::join_all;
 use pinnace_core::diagnosis::cause::witness;
-use pinnace_core::report::handover::{Handover, Period, troubled};
+use pinnace_core::image::registry::{FactQuery, Facts};
+use pinnace_core::plan::Scope;
+use pinnace_core::report::handover::{Handover, Period, ailing, last_crash, restarted, services, troubled};
 use pinnace_core::swarm::logs::parse_since;
-use pinnace_core::swarm::{GroupKey, Service};
+use pinnace_core::swarm::{GroupKey, Service, Task};
 use pinnace_core::world::{World, selector};
 
 use super::history::read_timeline;
 use crate::cli::args::ReportArgs;
 use crate::cli::connect::session::{CliContext, Session, offset};
-use crate::cli::live::{databases, diagnoses, node_conditions, returned};
+use crate::cli::live::{databases, diagnoses, measure, node_conditions, returned};
 use crate::cli::{Exit, Failure, usage};
 
 /// The most services whose logs are read, and the lines of each.
 const SERVICES: usize = 10;
 const LINES: usize = 10;
+/// The most services whose earlier tasks are searched for a crash.
+const RESTARTED: usize = 50;
 
 /// Prints the handover; the exit code is 0 whatever it says.
 pub async fn run(cli: &CliContext, args: &ReportArgs) -> Result<Exit, Failure> {
@@ -35,12 +42,14 @@ pub async fn run(cli: &CliContext, args: &ReportArgs) -> Result<Exit, Failure> {
     let facts = diagnoses::read(&session, &mut world, |service| is_meant(&GroupKey::of(service))).await;
     let ids: Vec<_> = troubled(&world, only).iter().map(|service| service.id.clone()).collect();
     session.cluster.learn_circumstances(&ids, &mut world).await;
-    let mut report = Handover::new(&session.name, &world, &facts, only, Period::until(clock.now(), since, offset()));
+    let ids: Vec<_> = services(&world, only).map(|service| service.id.clone()).collect();
+    session.cluster.learn_concerns(&ids, &mut world).await;
+    let query = measure::query_for_limits(&session, &world, &ids);
+    measure::by_engines(&session, &mut world, &query).await;
+    let period = Period::until(clock.now(), since, offset());
+    let mut report = Handover::new(&session.name, &world, &facts, only, period);
     if args.logs {
-        let read = async |service: &Service| (service.name.clone(), last_of(&session, &world, service).await);
-        report
-            .logs
-            .extend(futures_util::future::join_all(troubled(&world, only).into_iter().take(SERVICES).map(read)).await);
+        report.logs = logs(&session, &mut world, only, period).await?;
     }
     if args.json {
         session.out.json(&report);
@@ -50,6 +59,38 @@ pub async fn run(cli: &CliContext, args: &ReportArgs) -> Result<Exit, Failure> {
     Ok(Exit::Done)
 }
 
+/// Reads the logs of what is wrong now, and then of the last crashes of what runs again.
+async fn logs(
+    session: &Session,
+    world: &mut World,
+    only: Option<(&GroupKey, &Scope)>,
+    period: Period,
+) -> Result<BTreeMap<String, Vec<String>>, Failure> {
+    let unread =
+        restarted(world, only, period).into_iter().take(RESTARTED).filter(|service| !world.knows_history(&service.id));
+    let wants = unread.map(|service| FactQuery::Tasks(service.id.clone())).collect();
+    session.cluster.learn(&wants, world, &mut Facts::default()).await?;
+    let world = &*world;
+
+    let failing = troubled(world, only).into_iter().take(SERVICES);
+    let failing = failing.map(async |service| (service.name.clone(), last_of(session, world, service).await));
+    let mut logs = BTreeMap::from_iter(join_all(failing).await);
+    for service in ailing(world, only) {
+        if let Some(error) = world.recurring_error(&service.id) {
+            logs.insert(service.name.clone(), error.words.excerpt.clone());
+        }
+    }
+
+    let crashes = restarted(world, only, period).into_iter().filter_map(|service| last_crash(world, service, period));
+    let crashes: Vec<&Task> = crashes.take(SERVICES.saturating_sub(logs.len())).collect();
+    for (task, lines) in crashes.iter().zip(join_all(crashes.iter().map(|task| lines_of(session, task))).await) {
+        let log = logs.entry(world.service_name(task).to_owned()).or_default();
+        log.push(format!("(from the task that crashed at {})", period.clock(task.since.unwrap_or_default())));
+        log.extend(lines);
+    }
+    Ok(logs)
+}
+
 /// Reads the last lines of the task that has the last words, else of the newest one that started.
 async fn last_of(session: &Session, world: &World, service: &Service) -> Vec<String> {
     let started = world.tasks(&service.id).iter().filter(|task| task.container.is_some());
@@ -57,6 +98,10 @@ async fn last_of(session: &Session, world: &World, service: &Service) -> Vec<Str
     let Some(task) = witness.or_else(|| started.max_by_key(|task| task.created)) else {
         return vec!["(no task has started)".to_owned()];
     };
+    lines_of(session, task).await
+}
+
+async fn lines_of(session: &Session, task: &Task) -> Vec<String> {
     let found = session.cluster.postmortem(&task.id).await;
     let lines: Vec<String> = found.output.into_iter().rev().take(LINES).rev().map(|line| line.text).collect();
     match found.last_words {

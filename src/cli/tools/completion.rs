@@ -262,8 +262,9 @@ mod tests {
         };
         let verbs: Vec<&str> = command.get_subcommands().filter(|sub| completes(sub)).map(Command::get_name).collect();
         let named = [
-            "status", "why", "tasks", "outdated", "keep", "logs", "pins", "check", "plan", "apply", "deploy", "wait",
-            "set", "rollback", "releases", "redeploy", "node", "scale", "record", "events", "report", "history",
+            "status", "why", "top", "tasks", "outdated", "keep", "logs", "pins", "check", "plan", "apply", "deploy",
+            "wait", "set", "rollback", "releases", "redeploy", "node", "scale", "record", "events", "report",
+            "history",
         ];
         assert_eq!(verbs, named);
     }

@@ -25,4 +25,10 @@ fn an_unhealthy_task_says_why_where_its_engine_is_reached() {
     assert!(near.contains("check echo refused") && near.contains("exit 1: refused $DB_PASSWORD"), "{near}");
     let far = why(2);
     assert!(far.contains("check echo refused") && far.contains("docker -H ssh://node-1 inspect"), "{far}");
+
+    let program = lab.program(2);
+    program.configure("config.toml", &lab.node_host());
+    wait_for("the output through node_host", 90, || {
+        program.run(&["why", &group.services[0]]).has("exit 1: refused $DB_PASSWORD").then_some(())
+    });
 }

@@ -67,6 +67,11 @@ impl Lab {
         self.sockets[node - 1].clone()
     }
 
+    /// Returns the setting that reaches each node's engine.
+    pub fn node_host(&self) -> String {
+        format!("node_host = 'unix://{}/{{hostname}}/docker.sock'\n", self.folder.display())
+    }
+
     /// Returns the program, connected to the manager on node 1, 2 or 3, with its own folders.
     pub fn program(&self, node: usize) -> Program {
         Program::new(&self.sockets[node - 1])

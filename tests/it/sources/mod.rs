@@ -132,3 +132,15 @@ fn no_test_with_a_paused_clock_is_marked_for_the_lab() {
         assert!(!marked.is_match(&read(&file).unwrap_or_default()), "{file}");
     }
 }
+
+#[test]
+fn the_rules_of_the_diagnosis_know_neither_the_world_nor_tasks() {
+    let rules: Vec<String> =
+        project_files().into_iter().filter(|path| path.contains("diagnosis/cause/rules/")).collect();
+    assert!(!rules.is_empty());
+    for path in rules {
+        let text = read(&path).unwrap();
+        let mut words = text.split(|c: char| !c.is_alphanumeric());
+        assert_eq!(words.find(|word| ["World", "Task", "Trouble"].contains(word)), None, "{path}");
+    }
+}

@@ -6,7 +6,7 @@ import sys
 from collections.abc import Callable
 from pathlib import Path
 
-from . import guest
+from . import guest, usage
 from .commands import run
 from .operators import Docker, Operator, Pinnace
 from .plays import Plays, Result
@@ -47,6 +47,7 @@ def check() -> None:
     lossy = [result.play for result in results if any(counts.failed for counts in result.routes.values())]
     if lossy:
         sys.exit(f"pinnace lost requests in: {'; '.join(lossy)}")
+    usage.check()
 
 
 def compare() -> None:
@@ -62,7 +63,7 @@ def main() -> None:
     try:
         guest.start(Path(engine), Path(kernel))
         create_network()
-        {"check": check, "compare": compare}[command]()
+        {"check": check, "compare": compare, "usage": usage.check}[command]()
     except Exception:
         for log in guest.FOLDER.glob("*.log"):
             print(f"{log.name} ends with:", *log.read_text(errors="replace").splitlines()[-15:], sep="\n", file=sys.stderr)

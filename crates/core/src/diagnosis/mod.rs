@@ -2,10 +2,13 @@
 
 pub mod cause;
 pub mod circumstances;
+pub mod concerns;
 pub mod health_check;
 pub mod last_words;
 mod model;
+mod next_step;
 pub mod placement;
+pub mod running_logs;
 pub mod spread;
 
 pub use model::{Diagnosis, DiagnosisSuspect, NextStep, Remedy, SuspectKind};

@@ -86,6 +86,10 @@ pub enum Remedy {
     ReadLog(String),
     ChooseRevision(String),
     RaiseLimit(String),
+    RaiseCpuLimit(String),
+    /// With the constraint to add.
+    Constrain(String, String),
+    MeasureNodes(String),
     SeePlacement(String),
     Redeploy(String),
     Pause(String),

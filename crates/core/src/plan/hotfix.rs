@@ -1,4 +1,4 @@
-//! An edit of one variable or limit of a service, as an operator types it. No error repeats what may be a variable's value.
+//! An edit of one variable, limit or constraint of a service, as an operator types it. No error repeats what may be a variable's value.
 
 use crate::text::redacted::Redacted;
 use crate::text::{clean, size};
@@ -7,6 +7,7 @@ use crate::text::{clean, size};
 const LONGEST: usize = 128 * 1024 - 1;
 /// The least memory with which the engine starts a container. The swarm itself accepts less.
 const LEAST_MEMORY: u64 = 6 << 20;
+const LONGEST_CONSTRAINT: usize = 1024;
 const CPU: u64 = 1_000_000_000;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -20,6 +21,9 @@ pub enum Hotfix {
     LimitMemory(u64),
     /// In billionths of a CPU; 0 removes the limit.
     LimitCpu(u64),
+    /// It replaces a constraint that demands another value for the same key.
+    AddConstraint(String),
+    RemoveConstraint(String),
 }
 
 /// What hotfixes can edit in a service: the names of its variables, and its limits in their units.
@@ -28,6 +32,7 @@ pub struct HotfixTargets {
     pub variables: Vec<String>,
     pub memory: u64,
     pub cpu: u64,
+    pub constraints: Vec<String>,
 }
 
 impl Hotfix {
@@ -58,6 +63,41 @@ impl Hotfix {
         }
     }
 
+    /// Reads `KEY==VALUE` or `KEY!=VALUE`, and returns it without the blanks around its parts.
+    pub fn constraint(text: &str) -> Result<String, String> {
+        if text.len() > LONGEST_CONSTRAINT || text.contains(char::is_control) {
+            return Err(format!("a constraint is one line of at most {LONGEST_CONSTRAINT} bytes"));
+        }
+        for operator in ["==", "!="] {
+            if let Some((key, value)) = text.trim().split_once(operator)
+                && !key.is_empty()
+                && !value.is_empty()
+                && !value.contains('=')
+            {
+                return Ok(format!("{}{operator}{}", key.trim(), value.trim()));
+            }
+        }
+        Err(format!("`{}` is not a constraint such as node.hostname==worker-1 or node.role!=manager", clean(text)))
+    }
+
+    /// Applies it to the constraints of a service.
+    pub fn edit_constraints(&self, constraints: &mut Vec<String>) {
+        let plain = |text: &str| Self::constraint(text).unwrap_or_else(|_| text.to_owned());
+        match self {
+            Self::RemoveConstraint(rule) => constraints.retain(|own| plain(own) != plain(rule)),
+            Self::AddConstraint(rule) if constraints.iter().all(|own| plain(own) != *rule) => {
+                // An address can be in several networks.
+                if let Some((key, _)) = rule.split_once("==")
+                    && key != "node.ip"
+                {
+                    constraints.retain(|own| !plain(own).starts_with(&format!("{key}==")));
+                }
+                constraints.push(rule.clone());
+            }
+            _ => {}
+        }
+    }
+
     /// Reads a number of CPUs.
     pub fn cpu(text: &str) -> Result<Self, String> {
         let number = text.trim();
@@ -73,6 +113,24 @@ impl Hotfix {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn constraints_are_compared_without_their_blanks() {
+        let add = |text| Hotfix::AddConstraint(Hotfix::constraint(text).unwrap());
+        for (edit, after) in [
+            (add("node.hostname==a"), &["node.hostname == a"][..]),
+            (add(" node.hostname == b"), &["node.hostname==b"]),
+            (add("node.role != manager"), &["node.hostname == a", "node.role!=manager"]),
+            (Hotfix::RemoveConstraint("node.hostname==a".into()), &[]),
+        ] {
+            let mut constraints = vec!["node.hostname == a".to_owned()];
+            edit.edit_constraints(&mut constraints);
+            assert_eq!(constraints, after);
+        }
+        for text in ["", "worker-1", "node.hostname=a", " == a", "node.hostname== ", "a===b", "a==b\nc"] {
+            assert!(Hotfix::constraint(text).is_err(), "{text}");
+        }
+    }
 
     #[test]
     fn limits_are_read_as_docker_reads_them() {

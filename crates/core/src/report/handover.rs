@@ -9,15 +9,19 @@ use serde::Serialize;
 use crate::change::ChangeState;
 use crate::diagnosis::cause::{diagnose, diagnose_node};
 use crate::diagnosis::circumstances::{Circumstances, absences};
+use crate::diagnosis::concerns::{self, ConcernKind};
+use crate::diagnosis::running_logs;
 use crate::history::{Episode, TimelineEntry, episodes, incident_timeline, node_conditions, returned, unread};
 use crate::image::registry::{FactQuery, Facts};
 use crate::journal::{ChangeEntry, ExternalEventKind, operator_name};
 use crate::pinning::export;
 use crate::plan::Scope;
-use crate::swarm::{GroupKey, Node, NodeState, Service, ServiceMode};
+use crate::swarm::{GroupKey, Node, NodeState, Service, ServiceMode, Task};
 use crate::text::name_list::join_names;
 use crate::text::sanitize::{clean, cut};
+use crate::text::sentence::statement;
 use crate::time::{Time, age};
+use crate::timeline::Run;
 use crate::world::{ConnectionState, World};
 
 /// The time that a handover covers unless told otherwise: a shift.
@@ -42,7 +46,7 @@ impl Period {
     }
 
     /// Formats a time, with its date unless that is today's.
-    fn clock(self, at: Time) -> String {
+    pub fn clock(self, at: Time) -> String {
         let (date, clock) = (at.date(self.offset), at.clock(self.offset));
         if date == self.now.date(self.offset) { clock[..5].to_owned() } else { format!("{date} {}", &clock[..5]) }
     }
@@ -64,6 +68,8 @@ pub struct Handover {
     /// What is held, drained or not yet permanent.
     pub open: Vec<String>,
     pub unwatched: Vec<String>,
+    /// The running services whose logs were not read.
+    pub unread_logs: Vec<String>,
     /// The last lines of services by name, if they were asked for.
     pub logs: BTreeMap<String, Vec<String>>,
 }
@@ -82,7 +88,7 @@ enum Weight {
 /// A group, or a part of it; `None` for the whole cluster.
 type Only<'a> = Option<(&'a GroupKey, &'a Scope)>;
 
-fn services<'a>(world: &'a World, only: Only<'a>) -> impl Iterator<Item = &'a Service> {
+pub fn services<'a>(world: &'a World, only: Only<'a>) -> impl Iterator<Item = &'a Service> {
     let is_meant = move |service: &&Service| {
         only.is_none_or(|(group, scope)| GroupKey::of(service) == *group && scope.holds(service))
     };
@@ -102,6 +108,31 @@ pub fn troubled<'a>(world: &'a World, only: Only<'a>) -> Vec<&'a Service> {
     all
 }
 
+/// Lists the others with which something is wrong.
+pub fn ailing<'a>(world: &'a World, only: Only<'a>) -> Vec<&'a Service> {
+    let running = services(world, only).filter(|service| !world.state(&service.id).is_trouble());
+    let mut all: Vec<_> = running.filter(|service| !concerns::of(world, service).is_empty()).collect();
+    all.sort_by_key(|service| &service.name);
+    all
+}
+
+/// Lists the services that run again, and got new tasks or a new spec in a period: those may have crashed. The latest comes first.
+pub fn restarted<'a>(world: &'a World, only: Only<'a>, period: Period) -> Vec<&'a Service> {
+    let last =
+        |service: &Service| world.running_tasks(&service.id).map(|task| task.created).fold(service.updated, Ord::max);
+    let mut all: Vec<_> = services(world, only)
+        .filter(|service| !world.state(&service.id).is_trouble() && last(service) >= Some(period.since))
+        .collect();
+    all.sort_by_key(|service| std::cmp::Reverse(last(service)));
+    all
+}
+
+/// Returns the task of a service that crashed last in a period, while Docker has it.
+pub fn last_crash<'a>(world: &'a World, service: &'a Service, period: Period) -> Option<&'a Task> {
+    let crashed = world.timeline(service).runs.into_iter().filter(Run::has_crashed).map(|run| run.task);
+    crashed.filter(|task| task.since >= Some(period.since)).max_by_key(|task| task.since)
+}
+
 impl Handover {
     pub fn new(cluster: &str, world: &World, facts: &Facts, only: Only<'_>, period: Period) -> Self {
         let subject = match only {
@@ -115,6 +146,7 @@ impl Handover {
             since: period.since,
             until: period.now,
             wrong: wrong(world, facts, only, period),
+            unread_logs: running_logs::unread(world, services(world, only)),
             open: open(world, only, period),
             ..Self::default()
         };
@@ -215,6 +247,9 @@ impl Handover {
                 _ => writeln!(text, "- and {more} more; `pinnace report --json` has all"),
             };
         }
+        if let Some(unread) = running_logs::describe_unread(&self.unread_logs) {
+            let _ = writeln!(text, "\n{}", plain(&statement(&unread)));
+        }
         for (service, lines) in &self.logs {
             let _ = writeln!(text, "\n## Log of {}\n", plain(service));
             text.extend(lines.iter().map(|line| format!("    {}\n", cut(line.clone(), LENGTH))));
@@ -278,6 +313,13 @@ fn wrong(world: &World, facts: &Facts, only: Only<'_>, period: Period) -> Vec<St
         let around: Vec<String> =
             around.places.iter().chain(&around.facts).cloned().chain(events).map(|text| format!(". {text}")).collect();
         all.push(format!("{}: {state}{since}, {running}/{desired} tasks run{why}{}", service.name, around.concat()));
+    }
+    for service in ailing(world, only) {
+        for concern in concerns::of(world, service) {
+            let text =
+                if concern.kind == ConcernKind::LogsErrors { "runs, and keeps logging errors" } else { &concern.text };
+            all.push(format!("{}: {text}", service.name));
+        }
     }
     for service in services(world, only) {
         let back = returned::of(world, &GroupKey::of(service), service);

@@ -6,3 +6,4 @@ pub mod inspect;
 pub mod node_report;
 pub mod outcome;
 pub mod updates;
+pub mod usage;

@@ -33,7 +33,7 @@ const STUCK_SECONDS: u32 = 120;
 
 /// The default of [`Settings::probe_image`].
 const PROBE_IMAGE: &str = "busybox:1.37";
-/// The default of [`Settings::node_host`].
+/// The default of [`Settings::shell_host`].
 pub(crate) const NODE_HOST: &str = "ssh://{hostname}";
 /// The largest value of either that is accepted; a larger one is taken for a mistake.
 const LONGEST_SECONDS: u32 = 3600;
@@ -82,7 +82,7 @@ pub struct Settings {
     /// The image of the job that asks a probe.
     pub probe_image: String,
     /// The address of a node's engine, for a shell in a task there.
-    pub node_host: String,
+    pub node_host: Option<String>,
     pub journal: JournalStore,
     /// The way to call the operator when a change ends or asks.
     pub notify: NotificationKind,
@@ -188,12 +188,17 @@ impl Default for Settings {
             trust: Vec::new(),
             tag_patterns: BTreeMap::new(),
             probe_image: PROBE_IMAGE.to_owned(),
-            node_host: NODE_HOST.to_owned(),
+            node_host: None,
         }
     }
 }
 
 impl Settings {
+    /// Returns the address for a shell, and for commands to run by hand. Nothing is read through the default without being asked.
+    pub fn shell_host(&self) -> &str {
+        self.node_host.as_deref().unwrap_or(NODE_HOST)
+    }
+
     /// Parses the file. A bad value is dropped with a warning. A syntax error, or a mistake that may have cost a guard, also
     /// makes the settings read-only, and comes first among the warnings.
     #[expect(clippy::needless_pass_by_value, reason = "every caller makes the text for this call")]
@@ -257,7 +262,7 @@ impl Settings {
             "settle_seconds" => self.settle_seconds = seconds(entry, 0)?,
             "stuck_seconds" => self.stuck_seconds = seconds(entry, 1)?,
             "probe_image" => self.probe_image = entry.string()?,
-            "node_host" => self.node_host = node_host(entry)?,
+            "node_host" => self.node_host = Some(node_host(entry)?),
             "journal" => {
                 let disk = entry.one_of(&["swarm", "disk"])? == "disk";
                 self.journal = if disk { JournalStore::Disk } else { JournalStore::Swarm };
@@ -444,7 +449,7 @@ mod tests {
             trust: Vec::new(),
             tag_patterns: BTreeMap::new(),
             probe_image: PROBE_IMAGE.to_owned(),
-            node_host: NODE_HOST.to_owned(),
+            node_host: None,
             accents: Vec::new(),
             manifest: VersionManifestSettings::default(),
             bases: [("ghcr.io/acme/api".to_owned(), "debian:12".to_owned())].into(),

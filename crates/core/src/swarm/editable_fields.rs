@@ -17,6 +17,7 @@ pub const ROLLBACK_POLICY: &str = "/RollbackConfig";
 pub const MODE: &str = "/Mode";
 /// The JSON pointer of the image as the stack file names it.
 pub const STACK_IMAGE_LABEL: &str = "/Labels/com.docker.stack.image";
+pub const CONSTRAINTS: &str = "/TaskTemplate/Placement/Constraints";
 pub const MEMORY_LIMIT: &str = "/TaskTemplate/Resources/Limits/MemoryBytes";
 pub const CPU_LIMIT: &str = "/TaskTemplate/Resources/Limits/NanoCPUs";
 /// The JSON pointer in a node spec of the setting whether the node takes tasks.

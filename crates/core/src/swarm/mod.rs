@@ -31,6 +31,7 @@ mod spec_names;
 mod spec_parts;
 mod task;
 mod tasks_ended_by_scaling;
+pub mod usage;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -42,8 +43,8 @@ pub(crate) use database::{Database, MemberRole};
 pub use database::{TaskPair, WritableMount, shared_database};
 pub use databases::control_plane::settings::ControlPlaneSettings;
 pub use editable_fields::{
-    AVAILABILITY, CPU_LIMIT, FORCE, IMAGE, MEMORY_LIMIT, MODE, PLACEMENT, PLATFORMS, REPLICAS, ROLLBACK_POLICY,
-    STACK_IMAGE_LABEL, UPDATE_POLICY, WHOLE_NODE,
+    AVAILABILITY, CONSTRAINTS, CPU_LIMIT, FORCE, IMAGE, MEMORY_LIMIT, MODE, PLACEMENT, PLATFORMS, REPLICAS,
+    ROLLBACK_POLICY, STACK_IMAGE_LABEL, UPDATE_POLICY, WHOLE_NODE,
 };
 pub(crate) use editable_fields::{NODE_ROLE, with_image};
 pub use group::{COMPONENT, DATABASE, DB_NODE, GroupKey, GroupKind, HOST, ROLE, STACK, is_postgres, member_of};
@@ -341,6 +342,8 @@ pub struct Service {
     pub needs: TaskNeeds,
     /// The memory limit of each task in bytes; `None` for none.
     pub memory_limit: Option<u64>,
+    /// The same for CPU, in billionths of one.
+    pub cpu_limit: Option<u64>,
     pub policy: UpdatePolicy,
     /// The condition under which ended tasks are started again.
     pub restart: RestartCondition,
@@ -384,6 +387,10 @@ impl Service {
     /// Returns the value of a service label; `None` if it is not set.
     pub fn label(&self, key: &str) -> Option<&str> {
         self.labels.get(key).map(String::as_str)
+    }
+
+    pub fn has_limit(&self) -> bool {
+        self.cpu_limit.is_some() || self.memory_limit.is_some()
     }
 
     pub(crate) fn port_claims(&self) -> PortClaims {

@@ -1,9 +1,11 @@
 //! What a task left behind, or has written so far. It is kept in memory only.
 
+use std::collections::{BTreeMap, BTreeSet};
+use std::net::Ipv4Addr;
 use std::time::Duration;
 
-use super::host_names::{HostName, HostNames};
-use crate::swarm::id::NodeId;
+use super::host_names::{HostName, HostNames, host_words};
+use crate::swarm::id::{NodeId, ServiceId};
 use crate::time::Time;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -88,6 +90,23 @@ pub struct LastWords {
     pub(crate) variables: Vec<String>,
     /// The hosts that it could not use, each as it may be shown.
     pub(crate) addresses: Vec<(HostName, String)>,
+    /// Those of [`Self::ips`] that are in the task's networks, each with the service whose running task has it.
+    pub owners: BTreeMap<Ipv4Addr, Option<ServiceId>>,
+}
+
+impl LastWords {
+    /// Returns the numeric addresses that it could not use.
+    pub fn ips(&self) -> BTreeSet<Ipv4Addr> {
+        if !self.topic.is_about_peer() {
+            return BTreeSet::new();
+        }
+        // A proxy also names its caller, without a port. PostgreSQL's clients write `, port 5432`.
+        let words = host_words(&self.text).filter(|word| word.is_address || self.text.contains(" port "));
+        words
+            .filter_map(|word| word.text.parse::<Ipv4Addr>().ok())
+            .filter(|ip| !ip.is_loopback() && !ip.is_unspecified())
+            .collect()
+    }
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]

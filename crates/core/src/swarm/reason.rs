@@ -119,7 +119,7 @@ pub(crate) fn reports_failed_start(error: &str) -> bool {
     error.contains(NOT_STARTED)
 }
 
-pub(crate) fn reports_full_disk(error: &str) -> bool {
+pub fn reports_full_disk(error: &str) -> bool {
     error.contains("no space left on device")
 }
 

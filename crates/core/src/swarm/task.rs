@@ -81,6 +81,10 @@ impl Task {
         self.state == TaskState::Pending && !self.error.is_empty()
     }
 
+    pub(crate) fn waits_for_node(&self) -> bool {
+        self.is_unplaced() && self.desired <= TaskState::Running
+    }
+
     /// Returns the time from its creation to its present state; for an ended task that includes the wait for its start.
     pub(crate) fn lifetime(&self) -> Duration {
         self.since.zip(self.created).map(|(since, created)| since.since(created)).unwrap_or_default()

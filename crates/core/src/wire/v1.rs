@@ -16,7 +16,8 @@ pub use releases::{ReleaseEntry, ReleaseEntryService, ReleasesOutput, SkippedEnt
 use serde::{Deserialize, Serialize};
 
 pub use crate::change::ChangeRecord;
-use crate::diagnosis::Diagnosis;
+use crate::diagnosis::concerns::Concern;
+use crate::diagnosis::{Diagnosis, NextStep};
 use crate::history::TimelineEntry;
 use crate::journal::{ChangeEntry, ExternalEvent, ExternalEventKind, OperatorCommandEntry};
 pub use crate::plan::{
@@ -48,6 +49,9 @@ pub struct StatusOutput {
     /// Set if the swarm has releases, and not their key; absent otherwise.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub release_key_lost: bool,
+    /// The running services whose logs were not read.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub unread_logs: Vec<String>,
 }
 
 /// A limit of a cluster that answers, in [`StatusOutput`].
@@ -124,6 +128,12 @@ pub struct StatusService {
     /// What is wrong with it and why; absent if there is nothing to say.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub diagnosis: Option<Diagnosis>,
+    /// What is wrong although its tasks run.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub concerns: Vec<Concern>,
+    /// What to do, by its diagnosis and the concerns about it and its servers.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub next: Option<NextStep>,
 }
 
 /// Docker's own rollback, in [`StatusService`].

@@ -151,6 +151,7 @@ impl World {
     pub(crate) fn named_in<'a>(&'a self, client: &'a Service, words: &LastWords) -> Vec<&'a Service> {
         let names = words.hosts.iter().chain(words.addresses.iter().map(|(host, _)| *host));
         let mut found: Vec<&Service> = names.flat_map(|name| self.answering(client, name)).collect();
+        found.extend(words.owners.values().flatten().filter_map(|id| self.services.get(id)));
         found.retain(|other| other.id != client.id && words.topic.is_about_peer());
         found.sort_by_key(|other| &other.name);
         found.dedup_by_key(|other| other.id.clone());

@@ -16,6 +16,7 @@ mod releases;
 pub mod selector;
 mod service_events;
 mod services;
+mod usage;
 mod vanished_groups;
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
@@ -32,6 +33,7 @@ use histories::Histories;
 pub use observation::Observation;
 pub use other_edits::OtherEdit;
 pub use service_events::{ServiceEvent, ServiceEventKind};
+pub use usage::MEASURED_TASKS;
 pub use vanished_groups::{VanishedGroup, vanished_groups};
 
 use crate::journal::{ChangeEntry, ChangeSlot, ExternalEvent, GroupHistory, UnwatchedTime, add_events};
@@ -75,6 +77,7 @@ pub struct World {
     node_edits: Vec<NodeEdit>,
     health: HealthTable,
     causes: causes::CauseTable,
+    usage: usage::UsageTable,
     databases: databases::Databases,
     groups: BTreeMap<GroupKey, Vec<ServiceId>>,
     histories: Histories,
@@ -107,6 +110,7 @@ impl World {
             self.heard = Some(now);
         }
         self.outdate_causes(matches!(seen, Observation::Postmortem(..)), now);
+        self.usage.expire(now);
         let has_specs = matches!(seen, Observation::Services(_) | Observation::SomeServices(_));
         let mut groups = BTreeSet::new();
         // The services to assess anew. With an empty list, those that are due by time still are.
@@ -117,6 +121,10 @@ impl World {
                 touched = Some(vec![service.clone()]);
                 let logs = if found.is_running { &mut self.causes.running_logs } else { &mut self.causes.postmortems };
                 logs.insert(service, (found, now));
+            }
+            Observation::Usage(report) => {
+                groups.extend(report.services.iter().filter_map(|id| self.services.get(id)).map(GroupKey::of));
+                self.usage.learn(*report, now);
             }
             Observation::Link(link) => self.link = link,
             Observation::Calls(health) => self.calls = health,
@@ -551,6 +559,13 @@ impl World {
             ServiceMode::Replicated(wanted) if (1..wanted).contains(&placed) => Vec::new(),
             _ => self.hosts(service),
         }
+    }
+
+    /// Returns the image that still runs, if no task with that of the spec has found a node.
+    pub fn image_before_stall(&self, service: &Service) -> Option<&str> {
+        self.health(&service.id).filter(|health| health.fresh == 0)?;
+        let running = self.running_tasks(&service.id).max_by_key(|task| task.created)?;
+        self.tasks(&service.id).iter().any(Task::waits_for_node).then_some(&running.image)
     }
 
     /// Returns the platforms of a service's candidate nodes.

@@ -65,6 +65,7 @@ pub enum Observation {
     },
     /// What a task of a service left behind.
     Postmortem(ServiceId, Box<crate::swarm::postmortem::Postmortem>),
+    Usage(Box<crate::swarm::usage::UsageReport>),
     /// All tasks that the swarm keeps of a node, also those that are stopping and those of jobs.
     OnNode {
         node: NodeId,

@@ -1,6 +1,8 @@
 //! The engine client: the engine's own API version in every path, a limit on every call, and no writes in read-only
 //! mode.
 
+mod node_engines;
+
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
@@ -17,6 +19,7 @@ use pinnace_core::world::CallHealth;
 use serde::de::DeserializeOwned;
 use tokio::sync::watch;
 
+use self::node_engines::NodeEngines;
 use super::call_monitor::CallMonitor;
 use super::clock_offset::LeaderClock;
 use super::endpoint::{Endpoint, EngineAddress};
@@ -61,6 +64,7 @@ struct DockerInner {
     api: Mutex<Option<String>>,
     held: Mutex<HeldSpecs>,
     keeps_releases: AtomicBool,
+    node_engines: NodeEngines,
 }
 
 impl std::fmt::Debug for Docker {
@@ -101,6 +105,7 @@ impl Docker {
             api,
             held: Mutex::default(),
             keeps_releases: AtomicBool::default(),
+            node_engines: NodeEngines::default(),
         });
         Ok(Self { inner, process: Arc::new(Process::real(Clock::Machine)) })
     }
@@ -261,6 +266,15 @@ impl Docker {
     /// Sends a GET and parses the answer as JSON; an error status is a fault.
     pub(super) async fn get<T: DeserializeOwned>(&self, what: &str, path: &str) -> Result<T, DockerError> {
         let body = self.get_bytes(what, path).await?;
+        serde_json::from_slice(&body).map_err(|error| DockerError::bad(what, error))
+    }
+
+    /// Like [`Docker::get`], for an answer that may take a second. It neither counts as a slow cluster, nor keeps other calls waiting.
+    pub(super) async fn get_slowly<T: DeserializeOwned>(&self, what: &str, path: &str) -> Result<T, DockerError> {
+        let _turn = self.http().long_turn(super::http_client::LongRequest::Slow).await;
+        let request =
+            build(what, Method::GET, &format!("{}/v{}{path}", self.base(), self.api().await?), Bytes::new(), &[])?;
+        let body = self.good(what, self.http().call(what, request, READ).await?)?;
         serde_json::from_slice(&body).map_err(|error| DockerError::bad(what, error))
     }
 

@@ -50,7 +50,18 @@ impl Docker {
         &self,
         name: &str,
         change: &str,
+        template: Value,
+        login: Option<&Redacted>,
+    ) -> Result<ServiceId, DockerError> {
+        self.create_job_in_mode(name, change, template, json!({ "Replicated": { "Replicas": 1 } }), login).await
+    }
+
+    pub(super) async fn create_job_in_mode(
+        &self,
+        name: &str,
+        change: &str,
         mut template: Value,
+        mode: Value,
         login: Option<&Redacted>,
     ) -> Result<ServiceId, DockerError> {
         let labels = json!({ JOB: change });
@@ -59,7 +70,7 @@ impl Docker {
         template["RestartPolicy"] = json!({ "Condition": "none" });
         let spec = json!({
             "Name": name, "Labels": labels, "TaskTemplate": template,
-            "Mode": { "Replicated": { "Replicas": 1 } }, "EndpointSpec": { "Mode": "dnsrr" },
+            "Mode": mode, "EndpointSpec": { "Mode": "dnsrr" },
         });
 
         let what = "running a job";

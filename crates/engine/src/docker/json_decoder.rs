@@ -192,6 +192,7 @@ impl ServiceJson<'_> {
             rollback_config: spec.get("RollbackConfig").cloned().map(Box::new),
             constraints: rules.constraints,
             needs: rules.needs,
+            cpu_limit: number(&spec, "/TaskTemplate/Resources/Limits/NanoCPUs").filter(|limit| *limit > 0),
             memory_limit: number(&spec, "/TaskTemplate/Resources/Limits/MemoryBytes").filter(|limit| *limit > 0),
             policy: policy(&spec),
             restart: word::<RestartCondition>(&spec, "/TaskTemplate/RestartPolicy/Condition", "any"),

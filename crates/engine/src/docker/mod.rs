@@ -43,9 +43,11 @@ mod service_update;
 mod spec_fields;
 mod spec_parts;
 mod splice;
+mod task_addresses;
 mod task_health;
 mod task_postmortem;
 mod tls;
+mod usage;
 mod variables;
 
 use std::hash::{BuildHasher as _, BuildHasherDefault, DefaultHasher, Hash};
@@ -71,6 +73,8 @@ pub(crate) use service_lists::{KnownServices, ServiceList};
 pub use service_update::{ServiceRevision, SpecEditState, UpdateCredentials};
 pub(crate) use task_postmortem::to_mask;
 pub(crate) use tls::CertificatePaths;
+pub use usage::Sample;
+pub(crate) use usage::{Sampler, SamplerTask};
 
 pub(crate) fn hash_of(value: impl Hash) -> u64 {
     BuildHasherDefault::<DefaultHasher>::new().hash_one(value)

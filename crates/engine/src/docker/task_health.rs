@@ -27,7 +27,7 @@ impl Docker {
         let (fault, task) = (task.as_ref().err().map(ToString::to_string), task.unwrap_or_default());
         let spec = &task["Spec"]["ContainerSpec"];
         let container = match task["Status"]["ContainerStatus"]["ContainerID"].as_str() {
-            Some(id) => self.container(id).await,
+            Some(id) => self.container_of(&task, id).await,
             None => Err(fault.unwrap_or_else(|| "it has no container".to_owned())),
         };
         let test = container.as_ref().map_or(spec, |container| &container["Config"]);
@@ -44,6 +44,16 @@ impl Docker {
             last,
             variables: words(&spec["Env"]),
             command: [words(&spec["Command"]), words(&spec["Args"])].concat(),
+        }
+    }
+
+    /// Reads the container of a task from the connected engine, or else from that of its node.
+    pub(super) async fn container_of(&self, task: &Value, id: &str) -> Result<Value, String> {
+        let here = self.container(id).await;
+        let (Err(_), Some(node)) = (&here, task["NodeID"].as_str()) else { return here };
+        match self.engine_of(&node.into()).await {
+            Some(engine) => engine?.container(id).await,
+            None => here,
         }
     }
 

@@ -49,10 +49,17 @@ impl Docker {
             }
             break;
         }
+        match (&mut found.recurring, &mut found.last_words) {
+            (Some(error), _) => self.find_owners(&task, &mut error.words).await,
+            (None, Ok(Some(words))) if !found.is_running => self.find_owners(&task, words).await,
+            _ => {}
+        }
         if !found.is_running {
             if let Some(id) = container {
-                found.was_out_of_memory =
-                    self.container(id).await.ok().and_then(|it| it["State"]["OOMKilled"].as_bool());
+                // Only a kill is worth a login to another node.
+                let was_killed = status["ContainerStatus"]["ExitCode"] == 137;
+                let container = if was_killed { self.container_of(&task, id).await } else { self.container(id).await };
+                found.was_out_of_memory = container.ok().and_then(|it| it["State"]["OOMKilled"].as_bool());
             }
             found.stale_volume = self.stale_volume(&task).await;
         }

@@ -11,6 +11,7 @@ use serde_json::Value;
 
 use super::client::Docker;
 use super::error::DockerError;
+use super::service_update::ServiceRevision;
 use super::spec_parts::ENVIRONMENT;
 
 impl Docker {
@@ -23,7 +24,7 @@ impl Docker {
         service: &ServiceId,
         reveal: Option<&str>,
     ) -> Result<(HotfixTargets, Option<Redacted>), DockerError> {
-        let spec = self.get_for_update(service).await?.spec;
+        let ServiceRevision { spec, service, .. } = self.get_for_update(service).await?;
         let entries = spec.pointer(ENVIRONMENT).and_then(Value::as_array).into_iter().flatten();
         // An entry without `=` may be the rest of a secret. Of two with one name, the container gets the last.
         let values: BTreeMap<_, _> = entries
@@ -36,6 +37,7 @@ impl Docker {
             variables: values.into_keys().collect(),
             memory: limit(MEMORY_LIMIT),
             cpu: limit(CPU_LIMIT),
+            constraints: service.constraints,
         };
         Ok((targets, revealed))
     }

@@ -187,9 +187,12 @@ impl SshHost {
     async fn refusal(&self) -> Option<String> {
         let mut command = Command::new("ssh");
         command.args(OPTIONS).args(["-o", "ControlPath=none", "-o", "BatchMode=yes"]).args(self.target.arguments());
-        command.arg("true").stdin(Stdio::null()).kill_on_drop(true);
-        let done = command.output().await.ok().filter(|done| !done.status.success())?;
-        said(&done.stderr)
+        command.arg("true").stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::piped()).kill_on_drop(true);
+        // A jump host does not inherit `BatchMode`, and would ask at the terminal.
+        let mut child = CommandWrap::from(command).wrap(ProcessSession).spawn().ok()?;
+        let mut text = Vec::new();
+        child.stderr().take()?.take(LONGEST).read_to_end(&mut text).await.ok()?;
+        if child.wait().await.ok()?.success() { None } else { said(&text) }
     }
 
     /// Returns the command that logs in and leaves the control master in the background.

@@ -13,7 +13,7 @@ use std::time::Duration;
 use futures_util::future::join_all;
 use joiner::{LineJoiner, LogLine};
 use repeats::{REPEATED, RepeatFilter};
-use task_directory::TaskDirectory;
+use task_directory::{NodeSuspect, TaskDirectory};
 use tokio::sync::{Semaphore, watch};
 use tokio::time::{Instant, sleep, timeout, timeout_at};
 
@@ -69,7 +69,8 @@ pub async fn read_logs(
         streams: Semaphore::new(if docker.endpoint().host.is_ssh() { SSH_STREAMS } else { STREAMS }),
         polls: Semaphore::new(1),
         unread: AtomicUsize::new(request.services.len()),
-        recovered: watch::Sender::new(0),
+        recovered: watch::Sender::new(Time::default()),
+        began: docker.clock().now(),
     };
     reader.refresh().await?;
     let services = join_all(request.services.iter().map(|service| reader.read_service(service)));
@@ -92,11 +93,21 @@ pub async fn read_logs(
 /// # Errors
 /// A fault if the task does not exist any more or its node does not answer.
 pub async fn last_lines(docker: &Docker, task: &str, most: u32) -> Result<Vec<LogEntry>, DockerError> {
+    last_lines_within(docker, task, most, EXCERPT).await
+}
+
+/// The same, and keeps so many bytes of each.
+pub(crate) async fn last_lines_within(
+    docker: &Docker,
+    task: &str,
+    most: u32,
+    bytes: usize,
+) -> Result<Vec<LogEntry>, DockerError> {
     let range = LogRange { tail: Some(most), ..LogRange::default() };
     let turn = docker.log_turn(range).await;
     let read = async {
         let mut stream = docker.logs_in_turn(turn, LogTarget::Task(task), range).await?;
-        let (mut joiner, mut lines) = (LineJoiner::new(EXCERPT), Vec::new());
+        let (mut joiner, mut lines) = (LineJoiner::new(bytes), Vec::new());
         while let Some(piece) = stream.next().await {
             joiner.push(piece?, &mut lines);
         }
@@ -117,14 +128,15 @@ struct LogReader<'a, F> {
     polls: Semaphore,
     /// The number of services whose existing lines were not all read yet.
     unread: AtomicUsize,
-    /// The number of times that a node answered again.
-    recovered: watch::Sender<u64>,
+    /// It is sent when a node answers again, with the time since which its lines may be missing.
+    recovered: watch::Sender<Time>,
+    began: Time,
 }
 
 struct ServiceProgress {
     /// Set once the existing lines were read.
     is_settled: bool,
-    /// The time of the newest line.
+    /// The time up to which lines were read.
     newest: Option<Time>,
     repeats: RepeatFilter,
     /// It outlives a stream, which may break in the middle of a line.
@@ -192,11 +204,14 @@ impl<F: Fn(LogNews) + Send + Sync> LogReader<'_, F> {
                 (true, true) => Duration::from_secs(86_400),
             };
             let (pieces, end) = tokio::select! {
-                biased;
-                // A stream has no more lines of a node that was away; the next one repeats what is lost here.
-                _ = recovered.changed() => return Ok(()),
-                batch = next_batch(&mut stream, wait) => batch,
-            };
+                            biased;
+                            // A stream has no more lines of a node that was away; the next one repeats what is lost here.
+                            _ = recovered.changed() => {
+            progress.newest = progress.newest.min(Some(*recovered.borrow()));
+            return Ok(());
+            }
+                            batch = next_batch(&mut stream, wait) => batch,
+                        };
             has_lines |= !pieces.is_empty();
             let is_fresh = !pieces.is_empty() && pieces.iter().all(|piece| piece.at >= Some(opened));
             if follow && (is_fresh || matches!(end, BatchEnd::Silence)) {
@@ -263,7 +278,7 @@ impl<F: Fn(LogNews) + Send + Sync> LogReader<'_, F> {
         let mut is_refreshed = false;
         for line in lines {
             if let Some(node) = &line.node {
-                self.directory().hear(node);
+                self.directory().hear(node, line.task.as_deref().unwrap_or_default(), line.at);
             }
             let id = line.task.clone().unwrap_or_default();
             let mut known = self.directory().task(&id);
@@ -310,6 +325,7 @@ impl<F: Fn(LogNews) + Send + Sync> LogReader<'_, F> {
             if self.refresh().await.is_ok() {
                 self.look_at_nodes().await;
             }
+            self.directory().await_lines();
             sleep(LOOK).await;
         }
     }
@@ -318,37 +334,44 @@ impl<F: Fn(LogNews) + Send + Sync> LogReader<'_, F> {
     /// a question about a task.
     async fn look_at_nodes(&self) {
         let suspects = self.directory().suspects();
-        let answers = join_all(suspects.into_iter().map(|suspect| async move {
-            let is_silent = match (&suspect.state, &suspect.task) {
-                (None, Some(task)) => !self.answers(task).await,
-                _ => false,
-            };
-            let silence = is_silent.then(|| "does not answer".to_owned());
-            (suspect.node, suspect.state.or(silence))
-        }));
         let mut is_new = false;
-        for (node, reason) in answers.await {
-            let is_changed = self.directory().set_gap(&node, reason.as_deref());
-            if is_changed && reason.is_none() {
-                self.recovered.send_modify(|count| *count += 1);
-            }
+        let mut missing_since = Vec::new();
+        for (suspect, answer) in suspects.iter().zip(join_all(suspects.iter().map(|suspect| self.ask(suspect))).await) {
+            let mut directory = self.directory();
+            let is_changed = directory.set_gap(&suspect.node, answer.as_ref().err().map(String::as_str));
             is_new |= is_changed;
+            let Ok(newest) = answer else { continue };
+            // After a short cut, the stream goes on without that node, and nothing says so (moby#33183).
+            let heard = directory.last_heard(&suspect.id).unwrap_or_default().max(self.began);
+            if is_changed || (self.request.follow && newest > Some(heard)) {
+                missing_since.push(heard);
+            }
+        }
+        if let Some(since) = missing_since.into_iter().min() {
+            self.recovered.send_replace(since);
         }
         if is_new {
             self.report_gaps();
         }
     }
 
-    /// Returns whether the node of a task answers a question about the task's log, with or without lines.
-    async fn answers(&self, task: &str) -> bool {
+    /// Asks a node for the time of a task's newest line; an error says why its lines are missing.
+    async fn ask(&self, suspect: &NodeSuspect) -> Result<Option<Time>, String> {
+        if let Some(state) = &suspect.state {
+            return Err(state.clone());
+        }
+        let Some(task) = &suspect.task else { return Ok(None) };
         let range = LogRange { tail: Some(1), ..LogRange::default() };
         let turn = self.docker.log_turn(range).await;
         let ask = async {
-            if let Ok(mut stream) = self.docker.logs_in_turn(turn, LogTarget::Task(task), range).await {
-                while let Some(Ok(_)) = stream.next().await {}
+            let mut stream = self.docker.logs_in_turn(turn, LogTarget::Task(task), range).await.ok()?;
+            let mut newest = None;
+            while let Some(Ok(piece)) = stream.next().await {
+                newest = newest.max(piece.at);
             }
+            newest
         };
-        timeout(SILENCE, ask).await.is_ok()
+        timeout(SILENCE, ask).await.map_err(|_| "does not answer".to_owned())
     }
 }
 

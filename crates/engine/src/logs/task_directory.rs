@@ -1,11 +1,12 @@
 //! The names of the tasks whose logs are read, and the nodes whose lines are missing.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use pinnace_core::swarm::id::{NodeId, ServiceId};
 use pinnace_core::swarm::logs::{LogGap, LoggedTask};
 use pinnace_core::swarm::{Node, NodeState, Service, Task, TaskState, member_of, nodes_by_id};
+use pinnace_core::time::Time;
 
 /// What is known of the tasks of some services and their nodes.
 #[derive(Debug, Default)]
@@ -15,10 +16,18 @@ pub(super) struct TaskDirectory {
     services: BTreeMap<ServiceId, Service>,
     tasks: Vec<Task>,
     nodes: BTreeMap<NodeId, Node>,
-    /// The ids of the nodes that sent a line.
-    heard: BTreeSet<NodeId>,
+    heard: BTreeMap<NodeId, LastLine>,
     /// The reasons why lines are missing, by the name of the node or service.
     gaps: BTreeMap<String, String>,
+}
+
+/// The newest line that a node has sent.
+#[derive(Debug, Default)]
+struct LastLine {
+    task: String,
+    at: Option<Time>,
+    /// Set if a line came since the last look at the nodes.
+    is_new: bool,
 }
 
 impl TaskDirectory {
@@ -65,10 +74,25 @@ impl TaskDirectory {
         self.services.get(id).map_or_else(|| id.to_string(), |service| service.name.clone())
     }
 
-    /// Notes that a node sent a line.
-    pub(super) fn hear(&mut self, node: &NodeId) {
-        if !self.heard.contains(node) {
-            self.heard.insert(node.to_owned());
+    /// Notes that a node sent a line of a task.
+    pub(super) fn hear(&mut self, node: &NodeId, task: &str, at: Option<Time>) {
+        let last = self.heard.entry(node.clone()).or_default();
+        last.is_new = true;
+        if at >= last.at {
+            last.at = at;
+            task.clone_into(&mut last.task);
+        }
+    }
+
+    /// Returns the time of the newest line that a node has sent.
+    pub(super) fn last_heard(&self, node: &NodeId) -> Option<Time> {
+        self.heard.get(node)?.at
+    }
+
+    /// Makes each node a suspect again, until it sends another line.
+    pub(super) fn await_lines(&mut self) {
+        for last in self.heard.values_mut() {
+            last.is_new = false;
         }
     }
 
@@ -101,16 +125,23 @@ impl TaskDirectory {
     /// answer, and one of its tasks to ask about, unless it sent a line.
     pub(super) fn suspects(&self) -> Vec<NodeSuspect> {
         let mut suspects: BTreeMap<&str, NodeSuspect> = BTreeMap::new();
-        for task in self.tasks.iter().filter(|task| task.state == TaskState::Running || task.exit_code.is_some()) {
+        let mut tasks: Vec<&Task> =
+            self.tasks.iter().filter(|task| task.state == TaskState::Running || task.exit_code.is_some()).collect();
+        // The running task that wrote last is the likeliest to write again.
+        tasks.sort_by_key(|task| {
+            (task.state != TaskState::Running, self.heard.values().all(|last| last.task != task.id))
+        });
+        for task in tasks {
             let Some(node) = task.node.as_ref().and_then(|node| self.nodes.get(node)) else { continue };
             // What ended on a node that is down is history; its running tasks are missed.
             if node.state != NodeState::Ready && task.state != TaskState::Running {
                 continue;
             }
             suspects.entry(&node.id).or_insert_with(|| NodeSuspect {
+                id: node.id.clone(),
                 node: node.hostname.clone(),
                 state: (node.state != NodeState::Ready).then(|| node.state.as_str().to_owned()),
-                task: (!self.heard.contains(&node.id)).then(|| task.id.clone()),
+                task: self.heard.get(&node.id).is_none_or(|last| !last.is_new).then(|| task.id.clone()),
             });
         }
         suspects.into_values().collect()
@@ -120,6 +151,7 @@ impl TaskDirectory {
 /// A node that may not answer.
 #[derive(Debug)]
 pub(super) struct NodeSuspect {
+    pub(super) id: NodeId,
     pub(super) node: String,
     /// The state that explains it, such as `down`.
     pub(super) state: Option<String>,

@@ -187,8 +187,11 @@ impl ClusterWatch {
         lock(&self.silent).get(&slot.config) == Some(&slot.index)
     }
 
-    /// Records that the cluster is not watched any more.
+    /// Records that the cluster is not watched any more, and removes the sampler.
     pub async fn end(&self) {
+        if let Err(error) = self.cluster.stop_sampler().await {
+            tracing::warn!(%error, "cannot remove the sampler");
+        }
         if let Err(error) = self.cluster.end_watch(&self.swarm()).await {
             tracing::warn!(%error, "cannot record the end of the watched time");
         }

@@ -1,9 +1,10 @@
-//! The endpoints `/containers/{id}/json` and `/volumes/{name}`, which know only the node that answers.
+//! The endpoints `/containers/{id}/json`, `/containers/{id}/stats` and `/volumes/{name}`, which know only the node that answers.
 
 use serde_json::json;
 
 use super::info::own;
 use super::{EngineCall, HandlerResult};
+use crate::world::time::rfc3339;
 use crate::world::{ApiError, World};
 
 pub(super) fn container(world: &World, call: &EngineCall, id: &str) -> HandlerResult {
@@ -18,6 +19,18 @@ pub(super) fn container(world: &World, call: &EngineCall, id: &str) -> HandlerRe
         }
     }
     Err(ApiError::new(404, format!("No such container: {id}")))
+}
+
+pub(super) fn stats(world: &World, call: &EngineCall, id: &str) -> HandlerResult {
+    let node = own(world, call).map(|node| &node.id);
+    let mut here = world.tasks().filter(|task| task.node.as_ref() == node && task.is_alive());
+    let task = here.find(|task| task.container.as_ref().is_some_and(|container| container.id.starts_with(id)));
+    let counters =
+        world.counters(task.ok_or_else(|| ApiError::new(404, format!("No such container: {id}")))?, world.now());
+    let throttling = json!({ "periods": counters.periods, "throttled_periods": counters.throttled_periods });
+    let stats = json!({ "read": rfc3339(world.now()), "memory_stats": { "usage": counters.memory, "stats": {} },
+        "cpu_stats": { "cpu_usage": { "total_usage": counters.cpu_nanos }, "throttling_data": throttling } });
+    Ok((200, stats.to_string()))
 }
 
 pub(super) fn volume(world: &World, call: &EngineCall, name: &str) -> HandlerResult {

@@ -191,6 +191,7 @@ async fn route(sim: &Arc<Sim>, call: EngineCall) -> Result<Response<Body>, ApiEr
         ("POST", ["auth"]) => told(sim.with(|world| distribution::login(world, &call))),
         ("GET", ["distribution", .., "json"]) => distribution::look(sim, &call).await,
         ("GET", ["containers", "json"]) => told(Ok((200, sim.with(|world| info::containers(world, &call))))),
+        ("GET", ["containers", id, "stats"]) => told(sim.with(|world| local::stats(world, &call, id))),
         ("GET", ["containers", id, "json"]) => told(sim.with(|world| local::container(world, &call, id))),
         ("GET", ["volumes", name]) => told(sim.with(|world| local::volume(world, &call, name))),
         ("GET", ["images", id, "json"]) if let Some(image) = sim.with(|world| info::image(world, &call, id)) => {

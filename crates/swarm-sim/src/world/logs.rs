@@ -74,6 +74,7 @@ impl World {
             let seconds = (1..=ended.saturating_sub(began) / SECOND).rev().take(most);
             lines.extend(seconds.map(|nth| line(began + nth * SECOND, 2, text.to_owned())));
         }
+        lines.extend(self.samples(task, ended).into_iter().map(|(at, text)| line(at, 1, text)));
         lines.extend(task.last_words.lines().map(|text| line(ended, 2, text.to_owned())));
         lines.extend(self.patroni_line(task, ended).map(|(at, text)| line(at, 2, text)));
         lines.sort_by_key(|line| line.at);

@@ -37,6 +37,7 @@ mod services_change;
 mod spec;
 mod tasks;
 pub mod time;
+mod usage;
 mod validate;
 
 use std::cmp::Reverse;

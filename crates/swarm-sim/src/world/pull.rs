@@ -190,6 +190,9 @@ impl World {
         if task.spec.named.is_none() {
             return Behaviour::NoProgram;
         }
+        if let Some(after) = super::usage::sampler_life(task) {
+            return Behaviour::Exit { after, code: 0 };
+        }
         if let Some((_, code)) = task.output {
             return Behaviour::Exit { after: 200 * MILLI, code };
         }

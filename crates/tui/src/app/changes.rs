@@ -129,7 +129,7 @@ pub(super) fn settle_question(state: &mut State) {
             }),
             _ => false,
         },
-        ActionToConfirm::Apply => false,
+        ActionToConfirm::Apply | ActionToConfirm::StartSampler => false,
     };
     if is_moot {
         state.set_dialog(None);

@@ -17,6 +17,7 @@ use crate::msg::Effect;
 use crate::prompts::{ActionToConfirm, FooterInputPurpose};
 use crate::screens::change::{self, shown};
 use crate::screens::plan::{self, readiness};
+use crate::screens::usage;
 
 /// Asks for what a protected cluster needs, then for confirmation, as far as either is due, and acts.
 pub(super) fn begin(state: &mut State, what: ActionToConfirm, effects: &mut Vec<Effect>) {
@@ -53,6 +54,7 @@ fn ask(state: &mut State, what: ActionToConfirm, is_first_question: bool, effect
         (Some(OpenScreen::Change(screen)), ActionToConfirm::OperatorCommand(order)) => {
             change::question(&state.model, screen, order)
         }
+        (_, ActionToConfirm::StartSampler) => Some(usage::question(&state.model)),
         _ => return,
     };
     match question {
@@ -77,6 +79,10 @@ pub(super) fn carry_out(state: &mut State, what: ActionToConfirm, effects: &mut 
         }
         (Some(OpenScreen::Change(screen)), ActionToConfirm::OperatorCommand(order)) => {
             change::order(&mut state.model, screen, order, effects);
+        }
+        (Some(OpenScreen::Usage(screen)), ActionToConfirm::StartSampler) => {
+            effects.push(Effect::StartSampler { cluster: screen.cluster });
+            state.model.say(Severity::Info, "starting the sampler …", "");
         }
         _ => {}
     }

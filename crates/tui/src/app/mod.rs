@@ -20,6 +20,7 @@ mod mouse;
 mod observed;
 pub mod reading_time;
 pub mod remembered;
+mod running_services;
 pub mod stack;
 pub mod tour;
 pub mod update;

@@ -63,6 +63,7 @@ fn is_about_services(seen: &Observation) -> bool {
         seen,
         Observation::Services(_)
             | Observation::Postmortem(..)
+            | Observation::Usage(_)
             | Observation::ServiceIds(_)
             | Observation::SomeServices(_)
             | Observation::GoneServices(_)

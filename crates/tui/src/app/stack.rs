@@ -26,6 +26,7 @@ use crate::screens::pins::{self, PinsState};
 use crate::screens::plan::{self, PlanState};
 use crate::screens::releases::ReleasesState;
 use crate::screens::service::{self, ServiceState};
+use crate::screens::usage::{self, UsageState};
 use crate::screens::{Closed, Destination, EVERYWHERE, Screen};
 
 /// A screen on the stack above the fleet.
@@ -42,6 +43,7 @@ pub enum OpenScreen {
     Releases(ReleasesState),
     Image(Box<ImageState>),
     Outdated(Box<OutdatedState>),
+    Usage(Box<UsageState>),
 }
 
 impl OpenScreen {
@@ -58,6 +60,7 @@ impl OpenScreen {
             Self::Candidates(screen) => &**screen,
             Self::Image(screen) => &**screen,
             Self::Outdated(screen) => &**screen,
+            Self::Usage(screen) => &**screen,
         }
     }
 
@@ -74,6 +77,7 @@ impl OpenScreen {
             Self::Candidates(screen) => &mut **screen,
             Self::Image(screen) => &mut **screen,
             Self::Outdated(screen) => &mut **screen,
+            Self::Usage(screen) => &mut **screen,
         }
     }
 }
@@ -89,6 +93,7 @@ const fn own(context: KeyContext) -> &'static [Action] {
         KeyContext::Change => change::ACTIONS,
         KeyContext::History => history::ACTIONS,
         KeyContext::Candidates => candidates::ACTIONS,
+        KeyContext::Usage => usage::ACTIONS,
         KeyContext::Outdated => outdated::ACTIONS,
         KeyContext::Logs => logs::ACTIONS,
         KeyContext::Image => image_details::ACTIONS,
@@ -142,6 +147,7 @@ pub(super) fn open(state: &mut State, destination: Destination, effects: &mut Ve
             OpenScreen::Candidates(Box::new(CandidatesState::new(cluster, one, GroupKey::of(service), service)))
         }
         Destination::Releases { cluster, group } => OpenScreen::Releases(ReleasesState::new(cluster, group)),
+        Destination::Usage(cluster) => OpenScreen::Usage(Box::new(UsageState::new(model, cluster))),
         Destination::Outdated(cluster) => OpenScreen::Outdated(Box::new(OutdatedState::new(model, cluster))),
         Destination::Image(image) => {
             let selection = state.selection();

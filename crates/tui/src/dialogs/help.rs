@@ -27,8 +27,8 @@ const PURPOSES: [(&str, &[Action]); 8] = {
         ]),
         ("TEXT", &[Action::Complete, Action::SelectTag, Action::LeaveEditor, Action::Undo, Action::Redo, Action::DeleteWordBack, Action::DeleteLine]),
         ("LOOK", &[
-            Action::Open, Action::Details, Action::Logs, Action::Shell, Action::Why, Action::History, Action::Timeline, Action::Outdated, Action::Inspect, Action::Files, Action::Values,
-            Action::AskDatabase, Action::EarlierTask, Action::LaterTask, Action::Follow, Action::Since, Action::Wrap,
+            Action::Open, Action::Details, Action::Logs, Action::Shell, Action::Why, Action::History, Action::Timeline, Action::Outdated, Action::Usage, Action::MeasureNodes, Action::Inspect, Action::Files, Action::Values,
+            Action::AskDatabase, Action::EarlierTask, Action::LaterTask, Action::Follow, Action::Since, Action::Wrap, Action::RawLines,
         ]),
         ("FIND", &[
             Action::Search, Action::NextMatch, Action::PreviousMatch, Action::Filter, Action::NextTrouble, Action::Mark, Action::MarkAll, Action::SortNext,

@@ -1,5 +1,6 @@
 //! The model: what every screen and dialog may read. It names none of them.
 
+pub(crate) mod advised_edit;
 pub mod badges;
 pub mod banner;
 pub mod changes;
@@ -152,7 +153,7 @@ impl Model {
     }
 
     /// Returns the time since the last key, or since the start.
-    fn unused_for(&self) -> Duration {
+    pub(crate) fn unused_for(&self) -> Duration {
         self.now.since(self.last_key.unwrap_or(self.opened))
     }
 

@@ -11,7 +11,7 @@ use crate::model::unavailable::Unavailable;
 /// Returns its words; `None` unless the task runs.
 pub(crate) fn command(model: &Model, cluster: ClusterId, task: &Task) -> Option<Vec<String>> {
     let one = &model.clusters[cluster];
-    shell_command(&one.world, task, &one.endpoint, &model.config.settings.node_host)
+    shell_command(&one.world, task, &one.endpoint, model.config.settings.shell_host())
 }
 
 /// Returns them for the selected task, else for a task of the selected service: on the connected node, if one runs there.

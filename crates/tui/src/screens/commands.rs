@@ -2,7 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use pinnace_core::diagnosis::cause::{causes, outgrows_memory_limit};
+use pinnace_core::diagnosis::Remedy;
+use pinnace_core::diagnosis::cause::causes;
 use pinnace_core::diagnosis::placement::waits_for_placement;
 use pinnace_core::diagnosis::spread::UnevenSpread;
 use pinnace_core::history::{TargetSearch, TimelineEntry};
@@ -21,6 +22,7 @@ use pinnace_core::text::sanitize::clean;
 use pinnace_core::world::World;
 
 use crate::action::{Action, KeyContext};
+use crate::model::advised_edit::advised_edit;
 use crate::model::clusters::{ClusterId, open_in};
 use crate::model::rollback::{is_choice, selected_rollback, selected_service, target_summary};
 use crate::model::selection::{SelectedReplicas, Selection};
@@ -331,11 +333,14 @@ pub(crate) fn selected_node<'a>(model: &'a Model, selection: &Selection<'_>) -> 
         .ok_or(Unavailable::NoNode)
 }
 
-/// Returns whether the selected service likely needs a higher memory limit, and may get one here.
-pub(crate) fn offers_memory_limit(model: &Model, selection: &Selection<'_>) -> bool {
-    let world = &model.clusters[selection.cluster].world;
-    let service = selection.service_id().ok().and_then(|id| world.services.get(id));
-    model.guard(selection.cluster).read_only().is_none() && service.is_some_and(|one| outgrows_memory_limit(world, one))
+/// Names the edit that the selected service likely needs, and may get here.
+pub(crate) fn offered_edit(model: &Model, selection: &Selection<'_>) -> Option<&'static str> {
+    let service = model.clusters[selection.cluster].world.services.get(selection.service_id().ok()?)?;
+    Some(match advised_edit(model, selection.cluster, service)? {
+        Remedy::Constrain(..) => "move it back",
+        Remedy::RaiseCpuLimit(_) => "CPU limit",
+        _ => "memory limit",
+    })
 }
 
 /// Returns the labels that the keys have on the row or the screen of a service.
@@ -345,7 +350,7 @@ pub(crate) fn service_label(model: &Model, selection: &Selection<'_>, action: Ac
         Action::NodeActions if let Some(node) = suspect_node(model, selection) => {
             Some(format!("pause, drain {} …", clean(&node.hostname)))
         }
-        Action::Variables if offers_memory_limit(model, selection) => Some("memory limit".to_owned()),
+        Action::Variables => offered_edit(model, selection).map(str::to_owned),
         Action::Rollback if is_choice(model, selection) => Some("choose a rollback".to_owned()),
         Action::Rollback if selected_rollback(model, selection)?.offers_parts => Some("choose what to undo".to_owned()),
         Action::Rollback if selected_rollback(model, selection)?.has_other_edit => {

@@ -17,6 +17,7 @@ pub mod plan;
 pub(crate) mod releases;
 pub(crate) mod remedy;
 pub mod service;
+pub(crate) mod usage;
 
 use std::collections::BTreeSet;
 
@@ -240,6 +241,7 @@ pub enum Destination {
     },
     /// What is outdated in a cluster.
     Outdated(ClusterId),
+    Usage(ClusterId),
     /// The details of the selected image.
     Image(ImageRef),
 }
@@ -338,6 +340,7 @@ pub(crate) fn resolve_common(model: &Model, selection: &Selection<'_>, action: A
         Action::Inspect => Ok(Intent::Open(Destination::Image(selection.image_ref()?))),
         Action::History => Ok(Intent::history(model.active, HistoryScope::All)),
         Action::Outdated => Ok(Intent::Open(Destination::Outdated(selection.cluster))),
+        Action::Usage => Ok(Intent::Open(Destination::Usage(selection.cluster))),
         Action::Timeline => Ok(Intent::history(model.active, HistoryScope::Everything)),
         Action::CopyFix => permanent_fix::check(model, selection).map(|()| Intent::Console(action)),
         _ if EVERYWHERE.contains(&action) => Ok(Intent::Console(action)),

@@ -1,6 +1,5 @@
 //! The key that takes the next step of a diagnosis.
 
-use pinnace_core::diagnosis::cause::diagnose;
 use pinnace_core::diagnosis::{NextStep, Remedy, SuspectKind};
 use pinnace_core::text::sentence::instruction;
 
@@ -10,6 +9,7 @@ use crate::model::selection::Selection;
 use crate::model::{Model, root_cause};
 use crate::screens::{Screen, commands};
 use crate::widgets::detail_lines::StyledText;
+use crate::widgets::diagnosis;
 
 /// Returns the action that takes this step from the selected row, if one does now.
 fn action(model: &Model, screen: &dyn Screen, selection: &Selection<'_>, next: &NextStep) -> Option<Action> {
@@ -20,7 +20,12 @@ fn action(model: &Model, screen: &dyn Screen, selection: &Selection<'_>, next: &
         Remedy::RollBack(name) | Remedy::Start(name, _) if (name == own) != offers_root() => Action::Rollback,
         Remedy::ReadLog(name) if name == own => Action::Logs,
         Remedy::ChooseRevision(_) => Action::Candidates,
-        Remedy::RaiseLimit(_) if model.guard(selection.cluster).read_only().is_none() => Action::Variables,
+        Remedy::MeasureNodes(_) => Action::Usage,
+        Remedy::RaiseLimit(name) | Remedy::RaiseCpuLimit(name) | Remedy::Constrain(name, _)
+            if name == own && model.guard(selection.cluster).read_only().is_none() =>
+        {
+            Action::Variables
+        }
         Remedy::SeePlacement(_) if commands::is_misplaced(model, selection) => Action::Why,
         Remedy::Redeploy(_) => Action::Redeploy,
         Remedy::Pause(host) | Remedy::Activate(host)
@@ -37,12 +42,14 @@ fn action(model: &Model, screen: &dyn Screen, selection: &Selection<'_>, next: &
 pub(crate) fn of_selection(model: &Model, screen: &dyn Screen, selection: &Selection<'_>) -> Option<Action> {
     let one = &model.clusters[selection.cluster];
     let service = one.world.services.get(selection.service_id().ok()?)?;
-    let Some(found) = diagnose(&one.world, &one.facts, service).filter(|found| found.next.is_some()) else {
-        return one.world.recurring_error(&service.id).map(|_| Action::Logs);
+    let found = diagnosis::of(one, service);
+    // If no key takes the step, the first one still must not be a rollback that the diagnosis does not advise.
+    let blames_deploy = found.suspects.iter().any(|suspect| suspect.kind == SuspectKind::Deploy);
+    let look = match found.suspects.first().map(|first| first.kind) {
+        None | Some(SuspectKind::Service | SuspectKind::Unknown) => Action::Logs,
+        Some(_) => Action::Open,
     };
-    // If no key leads to the service at fault, the first one still must not be its victim's rollback.
-    let is_victim = found.suspects.first().is_some_and(|first| first.kind == SuspectKind::Service);
-    action(model, screen, selection, &found.next?).or(is_victim.then_some(Action::Logs))
+    action(model, screen, selection, &found.next?).or((!blames_deploy).then_some(look))
 }
 
 /// Describes a step with its key, or with its command if the screen has no key for it.

@@ -1,14 +1,20 @@
 //! A diagnosis as labelled lines.
 
 use pinnace_core::diagnosis::cause::diagnose;
-use pinnace_core::diagnosis::circumstances::Circumstances;
-use pinnace_core::diagnosis::{Diagnosis, NextStep, SuspectKind};
+use pinnace_core::diagnosis::circumstances::{Circumstances, next_step};
+use pinnace_core::diagnosis::{Diagnosis, NextStep, SuspectKind, concerns};
 use pinnace_core::swarm::Service;
 use pinnace_core::time::Time;
 
 use crate::config::StyleRole;
 use crate::model::clusters::ClusterState;
 use crate::widgets::detail_lines::{StyledText, SummaryLine};
+
+/// Diagnoses a service. One that runs may have a next step too.
+pub(crate) fn of(cluster: &ClusterState, service: &Service) -> Diagnosis {
+    let found = diagnose(&cluster.world, &cluster.facts, service).unwrap_or_default();
+    Diagnosis { next: next_step(&cluster.world, service, Some(&found)), ..found }
+}
 
 /// Returns it with its excerpt and the facts around it. `describe` words the next step, whose key only the screen knows.
 pub(crate) fn lines(
@@ -17,9 +23,9 @@ pub(crate) fn lines(
     now: Time,
     describe: impl FnOnce(&NextStep) -> StyledText,
 ) -> Vec<SummaryLine> {
-    let found = diagnose(&cluster.world, &cluster.facts, service).unwrap_or_default();
+    let found = of(cluster, service);
     let mut lines = styled(found.log_lines());
-    let has_trouble = found.is_wrong || cluster.world.recurring_error(&service.id).is_some();
+    let has_trouble = found.is_wrong || !concerns::of(&cluster.world, service).is_empty();
     lines.extend(conclusion(found, describe));
     if has_trouble {
         lines.extend(styled(Circumstances::of(&cluster.world, &cluster.facts, service).lines(now)));
@@ -33,7 +39,7 @@ pub(crate) fn brief(
     service: &Service,
     describe: impl FnOnce(&NextStep) -> StyledText,
 ) -> Vec<SummaryLine> {
-    let found = diagnose(&cluster.world, &cluster.facts, service).unwrap_or_default();
+    let found = of(cluster, service);
     let found = Diagnosis { excerpt: Vec::from_iter(found.last_words.clone()), ..found };
     [styled(found.log_lines()), conclusion(found, describe)].concat()
 }

@@ -17,3 +17,4 @@ pub mod tag_list;
 pub(crate) mod tasks;
 pub(crate) mod timeline_table;
 pub(crate) mod unit_details;
+pub(crate) mod usage;

@@ -14,7 +14,7 @@ use crate::model::changes::describe;
 use crate::model::nodes::WatchedNode;
 use crate::widgets::detail_lines::SummaryLine;
 use crate::widgets::line_builder::ascii;
-use crate::widgets::{diagnosis, symbols};
+use crate::widgets::{diagnosis, symbols, usage};
 use crate::wrap::wrapped;
 
 /// The most services that a line names.
@@ -33,6 +33,11 @@ pub(crate) fn lines(model: &Model, watched: &WatchedNode, room: usize) -> Vec<Su
     for (label, text) in diagnose_node(world, &model.clusters[watched.cluster].facts, node).unwrap_or_default().lines()
     {
         summary.put(label, diagnosis::role(label), &text);
+    }
+    if let Some(used) = world.node_usage(&node.id) {
+        for (label, gauge) in [("CPU", used.cpu()), ("memory", used.memory()), ("disk", used.disk())] {
+            summary.put(label, usage::role(&gauge), &gauge.text);
+        }
     }
     for (at, condition) in report.conditions.iter().enumerate() {
         let is_down = at == 0 && node.state != NodeState::Ready && !node.state_message.is_empty();

@@ -143,10 +143,14 @@ pub(crate) fn task_dialog(model: &Model, cluster: ClusterId, task: &Task, servic
         }
     }
     lines.extend(task.exit_code.map(|code| format!("exit      {code}")));
+    if let Some((usage, service)) = world.task_usage(task).zip(world.services.get(&task.service)) {
+        lines.push(format!("CPUs      {}", usage.cpu(service.cpu_limit).text));
+        lines.push(format!("memory    {}", usage.memory(service.memory_limit).text));
+    }
     let check = one
         .facts
         .checkup(&task.id)
-        .map(|found| found.lines(world, task, &model.config.settings.node_host))
+        .map(|found| found.lines(world, task, model.config.settings.shell_host()))
         .unwrap_or_default();
     lines.extend(check.into_iter().map(|(label, text)| format!("{label:<9} {text}")));
     lines.extend(task.container.as_ref().map(|id| format!("container {id}")));

@@ -105,6 +105,7 @@ impl One {
             constraints: Vec::new(),
             needs: TaskNeeds::default(),
             memory_limit: None,
+            cpu_limit: None,
             rollback_config: None,
             policy: UpdatePolicy::default(),
             restart: RestartCondition::Any,

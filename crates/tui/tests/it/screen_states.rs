@@ -273,6 +273,7 @@ fn query_answer(condition: Condition, cluster: ClusterId, want: FactQuery) -> Op
         | FactQuery::Signature(_)
         | FactQuery::Comparison(_)
         | FactQuery::Checkup(_)
+        | FactQuery::Usage(_)
         | FactQuery::Postmortem { .. }
         | FactQuery::Public(_)
         | FactQuery::Tasks(_)

@@ -130,6 +130,8 @@ pub async fn set(cli: &CliContext, args: &SetArgs) -> Result<Exit, Failure> {
         edits.push(Hotfix::variable(&text).map_err(|why| usage(format!("`--env-add`: {why}"), hint))?);
     }
     edits.extend(args.limit_memory.iter().chain(&args.limit_cpu).cloned());
+    edits.extend(args.constraint_rm.iter().cloned().map(Hotfix::RemoveConstraint));
+    edits.extend(args.constraint_add.iter().cloned().map(Hotfix::AddConstraint));
     if args.env_rm.iter().any(|name| name.contains('=')) {
         return Err(usage("`--env-rm` takes a name without a value", "leave out the `=` and what follows"));
     }
@@ -139,6 +141,11 @@ pub async fn set(cli: &CliContext, args: &SetArgs) -> Result<Exit, Failure> {
     for name in args.env_rm.iter().filter(|name| service.names.environment.iter().all(|own| own != *name)) {
         let meant = nearest(name, service.names.environment.iter()).map(|meant| format!("; did you mean {meant}?"));
         session.out.remark(&format!("{} has no variable {name}{}", service.name, meant.unwrap_or_default()));
+    }
+    for rule in &args.constraint_rm {
+        if !service.constraints.iter().any(|own| Hotfix::constraint(own).as_ref() == Ok(rule)) {
+            session.out.remark(&format!("{} has no constraint {rule}", service.name));
+        }
     }
     let propose = || async { Ok(session.cluster.docker.propose_hotfix(&service.id, &edits).await?) };
     Box::pin(carry_out(&session, group, &args.how, &args.how.plan(), &[], None, propose)).await

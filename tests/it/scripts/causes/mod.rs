@@ -8,6 +8,9 @@ mod injection;
 mod last_words;
 mod property;
 mod ranking;
+mod repairs;
+mod running;
+mod usage;
 mod verbs;
 
 use std::fmt::Write as _;

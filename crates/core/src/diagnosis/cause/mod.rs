@@ -13,7 +13,6 @@ mod symptom;
 mod trouble;
 mod words;
 
-pub(super) use queries::{BUDGET, running_log};
 pub use queries::{queries, watch_queries};
 pub(crate) use ranking::{breaks_others, is_innocent, may_undo_last_deploy};
 pub use ranking::{causes, is_suspect_node, outgrows_memory_limit, root_to_mend, way_back, way_before_last_deploy};

@@ -1,10 +1,10 @@
 //! What a diagnosis has yet to read. The cost does not grow with the outage.
 
 use std::collections::BTreeSet;
-use std::time::Duration;
 
 use super::chain::Chain;
 use super::trouble::Trouble;
+use crate::diagnosis::running_logs::{BUDGET, RENEWED, running_log};
 use crate::history::rebuilt::unread_builds;
 use crate::image::registry::{FactQuery, Facts};
 use crate::reference::without_digest;
@@ -12,12 +12,8 @@ use crate::swarm::{GroupKey, Service};
 use crate::time::Time;
 use crate::world::World;
 
-/// The most services whose logs are read at a time.
-pub(in crate::diagnosis) const BUDGET: usize = 12;
 /// The most running clients whose logs are read for one diagnosis.
 const BYSTANDERS: usize = 3;
-/// The age at which a console reads last words again, if another task has ended since.
-const RENEWED: Duration = Duration::from_secs(30);
 
 /// Returns the open queries about the first of these services that have failures, and about what they use.
 pub fn queries<'a>(
@@ -89,19 +85,4 @@ fn open<'a>(
         }
     }
     wants
-}
-
-/// Returns the query for the log of a running task, if none was read or a console's is old.
-pub(in crate::diagnosis) fn running_log(world: &World, service: &Service, now: Option<Time>) -> Option<FactQuery> {
-    let task = world.tasks(&service.id).iter().filter(|task| task.is_up()).max_by_key(|task| task.created)?;
-    let after = world.last_log_read(&service.id);
-    let is_due = match now {
-        Some(now) => after.is_none_or(|read| now.since(read) >= RENEWED),
-        None => {
-            after.is_none()
-                || (world.running_log(&service.id).is_none()
-                    && world.postmortem(&service.id).is_some_and(|(found, _)| found.task != task.id))
-        }
-    };
-    is_due.then(|| FactQuery::Postmortem { service: service.id.clone(), task: task.id.clone(), after })
 }

@@ -4,6 +4,7 @@ use super::rules::limits::SLOW_CRASH;
 use super::suspect::{Cause, Event, Link, Objection, Suspect, UsedService};
 use super::trouble::Trouble;
 use crate::diagnosis::cause::causes;
+use crate::diagnosis::next_step::{advice, free_space, remedy, step};
 use crate::diagnosis::{DiagnosisSuspect, NextStep, Remedy, SuspectKind};
 use crate::history::Write;
 use crate::image::registry::{Fact, FactQuery, Facts, LookupError};
@@ -43,30 +44,6 @@ impl Worded {
         self.suspect.reason = clean(reason.as_ref());
         self
     }
-}
-
-fn advice(text: impl AsRef<str>) -> NextStep {
-    NextStep { text: clean(text.as_ref()), command: String::new(), remedy: None }
-}
-
-pub(super) fn step(text: impl AsRef<str>, command: &str, argument: &str) -> NextStep {
-    NextStep { command: format!("{command} {}", quoted(argument)), ..advice(text) }
-}
-
-fn remedy(text: impl AsRef<str>, remedy: Remedy) -> NextStep {
-    let (verb, argument) = match &remedy {
-        Remedy::RollBack(name) => ("rollback", name),
-        Remedy::Start(name, count) => ("scale", &format!("{name}={count}")),
-        Remedy::ReadLog(name) => ("logs", name),
-        Remedy::ChooseRevision(name) => ("history", name),
-        Remedy::RaiseLimit(name) => ("set --limit-memory SIZE", name),
-        Remedy::SeePlacement(name) => ("why", name),
-        Remedy::Redeploy(name) => ("redeploy", name),
-        Remedy::Pause(name) => ("node pause", name),
-        Remedy::Activate(name) => ("node activate", name),
-    };
-    let next = step(text, &format!("pinnace {verb}"), argument);
-    NextStep { remedy: Some(remedy), ..next }
 }
 
 pub(super) fn mend_root(name: &str, way: Option<RootRemedy>) -> NextStep {
@@ -158,7 +135,7 @@ impl Trouble<'_> {
             }
             Cause::Memory => self.lack_of_memory(is_certain, &on),
             Cause::Disk => {
-                let next = advice(format!("free space on {on}; `docker system df` there shows what uses it"));
+                let next = free_space(&on);
                 Worded::new(SuspectKind::Disk, &on, format!("a disk of {on} {is} full"), next).certain(is_certain)
             }
             Cause::BindSource(path) => {

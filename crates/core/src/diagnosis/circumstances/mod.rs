@@ -3,22 +3,25 @@
 mod events;
 
 use std::collections::BTreeSet;
-use std::time::Duration;
+use std::net::Ipv4Addr;
 
 pub use events::{Happening, absences};
 use serde::{Deserialize, Serialize};
 
-use super::cause::{BUDGET, Trouble, running_log};
-use super::model::labelled;
+use super::cause::Trouble;
+use super::concerns::{self, ConcernKind, describe_move, describe_recurring};
+use super::model::{Diagnosis, NextStep, Remedy, labelled};
+use super::running_logs::{BUDGET, running_log};
 use crate::image::registry::{FactQuery, Facts};
 use crate::reference::{ImageRef, digest_of, image_at, without_digest};
-use crate::swarm::postmortem::{LastWords, RecurringError, Topic};
+use crate::swarm::host_names::HostName;
+use crate::swarm::postmortem::{LastWords, Topic};
 use crate::swarm::{GroupKey, HealthCheck, HealthState, Service, Task};
-use crate::text::{clean, join_names};
+use crate::text::clean;
 use crate::time::{Time, age, span};
 use crate::timeline::Workload;
 use crate::world::World;
-use crate::world::exposure::{Exposure, Move};
+use crate::world::exposure::Exposure;
 
 /// The most other services that are looked at.
 const NEIGHBOURS: usize = 32;
@@ -52,7 +55,13 @@ impl Circumstances {
         }
         let used: Vec<&Service> = named.iter().copied().chain(world.used_by(service)).take(NEIGHBOURS).collect();
         for one in std::iter::once(service).chain(used.iter().copied()) {
-            own.extend(left_data(world, one).filter(|fact| !own.contains(fact)));
+            let lacks = concerns::of(world, one).into_iter().filter(|concern| concern.kind != ConcernKind::LogsErrors);
+            for text in left_data(world, one).into_iter().chain(lacks.map(|concern| concern.text)) {
+                let fact = format!("{} {text}", one.name);
+                if !own.contains(&fact) {
+                    own.push(fact);
+                }
+            }
         }
         let began = trouble.as_ref().map(|trouble| trouble.began.at).or(recurring.map(|error| error.first));
         Self {
@@ -93,6 +102,33 @@ impl Circumstances {
     }
 }
 
+/// Returns what to do about a service. The remedy for a known cause comes first; then what it lacks itself, then what its server lacks, and then its log.
+pub fn next_step(world: &World, service: &Service, diagnosis: Option<&Diagnosis>) -> Option<NextStep> {
+    let diagnosed = diagnosis.and_then(|found| found.next.clone());
+    if diagnosed.as_ref().is_some_and(|next| !matches!(next.remedy, Some(Remedy::ReadLog(_)))) {
+        return diagnosed;
+    }
+
+    let mut all = concerns::of(world, service);
+    if let Some(error) = world.recurring_error(&service.id) {
+        all.extend(world.named_in(service, &error.words).into_iter().flat_map(|server| concerns::of(world, server)));
+    }
+    if diagnosed.is_some() || !all.is_empty() {
+        // The errors about an empty database name tables, and no host.
+        let of_servers = world.used_by(service).take(NEIGHBOURS).flat_map(|server| concerns::of(world, server));
+        all.extend(of_servers.filter(|concern| concern.kind == ConcernKind::DataLeft));
+    }
+    let lack = all.iter().find(|concern| concern.kind != ConcernKind::LogsErrors);
+    lack.map(|concern| concern.next.clone()).or(diagnosed).or_else(|| Some(all.first()?.next.clone()))
+}
+
+/// Returns these services, and then those that they use.
+pub fn with_servers<'a>(world: &'a World, services: &[&'a Service]) -> Vec<&'a Service> {
+    let mut seen = BTreeSet::new();
+    let servers = services.iter().take(BUDGET).flat_map(|service| world.used_by(service).take(NEIGHBOURS));
+    services.iter().copied().chain(servers).filter(|service| seen.insert(&service.id)).collect()
+}
+
 /// Returns what has to be read for these services. `now` is given by a console, which keeps their logs fresh.
 pub fn queries<'a>(
     world: &'a World,
@@ -103,7 +139,7 @@ pub fn queries<'a>(
     let mut wants = BTreeSet::new();
     for service in services.into_iter().take(BUDGET) {
         let is_wrong = world.state(&service.id).is_trouble();
-        if !is_wrong && now.is_none_or(|now| facts.recent_postmortems(now) < BUDGET) {
+        if !is_wrong && now.is_none_or(|now| facts.recent_postmortems(now) < 2 * BUDGET) {
             wants.extend(running_log(world, service, now));
         }
         if is_wrong || now.is_none() || world.recurring_error(&service.id).is_some() {
@@ -128,16 +164,6 @@ pub fn queries<'a>(
         }
     }
     wants
-}
-
-fn describe_recurring(error: &RecurringError) -> String {
-    let rate = match error.interval() {
-        interval if interval < Duration::from_secs(1) => {
-            format!("{} times in {}", error.count, span(error.last.since(error.first)))
-        }
-        interval => format!("about every {}", span(interval)),
-    };
-    format!("{} ({rate})", error.words.text)
 }
 
 fn places(trouble: &Trouble<'_>) -> Option<String> {
@@ -193,16 +219,12 @@ fn moved_tag(facts: &Facts, trouble: &Trouble<'_>) -> Option<String> {
 
 fn left_data(world: &World, service: &Service) -> Option<String> {
     let exposure = Exposure::of(world, service);
-    let Move { from, to } = exposure.move_from_data()?;
-    Some(format!(
-        "{} moved from {from} to {to}; its data in {} stayed on {from}",
-        service.name,
-        join_names(exposure.local_data(), 3)
-    ))
+    Some(describe_move(exposure, &exposure.move_from_data()?))
 }
 
 fn hosts(world: &World, client: &Service, words: &LastWords, named: &[&Service]) -> Vec<String> {
-    let mut facts = Vec::new();
+    let mut facts: Vec<String> =
+        words.ips().into_iter().filter_map(|ip| describe_address(world, client, words, ip)).collect();
     for server in named {
         facts.extend(describe_server(world, client, server));
         let crashed =
@@ -222,6 +244,24 @@ fn hosts(world: &World, client: &Service, words: &LastWords, named: &[&Service])
         });
     }
     facts.iter().take(3).map(|fact| clean(fact)).collect()
+}
+
+/// Says whose address an error has; `None` for the client's own, and for one outside the swarm.
+fn describe_address(world: &World, client: &Service, words: &LastWords, ip: Ipv4Addr) -> Option<String> {
+    let text = ip.to_string();
+    if let Some(server) = world.answering(client, HostName::of(&text)).next() {
+        return Some(format!("{ip} is the address of {}", server.name));
+    }
+    if let Some(node) = world.nodes.values().find(|node| node.address == text) {
+        return Some(format!("{ip} is the address of the node {}", node.hostname));
+    }
+    match words.owners.get(&ip)? {
+        Some(owner) if *owner == client.id => None,
+        Some(owner) => Some(format!("{ip} is a task of {}", world.services.get(owner)?.name)),
+        None => {
+            Some(format!("no service or running task in its network has the address {ip}; it may have kept an old one"))
+        }
+    }
 }
 
 fn describe_server(world: &World, client: &Service, server: &Service) -> Option<String> {

@@ -237,6 +237,15 @@ pub fn is_error(line: &str) -> bool {
     read.is_some_and(|line| line.is_error() || (line.severity == Severity::ExitNotice && has_level(&line)))
 }
 
+/// Returns a line of JSON as its level, its message and its short fields; `None` for any other line.
+pub fn json_message(line: &str) -> Option<String> {
+    if !line.starts_with('{') {
+        return None;
+    }
+    let (text, fields) = PATTERNS.as_ref()?.unwrapped(line)?;
+    Some(format!("{text} {fields}").trim_end().to_owned())
+}
+
 /// Returns the length of the time with which a program begins a line.
 pub fn timestamp_length(line: &str) -> usize {
     let time = PATTERNS.as_ref().and_then(|patterns| patterns.timestamp.find(line));

@@ -5,10 +5,10 @@ mod line;
 mod recurring;
 mod topic;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use line::{Line, Severity};
-pub use line::{is_error, timestamp_length};
+pub use line::{is_error, json_message, timestamp_length};
 
 use crate::swarm::host_names::{HostName, host_words, variable_words};
 use crate::swarm::logs::LogEntry;
@@ -143,6 +143,7 @@ impl<'a> LogTail<'a> {
             topic,
             hosts: words.into_iter().collect(),
             variables,
+            owners: BTreeMap::new(),
             addresses: addresses.into_iter().map(|host| (HostName::of(host), self.mask.apply(host))).collect(),
         }
     }

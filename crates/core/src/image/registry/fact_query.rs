@@ -47,6 +47,8 @@ pub enum FactQuery {
     Login(String),
     /// The new tasks of a held service beside its old ones.
     Comparison(crate::swarm::ComparisonQuery),
+    /// What tasks and nodes use of CPU, memory and disk.
+    Usage(Box<crate::swarm::usage::UsageQuery>),
     /// The health check of a task, by the task's id.
     Checkup(String),
     /// What a task of a service left behind.
@@ -79,6 +81,7 @@ impl FactQuery {
         matches!(
             self,
             Self::Postmortem { .. }
+                | Self::Usage(_)
                 | Self::Tasks(_)
                 | Self::Record(_)
                 | Self::Journal

@@ -117,6 +117,8 @@ pub struct Facts {
     checkups: BTreeMap<String, (Option<Checkup>, Option<Time>)>,
     /// When the postmortem of each service was asked for last, and after which one.
     postmortems: BTreeMap<ServiceId, (Time, Option<Time>)>,
+    /// The round of the last query for usage.
+    usage_round: Option<u64>,
     control_plane: Option<ControlPlaneSettings>,
     contracts: Arc<Contracts>,
     bases: Arc<BTreeMap<String, String>>,
@@ -324,6 +326,10 @@ impl Facts {
         self.postmortems.values().filter(|(asked, _)| now.since(*asked) < PAUSE).count()
     }
 
+    pub fn has_asked_usage(&self, round: u64) -> bool {
+        self.usage_round == Some(round)
+    }
+
     pub fn checkup(&self, task: &str) -> Option<&Checkup> {
         self.checkups.get(task)?.0.as_ref()
     }
@@ -455,6 +461,7 @@ impl Facts {
                 FactQuery::Login(host) => drop(self.logins.insert(host, Fact::Pending)),
                 FactQuery::Comparison(query) => self.comparisons.entry(query).or_default().1 = None,
                 FactQuery::Postmortem { service, after, .. } => drop(self.postmortems.insert(service, (now, after))),
+                FactQuery::Usage(query) => self.usage_round = Some(query.round),
                 FactQuery::Checkup(task) => self.checkups.entry(task).or_default().1 = None,
                 FactQuery::Database(query) => drop(self.databases.insert(query, None)),
                 want @ (FactQuery::Secret { .. } | FactQuery::Public(_)) => {
@@ -508,6 +515,7 @@ impl Facts {
             FactQuery::Checkup(task) => {
                 self.checkups.get(task).is_none_or(|(_, at)| at.is_some_and(|at| now.since(at) >= PAUSE))
             }
+            FactQuery::Usage(query) => !self.has_asked_usage(query.round),
             FactQuery::Database(query) => !self.databases.contains_key(query),
             FactQuery::Secret { .. } | FactQuery::Public(_) => {
                 matches!(self.exists(want), Fact::Unknown)
@@ -661,6 +669,7 @@ pub(crate) fn is_answered(want: &FactQuery, facts: &Facts) -> bool {
         FactQuery::Checkup(task) => facts.checkup(task).is_some(),
         FactQuery::Database(query) => facts.database(query).is_some(),
         FactQuery::Postmortem { .. }
+        | FactQuery::Usage(_)
         | FactQuery::Tasks(_)
         | FactQuery::Record(_)
         | FactQuery::Journal

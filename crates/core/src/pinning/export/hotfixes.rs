@@ -1,8 +1,8 @@
-//! The permanent fix of variables and limits. It refers to a variable by its name, and never has the value.
+//! The permanent fix of variables, limits and constraints. It refers to a variable by its name, and never has the value.
 
 use super::scalar;
 use crate::plan::{PartChange, PartEdit};
-use crate::swarm::MEMORY_LIMIT;
+use crate::swarm::{CONSTRAINTS, MEMORY_LIMIT};
 use crate::text::sanitize::{clean, quoted};
 
 /// Returns the new value of a limit as Docker reads it; `None` for a variable.
@@ -13,11 +13,16 @@ fn limit(change: &PartChange) -> Option<String> {
 
 /// Returns the lines below the name of a service, each after a line feed.
 pub(super) fn lines(changes: &[&PartChange]) -> String {
-    let (mut variables, mut limits) =
-        (vec!["\n    environment:".to_owned()], vec!["\n    deploy:\n      resources:\n        limits:".to_owned()]);
+    let mut variables = Vec::new();
+    let mut limits = Vec::new();
+    let mut constraints = Vec::new();
     for change in changes {
         let name = clean(&change.key.name);
         match limit(change) {
+            _ if change.key.path == CONSTRAINTS => constraints.push(match change.how {
+                PartEdit::Removed => format!("\n          # remove {name}"),
+                _ => format!("\n          - {}", scalar(&name)),
+            }),
             Some(value) if change.key.path == MEMORY_LIMIT => {
                 limits.push(format!("\n          memory: {}", scalar(&value)));
             }
@@ -29,12 +34,22 @@ pub(super) fn lines(changes: &[&PartChange]) -> String {
             }
         }
     }
-    [variables, limits].into_iter().filter(|lines| lines.len() > 1).flatten().collect()
+    let deploy = section("\n      resources:\n        limits:", &limits.concat())
+        + &section("\n      placement:\n        constraints:", &constraints.concat());
+    section("\n    environment:", &variables.concat()) + &section("\n    deploy:", &deploy)
+}
+
+fn section(heading: &str, lines: &str) -> String {
+    if lines.is_empty() { String::new() } else { format!("{heading}{lines}") }
 }
 
 /// Returns the options of `docker service update`, each before a blank.
 pub(super) fn options(changes: &[&PartChange]) -> String {
     let option = |change: &&PartChange| match limit(change) {
+        _ if change.key.path == CONSTRAINTS => {
+            let edit = if change.how == PartEdit::Removed { "rm" } else { "add" };
+            format!("--constraint-{edit} {} ", quoted(&change.key.name))
+        }
         Some(value) if change.key.path == MEMORY_LIMIT => format!("--limit-memory {} ", quoted(&value)),
         Some(value) => format!("--limit-cpu {} ", quoted(&value)),
         None if change.how == PartEdit::Removed => format!("--env-rm {} ", quoted(&change.key.name)),

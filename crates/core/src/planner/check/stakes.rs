@@ -12,7 +12,7 @@ use crate::swarm::safety_labels::{DATA_LABEL, DISPOSABLE, STEP_DOWN_LABEL};
 use crate::swarm::{Database, Service, ServiceMode, is_postgres};
 use crate::text::{clean, join_names, quoted};
 use crate::world::World;
-use crate::world::exposure::{Ballot, Exposure, Voters};
+use crate::world::exposure::{Ballot, Exposure, Move, Voters};
 
 /// Returns what a running service would lose at its next restart.
 pub fn data_at_stake(world: &World, service: &Service) -> Vec<Finding> {
@@ -42,6 +42,17 @@ fn data_stays(service: &Service, exposure: Exposure<'_>, hosts: &BTreeSet<&str>,
         return None;
     }
     let (data, others) = (clean(&exposure.local_data().join(", ")), &exposure.choices() - hosts);
+    if let Some(Move { from, to }) = exposure.move_from_data()
+        && exposure.choices() == [from].into()
+    {
+        let message = clean(&format!(
+            "it returns to its older data on {from}; what it has written to {data} since stays on {to}"
+        ));
+        return Some(
+            about(service, Severity::Warning, Code::DataStays, message)
+                .hint("save those newer writes first, if you need them"),
+        );
+    }
     let message = match (hosts.len(), others.len()) {
         (_, 0) => return None,
         (0, _) if !exposure.may_roam() => return None,
@@ -57,9 +68,8 @@ fn data_stays(service: &Service, exposure: Exposure<'_>, hosts: &BTreeSet<&str>,
     Some(match (hosts.first(), &service.mode) {
         (Some(host), ServiceMode::Replicated(0 | 1)) if hosts.len() == 1 && exposure.choices().contains(host) => {
             let rule = quoted(&format!("node.hostname=={host}"));
-            finding.service_hint(|name| {
-                format!("keep it there: `docker service update --constraint-add {rule} {name}`; {shared}")
-            })
+            finding
+                .service_hint(|name| format!("keep it there: `pinnace set {name} --constraint-add {rule}`; {shared}"))
         }
         _ => finding.hint(format!("keep it on its node with a constraint, {shared}")),
     })
@@ -107,6 +117,9 @@ fn left_data(
     match one.how {
         How::Restart => {
             let subject = draft.subject(one.service);
+            if subject.constraints != one.service.constraints && !world.knows_history(&subject.id) {
+                wants.push(FactQuery::Tasks(subject.id.clone()));
+            }
             let hosts = Some(before.hosts()).filter(|hosts| !hosts.is_empty())?;
             let mut finding = data_stays(subject, Exposure::of(world, subject), &hosts, "restart")?;
             // During an incident a rollback needs no acknowledgement, unless it risks a database that works.

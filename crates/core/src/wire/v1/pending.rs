@@ -2,8 +2,9 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::diagnosis::Diagnosis;
 use crate::diagnosis::circumstances::Circumstances;
+use crate::diagnosis::concerns::Concern;
+use crate::diagnosis::{Diagnosis, NextStep};
 use crate::history::NodeCondition;
 use crate::report::node_report::NodeReport;
 use crate::time::Time;
@@ -16,6 +17,9 @@ pub struct WhyOutput {
     /// The node that was named instead of a service, with what became of its tasks.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub node: Option<WhyNode>,
+    /// The running services whose logs were not read.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub unread_logs: Vec<String>,
 }
 
 /// A service in [`WhyOutput`].
@@ -39,6 +43,12 @@ pub struct PendingService {
     /// What is known around it, whatever the cause is.
     #[serde(default, skip_serializing_if = "Circumstances::is_empty")]
     pub circumstances: Circumstances,
+    /// What is wrong although its tasks run.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub concerns: Vec<Concern>,
+    /// What to do, by its diagnosis and the concerns about it and its servers.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub next: Option<NextStep>,
 }
 
 /// The reason of some pending tasks in [`PendingService`].

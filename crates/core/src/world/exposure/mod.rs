@@ -11,7 +11,9 @@ use super::World;
 use crate::swarm::databases::control_plane::ManagedDatabase;
 use crate::swarm::members::cluster_members;
 use crate::swarm::safety_labels::{READY_LABEL, STEP_DOWN_LABEL};
-use crate::swarm::{Database, GroupKey, MemberRole, Node, Service, ServiceMode, admits, member_of, tasks_by_slot};
+use crate::swarm::{
+    Database, GroupKey, MOUNTS, MemberRole, Node, Service, ServiceMode, admits, member_of, tasks_by_slot,
+};
 use crate::timeline::limits::SETTLED;
 use crate::timeline::{Run, RunState};
 
@@ -106,7 +108,7 @@ impl<'a> Exposure<'a> {
         nodes.filter_map(|id| Some(self.world.nodes.get(id)?.hostname.as_str())).collect()
     }
 
-    /// Returns the move of a task away from a node on which an earlier one wrote to its local data.
+    /// Returns the move of a task away from the node on which the oldest known one wrote to its local data.
     pub(crate) fn move_from_data(self) -> Option<Move<'a>> {
         if self.local_data().is_empty() || !matches!(self.service.mode, ServiceMode::Replicated(_)) {
             return None;
@@ -115,9 +117,13 @@ impl<'a> Exposure<'a> {
         let has_written = |run: &&Run<'_>| {
             run.task.container.is_some() && (run.uptime.at_most >= SETTLED || run.state == RunState::Lost)
         };
+        let had_mount = |run: &&Run<'_>| {
+            run.task.parts.as_ref().is_none_or(|all| all.parts.iter().any(|part| part.key.path == MOUNTS))
+        };
         self.world.timeline(self.service).slots().find_map(|slot| {
             let to = slot.iter().find_map(host)?;
-            slot.iter().filter(has_written).filter_map(host).find(|from| *from != to).map(|from| Move { from, to })
+            let from = slot.iter().rev().filter(had_mount).filter(has_written).find_map(host)?;
+            (from != to).then_some(Move { from, to })
         })
     }
 

@@ -5,7 +5,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use pinnace_core::history::field_word;
 use pinnace_core::plan::{PartChange, PartEdit};
 use pinnace_core::reference::{ImageRef, apart};
-use pinnace_core::swarm::{FORCE, IMAGE, MODE, PLATFORMS, PORTS, PartKey, PublishedPort, REPLICAS, STACK_IMAGE_LABEL};
+use pinnace_core::swarm::{
+    CONSTRAINTS, FORCE, IMAGE, MODE, PLATFORMS, PORTS, PartKey, PublishedPort, REPLICAS, STACK_IMAGE_LABEL,
+};
 use pinnace_core::text::sanitize::clean;
 use serde_json::Value;
 
@@ -73,6 +75,10 @@ fn compare(from: &Value, to: &Value, path: &str, found: &mut Vec<PartChange>) {
 fn named<'a>(path: &str, value: &'a Value) -> Option<BTreeMap<String, Vec<&'a Value>>> {
     if path == LABELS || path == CONTAINER_LABELS {
         return Some(entries(Some(value), "").into_iter().map(|((name, _), values)| (clean(name), values)).collect());
+    }
+    if path == CONSTRAINTS {
+        let rules = value.as_array().into_iter().flatten();
+        return Some(rules.map(|rule| (clean(rule.as_str().unwrap_or_default()), vec![rule])).collect());
     }
     named_entries(path, value)
 }

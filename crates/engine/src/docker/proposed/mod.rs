@@ -20,7 +20,7 @@ pub(super) use difference::changes;
 use pinnace_core::plan::{Hotfix, ObjectStep, Proposal, ProposedService, Rebuilt, Resource, ServiceFate, Step};
 use pinnace_core::reference::{ImageRef, digest_of};
 use pinnace_core::swarm::id::ServiceId;
-use pinnace_core::swarm::{CPU_LIMIT, IMAGE, MEMORY_LIMIT, REPLICAS, STACK, STACK_IMAGE_LABEL, Service};
+use pinnace_core::swarm::{CONSTRAINTS, CPU_LIMIT, IMAGE, MEMORY_LIMIT, REPLICAS, STACK, STACK_IMAGE_LABEL, Service};
 use pinnace_core::text::hash::sorted_hash;
 use pinnace_core::text::problem::Problem;
 pub use release::NotRestorable;
@@ -154,13 +154,18 @@ impl Docker {
     pub async fn propose_hotfix(&self, service: &ServiceId, edits: &[Hotfix]) -> Result<Proposal, DockerError> {
         let now = self.get_for_update(service).await?;
         let mut spec = now.spec.clone();
+        let mut constraints = now.service.constraints.clone();
         for edit in edits {
             match edit {
                 Hotfix::SetVariable { name, value } => set_variable(&mut spec, name, Some(value)),
                 Hotfix::RemoveVariable(name) => set_variable(&mut spec, name, None),
                 Hotfix::LimitMemory(bytes) => set(&mut spec, MEMORY_LIMIT, (*bytes > 0).then(|| json!(bytes))),
                 Hotfix::LimitCpu(shares) => set(&mut spec, CPU_LIMIT, (*shares > 0).then(|| json!(shares))),
+                Hotfix::AddConstraint(_) | Hotfix::RemoveConstraint(_) => edit.edit_constraints(&mut constraints),
             }
+        }
+        if constraints != now.service.constraints {
+            set(&mut spec, CONSTRAINTS, (!constraints.is_empty()).then(|| json!(constraints)));
         }
         Ok(Proposal { services: vec![self.propose(Some(&now), spec)?], ..Proposal::default() })
     }

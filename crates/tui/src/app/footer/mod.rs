@@ -303,7 +303,7 @@ fn place(state: &State, selection: &Selection<'_>, key: FooterKey, has_target: b
         Action::Login if login::is_needed(state.model.cluster()) => wanted.insert(wanted.len().min(1), key),
         Action::Login => {}
         _ if !key.possible && state.context() == KeyContext::Variables => {}
-        Action::Variables if commands::offers_memory_limit(&state.model, selection) => wanted.insert(0, key),
+        Action::Variables if commands::offered_edit(&state.model, selection).is_some() => wanted.insert(0, key),
         Action::Copy if !key.possible && state.modal.is_some() => {}
         // Hidden while not possible, because few plans and services need these keys.
         Action::Shell

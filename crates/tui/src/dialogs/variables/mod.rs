@@ -1,10 +1,10 @@
-//! The window with a service's limits and variables, in which one of them is edited.
+//! The window with a service's limits, variables and constraints, in which one of them is edited.
 //!
 //! Only the value that the operator asks for is read. Like what is typed for one, it is drawn on the terminal alone, and never recorded.
 
 pub(crate) mod view;
 
-use pinnace_core::diagnosis::cause::outgrows_memory_limit;
+use pinnace_core::diagnosis::Remedy;
 use pinnace_core::plan::{Hotfix, HotfixTargets};
 use pinnace_core::swarm::GroupKey;
 use pinnace_core::swarm::id::ServiceId;
@@ -14,6 +14,7 @@ use pinnace_core::text::sanitize::clean;
 use super::login::SecretInput;
 use crate::action::{Action, KeyContext};
 use crate::model::Model;
+use crate::model::advised_edit::advised_edit;
 use crate::model::clusters::ClusterId;
 use crate::model::unavailable::Unavailable;
 use crate::motion;
@@ -51,6 +52,8 @@ enum Row {
     Memory,
     Cpu,
     Variable(String),
+    Constraint(String),
+    NewConstraint,
 }
 
 #[derive(Clone, Debug)]
@@ -75,17 +78,25 @@ impl Editor {
                 Err(format!("type a value; for an empty one, add `{name}=`"))
             }
             Some(Row::Variable(name)) => Hotfix::variable(&format!("{name}={text}")),
+            Some(Row::Constraint(_) | Row::NewConstraint) => Hotfix::constraint(text).map(Hotfix::AddConstraint),
             None => Hotfix::variable(text),
         }
     }
 }
 
 impl VariablesDialog {
-    /// Opens the window; for a service that lacks memory, with the line for that limit.
+    /// Opens the window; if the next step for the service is an edit, with the line for that.
     pub(crate) fn open(model: &Model, cluster: ClusterId, id: &ServiceId, effects: &mut Vec<Effect>) -> Option<Self> {
         let world = &model.clusters[cluster].world;
         let service = world.services.get(id)?;
-        let raises_limit = model.guard(cluster).read_only().is_none() && outgrows_memory_limit(world, service);
+        let editor = match advised_edit(model, cluster, service) {
+            Some(Remedy::RaiseLimit(_)) => Some(Editor::of(Some(Row::Memory))),
+            Some(Remedy::RaiseCpuLimit(_)) => Some(Editor::of(Some(Row::Cpu))),
+            Some(Remedy::Constrain(_, rule)) => {
+                Some(Editor { row: Some(Row::NewConstraint), line: SecretInput(LineInput::new(&rule)) })
+            }
+            _ => None,
+        };
         let dialog = Self {
             cluster,
             group: GroupKey::of(service),
@@ -95,7 +106,7 @@ impl VariablesDialog {
             at: 0,
             reveal: None,
             value: None,
-            editor: raises_limit.then(|| Editor::of(Some(Row::Memory))),
+            editor,
             is_proposing: false,
             problem: None,
         };
@@ -113,7 +124,11 @@ impl VariablesDialog {
 
     fn rows(&self) -> Vec<Row> {
         let Some(targets) = &self.targets else { return Vec::new() };
-        [Row::Memory, Row::Cpu].into_iter().chain(targets.variables.iter().cloned().map(Row::Variable)).collect()
+        let mut rows = vec![Row::Memory, Row::Cpu];
+        rows.extend(targets.variables.iter().cloned().map(Row::Variable));
+        rows.extend(targets.constraints.iter().cloned().map(Row::Constraint));
+        rows.push(Row::NewConstraint);
+        rows
     }
 
     fn first_variable(&self) -> Option<usize> {
@@ -126,7 +141,7 @@ impl VariablesDialog {
 
     /// Takes a reading in. The cursor stays on its row, also if another client has added variables.
     pub(crate) fn take(&mut self, read: Result<HotfixTargets, String>) {
-        let chosen = self.row();
+        let chosen = self.row().or_else(|| self.editor.as_ref()?.row.clone());
         match read {
             Ok(targets) => self.targets = Some(targets),
             Err(why) => self.fail(&why),
@@ -145,6 +160,8 @@ impl VariablesDialog {
             Row::Memory => (targets.memory > 0).then_some(Hotfix::LimitMemory(0)),
             Row::Cpu => (targets.cpu > 0).then_some(Hotfix::LimitCpu(0)),
             Row::Variable(name) => Some(Hotfix::RemoveVariable(name)),
+            Row::Constraint(rule) => Some(Hotfix::RemoveConstraint(rule)),
+            Row::NewConstraint => None,
         }
     }
 
@@ -156,7 +173,7 @@ impl VariablesDialog {
             Action::Values if self.first_variable().is_none() => {
                 Err(Unavailable::Obstacle("it has no variables".to_owned()))
             }
-            Action::Unset if self.removal().is_none() => Err(Unavailable::Obstacle("no such limit is set".to_owned())),
+            Action::Unset if self.removal().is_none() => Err(Unavailable::Obstacle("that is not set".to_owned())),
             _ => Ok(()),
         }
     }
@@ -230,11 +247,20 @@ impl VariablesDialog {
             }
             None => {}
         }
+        if let Some(Row::Constraint(rule)) = &editor.row {
+            editor.line.0 = LineInput::new(rule);
+        }
         self.editor = Some(editor);
     }
 
     fn propose(&mut self, hotfix: Hotfix, effects: &mut Vec<Effect>) {
         (self.is_proposing, self.problem) = (true, None);
-        effects.push(Effect::ProposeHotfix { cluster: self.cluster, service: self.service.clone(), hotfix });
+        let edits = match &self.editor {
+            Some(Editor { row: Some(Row::Constraint(old)), line }) if line.0.text() != old => {
+                vec![Hotfix::RemoveConstraint(old.clone()), hotfix]
+            }
+            _ => vec![hotfix],
+        };
+        effects.push(Effect::ProposeHotfix { cluster: self.cluster, service: self.service.clone(), edits });
     }
 }

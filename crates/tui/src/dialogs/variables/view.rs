@@ -25,6 +25,8 @@ impl Row {
             Self::Memory => "memory limit",
             Self::Cpu => "CPU limit",
             Self::Variable(name) => name,
+            Self::Constraint(_) => "constraint",
+            Self::NewConstraint => "new constraint",
         }
     }
 }
@@ -69,6 +71,8 @@ fn value(dialog: &VariablesDialog, row: &Row, is_terminal: bool) -> (StyleRole, 
         (Row::Cpu, Some(limits)) if limits.cpu > 0 => {
             return (StyleRole::Title, ResourceKind::Cpu.describe(limits.cpu));
         }
+        (Row::Constraint(rule), _) => return (StyleRole::Title, clean(rule)),
+        (Row::NewConstraint, _) => "",
         (Row::Memory | Row::Cpu, _) => "none",
         (Row::Variable(name), _) if dialog.reveal.as_ref() != Some(name) => "(hidden)",
         (Row::Variable(_), _) => match dialog.value(row).filter(|_| is_terminal) {
@@ -81,7 +85,7 @@ fn value(dialog: &VariablesDialog, row: &Row, is_terminal: bool) -> (StyleRole, 
 }
 
 fn input(editor: &Editor, theme: &Theme, room: usize, is_terminal: bool) -> Line<'static> {
-    if is_terminal || matches!(editor.row, Some(Row::Memory | Row::Cpu)) {
+    if is_terminal || !matches!(editor.row, None | Some(Row::Variable(_))) {
         typed(&editor.line.0, theme, room)
     } else {
         plain_line(theme, room, 2, StyleRole::Dim, BLANK)
@@ -100,6 +104,9 @@ fn note(dialog: &VariablesDialog) -> Option<(StyleRole, String)> {
         Some(Row::Memory) => "the new memory limit, such as 512M or 1.5G".to_owned(),
         Some(Row::Cpu) => "the new limit in CPUs, such as 0.5 or 2".to_owned(),
         Some(Row::Variable(name)) => format!("the new value of {name}, without quotes"),
+        Some(Row::Constraint(_) | Row::NewConstraint) => {
+            "where its tasks may run, such as node.hostname==worker-1".to_owned()
+        }
         None => "the new variable as NAME=VALUE, without quotes".to_owned(),
     };
     Some((StyleRole::Hint, hint))

@@ -26,7 +26,7 @@ use pinnace_core::history::{changed_since_good, condition_queries, drift, return
 use pinnace_core::image::registry::FactQuery;
 use pinnace_core::plan::Scope;
 use pinnace_core::swarm::id::{NodeId, ServiceId};
-use pinnace_core::swarm::{Availability, GroupKey, Node};
+use pinnace_core::swarm::{Availability, GroupKey, HealthState, Node};
 use pinnace_core::text::sanitize::clean;
 use pinnace_core::time::Time;
 use pinnace_core::world::ConnectionState;
@@ -128,8 +128,15 @@ pub struct FleetState {
 pub(crate) fn first_choice<'a>(rows: &(impl Iterator<Item = &'a FleetRow> + Clone), filter: &FleetFilter) -> usize {
     let failing = |row: &FleetRow| row.service().is_some_and(|row| row.state.is_trouble());
     let first = || rows.clone().position(failing).or_else(|| rows.clone().position(FleetRow::is_trouble));
+    let ailing = || {
+        rows.clone()
+            .position(|row| row.service().is_some_and(|row| row.state == HealthState::Ok && row.wrong.is_some()))
+    };
     // An operator who filters looks for a service, not for its group.
-    first().or_else(|| rows.clone().position(|row| row.service().is_some() && !filter.is_empty())).unwrap_or(0)
+    first()
+        .or_else(ailing)
+        .or_else(|| rows.clone().position(|row| row.service().is_some() && !filter.is_empty()))
+        .unwrap_or(0)
 }
 
 impl FleetState {
@@ -205,6 +212,7 @@ impl FleetState {
 /// The actions that only this screen has, without cursor movement.
 pub(crate) const ACTIONS: &[Action] = &[
     Action::Outdated,
+    Action::Usage,
     Action::Open,
     Action::Filter,
     Action::ClearFilter,

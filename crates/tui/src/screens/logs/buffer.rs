@@ -2,8 +2,10 @@
 //! search.
 
 use std::collections::VecDeque;
+use std::sync::OnceLock;
 
-use pinnace_core::swarm::logs::{LogEntry, is_late};
+use pinnace_core::diagnosis::last_words::json_message;
+use pinnace_core::swarm::logs::{LogEntry, StyledText, is_late};
 use pinnace_core::time::Time;
 
 use crate::filter::TextFilter;
@@ -41,6 +43,21 @@ pub struct BufferedLine {
     order: i64,
     /// Set if the line arrived too late to be put in its place.
     pub is_late: bool,
+    /// The message of a line of JSON, once it was on the screen.
+    message: OnceLock<Option<Box<StyledText>>>,
+}
+
+impl BufferedLine {
+    /// Returns the text to show.
+    pub(crate) fn text(&self, is_raw: bool) -> &StyledText {
+        let raw = &self.entry.text;
+        if is_raw {
+            return raw;
+        }
+        let message =
+            self.message.get_or_init(|| json_message(raw.as_str()).map(|text| Box::new(StyledText::read(&text))));
+        message.as_deref().unwrap_or(raw)
+    }
 }
 
 impl LogBuffer {
@@ -56,7 +73,7 @@ impl LogBuffer {
             let order = if is_late { newest } else { at.unwrap_or(before) };
             before = order;
             self.bytes += entry.text.bytes();
-            added.push(BufferedLine { entry, order, is_late });
+            added.push(BufferedLine { entry, order, is_late, message: OnceLock::new() });
         }
         added.sort_by_key(|line| line.order);
         let Some(earliest) = added.first().map(|line| line.order) else { return };

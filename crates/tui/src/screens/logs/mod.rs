@@ -54,6 +54,8 @@ pub struct LogsState {
     pub top: Option<LogPosition>,
     /// Set if long lines continue on the next row.
     pub is_wrapped: bool,
+    /// Set if lines of JSON are shown as they were written.
+    pub is_raw: bool,
     /// The number of cells that are scrolled out at the left.
     pub column: usize,
     /// The first row shown before the text of the search was typed, which searches from there.
@@ -135,7 +137,7 @@ impl LogsState {
     pub(crate) fn page(&self, rows: usize, room: usize, time_cells: usize) -> LogPage {
         // A blank, the time, the task, and the mark of the error stream.
         let cells = room.saturating_sub(1 + time_cells + self.label_cells(room) + 2);
-        LogPage { rows, cells, is_wrapped: self.is_wrapped }
+        LogPage { rows, cells, is_wrapped: self.is_wrapped, is_raw: self.is_raw }
     }
 
     /// Returns whether there is anything to say in a line of its own: missing parts, or the end of the log.
@@ -167,6 +169,7 @@ impl LogsState {
             lines,
             top: None,
             is_wrapped: false,
+            is_raw: false,
             column: 0,
             searched_from: None,
             current: None,
@@ -194,6 +197,7 @@ pub(crate) const ACTIONS: &[Action] = &[
     Action::LaterTask,
     Action::Follow,
     Action::Wrap,
+    Action::RawLines,
     Action::Since,
     Action::SaveLog,
     Action::Copy,
@@ -245,6 +249,7 @@ impl Screen for LogsState {
             Action::Follow => self.top = if self.top.is_none() { page.held(&self.lines, None) } else { None },
             Action::Left => self.column = self.column.saturating_sub(SIDEWAYS),
             Action::Right if !self.is_wrapped => self.column = (self.column + SIDEWAYS).min(WIDEST),
+            Action::RawLines => self.is_raw = !self.is_raw,
             Action::Wrap => (self.is_wrapped, self.column) = (!self.is_wrapped, 0),
             Action::NextMatch | Action::PreviousMatch => move_to_match(model, self, page, action),
             Action::EarlierTask | Action::LaterTask => show_task(model, self, action, effects),

@@ -22,6 +22,7 @@ pub(crate) struct LogPage {
     pub(crate) cells: usize,
     /// Set if long lines continue on the next row.
     pub(crate) is_wrapped: bool,
+    pub(crate) is_raw: bool,
 }
 
 /// A row: the place of its line among those shown, and the part of the text.
@@ -50,7 +51,7 @@ impl LogPage {
     /// Returns the parts of the nth shown line, one for each row.
     fn parts(self, lines: &LogBuffer, nth: usize) -> Vec<Range<usize>> {
         let line = lines.nth_shown(nth).and_then(|number| lines.line(number));
-        let text = line.map_or("", |line| line.entry.text.as_str());
+        let text = line.map_or("", |line| line.text(self.is_raw).as_str());
         split(text, if self.is_wrapped { self.cells } else { usize::MAX })
     }
 
@@ -163,7 +164,7 @@ mod tests {
     #[test]
     fn a_wrapped_log_moves_by_rows() {
         let lines = lines(&["aaaabbbbcc", "d", "eeeeff", "g"]);
-        let page = LogPage { rows: 3, cells: 4, is_wrapped: true };
+        let page = LogPage { rows: 3, cells: 4, is_wrapped: true, is_raw: false };
         let shown =
             |top| -> Vec<(usize, usize)> { page.rows(&lines, top).iter().map(|(n, part)| (*n, part.start)).collect() };
         assert_eq!(shown(None), [(2, 0), (2, 4), (3, 0)]);

@@ -38,7 +38,13 @@ pub fn view(frame: &mut Frame<'_>, area: Rect, model: &Model, screen: &LogsState
     let view = LogView { model, screen, room: usize::from(area.width).saturating_sub(1), time_cells };
     let (summary, list) = (parts.summary, parts.list);
     let rows = screen.page(usize::from(list.height), view.room, time_cells).rows(&screen.lines, screen.top);
-    draw(frame, summary, 0, &view.title(rows.last()).line());
+    let mut title = view.title(rows.last());
+    let mut in_sight = rows.iter().filter_map(|row| screen.lines.line(screen.lines.nth_shown(row.0)?));
+    if in_sight.any(|line| line.text(false).as_str().len() != line.text(true).as_str().len()) {
+        let other = if screen.is_raw { "messages" } else { "raw JSON" };
+        title.put(StyleRole::Dim, &format!(" · {} shows {other}", model.key(KeyContext::Logs, Action::RawLines)));
+    }
+    draw(frame, summary, 0, &title.line());
     if screen.has_notes() {
         draw(frame, summary, 1, &plain_line(model.theme(), view.room, 1, StyleRole::Waiting, &view.notes()));
     }
@@ -204,13 +210,14 @@ impl<'a> LogView<'a> {
         } else {
             pen.gap(self.time_cells + cells + 2);
         }
-        let text = line.entry.text.as_str();
+        let styled = line.text(self.screen.is_raw);
+        let text = styled.as_str();
         // The row has its time already.
         let time = if part.start == 0 && line.entry.at.is_some() { timestamp_length(text).min(part.end) } else { 0 };
         let start = if part.start == 0 { time + front(&text[time..], self.screen.column).len() } else { part.start };
         // A line may have a megabyte, of which a row shows a few cells.
         let end = part.end.min(text.floor_char_boundary(start + (self.room + 1) * CELL_BYTES));
-        self.text(&mut pen, &line.entry.text, start..end);
+        self.text(&mut pen, styled, start..end);
         pen
     }
 

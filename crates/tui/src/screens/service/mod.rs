@@ -135,6 +135,7 @@ pub(crate) const ACTIONS: &[Action] = &[
     Action::NodeActions,
     Action::Shell,
     Action::Variables,
+    Action::Usage,
     Action::PickImage,
     Action::NextTrouble,
     Action::PreviousTrouble,

@@ -1,8 +1,7 @@
 //! The diagnosis of the selected service: its error, the facts around it, the cause, and what to press.
 
-use pinnace_core::diagnosis::cause::diagnose;
 use pinnace_core::diagnosis::circumstances::{Circumstances, Happening};
-use pinnace_core::diagnosis::{Diagnosis, SuspectKind};
+use pinnace_core::diagnosis::{Diagnosis, SuspectKind, concerns};
 use pinnace_core::swarm::{HealthState, Service};
 use pinnace_core::text::name_list::join_names;
 use pinnace_core::text::sanitize::clean;
@@ -16,6 +15,7 @@ use crate::screens::fleet::{FleetState, FocusedPane, parts, totals_from};
 use crate::screens::remedy;
 use crate::widgets::detail_lines::DetailLines;
 use crate::widgets::line_builder::draw_lines;
+use crate::widgets::{diagnosis, usage};
 use crate::wrap::{middle, wrapped};
 
 /// The fewest free rows below the list that are used.
@@ -27,7 +27,7 @@ const FOR_FACTS: usize = 3;
 pub(super) fn below_list<'a>(model: &'a Model, fleet: &FleetState) -> Option<(&'a Service, Rect)> {
     let (parts, world) = (parts(model, fleet), model.world());
     let service = world.services.get(fleet.row()?.service()?.service.as_ref()?)?;
-    let has_trouble = world.state(&service.id).is_trouble() || world.recurring_error(&service.id).is_some();
+    let has_trouble = world.state(&service.id).is_trouble() || !concerns::of(world, service).is_empty();
     if !has_trouble || !parts.details.is_empty() || fleet.pane != FocusedPane::Services {
         return None;
     }
@@ -44,13 +44,16 @@ pub(crate) fn view(frame: &mut Frame<'_>, model: &Model, fleet: &FleetState) {
     let Some((service, area)) = below_list(model, fleet) else { return };
     let mut page = DetailLines::new(model.theme(), usize::from(area.width));
     add(&mut page, model, fleet, service, usize::from(area.height));
+    for line in usage::lines(model, model.world(), service) {
+        page.fact(line.label, &line.parts);
+    }
     draw_lines(frame, area, 0, page.lines.iter().take(usize::from(area.height)));
 }
 
 /// Adds about so many rows. The cause and the next step are always whole.
 pub(super) fn add(page: &mut DetailLines<'_>, model: &Model, fleet: &FleetState, service: &Service, rows: usize) {
     let (world, before) = (model.world(), page.lines.len());
-    let found = diagnose(world, &model.cluster().facts, service).unwrap_or_default();
+    let found = diagnosis::of(model.cluster(), service);
     let is_over = world.state(&service.id) == HealthState::Ok && !found.suspects.is_empty();
     if is_over {
         page.paragraph(StyleRole::Text, "It runs now, after earlier failures.".to_owned());
@@ -70,7 +73,7 @@ pub(super) fn add(page: &mut DetailLines<'_>, model: &Model, fleet: &FleetState,
     if let Some(why) = &found.no_last_words {
         page.paragraph(StyleRole::Dim, statement(&format!("its log {why}")));
     }
-    if found.is_wrong || world.recurring_error(&service.id).is_some() {
+    if found.is_wrong || !concerns::of(world, service).is_empty() {
         let mut around = Circumstances::of(world, &model.cluster().facts, service);
         // The cause has the words of that change.
         let is_cause = |event: &Happening| found.suspects.first().is_some_and(|first| event.is_told_by(first));

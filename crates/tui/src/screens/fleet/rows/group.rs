@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use pinnace_core::diagnosis::cause::causes;
+use pinnace_core::diagnosis::concerns;
 use pinnace_core::history::{drift, returned};
 use pinnace_core::journal::ChangeEntry;
 use pinnace_core::pins;
@@ -63,6 +64,7 @@ pub(super) struct GroupMember<'a> {
     has_returned: bool,
     /// What other services lose because of it.
     caused: ServiceLoss,
+    has_concern: bool,
 }
 
 /// The urgency of a group or service, in display order.
@@ -110,6 +112,7 @@ impl GroupMember<'_> {
         match self.health.map(|health| health.state) {
             _ if self.has_returned || self.caused != ServiceLoss::None => Urgency::Trouble,
             Some(state) if state.is_trouble() => Urgency::Trouble,
+            _ if self.has_concern => Urgency::Updating,
             Some(HealthState::Ok | HealthState::Finished | HealthState::Stopped) => Urgency::Healthy,
             _ => Urgency::Updating,
         }
@@ -130,6 +133,7 @@ impl<'a> GroupMembers<'a> {
         let member = |service: &'a Service| GroupMember {
             service,
             health: view.world.health(&service.id),
+            has_concern: !concerns::of(view.world, service).is_empty(),
             has_returned: returned.contains_key(&service.id),
             caused: ServiceLoss::caused_by(view.world, &service.id),
         };

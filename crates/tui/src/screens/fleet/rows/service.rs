@@ -2,19 +2,21 @@
 
 use std::time::Duration;
 
-use pinnace_core::diagnosis::SuspectKind;
 use pinnace_core::diagnosis::cause::{Symptom, blame, causes, diagnose};
+use pinnace_core::diagnosis::{SuspectKind, concerns};
 use pinnace_core::history::{changed_since_good, returned};
 use pinnace_core::image::registry::Fact;
 use pinnace_core::journal::ChangeEntry;
 use pinnace_core::pins::{PinDoc, PinScope};
 use pinnace_core::plan::{Step, StepAction, StepState, Values};
+use pinnace_core::reference::apart;
 use pinnace_core::swarm::{GroupKey, GroupKind, HealthState, Service, member_of};
 use pinnace_core::text::sanitize::clean;
 use pinnace_core::time::Time;
 use pinnace_core::timeline::Health;
 use pinnace_core::world::{ConnectionState, World};
 
+use crate::config::StyleRole;
 use crate::model::badges::{Badge, badges};
 use crate::model::changes;
 use crate::screens::fleet::order::ServiceLoss;
@@ -63,6 +65,20 @@ pub(crate) fn row(view: &FleetRowsInput<'_>, group: &GroupKey, pins: Option<&Pin
         // The detail line states the cause in full.
         Some(_) if row.pull_cause.is_some() => row.marks.retain(|mark| *mark != Badge::Gone),
         Some(_) => {}
+    }
+    if row.state == HealthState::Ok
+        && let Some(concern) = concerns::of(view.world, service).into_iter().next()
+    {
+        row.state_label = concern.kind.label();
+        row.state_role = StyleRole::Waiting;
+        row.wrong = Some(Symptom { text: concern.text, waits: true, ..Symptom::default() });
+    }
+    if let Some(running) = view.world.image_before_stall(service)
+        && !row.waits_for_operator()
+    {
+        let (_, wanted) = apart(running, service.image());
+        row.changed = Some(RecentServiceChange::Cause(clean(&format!("its update to {wanted} finds no node"))));
+        row.image = clean(running);
     }
     row
 }

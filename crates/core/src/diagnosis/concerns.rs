@@ -1,0 +1,154 @@
+//! What is wrong with a service although its tasks run. A concern changes neither its state nor an exit code.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+
+use super::model::{NextStep, Remedy};
+use super::next_step::{free_space, remedy};
+use crate::image::registry::FactQuery;
+use crate::swarm::postmortem::{RecurringError, Topic};
+use crate::swarm::{Database, Service};
+use crate::text::{clean, join_names};
+use crate::time::span;
+use crate::world::World;
+use crate::world::exposure::{Exposure, Move};
+
+/// The most databases whose earlier tasks are read at a time.
+const DATABASES: usize = 32;
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum ConcernKind {
+    DataLeft,
+    DiskFull,
+    MemoryLimit,
+    CpuLimit,
+    LogsErrors,
+}
+
+impl ConcernKind {
+    /// Returns the word that a list has in the place of `ok`.
+    pub fn label(self) -> &'static str {
+        match self {
+            Self::DataLeft => "moved",
+            Self::DiskFull => "disk full",
+            Self::MemoryLimit | Self::CpuLimit => "at limit",
+            Self::LogsErrors => "errors",
+        }
+    }
+}
+
+/// Something that is wrong with a service although its tasks run.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Concern {
+    pub kind: ConcernKind,
+    /// It continues the name of the service.
+    pub text: String,
+    pub next: NextStep,
+}
+
+impl Concern {
+    fn new(kind: ConcernKind, text: &str, next: NextStep) -> Self {
+        Self { kind, text: clean(text), next }
+    }
+}
+
+/// Lists the concerns about a service. What may explain its errors comes before them.
+pub fn of(world: &World, service: &Service) -> Vec<Concern> {
+    let mut all = Vec::from_iter(data_left(world, service));
+    if world.usage_time().is_some() {
+        all.extend(full_disk(world, service));
+        all.extend(limits(world, service));
+    }
+    all.extend(errors(world, service));
+    all
+}
+
+/// Returns the queries for the earlier tasks of databases that may have left their data.
+pub fn queries(world: &World, services: &[&Service]) -> BTreeSet<FactQuery> {
+    let databases = services.iter().filter(|service| may_leave_data(world, service)).take(DATABASES);
+    databases
+        .filter(|service| !world.knows_history(&service.id))
+        .map(|service| FactQuery::Tasks(service.id.clone()))
+        .collect()
+}
+
+/// Whoever has tied a database to one node has decided where its data is.
+fn may_leave_data(world: &World, service: &Service) -> bool {
+    let exposure = Exposure::of(world, service);
+    !service.needs.local_data.is_empty() && Database::server(service).is_some() && exposure.may_roam()
+}
+
+fn data_left(world: &World, service: &Service) -> Option<Concern> {
+    if !may_leave_data(world, service) {
+        return None;
+    }
+    let exposure = Exposure::of(world, service);
+    let moved = exposure.move_from_data()?;
+    let from = moved.from;
+    let when = if exposure.choices().contains(from) { String::new() } else { format!("once {from} takes tasks, ") };
+    let next = remedy(
+        format!("{when}move {} back to its data", service.name),
+        Remedy::Constrain(service.name.clone(), format!("node.hostname=={from}")),
+    );
+    Some(Concern::new(ConcernKind::DataLeft, &describe_move(exposure, &moved), next))
+}
+
+pub(super) fn describe_move(exposure: Exposure<'_>, Move { from, to }: &Move<'_>) -> String {
+    format!("moved from {from} to {to}; its data in {} stayed on {from}", join_names(exposure.local_data(), 3))
+}
+
+fn full_disk(world: &World, service: &Service) -> Vec<Concern> {
+    let nodes = world.running_tasks(&service.id).filter_map(|task| world.node_of(task));
+    let disks: BTreeMap<_, _> =
+        nodes.filter_map(|node| Some((&node.hostname, world.node_usage(&node.id)?.disk()))).collect();
+    let full = disks.into_iter().filter(|(_, disk)| disk.is_at_limit);
+    full.map(|(node, disk)| {
+        Concern::new(
+            ConcernKind::DiskFull,
+            &format!("runs on {node}, whose disk is almost full ({})", disk.text),
+            free_space(node),
+        )
+    })
+    .collect()
+}
+
+fn limits(world: &World, service: &Service) -> Vec<Concern> {
+    let mut all = Vec::new();
+    let Some(usage) = world.service_usage(&service.id) else { return all };
+    let name = &service.name;
+    let memory = usage.memory(service.memory_limit);
+    if memory.is_at_limit {
+        let next = remedy("raise the memory limit", Remedy::RaiseLimit(name.clone()));
+        all.push(Concern::new(ConcernKind::MemoryLimit, &format!("is near its memory limit ({})", memory.text), next));
+    }
+    let cpu = usage.cpu(service.cpu_limit);
+    if cpu.is_at_limit {
+        let next = remedy("raise the CPU limit", Remedy::RaiseCpuLimit(name.clone()));
+        all.push(Concern::new(ConcernKind::CpuLimit, &format!("is at its CPU limit ({})", cpu.text), next));
+    }
+    all
+}
+
+fn errors(world: &World, service: &Service) -> Option<Concern> {
+    let error = world.recurring_error(&service.id)?;
+    let name = service.name.clone();
+    let next = if error.words.topic == Topic::Disk && !world.is_sampling() {
+        remedy("measure the disks", Remedy::MeasureNodes(name))
+    } else {
+        remedy("read the log", Remedy::ReadLog(name))
+    };
+    Some(Concern::new(ConcernKind::LogsErrors, &format!("logs errors: {}", describe_recurring(error)), next))
+}
+
+pub(super) fn describe_recurring(error: &RecurringError) -> String {
+    let rate = match error.interval() {
+        interval if interval < Duration::from_secs(1) => {
+            format!("{} times in {}", error.count, span(error.last.since(error.first)))
+        }
+        interval => format!("about every {}", span(interval)),
+    };
+    format!("{} ({rate})", error.words.text)
+}

@@ -1,0 +1,189 @@
+//! What tasks and nodes use of CPU, memory and disk. It is measured on request, and kept only in memory.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+
+use super::id::{NodeId, ServiceId};
+use crate::text::size::memory;
+
+/// The folder of a node that the sampler mounts, read-only.
+pub const SAMPLER_MOUNT: &str = "/sys/fs/cgroup";
+/// For how long the sampler of a console runs.
+pub const SAMPLER_LIFE: Duration = Duration::from_secs(540);
+
+const CPU: u64 = 1_000_000_000;
+/// A task is at its CPU limit if it uses this percentage of it, and is throttled.
+const CPU_AT_LIMIT: u64 = 80;
+/// A task counts as throttled from this percentage of its scheduling periods on.
+const THROTTLED: u64 = 25;
+/// Memory is almost full from this percentage on, without what only caches files.
+const MEMORY_FULL: u64 = 90;
+const DISK_FULL: u64 = 95;
+
+/// The tasks to measure through the engines of their nodes. A sampler that runs adds all others.
+#[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub struct UsageQuery {
+    /// The short ids of their containers.
+    pub containers: BTreeMap<NodeId, Vec<String>>,
+    /// The services that it is asked for.
+    pub services: Vec<ServiceId>,
+    /// The node of the connected engine.
+    pub connected: NodeId,
+    /// The time between the two readings that CPU needs.
+    pub window: Duration,
+    /// The number of earlier answers, which makes a renewal another query.
+    pub round: u64,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct UsageReport {
+    /// Those of the query.
+    pub services: Vec<ServiceId>,
+    /// By the short id of the container.
+    pub tasks: BTreeMap<String, TaskUsage>,
+    pub nodes: BTreeMap<NodeId, NodeUsage>,
+    /// Why a node, or its tasks, could not be measured.
+    pub failures: BTreeMap<NodeId, String>,
+    pub is_sampling: bool,
+}
+
+/// What a task uses.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct TaskUsage {
+    /// In billionths of a CPU, as Docker's limits are.
+    pub nano_cpus: u64,
+    /// The share of its scheduling periods in which it had to wait for its limit.
+    pub throttled_percent: u64,
+    /// Without the inactive cache of files, as in `docker stats`.
+    pub memory_bytes: u64,
+    /// The part of that memory which caches files, and which the kernel can free.
+    pub cache_bytes: u64,
+}
+
+/// What is used of a machine, also by programs outside Docker.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct NodeUsage {
+    /// Of all its CPUs.
+    pub cpu_percent: u64,
+    pub memory_bytes: Share,
+    /// Of the filesystem with Docker's images and containers.
+    pub disk_bytes: Share,
+    pub inodes: Share,
+}
+
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Share {
+    pub used: u64,
+    pub total: u64,
+}
+
+impl Share {
+    /// 0 if there is no total.
+    pub fn percent(self) -> u64 {
+        self.used.saturating_mul(100).checked_div(self.total).unwrap_or(0)
+    }
+}
+
+/// A measured amount in words.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Gauge {
+    pub text: String,
+    pub is_at_limit: bool,
+}
+
+fn cpus(nano_cpus: u64) -> String {
+    let hundredths = nano_cpus.saturating_add(CPU / 200) / (CPU / 100);
+    format!("{}.{:02}", hundredths / 100, hundredths % 100)
+}
+
+/// Names a unit that both amounts have only once: `212 of 512 MiB`.
+fn bytes_of(share: Share) -> String {
+    let used = memory(share.used);
+    let total = memory(share.total);
+    match used.split_once(' ').zip(total.split_once(' ')) {
+        Some(((number, unit), (_, same))) if unit == same => format!("{number} of {total}"),
+        _ => format!("{used} of {total}"),
+    }
+}
+
+impl TaskUsage {
+    pub fn cpu(self, limit: Option<u64>) -> Gauge {
+        let used = cpus(self.nano_cpus);
+        let Some(total) = limit else { return Gauge { text: used, is_at_limit: false } };
+        let is_throttled = self.throttled_percent >= THROTTLED;
+        Gauge {
+            text: format!("{used} of {}{}", cpus(total), if is_throttled { ", throttled" } else { "" }),
+            is_at_limit: is_throttled && Share { used: self.nano_cpus, total }.percent() >= CPU_AT_LIMIT,
+        }
+    }
+
+    pub fn memory(self, limit: Option<u64>) -> Gauge {
+        let Some(total) = limit else { return Gauge { text: memory(self.memory_bytes), is_at_limit: false } };
+        let needed = Share { used: self.memory_bytes.saturating_sub(self.cache_bytes), total };
+        Gauge { text: bytes_of(Share { used: self.memory_bytes, total }), is_at_limit: needed.percent() >= MEMORY_FULL }
+    }
+
+    /// Returns the higher CPU and the higher memory of two tasks. Limits hold for each task, so a sum would hide one that is at its own.
+    pub(crate) fn busier(self, other: Self) -> Self {
+        let by_cpu = std::cmp::max_by_key(self, other, |usage| usage.nano_cpus);
+        let by_memory = std::cmp::max_by_key(self, other, |usage| usage.memory_bytes);
+        Self { nano_cpus: by_cpu.nano_cpus, throttled_percent: by_cpu.throttled_percent, ..by_memory }
+    }
+}
+
+impl NodeUsage {
+    pub fn cpu(self) -> Gauge {
+        Gauge { text: format!("{} %", self.cpu_percent), is_at_limit: false }
+    }
+
+    pub fn memory(self) -> Gauge {
+        Gauge { text: bytes_of(self.memory_bytes), is_at_limit: self.memory_bytes.percent() >= MEMORY_FULL }
+    }
+
+    pub fn disk(self) -> Gauge {
+        let bytes = self.disk_bytes.percent();
+        let inodes = self.inodes.percent();
+        let text = if inodes >= DISK_FULL && inodes > bytes {
+            format!("{inodes} % of its inodes")
+        } else {
+            format!("{bytes} % of {}", memory(self.disk_bytes.total))
+        };
+        Gauge { text, is_at_limit: bytes.max(inodes) >= DISK_FULL }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_limit_is_reached_by_what_cannot_give_way() {
+        let busy = |nano_cpus, throttled_percent| TaskUsage { nano_cpus, throttled_percent, ..TaskUsage::default() };
+        let holds = |all: u64, cache: u64| TaskUsage {
+            memory_bytes: all << 20,
+            cache_bytes: cache << 20,
+            ..TaskUsage::default()
+        };
+        let disk = |bytes: u64, used| NodeUsage {
+            disk_bytes: Share { used: bytes << 30, total: 100 << 30 },
+            inodes: Share { used, total: 100 },
+            ..NodeUsage::default()
+        };
+        for (gauge, text, is_at_limit) in [
+            (busy(3 * CPU, 0).cpu(None), "3.00", false),
+            (busy(CPU / 4 - 1, 99).cpu(Some(CPU / 4)), "0.25 of 0.25, throttled", true),
+            (busy(CPU / 10, 50).cpu(Some(CPU / 4)), "0.10 of 0.25, throttled", false),
+            (busy(CPU / 4, 0).cpu(Some(CPU / 4)), "0.25 of 0.25", false),
+            (holds(500, 0).memory(Some(512 << 20)), "500 of 512 MiB", true),
+            (holds(500, 300).memory(Some(512 << 20)), "500 of 512 MiB", false),
+            (holds(500, 0).memory(Some(1 << 30)), "500 MiB of 1 GiB", false),
+            (disk(41, 60).disk(), "41 % of 100 GiB", false),
+            (disk(99, 5).disk(), "99 % of 100 GiB", true),
+            (disk(41, 100).disk(), "100 % of its inodes", true),
+        ] {
+            assert_eq!(gauge, Gauge { text: text.to_owned(), is_at_limit });
+        }
+    }
+}

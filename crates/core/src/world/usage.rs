@@ -1,0 +1,152 @@
+//! The last measurements of tasks and nodes, and what to measure next.
+
+use std::collections::{BTreeMap, HashMap};
+use std::time::Duration;
+
+use super::World;
+use crate::swarm::usage::{NodeUsage, TaskUsage, UsageQuery, UsageReport};
+use crate::swarm::{Node, NodeId, NodeState, Service, ServiceId, Task};
+use crate::time::Time;
+
+/// The most tasks that one query reads from their engines, at two calls each.
+pub const MEASURED_TASKS: usize = 48;
+/// The readings that are kept of a task.
+const SERIES: usize = 6;
+/// An older measurement is dropped.
+const KEPT: Duration = Duration::from_secs(90);
+/// The window of a measurement that somebody waits for, and of one that follows another.
+const FIRST_WINDOW: Duration = Duration::from_secs(1);
+const NEXT_WINDOW: Duration = Duration::from_secs(5);
+
+#[derive(Clone, Debug, Default)]
+pub(super) struct UsageTable {
+    /// The readings of each container, the oldest first, and the time of the newest.
+    tasks: HashMap<String, (Vec<TaskUsage>, Time)>,
+    nodes: BTreeMap<NodeId, (NodeUsage, Time)>,
+    failures: BTreeMap<NodeId, String>,
+    is_sampling: bool,
+    rounds: u64,
+    answered: Option<Time>,
+}
+
+impl UsageTable {
+    pub(super) fn learn(&mut self, report: UsageReport, now: Time) {
+        self.tasks.retain(|_, (_, read)| now.since(*read) < KEPT);
+        self.nodes.retain(|node, (_, read)| now.since(*read) < KEPT && !report.failures.contains_key(node));
+        for (container, usage) in report.tasks {
+            let (series, read) = self.tasks.entry(container).or_default();
+            if series.len() == SERIES {
+                series.remove(0);
+            }
+            series.push(usage);
+            *read = now;
+        }
+        self.nodes.extend(report.nodes.into_iter().map(|(node, usage)| (node, (usage, now))));
+        self.failures = report.failures;
+        self.is_sampling = report.is_sampling;
+        self.rounds += 1;
+        self.answered = Some(now);
+    }
+
+    /// Drops everything once nothing is measured any more.
+    pub(super) fn expire(&mut self, now: Time) {
+        if self.answered.is_some_and(|at| now.since(at) >= KEPT) {
+            *self = Self { rounds: self.rounds, ..Self::default() };
+        }
+    }
+}
+
+impl World {
+    /// Returns the query for the first `most` tasks of these services whose engines can be asked.
+    pub fn usage_query<'a>(
+        &self,
+        services: impl IntoIterator<Item = &'a Service>,
+        has_node_host: bool,
+        most: usize,
+        now: Time,
+    ) -> UsageQuery {
+        let follows_another = self.usage.answered.is_some_and(|at| now.since(at) < NEXT_WINDOW);
+        let mut query = UsageQuery {
+            connected: self.engine.node.clone(),
+            window: if follows_another { NEXT_WINDOW } else { FIRST_WINDOW },
+            round: self.usage.rounds,
+            ..UsageQuery::default()
+        };
+        let mut left = most;
+        for service in services {
+            query.services.push(service.id.clone());
+            for task in self.running_tasks(&service.id) {
+                let (Some(node), Some(container)) = (self.node_of(task), &task.container) else { continue };
+                if node.id != self.engine.node && !(has_node_host && node.state == NodeState::Ready) {
+                    continue;
+                }
+                if left == 0 {
+                    return query;
+                }
+                left -= 1;
+                query.containers.entry(node.id.clone()).or_default().push(container.to_string());
+            }
+        }
+        query
+    }
+
+    pub fn running_tasks(&self, service: &ServiceId) -> impl Iterator<Item = &Task> {
+        self.tasks(service).iter().filter(|task| task.is_up())
+    }
+
+    pub(crate) fn node_of(&self, task: &Task) -> Option<&Node> {
+        self.nodes.get(task.node.as_ref()?)
+    }
+
+    /// Returns when the last measurement arrived; `None` if none is kept.
+    pub fn usage_time(&self) -> Option<Time> {
+        self.usage.answered
+    }
+
+    /// Returns the number of measurements that have arrived.
+    pub fn usage_rounds(&self) -> u64 {
+        self.usage.rounds
+    }
+
+    pub fn is_sampling(&self) -> bool {
+        self.usage.is_sampling
+    }
+
+    /// Returns the readings of a task, the oldest first, and the time of the newest.
+    pub fn usage_series(&self, task: &Task) -> Option<(&[TaskUsage], Time)> {
+        let (series, read) = self.usage.tasks.get(task.container.as_deref()?)?;
+        task.is_up().then_some((series, *read))
+    }
+
+    pub fn task_usage(&self, task: &Task) -> Option<TaskUsage> {
+        self.usage_series(task)?.0.last().copied()
+    }
+
+    /// Returns what its busiest tasks use.
+    pub(crate) fn service_usage(&self, service: &ServiceId) -> Option<TaskUsage> {
+        self.running_tasks(service).filter_map(|task| self.task_usage(task)).reduce(TaskUsage::busier)
+    }
+
+    pub fn node_usage(&self, node: &NodeId) -> Option<NodeUsage> {
+        self.usage.nodes.get(node).map(|(usage, _)| *usage)
+    }
+
+    /// Says why nothing is measured on a node; `None` if that was not tried.
+    pub(crate) fn usage_failure(&self, node: &Node) -> Option<String> {
+        if node.state != NodeState::Ready || (self.usage.is_sampling && !node.takes_tasks()) {
+            return Some(format!("the node is {}", node.standing()));
+        }
+        self.usage.failures.get(&node.id).cloned()
+    }
+
+    /// Says why a running task has no measurement.
+    pub fn why_unmeasured(&self, task: &Task, has_node_host: bool) -> String {
+        match self.node_of(task) {
+            Some(node) if let Some(failure) = self.usage_failure(node) => format!("{}: {failure}", node.hostname),
+            Some(node) if node.id != self.engine.node && !has_node_host && !self.usage.is_sampling => {
+                "on another node".to_owned()
+            }
+            _ => "not among the tasks that were read".to_owned(),
+        }
+    }
+}

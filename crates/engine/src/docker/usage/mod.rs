@@ -1,0 +1,38 @@
+//! The counters of containers and nodes: from an engine's statistics, or from the sampler.
+
+mod sample;
+mod sampler;
+mod stats;
+
+use std::time::Duration;
+
+use pinnace_core::swarm::usage::{Share, TaskUsage};
+pub use sample::Sample;
+pub(crate) use sampler::{Sampler, SamplerTask};
+
+/// What the kernel has counted of a container.
+#[derive(Clone, Copy, Debug)]
+struct Counters {
+    cpu_nanos: u64,
+    periods: u64,
+    throttled_periods: u64,
+    memory: u64,
+    active_files: u64,
+    inactive_files: u64,
+}
+
+impl Counters {
+    fn usage_since(self, earlier: Self, time: Duration) -> Option<TaskUsage> {
+        let spent = u128::from(self.cpu_nanos.checked_sub(earlier.cpu_nanos)?);
+        let throttled = Share {
+            used: self.throttled_periods.saturating_sub(earlier.throttled_periods),
+            total: self.periods.saturating_sub(earlier.periods),
+        };
+        Some(TaskUsage {
+            nano_cpus: (spent * 1_000_000_000).checked_div(time.as_nanos())?.try_into().ok()?,
+            throttled_percent: throttled.percent().min(100),
+            memory_bytes: self.memory.checked_sub(self.inactive_files).unwrap_or(self.memory),
+            cache_bytes: self.active_files,
+        })
+    }
+}

@@ -1,0 +1,96 @@
+//! The sampler: a temporary global service without privileges, which prints the counters of its node.
+//!
+//! It loops, because a service for each reading would push the evidence of an incident out of the 256 events that a manager remembers.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use pinnace_core::swarm::id::{NodeId, ServiceId};
+use pinnace_core::swarm::reason::{Reason, reports_full_disk};
+use pinnace_core::swarm::usage::SAMPLER_MOUNT;
+use pinnace_core::text::redacted::Redacted;
+use pinnace_core::text::sanitize::clean;
+use pinnace_core::time::Time;
+use serde_json::{Value, json};
+
+use crate::docker::client::{Docker, filters};
+use crate::docker::error::DockerError;
+
+const SCRIPT: &str = include_str!("sampler.sh");
+/// The name goes on with the Unix time after which none of its tasks runs.
+const NAME: &str = "pinnace-usage-";
+/// A task that starts late, as on a node that comes back, ends this long after the sampler was made. It allows for clocks that differ.
+const LONGEST_LIFE: Duration = Duration::from_secs(590);
+
+#[derive(Clone, Debug)]
+pub(crate) struct Sampler {
+    pub name: String,
+    pub until: Time,
+    id: ServiceId,
+    image: String,
+}
+
+pub(crate) enum SamplerTask {
+    Starting,
+    /// With the id of the task.
+    Running(String),
+    /// With the reason.
+    Ended(String),
+}
+
+impl Docker {
+    /// Starts a sampler, and removes those that have ended and were left behind.
+    pub(crate) async fn create_sampler(
+        &self,
+        image: &str,
+        login: Option<&Redacted>,
+        life: Duration,
+    ) -> Result<Sampler, DockerError> {
+        let now = self.clock().now();
+        let unix_time = |at: Time| (at.0 + self.clock_offset().0) / 1000;
+        for (name, _) in self.jobs().await? {
+            let end = name.strip_prefix(NAME).and_then(|rest| rest.split('-').next()?.parse::<i64>().ok());
+            if end.is_some_and(|end| end < unix_time(now)) {
+                self.remove_job(&name).await?;
+            }
+        }
+
+        let end = unix_time(now.after(LONGEST_LIFE));
+        let name = format!("{NAME}{end}-{}", self.process().new_change());
+        let template = json!({
+            "ContainerSpec": {
+                "Image": image, "Command": ["sh", "-c", SCRIPT, "sampler", life.as_secs().to_string(), end.to_string()],
+                "User": "65534:65534", "ReadOnly": true, "CapabilityDrop": ["ALL"], "Healthcheck": { "Test": ["NONE"] },
+                "Mounts": [{ "Type": "bind", "Source": SAMPLER_MOUNT, "Target": "/cgroup", "ReadOnly": true }],
+            },
+            "LogDriver": { "Name": "json-file", "Options": { "max-size": "1m", "max-file": "2" } },
+        });
+        let id = self.create_job_in_mode(&name, "", template, json!({ "Global": {} }), login).await?;
+        Ok(Sampler { name, until: now.after(life), id, image: clean(image) })
+    }
+
+    pub(crate) async fn sampler_tasks(&self, sampler: &Sampler) -> Result<BTreeMap<NodeId, SamplerTask>, DockerError> {
+        let path = format!("/tasks?{}", filters(&[("service", &[sampler.id.as_str()])]));
+        let mut tasks: Vec<Value> = self.get("reading the sampler", &path).await?;
+        tasks.sort_by_key(|task| task["Version"]["Index"].as_u64());
+        Ok(tasks.iter().filter_map(|task| Some((task["NodeID"].as_str()?.into(), sampler.state_of(task)?))).collect())
+    }
+}
+
+impl Sampler {
+    fn state_of(&self, task: &Value) -> Option<SamplerTask> {
+        let status = &task["Status"];
+        Some(match (status["State"].as_str()?, status["Err"].as_str().unwrap_or_default()) {
+            ("running", _) => SamplerTask::Running(task["ID"].as_str()?.to_owned()),
+            ("complete" | "shutdown", _) => SamplerTask::Ended("its sampler has ended".to_owned()),
+            (_, "") => SamplerTask::Starting,
+            (_, error) if reports_full_disk(error) => {
+                SamplerTask::Ended("its disk is full, so no sampler can start".to_owned())
+            }
+            (_, error) if Reason::of(error) == Reason::Pull => {
+                SamplerTask::Ended(format!("it cannot pull {}; set `probe_image` to a BusyBox that it can", self.image))
+            }
+            (_, error) => SamplerTask::Ended(format!("its sampler, with {}, failed: {}", self.image, clean(error))),
+        })
+    }
+}

@@ -1,0 +1,61 @@
+//! The statistics that an engine has of its own containers.
+
+use futures_util::future::join_all;
+use pinnace_core::swarm::id::NodeId;
+use pinnace_core::swarm::usage::{TaskUsage, UsageQuery};
+use serde_json::Value;
+
+use super::Counters;
+use crate::docker::client::{Docker, encoded};
+use crate::docker::error::DockerError;
+
+/// `None` for a container that has ended, and where the engine has no counters.
+fn read(stats: &Value) -> Option<(Counters, jiff::Timestamp)> {
+    let cpu = &stats["cpu_stats"];
+    let memory = &stats["memory_stats"];
+    // cgroup 1 has the sums under other names.
+    let files =
+        |name: &str| memory["stats"][format!("total_{name}")].as_u64().or(memory["stats"][name].as_u64()).unwrap_or(0);
+    let counters = Counters {
+        cpu_nanos: cpu["cpu_usage"]["total_usage"].as_u64()?,
+        periods: cpu["throttling_data"]["periods"].as_u64().unwrap_or(0),
+        throttled_periods: cpu["throttling_data"]["throttled_periods"].as_u64().unwrap_or(0),
+        memory: memory["usage"].as_u64()?,
+        active_files: files("active_file"),
+        inactive_files: files("inactive_file"),
+    };
+    Some((counters, stats["read"].as_str()?.parse().ok()?))
+}
+
+impl Docker {
+    /// Measures the containers that a query names on one node. Those that end meanwhile are left out.
+    pub(crate) async fn usage_on(&self, node: &NodeId, query: &UsageQuery) -> Result<Vec<(String, TaskUsage)>, String> {
+        let engine = if *node == query.connected {
+            self.clone()
+        } else {
+            self.engine_of(node).await.ok_or("`node_host` is not set")??
+        };
+        let containers = query.containers.get(node).map_or(&[][..], Vec::as_slice);
+        let answers = join_all(containers.iter().map(|id| engine.container_usage(id, query))).await;
+
+        let mut measured = Vec::new();
+        let mut failure = "its engine has no counters of these containers".to_owned();
+        for (id, answer) in containers.iter().zip(answers) {
+            match answer {
+                Ok(usage) => measured.extend(usage.map(|usage| (id.clone(), usage))),
+                Err(fault) if fault.is_not_found() => {}
+                Err(fault) => failure = fault.why(),
+            }
+        }
+        if measured.is_empty() { Err(failure) } else { Ok(measured) }
+    }
+
+    async fn container_usage(&self, id: &str, query: &UsageQuery) -> Result<Option<TaskUsage>, DockerError> {
+        let path = format!("/containers/{}/stats?stream=false&one-shot=true", encoded(id));
+        let what = "reading the usage of a container";
+        let Some((first, from)) = read(&self.get_slowly(what, &path).await?) else { return Ok(None) };
+        tokio::time::sleep(query.window).await;
+        let Some((second, until)) = read(&self.get_slowly(what, &path).await?) else { return Ok(None) };
+        Ok(second.usage_since(first, until.duration_since(from).unsigned_abs()))
+    }
+}

@@ -1,0 +1,74 @@
+//! What is read of the running services in sight: their logs, their usage, and where databases ran before.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use pinnace_core::diagnosis::{concerns, running_logs};
+use pinnace_core::image::registry::FactQuery;
+use pinnace_core::swarm::Service;
+use pinnace_core::world::{ConnectionState, MEASURED_TASKS};
+
+use crate::app::State;
+use crate::app::stack::OpenScreen;
+
+/// For this long after a key, all services in sight are read. Afterwards only those with a concern are, to see it end.
+const WATCHED: Duration = Duration::from_secs(60);
+/// The most members of the selected group that count as in sight.
+const MEMBERS: usize = 24;
+/// The most tasks that are measured outside the usage screen.
+const TASKS: usize = 12;
+
+/// Returns the queries for the active cluster. Neither the first list nor a key waits for them.
+pub(super) fn queries(state: &State) -> BTreeSet<FactQuery> {
+    let model = &state.model;
+    let cluster = model.cluster();
+    let world = &cluster.world;
+    if world.link != ConnectionState::Live || world.is_checking || !world.is_painted() || state.fleet.is_awaited {
+        return BTreeSet::new();
+    }
+
+    let mut services = in_sight(state);
+    if model.unused_for() >= WATCHED {
+        services.retain(|service| !concerns::of(world, service).is_empty());
+    }
+    let mut wants = running_logs::watch_queries(world, &cluster.facts, &services, model.now);
+    wants.extend(concerns::queries(world, &services));
+    if cluster.facts.has_asked_usage(world.usage_rounds()) {
+        return wants;
+    }
+
+    let has_node_host = model.config.settings.node_host.is_some();
+    let query = match state.screens.last() {
+        Some(OpenScreen::Usage(screen)) if model.is_in_use() => world.usage_query(
+            screen.services().filter_map(|id| world.services.get(id)),
+            has_node_host,
+            MEASURED_TASKS,
+            model.now,
+        ),
+        _ if world.is_sampling() || (model.is_in_use() && !services.is_empty()) => {
+            // After the selected one, a row has something to say only about a limit.
+            if let Some((_, others)) = services.split_first_mut() {
+                others.sort_by_key(|service| !service.has_limit());
+            }
+            world.usage_query(services, has_node_host, TASKS, model.now)
+        }
+        _ => return wants,
+    };
+    wants.insert(FactQuery::Usage(Box::new(query)));
+    wants
+}
+
+/// Lists the selected service, the rows on the screen, and the members of the selected group, which may be folded.
+fn in_sight(state: &State) -> Vec<&Service> {
+    if !matches!(state.screens.last(), None | Some(OpenScreen::Service(_))) {
+        return Vec::new();
+    }
+    let world = state.model.world();
+    let selection = state.selection();
+    let rows = state.top().in_view(&state.model, state.model.active);
+    let shown = selection.service_id().into_iter().chain(&rows).filter_map(|id| world.services.get(id));
+    let members = selection.group.iter().flat_map(|group| world.members(group).take(MEMBERS));
+    let mut seen = BTreeSet::new();
+    let running = shown.chain(members).filter(|service| !world.state(&service.id).is_trouble());
+    running.filter(|service| seen.insert(&service.id)).filter_map(|service| world.services.get(&service.id)).collect()
+}

@@ -1,0 +1,80 @@
+//! The CPU and memory of a service against its limits, with their last readings.
+
+use std::time::Duration;
+
+use pinnace_core::swarm::Service;
+use pinnace_core::swarm::usage::{Gauge, TaskUsage};
+use pinnace_core::text::name_list::counted;
+use pinnace_core::text::sanitize::clean;
+use pinnace_core::world::World;
+use ratatui::buffer::{Buffer, Cell};
+use ratatui::layout::Rect;
+use ratatui::symbols::bar;
+use ratatui::widgets::{Sparkline, Widget as _};
+
+use crate::config::StyleRole;
+use crate::model::{Model, ago_in_words};
+use crate::widgets::detail_lines::{StyledText, SummaryLine};
+use crate::widgets::line_builder::ascii;
+
+/// The readings that a sparkline shows.
+const BARS: usize = 6;
+/// From this age on, a reading says how old it is.
+const OLD: Duration = Duration::from_secs(15);
+
+pub(crate) fn role(gauge: &Gauge) -> StyleRole {
+    if gauge.is_at_limit { StyleRole::Failing } else { StyleRole::Text }
+}
+
+/// Returns the lines of its busiest tasks, and says what they leave out; none while nothing is being measured.
+pub(crate) fn lines(model: &Model, world: &World, service: &Service) -> Vec<SummaryLine> {
+    let mut lines = Vec::new();
+    if world.usage_time().is_none() || world.state(&service.id).is_trouble() {
+        return lines;
+    }
+    let (series, times): (Vec<&[TaskUsage]>, Vec<_>) =
+        world.running_tasks(&service.id).filter_map(|task| world.usage_series(task)).unzip();
+    let cpu = busiest(model, &series, service.cpu_limit, |usage| usage.nano_cpus, TaskUsage::cpu);
+    let memory = busiest(model, &series, service.memory_limit, |usage| usage.memory_bytes, TaskUsage::memory);
+    lines.extend(cpu.map(|parts| SummaryLine { label: "CPUs", parts }));
+    lines.extend(memory.map(|parts| SummaryLine { label: "memory", parts }));
+
+    let mut notes = Vec::new();
+    notes.extend(times.into_iter().min().filter(|at| model.now.since(*at) >= OLD).map(|at| ago_in_words(model, at)));
+    let unmeasured: Vec<_> = world.running_tasks(&service.id).filter(|task| world.task_usage(task).is_none()).collect();
+    if let Some(task) = unmeasured.first() {
+        let some = if series.is_empty() { String::new() } else { format!("{} ", counted(unmeasured.len(), "task")) };
+        notes.push(clean(&format!(
+            "{some}not measured: {}",
+            world.why_unmeasured(task, model.config.settings.node_host.is_some())
+        )));
+    }
+    if !notes.is_empty() {
+        let label = if lines.is_empty() { "usage" } else { "" };
+        lines.push(SummaryLine { label, parts: vec![(StyleRole::Dim, notes.join("; "))] });
+    }
+    lines
+}
+
+fn busiest(
+    model: &Model,
+    all: &[&[TaskUsage]],
+    limit: Option<u64>,
+    amount: fn(&TaskUsage) -> u64,
+    gauge: fn(TaskUsage, Option<u64>) -> Gauge,
+) -> Option<StyledText> {
+    let series = all.iter().max_by_key(|series| series.last().map(amount))?;
+    let gauge = gauge(*series.last()?, limit);
+    let amounts: Vec<u64> = series.iter().skip(series.len().saturating_sub(BARS)).map(amount).collect();
+    let bars = if ascii(model) { String::new() } else { format!("{:BARS$} ", sparkline(&amounts, limit)) };
+    Some(vec![(StyleRole::Dim, bars), (role(&gauge), gauge.text)])
+}
+
+/// A full bar is the limit. Without one, the highest reading gets half a bar.
+fn sparkline(amounts: &[u64], limit: Option<u64>) -> String {
+    let full = limit.unwrap_or_else(|| amounts.iter().max().map_or(0, |most| most.saturating_mul(2)));
+    let mut buffer = Buffer::empty(Rect::new(0, 0, u16::try_from(amounts.len()).unwrap_or(0), 1));
+    let bars = bar::Set { empty: bar::ONE_EIGHTH, ..bar::NINE_LEVELS };
+    Sparkline::default().data(amounts).max(full).bar_set(bars).render(buffer.area, &mut buffer);
+    buffer.content.iter().map(Cell::symbol).collect()
+}

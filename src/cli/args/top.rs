@@ -1,0 +1,38 @@
+//! The arguments of `top`.
+
+use pinnace_core::report::usage::UsageOrder;
+
+#[derive(Clone, Debug, clap::Args)]
+pub struct TopArgs {
+    /// List the tasks of this group, service or node
+    pub target: Option<String>,
+    /// Also measure the nodes, their disks and all their tasks, with a temporary service
+    #[arg(long)]
+    pub all_nodes: bool,
+    /// Put the highest first
+    #[arg(long, value_name = "BY", default_value = "cpu", help_heading = "Output")]
+    pub sort: SortArg,
+    /// Print JSON
+    #[arg(long, help_heading = "Output")]
+    pub json: bool,
+}
+
+#[derive(Clone, Copy, Debug, clap::ValueEnum)]
+pub enum SortArg {
+    Cpu,
+    #[value(alias = "mem")]
+    Memory,
+    Disk,
+    Name,
+}
+
+impl From<SortArg> for UsageOrder {
+    fn from(sort: SortArg) -> Self {
+        match sort {
+            SortArg::Cpu => Self::Cpu,
+            SortArg::Memory => Self::Memory,
+            SortArg::Disk => Self::Disk,
+            SortArg::Name => Self::Name,
+        }
+    }
+}

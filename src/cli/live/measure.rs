@@ -1,0 +1,69 @@
+//! Measures usage for a verb, on request with the sampler.
+
+use std::time::Duration;
+
+use pinnace_core::diagnosis::circumstances::with_servers;
+use pinnace_core::settings::WriteProtection;
+use pinnace_core::swarm::Service;
+use pinnace_core::swarm::id::ServiceId;
+use pinnace_core::swarm::usage::{SAMPLER_MOUNT, UsageQuery};
+use pinnace_core::world::{MEASURED_TASKS, Observation, World};
+use tokio::signal::ctrl_c;
+
+use crate::cli::connect::session::Session;
+use crate::cli::{Exit, Failure, trouble};
+
+/// For how long the sampler runs if the verb is killed.
+const SAMPLER_LIFE: Duration = Duration::from_secs(45);
+
+pub fn query<'a>(session: &Session, world: &World, services: impl IntoIterator<Item = &'a Service>) -> UsageQuery {
+    let has_node_host = session.config.settings.node_host.is_some();
+    world.usage_query(services, has_node_host, MEASURED_TASKS, session.cluster.docker.clock().now())
+}
+
+/// Returns the query for those of these services and their servers that have a limit to reach.
+pub fn query_for_limits(session: &Session, world: &World, ids: &[ServiceId]) -> UsageQuery {
+    let services: Vec<_> = ids.iter().filter_map(|id| world.services.get(id)).collect();
+    query(session, world, with_servers(world, &services).into_iter().filter(|service| service.has_limit()))
+}
+
+/// Asks the engines that can be asked.
+pub async fn by_engines(session: &Session, world: &mut World, query: &UsageQuery) {
+    if !query.containers.is_empty() {
+        let report = Box::pin(session.cluster.usage(query)).await;
+        world.apply(Observation::Usage(Box::new(report)), session.cluster.docker.clock().now());
+    }
+}
+
+/// Does the same, and with `all_nodes` runs the sampler until each node has answered.
+pub async fn read(session: &Session, world: &mut World, query: &UsageQuery, all_nodes: bool) -> Result<(), Failure> {
+    if !all_nodes {
+        by_engines(session, world, query).await;
+        return Ok(());
+    }
+    if session.guard == WriteProtection::ReadOnly {
+        return Err(Failure {
+            message: format!("`--all-nodes` starts a service, and cluster {} is read-only here", session.name),
+            hint: "leave out `--all-nodes`; with `node_host` in the configuration, the tasks of other nodes are read without one".to_owned(),
+            exit: Exit::Choice,
+        });
+    }
+
+    let cluster = &session.cluster;
+    let image = &session.config.settings.probe_image;
+    session.out.note(&format!("measuring with a temporary service: {image}, which reads {SAMPLER_MOUNT}"));
+    let nodes: Vec<_> = world.nodes.values().filter(|node| node.takes_tasks()).map(|node| node.id.clone()).collect();
+    cluster.start_sampler(image, SAMPLER_LIFE).await?;
+    let report = tokio::select! {
+        report = Box::pin(cluster.usage_of_nodes(query, &nodes)) => report.map_err(Failure::from),
+        Ok(()) = ctrl_c() => Err(trouble("interrupted before all nodes had answered", "")),
+    };
+    if let Err(fault) = cluster.stop_sampler().await {
+        session.out.warn(
+            &format!("the temporary service is left, and stops by itself: {fault}"),
+            &format!("`pinnace journal repair --yes{}` removes it", session.option()),
+        );
+    }
+    world.apply(Observation::Usage(Box::new(report?)), cluster.docker.clock().now());
+    Ok(())
+}

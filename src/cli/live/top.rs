@@ -1,0 +1,132 @@
+//! `pinnace top`: what services and nodes use.
+
+use pinnace_core::diagnosis::concerns;
+use pinnace_core::report::usage::{NodeRow, UsageList};
+use pinnace_core::settings::WriteProtection;
+use pinnace_core::swarm::id::{NodeId, ServiceId};
+use pinnace_core::swarm::usage::Gauge;
+use pinnace_core::text::grouped_as_met;
+use pinnace_core::text::name_list::{counted, join_names};
+use pinnace_core::world::{World, selector};
+
+use super::{diagnoses, measure};
+use crate::cli::args::TopArgs;
+use crate::cli::connect::session::{CliContext, Session};
+use crate::cli::{Exit, Failure};
+use crate::out::{Document, Fit, Table, Text, Tone};
+
+/// Prints the usage; the exit code is 0 whatever it is.
+pub async fn run(cli: &CliContext, args: &TopArgs) -> Result<Exit, Failure> {
+    let session = Session::open(cli)?;
+    let mut world = session.world().await?;
+    let (ids, node) = subject(&world, args.target.as_deref())?;
+    let query = measure::query(&session, &world, ids.iter().map(|id| &world.services[id]));
+    measure::read(&session, &mut world, &query, args.all_nodes).await?;
+
+    let services = ids.iter().map(|id| &world.services[id]);
+    let node = node.and_then(|id| world.nodes.get(&id));
+    let mut list = UsageList::of(&world, services, node, session.config.settings.node_host.is_some());
+    list.sort(args.sort.into());
+    if args.json {
+        session.out.json(&list);
+        return Ok(Exit::Done);
+    }
+
+    let mut document = Document::default();
+    if list.services.is_empty() {
+        document.say("No task runs.");
+    }
+    document.table(if args.target.is_some() { task_table(&list) } else { service_table(&list) });
+    if args.all_nodes {
+        document.gap();
+        document.table(node_table(&list.nodes));
+    }
+    document.gap();
+    add_unmeasured(&mut document, &list);
+    if !args.all_nodes && session.guard != WriteProtection::ReadOnly {
+        document.hint(0, "add `--all-nodes` to measure every node, with its disk and its tasks");
+    }
+    document.gap();
+    let found = list
+        .services
+        .iter()
+        .flat_map(|row| concerns::of(&world, &world.services[&row.id]).into_iter().map(|concern| (concern, &row.name)));
+    for (concern, names) in grouped_as_met(found) {
+        document.paragraph(Tone::Warning.of("! "), format!("{}: {}", join_names(&names, 3), concern.text));
+        diagnoses::add_next(&mut document, Some(&diagnoses::step_in_cluster(&session, concern.next)));
+    }
+    session.out.print(&document);
+    Ok(Exit::Done)
+}
+
+/// Returns the services that a target means, and the node if it is one.
+fn subject(world: &World, target: Option<&str>) -> Result<(Vec<ServiceId>, Option<NodeId>), Failure> {
+    let Some(target) = target else { return Ok((world.services.keys().cloned().collect(), None)) };
+    match selector::subject(world, target) {
+        Ok((group, scope)) => Ok((
+            world.members(&group).filter(|service| scope.holds(service)).map(|service| service.id.clone()).collect(),
+            None,
+        )),
+        Err(unknown) => {
+            let node = Some(selector::node(world, target).map_err(|_| unknown)?);
+            let there = world.services.keys().filter(|id| world.running_tasks(id).any(|task| task.node == node));
+            Ok((there.cloned().collect(), node))
+        }
+    }
+}
+
+fn cells<const N: usize>(gauges: Option<[Gauge; N]>) -> [Text; N] {
+    match gauges {
+        Some(gauges) => {
+            gauges.map(|gauge| if gauge.is_at_limit { Tone::Bad.of(gauge.text) } else { gauge.text.into() })
+        }
+        None => std::array::from_fn(|_| Tone::Quiet.of("-")),
+    }
+}
+
+fn service_table(list: &UsageList) -> Table {
+    let mut table = Table::new(
+        0,
+        &[("SERVICE", Fit::Name), ("MEASURED", Fit::Whole), ("CPUS", Fit::Whole), ("MEMORY", Fit::Whole)],
+    );
+    for row in &list.services {
+        let [cpu, memory] = cells(row.usage.map(|usage| row.gauges(usage)));
+        table.row([Text::from(&row.name), row.measured().into(), cpu, memory]);
+    }
+    if list.services.iter().any(|row| row.usage.is_some() && row.tasks.len() > 1) {
+        table.line("", Tone::Quiet.of("Each service shows its busiest task."));
+    }
+    table
+}
+
+fn task_table(list: &UsageList) -> Table {
+    let mut table =
+        Table::new(0, &[("TASK", Fit::Name), ("NODE", Fit::Name), ("CPUS", Fit::Whole), ("MEMORY", Fit::Whole)]);
+    for row in &list.services {
+        for task in &row.tasks {
+            let slot = task.slot.map(|slot| format!(".{slot}")).unwrap_or_default();
+            let [cpu, memory] = cells(task.usage.map(|usage| row.gauges(usage)));
+            table.row([Text::from(&row.name) + slot, Text::from(&task.node), cpu, memory]);
+        }
+    }
+    table
+}
+
+pub(super) fn node_table(nodes: &[NodeRow]) -> Table {
+    let mut table = Table::new(
+        0,
+        &[("NODE", Fit::Name), ("CPU", Fit::Whole), ("MEMORY", Fit::Whole), ("DISK", Fit::Whole), ("", Fit::Wrap)],
+    );
+    for node in nodes {
+        let [cpu, memory, disk] = cells(node.gauges());
+        table.row([Text::from(&node.hostname), cpu, memory, disk, Tone::Warning.of(node.note())]);
+    }
+    table
+}
+
+fn add_unmeasured(document: &mut Document, list: &UsageList) {
+    let tasks = list.services.iter().flat_map(|row| &row.tasks);
+    for (why, tasks) in grouped_as_met(tasks.filter_map(|task| Some((task.not_measured.as_ref()?, task)))) {
+        document.say(&format!("{} not measured: {why}", counted(tasks.len(), "task")));
+    }
+}

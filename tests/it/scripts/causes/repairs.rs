@@ -1,0 +1,49 @@
+//! What operators do during an incident is not its cause.
+
+use super::*;
+
+#[tokio::test(start_paused = true)]
+async fn an_edit_of_a_crashing_image_is_not_blamed() {
+    let mut incident = Incident::of(SHOP);
+    incident.deploy("shop_docs", CRASHING);
+    pass(60).await;
+    incident.edit_container("shop_docs", &json!({ "Env": ["LOG_LEVEL=debug"] }));
+    pass(300).await;
+    let found = diagnosis(&incident.swarm.at("node-1"), "shop_docs").await;
+    assert_eq!(first_suspect(&found), ["unknown", ""]);
+    assert_eq!(found["next"]["command"], "pinnace history shop_docs --context given");
+    assert!(incident.swarm.at("node-1").run(&["history", "shop_docs"]).await.has("app:1.0.0"));
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_bad_edit_of_an_image_that_docker_rolled_out_is_blamed() {
+    let mut incident = Incident::of(SHOP);
+    incident.deploy("shop_docs", GOOD);
+    pass(60).await;
+    incident.edit_container("shop_docs", &json!({ "Env": ["SIM_BEHAVIOUR=exit:3"] }));
+    pass(300).await;
+    assert_eq!(first_suspect(&diagnosis(&incident.swarm.at("node-1"), "shop_docs").await), ["deploy", "shop_docs"]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_repair_of_a_server_is_never_to_be_undone() {
+    let mut incident = Incident::of(SHOP);
+    incident.deploy(REDIS, CRASHING);
+    pass(60).await;
+    incident.deploy(REDIS, DEAF);
+    pass(300).await;
+    let found = diagnosis(&incident.swarm.at("node-1"), WORKER).await;
+    assert_eq!(found["next"]["command"], "pinnace logs shop_worker --context given", "{found}");
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_handover_has_the_error_after_the_rollback() {
+    let mut incident = Incident::of(SHOP);
+    incident.deploy("shop_docs", CRASHING);
+    pass(20).await;
+    let operator = incident.swarm.at("node-1");
+    operator.run(&["rollback", "shop_docs", "--ack"]).await.exit(0);
+    pass(3600).await;
+    assert!(operator.run(&["report", "--logs"]).await.has("giving up with code 3"));
+    assert!(!operator.run(&["report", "--logs", "--since", "10m"]).await.has("giving up with code 3"));
+}

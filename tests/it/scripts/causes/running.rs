@@ -1,0 +1,76 @@
+//! Services whose tasks run, and with which something is wrong.
+
+use super::*;
+use crate::scripts::keys::Desk;
+
+async fn logging(line: &str) -> Incident {
+    let mut incident = Incident::of(SHOP);
+    incident.edit_container("shop_docs", &json!({ "Env": [format!("SIM_LOGS={line}")] }));
+    pass(60).await;
+    incident
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_row_shows_errors_without_a_key_until_they_end() {
+    let mut incident = logging("ERROR no such table").await;
+    let mut desk = Desk::open(&incident.swarm.at("node-1"), (80, 24));
+    desk.wait("the error", 5, |text| text.contains("logs errors: ERROR no such table")).await;
+    incident.edit_container("shop_docs", &json!({ "Env": [] }));
+    desk.wait("its end", 90, |text| !text.contains("logs errors")).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn json_lines_show_their_message_and_one_key_the_raw_line() {
+    let incident = logging(r#"{"level":50,"time":1,"pid":7,"msg":"cart is gone","order":12}"#).await;
+    let mut desk = Desk::open(&incident.swarm.at("node-1"), (120, 40));
+    desk.wait("the row", 5, |text| text.contains("logs errors")).await;
+    desk.press("l");
+    desk.wait("the message", 10, |text| text.contains("ERROR cart is gone  order=12") && !text.contains("pid")).await;
+    desk.press("J");
+    assert!(desk.text().contains(r#"{"level":50,"time":1,"pid":7,"#), "{}", desk.text());
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_large_stack_costs_twelve_logs_and_names_the_rest() {
+    let mut world = SHOP.to_owned();
+    for nth in 0..30 {
+        writeln!(world, "[[service]]\nlike = 'shop'\nstack = 'big'\nname = 'big_s{nth}'").unwrap();
+    }
+    let incident = Incident::of(&world);
+    for verb in ["why", "status", "report"] {
+        let operator = incident.swarm.at("node-1");
+        let view = operator.run(&[verb, "big", "--json"]).await.exit(0).json();
+        assert_eq!(view["unread_logs"].as_array().unwrap().len(), 18, "{verb}");
+        assert_eq!(operator.calls().iter().filter(|call| call.path.ends_with("/logs")).count(), 12, "{verb}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn one_key_moves_a_database_back_to_its_data() {
+    let mut incident = Incident::of(SHOP);
+    incident
+        .edit_container(REDIS, &json!({ "Mounts": [{ "Type": "volume", "Source": "shop_data", "Target": "/data" }] }));
+    for client in [WEB, API, WORKER] {
+        incident.scale(client, 0);
+    }
+    pass(3600).await;
+    let operator = incident.swarm.at("node-3");
+    let host = async || operator.run(&["top", REDIS, "--json"]).await.json()["services"][0]["tasks"][0]["node"].clone();
+    let home = host().await;
+    for action in ["drain", "activate"] {
+        operator.run(&["node", action, home.as_str().unwrap(), "--ack"]).await.exit(0);
+    }
+    pass(60).await;
+    assert_ne!(host().await, home);
+
+    let mut desk = Desk::open(&operator, (120, 40));
+    desk.wait("the offer", 10, |text| text.contains("e move it back")).await;
+    desk.press("e");
+    desk.wait("the line", 10, |text| text.contains("where its tasks may run")).await;
+    desk.press("enter");
+    desk.wait("the warning", 10, |text| text.contains("returns to its older data")).await;
+    desk.press("w a");
+    desk.wait("the outcome", 120, |text| text.contains("Done.")).await;
+    assert_eq!(host().await, home);
+    assert_eq!(operator.run(&["status", REDIS, "--json"]).await.json()["services"][0]["concerns"], Value::Null);
+}
