@@ -185,7 +185,7 @@ async fn verb(cli: &CliContext, verb: Verb) -> Result<Exit, Failure> {
         }
         Verb::Redeploy { target, newest, args } => {
             let by = if newest { RedeployImage::Tag } else { RedeployImage::Same };
-            let goal = |_: &World, group, scope| Goal::Redeploy { group, scope, by };
+            let goal = |_: &World, group, scope| Goal::Redeploy { group, scope, by, spreads: false };
             Box::pin(apply::towards(cli, &target, &args, RollbackOptions::default(), goal)).await
         }
         Verb::Node { verb } => Box::pin(node::run(cli, &verb)).await,

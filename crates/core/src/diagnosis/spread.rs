@@ -76,6 +76,7 @@ impl UnevenSpread {
             group: group.clone(),
             scope: Scope::Services(names.clone()),
             by: RedeployImage::Same,
+            spreads: true,
         })
     }
 }

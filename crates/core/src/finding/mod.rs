@@ -99,7 +99,7 @@ impl Finding {
     /// Returns whether it is shown as a risk, also where it needs no acknowledgement.
     pub fn is_risk(&self) -> bool {
         self.severity != Severity::Info
-            || [Code::DataStays, Code::SharedStorage, Code::NameShared, Code::UnsetVariable]
+            || [Code::DataStays, Code::SharedStorage, Code::NameShared, Code::UnsetVariable, Code::ManagerMajority]
                 .into_iter()
                 .any(|code| self.is(code))
     }

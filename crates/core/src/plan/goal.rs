@@ -40,6 +40,9 @@ pub enum Goal {
         scope: Scope,
         /// The image that the new tasks get.
         by: RedeployImage,
+        /// Set if it is meant to spread the tasks over the nodes.
+        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+        spreads: bool,
     },
     /// A resolution of drift: the services return to their pins, or their images become the pins.
     Drift {

@@ -126,6 +126,10 @@ impl<'a> Inputs<'a> {
         })
     }
 
+    pub(super) fn spreads(&self) -> bool {
+        matches!(self.goal, Goal::Redeploy { spreads: true, .. })
+    }
+
     /// Returns whether the plan switches a service to start-first: the operator chose it, the service's
     /// policy does not have it yet, and nothing forbids it.
     pub(super) fn switches_to_start_first(&self, service: &Service) -> bool {

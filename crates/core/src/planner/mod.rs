@@ -615,7 +615,7 @@ mod tests {
     }
 
     fn redeploy(scope: Scope, by: RedeployImage) -> Goal {
-        Goal::Redeploy { group: group(), scope, by }
+        Goal::Redeploy { group: group(), scope, by, spreads: false }
     }
 
     #[test]
@@ -885,8 +885,12 @@ mod tests {
         };
         for (peer, clusters) in [("b1:5432", vec![vec![0, 1], vec![2, 3]]), ("a1:5432", vec![vec![0, 1, 2, 3]])] {
             let services = [("a1", ""), ("a2", "a1:5432"), ("b1", ""), ("b2", peer)].map(member);
-            let goal =
-                Goal::Redeploy { group: GroupKey::of(&services[0]), scope: Scope::Group, by: RedeployImage::default() };
+            let goal = Goal::Redeploy {
+                group: GroupKey::of(&services[0]),
+                scope: Scope::Group,
+                by: RedeployImage::default(),
+                spreads: false,
+            };
             let mut world = world();
             world.apply(Observation::Services(services.to_vec()), sample::NOW);
             let options = PlanOptions::default();

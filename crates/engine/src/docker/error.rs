@@ -278,7 +278,7 @@ impl DockerError {
             Self::Http { .. } if self.lost_leader_now() => "wait: that takes a few seconds, and pinnace tries again",
             Self::Http { .. } if self.is_unsupported_api() => "update pinnace: the engine is newer",
             Self::Http { .. } if self.is_no_leader() => {
-                "ask another manager; if none has a leader, start managers until more than half of them run"
+                "ask another manager; if none has a leader, start managers until more than half of them run; only if they are gone for good, run `docker swarm init --force-new-cluster` on one that is left"
             }
             Self::Http { .. } if self.is_out_of_sequence() => {
                 "the object changed in the meantime; refresh and try again"

@@ -176,7 +176,7 @@ pub(crate) fn redeploy(model: &Model, selection: &Selection<'_>) -> Resolution {
         selection.service_id()?;
     }
     let (group, scope) = with_members(model, selection)?;
-    Ok(Intent::plan(selection.cluster, Goal::Redeploy { group, scope, by: RedeployImage::Same }))
+    Ok(Intent::plan(selection.cluster, Goal::Redeploy { group, scope, by: RedeployImage::Same, spreads: false }))
 }
 
 /// Plans the redeploy of what is unevenly spread over the nodes.

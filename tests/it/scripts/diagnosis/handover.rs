@@ -170,3 +170,29 @@ async fn a_plan_waits_for_the_change_of_another_service() {
     desk.wait("the free plan", 120, |text| is_plan(text) && !text.contains("is not finished (running). Wait")).await;
     desk.wait("its key", 10, |text| text.contains("a apply")).await;
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_start_first_service_is_spread_and_keeps_its_policy() {
+    let swarm = shop();
+    let operator = swarm.at("node-1");
+    let policy = serde_json::json!({ "UpdateConfig": { "Order": "start-first", "Parallelism": 2 } });
+    swarm.sim.with(|world| swarm_sim::merge_spec(world, "shop_web", &policy)).unwrap();
+    for action in ["drain", "activate"] {
+        operator.run(&["node", action, "node-3", "node-4", "--ack"]).await.exit(0);
+    }
+    let mut desk = Desk::open(&operator, (120, 40));
+    desk.wait("the fleet", 10, |text| text.contains("shop")).await;
+    desk.press("tab");
+    desk.wait("the offer", 30, |text| text.contains("d spread 1 service")).await;
+    desk.press("d");
+    desk.wait("the plan", 30, |text| text.contains("stop first this time") && text.contains("a apply")).await;
+    desk.press("a");
+    desk.wait("the end", 200, |text| text.contains("Done")).await;
+
+    let view = operator.run(&["top", "shop_web", "--json"]).await.json();
+    let mut nodes: Vec<_> =
+        view["services"][0]["tasks"].as_array().unwrap().iter().filter_map(|task| task["node"].as_str()).collect();
+    nodes.sort_unstable();
+    assert_eq!(nodes, ["node-1", "node-2", "node-3", "node-4"]);
+    assert!(swarm.spec("shop_web").await.contains("start-first"));
+}

@@ -4,6 +4,7 @@ mod builds;
 mod deploys;
 mod notes;
 mod reading;
+mod serving;
 mod writing;
 
 use std::fmt::Write as _;

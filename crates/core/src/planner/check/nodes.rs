@@ -20,6 +20,7 @@ pub const REJOIN: &str =
 pub(super) fn check(input: &Inputs<'_>, draft: &Draft<'_>) -> Checked {
     let mut checked = Checked::default();
     let mut votes = ManagerVotes::new(input.world.nodes.values());
+    let managers = votes.members;
     for step in draft.steps.iter().filter(|step| step.action.is_active()) {
         let Some(planned) = step.node() else { continue };
         let Some(node) = input.world.nodes.get(&planned.node) else { continue };
@@ -36,6 +37,11 @@ pub(super) fn check(input: &Inputs<'_>, draft: &Draft<'_>) -> Checked {
             _ => task_findings(input, &planned.tasks, if step.labels_node() { "has its labels" } else { "is active" }),
         };
         checked.findings.extend(found.into_iter().map(|finding| finding.on([node.hostname.clone()])));
+    }
+    if (managers, votes.members) == (1, 2) {
+        let message = "with 2 managers, the swarm loses its quorum if either one fails";
+        let hint = "promote a third node too: then one manager may fail";
+        checked.findings.push(Finding::new(Severity::Info, Code::ManagerMajority, "managers", message).hint(hint));
     }
     checked
 }

@@ -7,8 +7,8 @@ use crate::finding::{Code, Finding, FindingWithoutSubject, Severity};
 use crate::reference::short;
 use crate::swarm::rollout_end::is_left_over;
 use crate::swarm::{
-    COMPONENT, GroupKey, GroupKind, Node, NodeLoads, NodeNames, OwnTasks, STACK_IMAGE, Service, Task, TaskPair,
-    UpdateState, admits, is_postgres, listed, shared_database,
+    COMPONENT, GroupKey, GroupKind, Node, NodeLoads, NodeNames, OwnTasks, STACK_IMAGE, Service, ServiceMode, Task,
+    TaskPair, UpdateState, admits, is_postgres, listed, shared_database,
 };
 use crate::text::{Control, Hint, clean};
 use crate::time::Time;
@@ -33,8 +33,21 @@ pub fn rollout(service: &Service, tasks: &[Task], to: u64, now: Time) -> Option<
         return None;
     }
     let name = clean(&service.name);
+    let is_fewer = matches!(service.mode, ServiceMode::Replicated(from) if to < from);
     let (what, hint) = match service.update.as_ref()?.state {
         UpdateState::Updating if is_left_over(service, tasks, now) => return None,
+        UpdateState::Updating if is_fewer && tasks.iter().any(Task::waits_for_node) => {
+            let message = format!(
+                "its update to `{}` waits for a node, and goes on if fewer replicas make room",
+                clean(&short(service.image()))
+            );
+            return Some(FindingWithoutSubject::new(
+                Severity::Warning,
+                Code::RolloutActive,
+                message,
+                "to keep the image that runs, use " + Hint::rollback(&name) + " instead",
+            ));
+        }
         UpdateState::Updating => (
             "its rollout is running, and a new replica count would restart it",
             "wait until it ends, or end it with " + Hint::rollback(&name) + "; then scale",

@@ -39,7 +39,7 @@ pub(super) fn annotate(input: &Inputs<'_>, draft: &mut Draft<'_>, planned: &[boo
             continue;
         }
         if let Some(RolloutDelay { each, waits, least }) = delays[at] {
-            let is_rollback = step.image().is_some_and(|image| image.pace.is_some());
+            let is_rollback = !input.spreads() && step.image().is_some_and(|image| image.pace.is_some());
             step.note(Note::Delay { is_rollback, each, waits, least, whole_change: total });
         }
         if let Some(image) = step.image() {
@@ -361,7 +361,8 @@ mod tests {
         let web = sample::service("web", "r/web:1");
         let mut world = World::default();
         world.apply(Observation::Services(vec![web.clone()]), sample::NOW);
-        let goal = Goal::Redeploy { group: GroupKey::of(&web), scope: Scope::Group, by: RedeployImage::Same };
+        let goal =
+            Goal::Redeploy { group: GroupKey::of(&web), scope: Scope::Group, by: RedeployImage::Same, spreads: false };
         let mut away = |state, seconds_ago| {
             let created = Some(Time(sample::NOW.0 - 600_000));
             let task = Task { created, ..sample::task("1", &web, "a", state, seconds_ago) };

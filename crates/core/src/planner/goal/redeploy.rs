@@ -93,7 +93,11 @@ fn redeploy_service(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service
         draft.wants.extend(unread_history(input, service));
     }
     let action = if is_blocked { StepAction::Blocked } else { StepAction::Update };
-    push_step(input, draft, service, &target, action, vec![Note::Redeploys(build)], None);
+    let mut reasons = vec![Note::Redeploys(build)];
+    if input.spreads() && service.policy.start_first {
+        reasons.push(Note::SpreadsStopFirst);
+    }
+    push_step(input, draft, service, &target, action, reasons, None);
     if has_moved && let Some(step) = draft.steps.last_mut().and_then(Step::image_mut) {
         step.no_way_back = Some(NoWayBack::TagMoved);
     }

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use async_trait::async_trait;
-use pinnace_core::finding::Code;
+use pinnace_core::finding::{Code, Severity};
 use pinnace_core::plan::{Direction, Replicas, ScaleStep, counted_replicas};
 use pinnace_core::planner::check::replicas;
 use pinnace_core::rollout::{ReplicaChange, assess_scale, replicas_set};
@@ -69,6 +69,13 @@ impl SpecEditor for ScaleStep {
         let tasks = run.insist(|| docker.tasks_of(&service.id)).await?;
         let to = self.replicas(turn.direction).to;
         let mut finding = replicas::rollout(service, &tasks, to, docker.clock().now());
+        let was_warned = run
+            .record
+            .plan
+            .findings
+            .iter()
+            .any(|shown| shown.is(Code::RolloutActive) && shown.services.contains(&turn.step.name));
+        finding.take_if(|finding| was_warned && finding.severity == Severity::Warning);
         if !run.record.plan.allows(Code::DatabaseReplicas, &turn.step.name) {
             finding = replicas::databases(service, to).or(finding);
         }

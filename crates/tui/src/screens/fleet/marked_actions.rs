@@ -171,7 +171,7 @@ fn goals(model: &Model, fleet: &FleetState, action: Action) -> Result<Vec<(Clust
         }
         _ => {
             let by = RedeployImage::Same;
-            Ok(of_groups(model, fleet, |_, _| true, |group, scope| Goal::Redeploy { group, scope, by }))
+            Ok(of_groups(model, fleet, |_, _| true, |group, scope| Goal::Redeploy { group, scope, by, spreads: false }))
         }
     }
 }

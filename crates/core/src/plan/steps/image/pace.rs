@@ -71,6 +71,20 @@ impl Pace {
         Some(pace.with_means(service, || false))
     }
 
+    /// Returns the pace at which a redeploy spreads tasks. Start-first, the scheduler counts the task that is being replaced, and can put
+    /// all new ones on the node that was empty (moby#24103).
+    pub(crate) fn spreading(service: &Service) -> Self {
+        let delay = u64::try_from(service.policy.delay.as_nanos()).unwrap_or(u64::MAX);
+        Self {
+            parallelism: 1,
+            delay,
+            start_first: false,
+            by: PaceMeans::TemporaryPolicy,
+            all_at_once: false,
+            together: false,
+        }
+    }
+
     /// Chooses the means. `is_previous` says whether the engine's previous spec is exactly the planned one. A plain update comes
     /// first: the engine's rollback also brings back the registry credentials of that spec, which may have expired.
     #[must_use]

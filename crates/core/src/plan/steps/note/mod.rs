@@ -161,6 +161,7 @@ pub(crate) enum Note {
         others_follow: bool,
     },
     StopFirstRollback,
+    SpreadsStopFirst,
     RollbackPolicy,
     RestoresSpec,
     RollsBackTo {
@@ -347,6 +348,7 @@ impl Note {
             | Self::LeavesNetwork(..)
             | Self::InitialPassword(_)
             | Self::StopFirstRollback
+            | Self::SpreadsStopFirst
             | Self::RollsBackTo { reruns_job: true, .. }
             | Self::RollsBackTo { doubt: Some(TargetDoubt::Failed), .. }
             | Self::OneWayUpdate { .. }

@@ -111,6 +111,7 @@ impl Note {
                 let then = if *others_follow { "the others still follow" } else { "the change stops and asks you" };
                 format!("if it fails, {then}; nothing is rolled back automatically")
             }
+            Self::SpreadsStopFirst => "to spread them, its tasks stop first this time, one after another".into(),
             Self::StopFirstRollback => "a rollback would be stop-first, so the service would be down meanwhile".into(),
             Self::RollbackPolicy => "that rollback goes by its rollback policy, which may stand in for its update policy meanwhile".into(),
             Self::RestoresSpec => "if it fails, pinnace restores its current spec".into(),

@@ -61,6 +61,8 @@ pub(crate) fn push_step(
 
     if action == StepAction::Rollback {
         image.pace = pace(input, draft, service, target, &image);
+    } else if action.is_active() && input.spreads() && service.policy.start_first {
+        image.pace = Some(Pace::spreading(service));
     }
     if let Some(pace) = image.pace {
         let result = result.get_or_insert_with(|| service.clone());
@@ -110,6 +112,7 @@ fn pace(
     let start_first = match input.options.replacing {
         UpdateOrderOption::StartFirst if forbids_start_first(service).is_none() => Some(true),
         UpdateOrderOption::StopFirst => Some(false),
+        _ if has_stalled_halfway(input, service) => Some(false),
         _ => None,
     };
     let choice = PaceChoice { all_at_once: input.options.rollback.all_at_once, start_first };
@@ -119,8 +122,7 @@ fn pace(
     }
     let pace = Pace::toward(service, earlier_orders(input.world, input.group, service, &target.image), choice)?;
     // See `Task::AWAITED_STOP`.
-    let is_slow =
-        input.world.tasks(&service.id).iter().any(|task| task.desired <= TaskState::Running && task.is_unplaced());
+    let is_slow = input.world.tasks(&service.id).iter().any(Task::waits_for_node);
     // The engine's rollback brings back the credentials of the previous spec, which matters unless none are needed.
     let mut keeps_login = || match (step.credentials, ImageRef::parse(&target.image)) {
         (CredentialOrigin::Previous, _) => true,
@@ -133,6 +135,16 @@ fn pace(
     Some(pace.with_means(service, || {
         !is_slow && !service.may_act_on_failure() && is_previous_spec(service, target, step) && keeps_login()
     }))
+}
+
+/// Returns whether an update has replaced some tasks and found no room for the next. Its rollback would find none either, and can make
+/// room while other tasks serve.
+fn has_stalled_halfway(input: &Inputs<'_>, service: &Service) -> bool {
+    let running: Vec<&Task> = input.world.running_tasks(&service.id).collect();
+    let keeps_serving = (1..running.len() as u64).contains(&service.policy.rollback.parallelism);
+    keeps_serving
+        && running.iter().any(|task| service.is_revision_of(task))
+        && input.world.tasks(&service.id).iter().any(Task::waits_for_node)
 }
 
 /// Returns the nodes that the step's tasks may run on; empty before the service's task history is
