@@ -126,7 +126,7 @@ impl Text {
         {
             let room = width(&first.text).saturating_sub(excess);
             let name = end(name, width(name).saturating_sub(excess).max(SHORTEST_NAME));
-            first.text = format!("{name}:{}", middle(tag, room.saturating_sub(width(&name) + 1)));
+            first.text = format!("{name}:{}", cut_tag(tag, room.saturating_sub(width(&name) + 1)));
         }
         cut.cut(cells)
     }
@@ -249,6 +249,14 @@ pub(super) fn hanging(lead: &Text, text: &Text, room: Option<usize>) -> Vec<Text
     let Some(room) = room else { return vec![lead.clone() + text.clone()] };
     let leads = std::iter::once(lead.clone()).chain(std::iter::repeat(Text::blank(lead.width())));
     leads.zip(text.wrapped(room.saturating_sub(lead.width()))).map(|(lead, line)| lead + line).collect()
+}
+
+/// Cuts a tag, and keeps its last part whole where it can: the end of a commit would pass for another one.
+fn cut_tag(tag: &str, cells: usize) -> String {
+    match tag.rsplit_once('-') {
+        Some((_, last)) if width(tag) > cells && width(last) < cells => end(tag, cells - width(last)) + last,
+        _ => end(tag, cells),
+    }
 }
 
 #[cfg(test)]

@@ -76,7 +76,7 @@ async fn search_cluster(cli: &CliContext, choice: ClusterChoice, subject: &Searc
     let (name, is_unnamed) = (choice.name.clone(), choice.is_unnamed);
     let own = CliContext { choice: Some(choice), ..cli.clone() };
     let (mut gap, mut swarm) = (None, String::new());
-    let found = async {
+    let found = Box::pin(async {
         let session = Session::open(&own)?;
         let (cluster, mut facts) = (&session.cluster, session.facts());
         let mut world = cluster.world().await?;
@@ -101,7 +101,7 @@ async fn search_cluster(cli: &CliContext, choice: ClusterChoice, subject: &Searc
             result = search(subject, &world, &facts, clock.now());
         }
         Ok(result)
-    }
+    })
     .await;
     if is_unnamed && found.is_err() && is_outside_swarms(&own).await {
         return None;

@@ -129,7 +129,7 @@ impl Candidates {
         if let more @ 1.. = self.rows.len() - self.rows.iter().filter(is_listed).count() {
             document.paragraph(
                 "",
-                Tone::Quiet.prose(format!("`--verbose` adds {} of its registry.", counted(more, "other tag"))),
+                Tone::Quiet.prose(format!("`--verbose` adds {} of this image.", counted(more, "other tag"))),
             );
         }
         if self.rows.iter().any(|row| !row.is_now) {
@@ -202,7 +202,7 @@ fn result(row: &RollbackCandidate) -> Text {
         return if row.fared.has_failed() { Tone::Bad } else { Tone::Plain }.of(row.describe_outcome());
     }
     if row.fared == ImageRunOutcome::Unknown {
-        return Text::from("not recorded");
+        return Text::from("not known if it worked");
     }
     let ran = row.fared.span().map(|span| format!(" {}+", age(span))).unwrap_or_default();
     let tone = if row.fared.has_failed() { Tone::Bad } else { Tone::Plain };

@@ -1,6 +1,8 @@
 //! Services that run and fail, usage, and the advice about nodes.
 
-use serde_json::json;
+use std::time::Duration;
+
+use serde_json::{Value, json};
 use swarm_sim::merge_spec;
 
 use super::*;

@@ -82,7 +82,7 @@ pub(crate) fn dead_end_findings(
         let needless = match cause {
             DeadEndCause::RolledBackBy(change) => {
                 let change = input.history.name_of(&change);
-                Some(format!("the newest change, {change}, already rolled back and is in force"))
+                Some(format!("the newest change, {change}, was a rollback, and what it restored is still deployed"))
             }
             DeadEndCause::TakenBack(Some(change)) => {
                 let change = input.history.name_of(&change);
