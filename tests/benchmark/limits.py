@@ -132,20 +132,20 @@ def memory() -> list[list[str]]:
     return rows
 
 
-def count_log_calls(services: int) -> int:
-    with simulated(world(services, 3)) as (path, _):
+def count_calls(scenario: str, kind: str) -> int:
+    with simulated(scenario) as (path, _):
         proxy = Proxy.of_engine(path)
         with Console(proxy.path) as console:
             console.wait(COMPLETE)
             console.rest(WATCHED)
-        return sum("/logs" in request for request in proxy.requests)
+        return sum(f"/{kind}" in request for request in proxy.requests)
 
 
 def log_calls() -> list[list[str]]:
-    """The calls for the last words of failing services, beside those in a swarm that just fills the screen."""
-    few, rows = count_log_calls(100), []
-    for services in (1000, 5000):
-        many = count_log_calls(services)
-        rows.append(row(f"Logs read in the first {WATCHED} s, {services:,} failing services", count_of(many, "call"),
-                        f"100 failing services {count_of(few, 'call')}", limit=verdict("some, and no more", 0 < many <= few)))
+    """The calls for logs and usage, beside those in a swarm that just fills the screen. On one node, every task can be measured."""
+    rows = []
+    for kind, state, failing, nodes in (("logs", "failing", 3, 10), ("logs", "healthy", 0, 10), ("stats", "healthy", 0, 1)):
+        few, many = (count_calls(world(services, failing, nodes=nodes), kind) for services in (100, 5000))
+        rows.append(row(f"Calls for {kind} in the first {WATCHED} s, 5,000 {state} services", count_of(many, "call"),
+                        f"100 services {count_of(few, 'call')}", limit=verdict("some, and no more", 0 < many <= few)))
     return rows
