@@ -203,6 +203,7 @@ fn command(session: &Session, result: &ChangeResult<'_>, action: NextAction) -> 
         NextAction::RemoveJob(at) => {
             format!("`docker service rm {}` stops that; {}", quoted(&plan.steps[at].name), Surplus::REMEDY)
         }
+        NextAction::DeployFix => "if the old version cannot start after a migration, deploy a fixed new one".to_owned(),
         NextAction::DeployAgain => "the same `pinnace deploy` finishes it".to_owned(),
         NextAction::Resume => {
             format!("`pinnace resume {change}{cluster}` lists the choices: --continue, --roll-back or --keep")

@@ -3,6 +3,7 @@
 //! A stack file says the same with variables. `SIM_USES` has the address, and `SIM_STARTS` has the seconds until a
 //! server listens. With `SIM_SCHEMA=JOB:N`, a task needs a completed run of that service whose `SIM_MIGRATES` is N or more.
 //! If that service is a server, its task migrates while it starts. With `SIM_SCHEMA=N`, any service will do, and the spec names none.
+//! With `SIM_KNOWS=N`, a task refuses to start once its own service has migrated further.
 
 use serde::Deserialize;
 use serde_json::json;
@@ -54,6 +55,13 @@ pub(super) fn names_dependency(spec: &Spec) -> bool {
 impl World {
     /// Returns what a task logs because its migration has not completed.
     pub(super) fn schema_error(&self, task: &Task) -> Option<String> {
+        if let Some(known) = number(&task.spec, "SIM_KNOWS") {
+            let mut earlier = self
+                .tasks_of(&task.service)
+                .filter(|run| run.created < task.created && self.has_migrated_at_start(run));
+            let is_ahead = earlier.any(|run| number(&run.spec, "SIM_MIGRATES") > Some(known));
+            return is_ahead.then(|| "Error: the database has a migration that this version lacks".to_owned());
+        }
         let schema = variable(&task.spec, "SIM_SCHEMA")?;
         let (job, version) = schema.split_once(':').map_or((None, schema), |(job, version)| (Some(job), version));
         let jobs = self.services.values().filter(|service| job.is_none_or(|job| job == service.spec.name));

@@ -75,3 +75,16 @@ async fn what_crashed_goes_back_at_once_and_a_migration_ends_first() {
         deploy(&operator, &needs_column, &[]).await.exit(i32::from(!is_finished));
     }
 }
+
+#[tokio::test(start_paused = true)]
+#[ignore = "needs docker"]
+async fn an_old_version_that_refuses_the_new_schema_leads_forward() {
+    let file = |tag, worker| {
+        let web = server(tag, &[&format!("SIM_MIGRATES={tag}"), &format!("SIM_KNOWS={tag}"), "SIM_STARTS=1"]);
+        json!({ "web": web, "worker": server(tag, &[&format!("SIM_BEHAVIOUR={worker}")]) })
+    };
+    let (_swarm, operator) = deployed(&file("1", "run")).await;
+    let said = deploy(&operator, &file("2", "exit-after:5:137"), &[]).await.exit(5);
+    says(&said, &["and so did the rollback of shop_web", "pinnace why shop_web", "deploy a fixed new one"]);
+    deploy(&operator, &file("3", "run"), &[]).await.exit(0);
+}

@@ -49,6 +49,8 @@ pub enum NextAction {
     DecideCanary(usize),
     /// Run the same deploy, which finishes this one.
     DeployAgain,
+    /// Go forward, because the way back has failed.
+    DeployFix,
     Resume,
 }
 
@@ -93,6 +95,12 @@ impl EndedChange<'_> {
 
     fn repeated_job(&self) -> Option<usize> {
         self.progress.steps.iter().position(|step| step.repeats)
+    }
+
+    /// Returns the step of a deploy whose earlier revision no longer works, if nothing else is left of the deploy.
+    fn failed_rollback(&self) -> Option<usize> {
+        let [(at, _)] = self.edits_left().collect::<Vec<_>>()[..] else { return None };
+        (self.plan.deploys_file() && !self.plan.goes_back() && self.progress.not_back.contains(&at)).then_some(at)
     }
 
     fn only_sites_fail_as_before(&self) -> bool {
@@ -142,6 +150,9 @@ impl EndedChange<'_> {
             }
             Verdict::Failed => format!("the {noun} failed, and no {} was changed", self.plan.noun()),
             Verdict::Partial if has_failed && self.plan.kind == PlanKind::Redeploy => format!("the {noun} failed"),
+            Verdict::Partial if let Some(at) = self.failed_rollback() => {
+                format!("the {noun} failed, and so did the rollback of {}", self.plan.steps[at].named(naming))
+            }
             Verdict::Partial if has_failed => {
                 format!("the {noun} failed, and is partly applied: {}", self.what_is_left(naming))
             }
@@ -204,6 +215,9 @@ impl EndedChange<'_> {
             Verdict::Unfinished => return vec![NextAction::Resume],
             Verdict::Undone => return Vec::new(),
             _ if self.is_replaced() => return Vec::new(),
+            Verdict::Partial if let Some(at) = self.failed_rollback() => {
+                return vec![NextAction::SeeCause(at), NextAction::DeployFix];
+            }
             Verdict::Done | Verdict::Failed | Verdict::Partial | Verdict::NeedsAttention => {}
         }
 

@@ -4,8 +4,9 @@ use std::collections::BTreeMap;
 
 use crate::change::Progress;
 use crate::plan::{ImageStep, Plan, PlanKind, Step, StepState};
-use crate::reference::{apart, digest_of, short_named, without_digest};
+use crate::reference::{apart, digest_of, same, short_named, without_digest};
 use crate::swarm::{HealthState, Naming, Service};
+use crate::text::name_list::counted;
 use crate::text::{clean, join_names};
 use crate::timeline::{Health, JobState, Workload};
 use crate::world::World;
@@ -81,7 +82,8 @@ fn services(world: &World, plan: &Plan, progress: &Progress, naming: Naming) -> 
                 _ => {
                     let settings = step.map_or("", |(at, step)| settings(plan, step, progress.state(*at)));
                     let build = step.map(|(_, step)| build_of_same_tag(step, service)).unwrap_or_default();
-                    format!("{}{build}{settings}{}", short_named(service.image()), state(health, counts_tasks))
+                    let others = if health.state.is_trouble() { other_image(world, service) } else { String::new() };
+                    format!("{}{build}{settings}{}{others}", short_named(service.image()), state(health, counts_tasks))
                 }
             };
             servers.entry((health.state != HealthState::Ok, what)).or_default().push(naming.of(service));
@@ -102,6 +104,15 @@ fn services(world: &World, plan: &Plan, progress: &Progress, naming: Naming) -> 
     jobs.sort();
     parts.extend(jobs);
     parts
+}
+
+/// Says that tasks with another image than that of the spec still serve.
+fn other_image(world: &World, service: &Service) -> String {
+    let Some(other) = world.running_tasks(&service.id).find(|task| !same(&task.image, service.image())) else {
+        return String::new();
+    };
+    let count = world.running_tasks(&service.id).filter(|task| task.image == other.image).count();
+    format!(", with {} still on {}", counted(count, "task"), apart(&other.image, service.image()).0)
 }
 
 /// Returns the short digest, if the tag alone reads the same before and after a step.

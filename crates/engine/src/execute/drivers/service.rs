@@ -352,7 +352,7 @@ impl ServiceMemory {
         // found by the next step.
         if run.keeper.fresh().await.is_ok() && run.cluster.docker.post_as_read(&seen.revision).await.is_ok() {
             self.continued += 1;
-            watch.note(run, format!("{why}; the engine paused the rollout, and pinnace continued it"));
+            watch.note(run, format!("continued the rollout, which Docker had paused earlier: {why}"));
         }
         None
     }

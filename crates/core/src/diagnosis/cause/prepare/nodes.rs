@@ -17,7 +17,9 @@ pub(in crate::diagnosis::cause) fn nodes<'a>(trouble: &Trouble<'a>) -> Option<No
         return None;
     }
     let failing = trouble.failing_nodes();
-    let works_elsewhere = trouble.survivors().iter().any(|task| task.since < newest.since);
+    let may_be_local = is_about_machine(trouble) || trouble.topic().is_about_peer();
+    let survivors = if may_be_local { trouble.survivors() } else { trouble.later_survivors() };
+    let works_elsewhere = survivors.iter().any(|task| task.since < newest.since);
     Some(NodeFacts {
         service: trouble.service.id.clone(),
         working: trouble.working_nodes(),
