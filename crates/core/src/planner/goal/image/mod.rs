@@ -112,7 +112,7 @@ fn pace(
     let start_first = match input.options.replacing {
         UpdateOrderOption::StartFirst if forbids_start_first(service).is_none() => Some(true),
         UpdateOrderOption::StopFirst => Some(false),
-        _ if has_stalled_halfway(input, service) => Some(false),
+        _ if can_free_stalled_update(input, service) => Some(false),
         _ => None,
     };
     let choice = PaceChoice { all_at_once: input.options.rollback.all_at_once, start_first };
@@ -137,14 +137,11 @@ fn pace(
     }))
 }
 
-/// Returns whether an update has replaced some tasks and found no room for the next. Its rollback would find none either, and can make
-/// room while other tasks serve.
-fn has_stalled_halfway(input: &Inputs<'_>, service: &Service) -> bool {
-    let running: Vec<&Task> = input.world.running_tasks(&service.id).collect();
-    let keeps_serving = (1..running.len() as u64).contains(&service.policy.rollback.parallelism);
-    keeps_serving
-        && running.iter().any(|task| service.is_revision_of(task))
-        && input.world.tasks(&service.id).iter().any(Task::waits_for_node)
+/// Returns whether a start-first update finds no node. Its rollback may find no room either, and can make some while other tasks serve.
+fn can_free_stalled_update(input: &Inputs<'_>, service: &Service) -> bool {
+    let running = input.world.running_tasks(&service.id).count() as u64;
+    let keeps_serving = (1..running).contains(&service.policy.rollback.parallelism);
+    service.policy.start_first && keeps_serving && input.world.tasks(&service.id).iter().any(Task::waits_for_node)
 }
 
 /// Returns the nodes that the step's tasks may run on; empty before the service's task history is
