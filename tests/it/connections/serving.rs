@@ -94,3 +94,21 @@ fn a_followed_log_has_every_line_of_a_node_that_was_cut_off() {
         .collect();
     assert!(numbers.len() > 12 && numbers.windows(2).all(|pair| pair[0] + 1 == pair[1]), "{numbers:?}");
 }
+
+#[test]
+#[ignore = "needs the spare lab"]
+fn a_full_heap_does_not_lead_to_the_limit_of_the_service() {
+    let spare = SpareLab::take();
+    let lab = &spare.lab;
+    let image = lab.push("serving/app:1", "sleep", &[]);
+    let group = Group::new(lab, "stack", |stack| {
+        let mut spec = part(stack, "worker", &image.pinned(), 1);
+        let script = "sleep 1; echo FATAL ERROR: JavaScript heap out of memory; exit 134";
+        spec["TaskTemplate"]["ContainerSpec"]["Command"] = json!(["sh", "-c", script]);
+        spec["TaskTemplate"]["Resources"] = json!({ "Limits": { "MemoryBytes": 512 << 20 } });
+        vec![spec]
+    });
+    let why = || Some(lab.program(1).run(&["why", &group.name]));
+    let said = wait_for("the hint", 60, || why().filter(|said| said.has("ran out of memory") && said.has("hint")));
+    assert!(said.has("the program's own limit") && !said.has("--limit-memory"));
+}

@@ -333,7 +333,8 @@ mod tests {
             (vec![crash(30), crash(60), (Failed, Shutdown, 9000, 90)], Some((90, false))),
             // It crashed while it started, and then ran well for two minutes.
             (vec![crash(30), (Failed, Shutdown, 150, 30), crash(170)], Some((30, false))),
-            (vec![(Failed, Shutdown, 150, 30), crash(170), crash(190)], Some((30, false))),
+            // One longer life does not end a loop.
+            (vec![(Failed, Shutdown, 150, 30), crash(170), crash(190)], Some((170, true))),
             // It leaks.
             (vec![(Failed, Shutdown, 150, 30), (Failed, Shutdown, 290, 150)], Some((150, true))),
             // The node of the newest attempt went down.

@@ -104,7 +104,11 @@ async fn play(seed: u64) -> Option<String> {
 }
 
 /// The worlds among the first 300 in which the advice is wrong, and why.
-const KNOWN_WRONG: [(u64, &str); 0] = [];
+const KNOWN_WRONG: [(u64, &str); 6] =
+    [(6, JUST_AFTER), (66, FORGOTTEN), (182, JUST_AFTER), (247, FORGOTTEN), (276, FORGOTTEN), (286, JUST_AFTER)];
+const JUST_AFTER: &str =
+    "bad data arrives 5 s after a good deploy, so the first new task crashes, as that of a bad image would";
+const FORGOTTEN: &str = "bad data arrives before a good deploy, and Docker has forgotten the crashes from before that";
 
 #[test]
 fn advice_touches_something_innocent_only_in_the_known_worlds() {

@@ -47,3 +47,17 @@ async fn the_handover_has_the_error_after_the_rollback() {
     assert!(operator.run(&["report", "--logs"]).await.has("giving up with code 3"));
     assert!(!operator.run(&["report", "--logs", "--since", "10m"]).await.has("giving up with code 3"));
 }
+
+#[tokio::test(start_paused = true)]
+async fn tasks_that_a_rollback_kept_put_no_blame_on_a_node() {
+    let mut incident = Incident::of(SHOP);
+    incident.edit_container("blog_site", &json!({ "Env": ["SIM_KNOWS=1"] }));
+    pass(600).await;
+    incident.edit("blog_site", &json!({ "UpdateConfig": { "Parallelism": 1, "Delay": 600_000_000_000_u64 } }));
+    for variables in [json!(["SIM_MIGRATES=2", "SIM_STARTS=1"]), json!(["SIM_KNOWS=1"])] {
+        incident.edit_container("blog_site", &json!({ "Env": variables }));
+        pass(20).await;
+    }
+    let found = diagnosis(&incident.swarm.at("node-1"), "blog_site").await;
+    assert_eq!(first_suspect(&found), ["unknown", ""], "{found}");
+}

@@ -11,6 +11,7 @@ use crate::swarm::host_names::HostName;
 use crate::swarm::postmortem::Topic;
 use crate::swarm::{HealthState, REPLICAS, STACK, Service, ServiceMode, has_started};
 use crate::timeline::Workload;
+use crate::timeline::limits::{SLACK, USUAL_START};
 use crate::world::{RootRemedy, ServiceEventKind, World};
 
 /// The most services that are looked at for one diagnosis.
@@ -141,8 +142,15 @@ fn stopped<'a>(world: &World, service: &'a Service) -> UsedService<'a> {
 fn last_start<'a>(world: &'a World, service: &'a Service) -> Option<UsedService<'a>> {
     let timeline = world.timeline(service);
     let restarted = timeline.restart();
+    // If a task of the deploy ran and has ended, the present ones came with a restart, however soon that was.
+    let ran_before = |write: &Write<'_>| {
+        let mut ended = timeline.runs.iter().filter(|run| run.is_current && run.has_crashed());
+        ended.any(|run| {
+            (Some(write.at.before(SLACK))..restarted).contains(&run.task.created) && run.uptime.at_least >= USUAL_START
+        })
+    };
     match Write::last(world, service) {
-        Some(write) if restarted.is_none_or(|at| at.since(write.at) <= ROLLOUT) => {
+        Some(write) if restarted.is_none_or(|at| at.since(write.at) <= ROLLOUT) && !ran_before(&write) => {
             let at = Some(write.at);
             let is_repair = was_failing(world, &timeline, write.at);
             // To undo a repair would bring back what failed.

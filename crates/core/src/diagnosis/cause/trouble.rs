@@ -86,6 +86,13 @@ impl<'a> Trouble<'a> {
         })
     }
 
+    /// Returns whether the program itself gave up for lack of memory. The kernel's kill would leave it no time to say so.
+    pub(super) fn has_hit_own_limit(&self) -> bool {
+        self.topic() == Topic::Memory
+            && self.failures.first().is_some_and(|task| task.exit_code.is_some_and(|code| code != 137))
+            && self.postmortem().is_none_or(|found| found.was_out_of_memory != Some(true))
+    }
+
     /// Returns whether its cause is a thing of the past. That of an undone update would strike again.
     pub(crate) fn is_over(&self) -> bool {
         self.health.state == HealthState::Ok && !self.is_taken_back
@@ -151,6 +158,13 @@ impl<'a> Trouble<'a> {
     pub(crate) fn survivors(&self) -> Vec<&'a Task> {
         let is_failing = self.failures.first().is_some_and(|task| self.service.is_revision_of(task));
         self.timeline.survivors().filter(|_| is_failing).collect()
+    }
+
+    /// Returns those of them that started after its last deploy. One that a rollback has kept does not show that its revision can
+    /// still start: the release in between may have migrated its database.
+    pub(crate) fn later_survivors(&self) -> Vec<&'a Task> {
+        let deployed = self.deploy.as_ref().map(|write| write.at.before(SLACK));
+        self.survivors().into_iter().filter(|task| task.created >= deployed).collect()
     }
 
     pub(crate) fn failing_nodes(&self) -> BTreeSet<&'a NodeId> {

@@ -216,6 +216,13 @@ impl Trouble<'_> {
 
     fn lack_of_memory(&self, is_certain: bool, on: &str) -> Worded {
         let name = &self.service.name;
+        if self.has_hit_own_limit() {
+            let outer = self.service.memory_limit.map(|limit| format!(", within the service's {}", memory(limit)));
+            let next =
+                advice(format!("raise the program's own limit, such as its heap size{}", outer.unwrap_or_default()));
+            return Worded::new(SuspectKind::Memory, name, "it ran out of memory", next)
+                .because("The program said so, and ended by itself.");
+        }
         let (limit, next) = match self.service.memory_limit {
             Some(limit) => {
                 (format!(" (limit {})", memory(limit)), remedy("raise the limit", Remedy::RaiseLimit(name.clone())))

@@ -11,6 +11,7 @@ use crate::swarm::postmortem::Topic;
 use crate::swarm::{GroupKey, HealthState, TaskState, UpdateState};
 use crate::time::Time;
 use crate::timeline::RunState;
+use crate::timeline::limits::{USUAL_START, time_to_outlive};
 use crate::world::ServiceEventKind;
 
 pub(in crate::diagnosis::cause) fn placement<'a>(trouble: &Trouble<'a>) -> PlacementFacts<'a> {
@@ -99,7 +100,7 @@ fn fate(trouble: &Trouble<'_>) -> Fate {
     if trouble.is_taken_back {
         Fate::TakenBack
     } else if trouble.is_replaced {
-        Fate::Replaced
+        if had_recovered(trouble) { Fate::ReplacedWhenWell } else { Fate::Replaced }
     } else if trouble.service.is_rollout_paused() && !trouble.failures.is_empty() {
         Fate::PausedByFailure
     } else if trouble.passed_monitor() {
@@ -107,6 +108,18 @@ fn fate(trouble: &Trouble<'_>) -> Fate {
     } else {
         Fate::Stands
     }
+}
+
+/// Returns whether a task of the replaced revision took the place of the last failure, and outlived the crashes.
+fn had_recovered(trouble: &Trouble<'_>) -> bool {
+    let Some(last) = trouble.failures.first() else { return false };
+    let lives = trouble.failures.iter().filter_map(|task| Some(trouble.run_of(task)?.uptime.at_most));
+    let needed = time_to_outlive(lives.max().unwrap_or_default()) + USUAL_START;
+    let later =
+        trouble.timeline.runs.iter().filter(|run| run.task.created > last.created && run.task.image == last.image);
+    later
+        .filter(|run| !run.is_current && !run.has_failed())
+        .any(|run| !run.never_came_up && run.task.node.is_some() && run.uptime.at_most >= needed)
 }
 
 fn start(trouble: &Trouble<'_>, written: Time) -> Start {

@@ -33,6 +33,8 @@ pub(in crate::diagnosis::cause) enum Fate {
     TakenBack,
     /// A later deploy has ended the failures.
     Replaced,
+    /// The failures had ended before a later deploy came.
+    ReplacedWhenWell,
 }
 
 /// What an error points to.
@@ -77,6 +79,7 @@ impl<'a> DeployFacts<'a> {
                 objection: (self.points_to == Pointer::OutsideHost).then_some(Objection::OtherHost),
                 ..Suspect::new(Cause::FirstDeploy, Link::FailedFromFirstTask)
             }),
+            Some(_) if self.fate == Fate::ReplacedWhenWell => None,
             Some(_) if self.fate == Fate::Replaced => Some(Suspect::new(Cause::EarlierRevision, Link::EndedWithIt)),
             Some(write) => Some(Suspect {
                 cause: Cause::Deploy(write.clone()),
@@ -126,6 +129,9 @@ impl<'a> DeployFacts<'a> {
     fn objection(&self, write: &Write<'_>) -> Option<Objection> {
         if self.failed_before || !self.began.may_follow(write.at) {
             return Some(Objection::TroubleIsOlder);
+        }
+        if self.start == Start::NoFailure && self.quiet_time < FIRST_FAILURE {
+            return None;
         }
         if !self.failed_from_start() {
             if !self.began.is_forgotten {
@@ -181,6 +187,7 @@ mod tests {
             (DeployFacts { unproven_image: None, ..edit.clone() }, first, None),
             (DeployFacts { unproven_image: Some(Time(-86_400_000)), ..edit.clone() }, first, None),
             (DeployFacts { points_to: Pointer::Edit, ..edit.clone() }, Some(Link::NamedEdit), None),
+            (DeployFacts { start: Start::NoFailure, ..at_once() }, None, None),
             (later(true), None, None),
             (later(false), None, Some(Objection::RanWell(LATER))),
             (defect.clone(), Some(Link::Defect), None),
@@ -206,5 +213,6 @@ mod tests {
             let suspect = facts.suspect().unwrap();
             assert_eq!((suspect.link, suspect.objection), (link, objection), "row {row}");
         }
+        assert!(DeployFacts { fate: Fate::ReplacedWhenWell, ..at_once() }.suspect().is_none());
     }
 }

@@ -3,22 +3,22 @@
 use std::time::Duration;
 
 /// A failure this soon after a deploy came with it.
-pub const FIRST_FAILURE: Duration = Duration::from_secs(25);
+pub(crate) const FIRST_FAILURE: Duration = Duration::from_secs(25);
 /// A task that crashes later than this had got through its start.
-pub const SLOW_CRASH: Duration = Duration::from_secs(25);
+pub(crate) const SLOW_CRASH: Duration = Duration::from_secs(25);
 /// A service that restarts is back within this time.
-pub const RESTART: Duration = Duration::from_secs(25);
+pub(crate) const RESTART: Duration = Duration::from_secs(25);
 /// A service that crashed this shortly before an event, besides its restart delay, was failing then.
-pub const STILL_FAILING: Duration = Duration::from_secs(25);
+pub(crate) const STILL_FAILING: Duration = Duration::from_secs(25);
 /// For this long, the kind of an error can link it to a deploy.
-pub const FRESH_DEPLOY: Duration = Duration::from_secs(3600);
+pub(crate) const FRESH_DEPLOY: Duration = Duration::from_secs(3600);
 /// A client fails within this time of what happened to its server.
-pub const CLIENT_FOLLOWS: Duration = Duration::from_secs(120);
+pub(crate) const CLIENT_FOLLOWS: Duration = Duration::from_secs(120);
 /// How long before the oldest known failure a change may be, once Docker has forgotten the first.
-pub const CHANGE_BEFORE_FORGOTTEN: Duration = Duration::from_secs(900);
+pub(crate) const CHANGE_BEFORE_FORGOTTEN: Duration = Duration::from_secs(900);
 /// The same for a server that is still down.
-pub const OUTAGE_BEFORE_FORGOTTEN: Duration = Duration::from_secs(3600);
+pub(crate) const OUTAGE_BEFORE_FORGOTTEN: Duration = Duration::from_secs(3600);
 /// A server whose tasks started this long after its client began to fail was away until then.
-pub const LATE_START: Duration = Duration::from_secs(10);
+pub(crate) const LATE_START: Duration = Duration::from_secs(10);
 /// An edit this soon after a new image may be an attempt to fix it.
-pub const EDIT_FOLLOWS: Duration = Duration::from_secs(1800);
+pub(crate) const EDIT_FOLLOWS: Duration = Duration::from_secs(1800);

@@ -22,7 +22,7 @@ pub(in crate::diagnosis) struct Beginning {
 }
 
 impl Beginning {
-    pub fn may_follow(self, event: Time) -> bool {
+    pub(crate) fn may_follow(self, event: Time) -> bool {
         event.since(self.at) <= if self.is_rollout_start { CERTAIN_DEPLOY } else { SLACK }
     }
 }
