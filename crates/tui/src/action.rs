@@ -44,7 +44,7 @@ actions! {
     Unset, "unset", "remove", "Plans the removal of the selected variable or limit.";
     NodeActions, "node-actions", "drain, pause …", "Lists what can be done with this node: drain, pause, activate, label, promote, demote or remove it; the picked action opens its plan.";
     Usage, "usage", "usage", "Lists the CPU and memory of services, and the CPU, memory and disk of nodes.";
-    MeasureNodes, "measure-nodes", "measure all nodes", "Starts a temporary service that measures each node, its disk and its tasks.";
+    MeasureNodes, "measure-nodes", "measure nodes", "Starts a temporary service that measures each node, its disk and its tasks.";
     Outdated, "outdated", "outdated", "Lists the services that have a newer build or version, and plans their updates.";
     Open, "open", "open", "Opens the selected row, or confirms the choice.";
     Logs, "logs", "logs", "Shows the logs of the selected task, service or group.";

@@ -4,7 +4,9 @@ use std::collections::BTreeSet;
 
 use pinnace_core::diagnosis::SuspectKind;
 use pinnace_core::diagnosis::cause::blame;
+use pinnace_core::diagnosis::circumstances::Circumstances;
 use pinnace_core::diagnosis::running_logs::describe_unread;
+use pinnace_core::image::registry::Facts;
 use pinnace_core::journal::ReleaseLoss;
 use pinnace_core::swarm::{GroupKey, HealthState, Naming, PublishedPort, Service, Task};
 use pinnace_core::text::grouped_as_met;
@@ -68,6 +70,7 @@ pub(super) fn print(
             for concern in &row.concerns {
                 document.paragraph("", Tone::Warning.of(&row.name) + " " + &concern.text);
             }
+            document.labelled(INDENT, &Circumstances::of(world, &Facts::default(), service).brief_lines(now));
             diagnoses::add_next(&mut document, row.next.as_ref());
         } else {
             add_problem(&mut document, session, world, service, row);
@@ -97,12 +100,14 @@ fn services(session: &Session, world: &World, rows: &[(&Service, &StatusService)
     for (service, row) in grouped_as_met(by_group).into_iter().flat_map(|(_, rows)| rows) {
         let (sign, tone) =
             if is_ailing(world, service, row) { ("! ", Tone::Warning) } else { look(world.state(&service.id)) };
+        // A pipe keeps the state that the exit code follows.
+        let concern = row.concerns.first().filter(|_| naming == Naming::Short && is_ailing(world, service, row));
         let stalled = world.image_before_stall(service);
         let name = list.name_cell(service, tone.of(sign));
         let tasks = format!("{}/{}", row.running, row.desired);
         list.table.row([
             name,
-            tone.of(&row.state),
+            tone.of(concern.map_or(row.state.as_str(), |concern| concern.kind.label())),
             tasks.into(),
             session.out.image(stalled.unwrap_or(&row.image)).into(),
             ports(service, world.tasks(&service.id), naming == Naming::Short && !session.is_verbose).into(),
@@ -178,12 +183,13 @@ fn is_ailing(world: &World, service: &Service, row: &StatusService) -> bool {
 
 fn service_verdict(troubled: usize, ailing: usize, all: usize) -> Text {
     let services = counted(all, "service");
+    let more = if ailing > 0 { format!("; {ailing} more running with problems") } else { String::new() };
     match (troubled, all) {
         (_, 0) => Text::from("There is no service."),
         (0, _) if ailing > 0 => Tone::Warning.of(format!("{services}, {ailing} running with problems.")),
         (0, _) => Tone::Good.of(format!("{services}, none in trouble.")),
-        (1, _) => Tone::Bad.of(format!("1 of {services} needs attention.")),
-        _ => Tone::Bad.of(format!("{troubled} of {services} need attention.")),
+        (1, _) => Tone::Bad.of(format!("1 of {services} needs attention{more}.")),
+        _ => Tone::Bad.of(format!("{troubled} of {services} need attention{more}.")),
     }
 }
 

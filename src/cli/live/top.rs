@@ -39,7 +39,7 @@ pub async fn run(cli: &CliContext, args: &TopArgs) -> Result<Exit, Failure> {
     document.table(if args.target.is_some() { task_table(&list) } else { service_table(&list) });
     if args.all_nodes {
         document.gap();
-        document.table(node_table(&list.nodes));
+        add_nodes(&mut document, &list.nodes);
     }
     document.gap();
     add_unmeasured(&mut document, &list);
@@ -52,7 +52,8 @@ pub async fn run(cli: &CliContext, args: &TopArgs) -> Result<Exit, Failure> {
         .iter()
         .flat_map(|row| concerns::of(&world, &world.services[&row.id]).into_iter().map(|concern| (concern, &row.name)));
     for (concern, names) in grouped_as_met(found) {
-        document.paragraph(Tone::Warning.of("! "), format!("{}: {}", join_names(&names, 3), concern.text));
+        let each = if names.len() > 1 { "each of " } else { "" };
+        document.paragraph(Tone::Warning.of("! "), format!("{each}{} {}", join_names(&names, 3), concern.text));
         diagnoses::add_next(&mut document, Some(&diagnoses::step_in_cluster(&session, concern.next)));
     }
     session.out.print(&document);
@@ -85,13 +86,13 @@ fn cells<const N: usize>(gauges: Option<[Gauge; N]>) -> [Text; N] {
 }
 
 fn service_table(list: &UsageList) -> Table {
-    let mut table = Table::new(
-        0,
-        &[("SERVICE", Fit::Name), ("MEASURED", Fit::Whole), ("CPUS", Fit::Whole), ("MEMORY", Fit::Whole)],
-    );
+    let mut table =
+        Table::new(0, &[("SERVICE", Fit::Name), ("CPUS", Fit::Whole), ("MEMORY", Fit::Whole), ("", Fit::Wrap)]);
     for row in &list.services {
         let [cpu, memory] = cells(row.usage.map(|usage| row.gauges(usage)));
-        table.row([Text::from(&row.name), row.measured().into(), cpu, memory]);
+        let is_partial = row.usage.is_some() && row.tasks.iter().any(|task| task.usage.is_none());
+        let note = if is_partial { format!("{} tasks measured", row.measured()) } else { String::new() };
+        table.row([Text::from(&row.name), cpu, memory, Tone::Quiet.of(note)]);
     }
     if list.services.iter().any(|row| row.usage.is_some() && row.tasks.len() > 1) {
         table.line("", Tone::Quiet.of("Each service shows its busiest task."));
@@ -112,16 +113,24 @@ fn task_table(list: &UsageList) -> Table {
     table
 }
 
-pub(super) fn node_table(nodes: &[NodeRow]) -> Table {
+pub(super) fn add_nodes(document: &mut Document, nodes: &[NodeRow]) {
     let mut table = Table::new(
         0,
         &[("NODE", Fit::Name), ("CPU", Fit::Whole), ("MEMORY", Fit::Whole), ("DISK", Fit::Whole), ("", Fit::Wrap)],
     );
-    for node in nodes {
+    for node in nodes.iter().filter(|node| node.usage.is_some()) {
         let [cpu, memory, disk] = cells(node.gauges());
         table.row([Text::from(&node.hostname), cpu, memory, disk, Tone::Warning.of(node.note())]);
     }
-    table
+    document.table(table);
+    for (why, names) in
+        grouped_as_met(nodes.iter().filter_map(|node| Some((node.not_measured.as_ref()?, &node.hostname))))
+    {
+        document.paragraph(
+            Tone::Warning.of("! "),
+            Tone::Plain.prose(format!("{} not measured: {why}", join_names(&names, 3))),
+        );
+    }
 }
 
 fn add_unmeasured(document: &mut Document, list: &UsageList) {

@@ -136,7 +136,7 @@ pub async fn run(cli: &CliContext, target: &str, all_nodes: bool, json: bool) ->
         }
         document.gap();
         if all_nodes {
-            document.table(node_usage(&world, None));
+            add_node_usage(&mut document, &world, None);
         }
         for gap in running_logs::describe_unread(&unread_logs).into_iter().chain(unmeasured(&world, &meant)) {
             document.paragraph("", Tone::Quiet.prose(statement(&gap)));
@@ -156,10 +156,10 @@ fn unmeasured(world: &World, services: &[&Service]) -> Option<String> {
     (!names.is_empty()).then(|| format!("not checked for CPU and memory limits: {}{how}", join_names(&names, 3)))
 }
 
-fn node_usage(world: &World, only: Option<&Node>) -> Table {
+fn add_node_usage(document: &mut Document, world: &World, only: Option<&Node>) {
     let mut list = UsageList::of(world, [], only, false);
     list.sort(UsageOrder::Name);
-    top::node_table(&list.nodes)
+    top::add_nodes(document, &list.nodes);
 }
 
 fn headline(document: &mut Document, world: &World, service: &Service, diagnosis: Option<&Diagnosis>) {
@@ -232,7 +232,7 @@ async fn of_node(session: &Session, world: &mut World, id: &NodeId, json: bool) 
         }
         if world.is_sampling() {
             document.gap();
-            document.table(node_usage(world, Some(node)));
+            add_node_usage(&mut document, world, Some(node));
         }
         out.print(&document);
     }

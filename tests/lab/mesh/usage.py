@@ -9,6 +9,7 @@ import images
 from .commands import run, wait_for
 from .guest import FOLDER, REGISTRY, api
 
+PROGRAM = os.path.abspath(os.environ["PINNACE"])
 READINGS = 5
 SCRIPT = "head -c 20000000 /dev/zero >/dev/shm/held; touch /ready; while :; do :; done"
 
@@ -19,7 +20,7 @@ def by_docker(container: str) -> tuple[float, float]:
 
 
 def by_pinnace(*flags: str) -> tuple[float, float]:
-    view = json.loads(run("sh", "-c", '"$@" 2>/dev/null', "-", os.environ["PINNACE"], "top", "steady", "--json", "--config", FOLDER / "usage.toml", *flags))
+    view = json.loads(run("sh", "-c", '"$@" 2>/dev/null', "-", PROGRAM, "top", "steady", "--json", "--config", FOLDER / "usage.toml", *flags))
     if flags and not view["nodes"][0]["usage"]:
         sys.exit(f"the sampler did not answer: {view}")
     usage = view["services"][0]["usage"]

@@ -6,7 +6,7 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use super::model::{NextStep, Remedy};
-use super::next_step::{free_space, remedy};
+use super::next_step::{free_space, remedy, step};
 use crate::image::registry::FactQuery;
 use crate::swarm::postmortem::{RecurringError, Topic};
 use crate::swarm::{Database, Service};
@@ -135,20 +135,32 @@ fn limits(world: &World, service: &Service) -> Vec<Concern> {
 fn errors(world: &World, service: &Service) -> Option<Concern> {
     let error = world.recurring_error(&service.id)?;
     let name = service.name.clone();
+    let is_down = |server: &Service| {
+        world.health(&server.id).is_some_and(|health| health.state.is_trouble() && health.running == 0)
+    };
     let next = if error.words.topic == Topic::Disk && !world.is_sampling() {
         remedy("measure the disks", Remedy::MeasureNodes(name))
+    } else if let Some(server) = world.named_in(service, &error.words).into_iter().find(|server| is_down(server)) {
+        step(format!("see why {} does not run", server.name), "pinnace why", &server.name)
     } else {
         remedy("read the log", Remedy::ReadLog(name))
     };
-    Some(Concern::new(ConcernKind::LogsErrors, &format!("logs errors: {}", describe_recurring(error)), next))
+    Some(Concern::new(
+        ConcernKind::LogsErrors,
+        &format!("logs errors: {}", describe_recurring(world, service, error)),
+        next,
+    ))
 }
 
-pub(super) fn describe_recurring(error: &RecurringError) -> String {
+pub(super) fn describe_recurring(world: &World, service: &Service, error: &RecurringError) -> String {
     let rate = match error.interval() {
         interval if interval < Duration::from_secs(1) => {
             format!("{} times in {}", error.count, span(error.last.since(error.first)))
         }
         interval => format!("about every {}", span(interval)),
     };
-    format!("{} ({rate})", error.words.text)
+    let quiet = world.running_log(&service.id).map(|(_, read)| read.since(error.last)).unwrap_or_default();
+    let is_overdue = quiet > 3 * error.interval().max(Duration::from_secs(1));
+    let pause = if is_overdue { format!(", then none for {}", span(quiet)) } else { String::new() };
+    format!("{} ({rate}{pause})", error.words.text)
 }

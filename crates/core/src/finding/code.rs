@@ -402,7 +402,7 @@ codes! {
         "the engine's tasks, and pinnace's history";
     NotKnownToRun = "not-known-to-run", "warning":
         "A rollback goes to an image that the service had, and nothing proves that it ran: no change, no console and no task that lived long enough.";
-        "1.6 is not known to have run here";
+        "1.6 is not known to have run well here";
         "Choose an image that ran with `--to`, or check this one in the history and the logs.";
         "observed on Docker Engine 28.5.2: a task that was replaced before it started looks like one that ran and was stopped";
     NoEarlierImage = "no-earlier-image", "warning":

@@ -165,7 +165,12 @@ impl Handover {
             match episode.entry {
                 TimelineEntry::Gap(gap) => {
                     let from = gap.from.unwrap_or(period.since).max(period.since);
-                    all.unwatched.push(format!("{} to {}", period.clock(from), period.clock(gap.until)));
+                    let (from, until) = (period.clock(from), period.clock(gap.until));
+                    all.unwatched.push(if from == until {
+                        format!("some seconds at {from}")
+                    } else {
+                        format!("{from} to {until}")
+                    });
                 }
                 entry => {
                     let line = happened(episode, period);

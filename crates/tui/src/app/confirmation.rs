@@ -82,7 +82,7 @@ pub(super) fn carry_out(state: &mut State, what: ActionToConfirm, effects: &mut 
         }
         (Some(OpenScreen::Usage(screen)), ActionToConfirm::StartSampler) => {
             effects.push(Effect::StartSampler { cluster: screen.cluster });
-            state.model.say(Severity::Info, "starting the sampler …", "");
+            state.model.say(Severity::Info, "each node is listed as soon as its sampler answers", "");
         }
         _ => {}
     }

@@ -10,11 +10,12 @@ use pinnace_core::world::{ConnectionState, MEASURED_TASKS};
 
 use crate::app::State;
 use crate::app::stack::OpenScreen;
+use crate::screens::fleet;
 
 /// For this long after a key, all services in sight are read. Afterwards only those with a concern are, to see it end.
 const WATCHED: Duration = Duration::from_secs(60);
-/// The most members of the selected group that count as in sight.
-const MEMBERS: usize = 24;
+/// The most services that count as in sight because their group is.
+const MEMBERS: usize = 48;
 /// The most tasks that are measured outside the usage screen.
 const TASKS: usize = 12;
 
@@ -58,7 +59,7 @@ pub(super) fn queries(state: &State) -> BTreeSet<FactQuery> {
     wants
 }
 
-/// Lists the selected service, the rows on the screen, and the members of the selected group, which may be folded.
+/// Lists the selected service, the rows on the screen, and the members of their groups, which may be folded.
 fn in_sight(state: &State) -> Vec<&Service> {
     if !matches!(state.screens.last(), None | Some(OpenScreen::Service(_))) {
         return Vec::new();
@@ -67,7 +68,13 @@ fn in_sight(state: &State) -> Vec<&Service> {
     let selection = state.selection();
     let rows = state.top().in_view(&state.model, state.model.active);
     let shown = selection.service_id().into_iter().chain(&rows).filter_map(|id| world.services.get(id));
-    let members = selection.group.iter().flat_map(|group| world.members(group).take(MEMBERS));
+    let mut groups = Vec::from_iter(&selection.group);
+    for group in fleet::visible_groups(&state.model, &state.fleet).filter(|_| state.screens.is_empty()) {
+        if !groups.contains(&group) {
+            groups.push(group);
+        }
+    }
+    let members = groups.iter().flat_map(|group| world.members(group)).take(MEMBERS);
     let mut seen = BTreeSet::new();
     let running = shown.chain(members).filter(|service| !world.state(&service.id).is_trouble());
     running.filter(|service| seen.insert(&service.id)).filter_map(|service| world.services.get(&service.id)).collect()

@@ -140,6 +140,8 @@ pub struct ClusterState {
     pub local_changes: Vec<LocalChange>,
     /// The logs that were read of tasks that failed in changes.
     pub failed_logs: FailedTaskLogs,
+    /// The services that run with problems.
+    pub ailing: std::collections::BTreeSet<pinnace_core::swarm::id::ServiceId>,
     /// The causes that the rows show.
     pub causes: std::sync::Arc<pinnace_core::world::Causes>,
     /// What is recorded of the cluster, and whether its registries answer.
@@ -187,6 +189,7 @@ impl ClusterState {
             has_local_journal: false,
             local_changes: Vec::new(),
             failed_logs: FailedTaskLogs::default(),
+            ailing: std::collections::BTreeSet::new(),
             causes: std::sync::Arc::default(),
             recorder: Recorder::default(),
             is_wanted: false,

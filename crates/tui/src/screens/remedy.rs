@@ -44,12 +44,14 @@ pub(crate) fn of_selection(model: &Model, screen: &dyn Screen, selection: &Selec
     let service = one.world.services.get(selection.service_id().ok()?)?;
     let found = diagnosis::of(one, service);
     // If no key takes the step, the first one still must not be a rollback that the diagnosis does not advise.
-    let blames_deploy = found.suspects.iter().any(|suspect| suspect.kind == SuspectKind::Deploy);
+    // What helps a task without a node, the footer takes from its placement.
+    let may_roll_back =
+        found.suspects.iter().any(|suspect| matches!(suspect.kind, SuspectKind::Deploy | SuspectKind::Placement));
     let look = match found.suspects.first().map(|first| first.kind) {
         None | Some(SuspectKind::Service | SuspectKind::Unknown) => Action::Logs,
         Some(_) => Action::Open,
     };
-    action(model, screen, selection, &found.next?).or((!blames_deploy).then_some(look))
+    action(model, screen, selection, &found.next?).or((!may_roll_back).then_some(look))
 }
 
 /// Describes a step with its key, or with its command if the screen has no key for it.

@@ -80,6 +80,7 @@ pub(crate) fn counts(model: &Model, cluster: ClusterId, short: bool) -> ClusterC
             parts.push(format!("{count} {word}"));
         }
     };
+    note(model.clusters[cluster].ailing.len(), "with problems");
     note(of(HealthState::Held), "held");
     note(of(HealthState::Updating), "updating");
     note(of(HealthState::Starting), "starting");

@@ -13,7 +13,7 @@ use crate::model::clusters::ClusterState;
 use crate::model::{Model, ago_in_words};
 use crate::widgets::detail_lines::{StyledText, SummaryLine};
 use crate::widgets::line_builder::ascii;
-use crate::widgets::{symbols, usage};
+use crate::widgets::symbols;
 
 /// Lists the facts about a service, the most important first.
 pub(crate) fn beside_diagnosis(
@@ -68,7 +68,6 @@ pub(crate) fn beside_diagnosis(
             vec![(StyleRole::Text, clean(&short(&changed.from))), (StyleRole::Dim, format!("{when}{}", clean(&other)))],
         );
     }
-    lines.extend(usage::lines(model, &cluster.world, service));
     lines.extend(trouble(cluster, service, model.config.settings.shell_host()));
     lines
 }

@@ -50,8 +50,7 @@ pub(crate) fn lines(model: &Model, world: &World, service: &Service) -> Vec<Summ
         )));
     }
     if !notes.is_empty() {
-        let label = if lines.is_empty() { "usage" } else { "" };
-        lines.push(SummaryLine { label, parts: vec![(StyleRole::Dim, notes.join("; "))] });
+        lines.insert(0, SummaryLine { label: "usage", parts: vec![(StyleRole::Dim, notes.join("; "))] });
     }
     lines
 }
@@ -67,7 +66,7 @@ fn busiest(
     let gauge = gauge(*series.last()?, limit);
     let amounts: Vec<u64> = series.iter().skip(series.len().saturating_sub(BARS)).map(amount).collect();
     let bars = if ascii(model) { String::new() } else { format!("{:BARS$} ", sparkline(&amounts, limit)) };
-    Some(vec![(StyleRole::Dim, bars), (role(&gauge), gauge.text)])
+    Some(vec![(role(&gauge), bars + &gauge.text)])
 }
 
 /// A full bar is the limit. Without one, the highest reading gets half a bar.

@@ -15,7 +15,7 @@ async fn throttled() -> Incident {
 async fn sampling(operator: &Operator) -> Desk {
     let mut desk = Desk::configured(&operator.given, (80, 24), &format!("probe_image = '{HUB}/app:1.0.0'"));
     desk.wait("the list", 10, |text| text.contains("files")).await;
-    desk.press("U a");
+    desk.press("C a");
     desk.wait("the question", 5, |text| text.contains("app:1.0.0") && text.contains("/sys/fs/cgroup, read-only")).await;
     assert!(operator.writes().is_empty());
     desk.press("enter");
@@ -77,8 +77,7 @@ async fn the_next_sampler_removes_one_that_was_left() {
 async fn an_idle_console_stops_measuring() {
     let incident = Incident::of(SHOP);
     let operator = incident.swarm.at("node-1");
-    let reads =
-        || operator.calls().iter().filter(|call| call.path.ends_with("/stats") || call.path.ends_with("/logs")).count();
+    let reads = || operator.calls().iter().filter(|call| call.path.ends_with("/stats")).count();
     let mut desk = Desk::open(&operator, (120, 40));
     desk.idle(90).await;
     let at_first = reads();

@@ -26,7 +26,7 @@ async fn each_edit_is_planned_applied_and_undone() {
         ("j enter", "0.5", "none → 0.5", "/Resources/Limits/NanoCPUs", json!(500_000_000)),
         ("j j enter", "MARKER=1", "A changed", variables_path, json!(["A=MARKER=1", "B=<&>"])),
         ("a", "C=MARKER", "C added", variables_path, json!(["A=1", "B=<&>", "C=MARKER"])),
-        ("end x", "", "B removed", variables_path, json!(["A=1"])),
+        ("j j j x", "", "B removed", variables_path, json!(["A=1"])),
     ] {
         let swarm = Swarm::start();
         let (operator, before) = (swarm.at("node-1"), template(&swarm).await);
@@ -67,7 +67,7 @@ async fn bad_input_stays_in_its_line_and_a_cancelled_edit_opens_no_plan() {
     let mut desk = variables(&operator, "").await;
     for (keys, why) in [
         ("enter 5 1 2 enter", "is the unit missing?"),
-        ("esc j x", "no such limit is set"),
+        ("esc j x", "that is not set"),
         ("j enter enter", "type a value"),
         ("esc a X enter", "is written as NAME=VALUE"),
         ("= 1 enter esc", "a add a variable"),
@@ -94,7 +94,7 @@ async fn only_the_selected_value_is_revealed_and_its_edit_starts_with_it() {
         let swarm = Swarm::start();
         swarm.at("node-2").run(&["set", "whole", "--env-add", "B=MARKER "]).await.exit(0);
         let mut desk = variables(&swarm.at("node-1"), "settle_seconds = 0").await;
-        desk.press("end v");
+        desk.press("j j j v");
         desk.idle(1).await;
         assert_eq!(desk.text().matches("(hidden)").count(), 1, "{}", desk.text());
         desk.press(moves);

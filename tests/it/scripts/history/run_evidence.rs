@@ -157,8 +157,10 @@ async fn what_is_not_known_to_have_run_is_offered_only_with_a_warning() {
     desk.press("enter");
     assert!(desk.text().contains("already has this image"), "the cursor is on what runs: {}", desk.text());
     desk.press("down enter");
-    desk.wait("the plan", 30, |text| text.contains("preview") && text.contains("! 1 is not known to have run here"))
-        .await;
+    desk.wait("the plan", 30, |text| {
+        text.contains("preview") && text.contains("! 1 is not known to have run well here")
+    })
+    .await;
     desk.press("a");
     desk.wait("the warning holds it", 30, |text| text.contains("acknowledge")).await;
     desk.press("w a");

@@ -32,7 +32,7 @@ async fn errors_at_a_limit() {
     let mut terminal = throttled().await;
     terminal.run("status", 0).await;
     terminal.run("why commerce-prod", 0).await;
-    terminal.run("report --logs", 0).await;
+    terminal.pipe("report --logs", 0).await;
     insta::assert_snapshot!(terminal.shown);
 }
 
@@ -73,7 +73,7 @@ async fn a_database_that_left_its_data() {
         terminal.prepare(&format!("node {step} --ack")).await;
     }
     terminal.run("status postgres", 0).await;
-    terminal.run("report postgres", 0).await;
+    terminal.pipe("report postgres", 0).await;
     terminal.run("set postgres --constraint-add node.hostname==prod-swarm-worker-01", 3).await;
     terminal
         .run(

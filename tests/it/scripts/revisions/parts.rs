@@ -54,7 +54,7 @@ async fn a_failing_service_gets_its_whole_revision_back_and_keeps_its_healthy_ta
         assert!(now.len() == 5 && now.is_superset(&left) && !left.is_empty(), "{words}: {left:?} {now:?}");
         assert_no_marker(&swarm, &operator).await;
         let again = roll_back(&operator, &["web"]).await.exit(0);
-        assert!(again.out.contains("already rolled back"), "{}", again.out);
+        assert!(again.out.contains("was a rollback"), "{}", again.out);
         let events = operator.run(&["events"]).await.exit(0).out;
         assert!(!events.contains("docker service rollback"), "{events}");
     }

@@ -29,6 +29,7 @@ fn files(operator: &Operator) -> Vec<std::path::PathBuf> {
 const VERBS: &[&[&str]] = &[
     &["status"],
     &["why", "shop_a"],
+    &["top"],
     &["logs", "shop_a"],
     &["pins"],
     &["check", "shop"],
@@ -200,6 +201,7 @@ const SCREENS: &[(&str, KeyContext)] = &[
     ("h", KeyContext::History),
     ("B", KeyContext::Candidates),
     ("u", KeyContext::Outdated),
+    ("C", KeyContext::Usage),
     ("l", KeyContext::Logs),
     ("i", KeyContext::Image),
 ];

@@ -11,7 +11,7 @@ use crate::reference::{ImageRef, apart};
 use crate::swarm::{GroupKey, Node, Service};
 use crate::text::clean;
 use crate::time::{Time, age, span};
-use crate::timeline::limits::{PATIENCE, UNATTENDED};
+use crate::timeline::limits::{PATIENCE, UNATTENDED, USUAL_START};
 use crate::timeline::{RunState, Workload};
 use crate::world::{ServiceEventKind, World};
 
@@ -70,7 +70,7 @@ pub(super) fn around(world: &World, service: &Service, used: &[&Service], began:
         let removals = removals.filter(|event| event.name.starts_with(&format!("{}_", group.name)));
         all.extend(removals.map(|event| Happening::new(event.at, &format!("{} was removed", event.name))));
         let servers = neighbours.iter().filter(|other| last_run(world, other).is_none());
-        all.extend(servers.flat_map(|other| changes(world, other)));
+        all.extend(servers.flat_map(|other| changes(world, other).into_iter().chain(arrival(other, service))));
     }
     let mut chosen: Vec<Happening> = all.drain(..kept).collect();
     for event in all.into_iter().filter(|event| event.at >= since) {
@@ -111,7 +111,14 @@ fn changes(world: &World, service: &Service) -> Vec<Happening> {
     all
 }
 
+/// Tells of a service that came when the other was running already.
+fn arrival(new: &Service, other: &Service) -> Option<Happening> {
+    let at = new.created?;
+    (at.since(other.created?) > USUAL_START).then(|| Happening::new(at, &format!("{} was created", new.name)))
+}
+
 fn restart(world: &World, service: &Service) -> Option<Happening> {
+    world.running_tasks(&service.id).next()?;
     let at = world.timeline(service).restart()?;
     let is_by_write = service
         .last_update()

@@ -65,7 +65,7 @@ impl Circumstances {
         }
         let began = trouble.as_ref().map(|trouble| trouble.began.at).or(recurring.map(|error| error.first));
         Self {
-            recurring_error: recurring.map(describe_recurring),
+            recurring_error: recurring.map(|error| describe_recurring(world, service, error)),
             hosts: words.map(|words| hosts(world, service, words, &named)).unwrap_or_default(),
             places: trouble.as_ref().and_then(places).map(|places| clean(&places)),
             facts: own.iter().map(|fact| clean(fact)).collect(),
@@ -95,6 +95,13 @@ impl Circumstances {
             .chain(labelled("facts", facts))
             .chain(labelled("recently", events))
             .collect()
+    }
+
+    /// Returns the lines for a list of services: what the error names, and the newest events.
+    pub fn brief_lines(&self, now: Time) -> Vec<(&'static str, String)> {
+        let newest = &self.events[self.events.len().saturating_sub(2)..];
+        let events: Vec<String> = newest.iter().map(|event| event.describe(now)).collect();
+        labelled("facts", self.hosts.clone()).chain(labelled("recently", events)).collect()
     }
 
     pub fn describe_reach(&self, now: Time) -> Option<String> {

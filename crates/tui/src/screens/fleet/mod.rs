@@ -722,6 +722,12 @@ pub(crate) fn visible<'a>(
     shown.into_iter().filter(move |row| row.cluster == of).filter_map(|row| row.row.service())
 }
 
+/// Iterates over the groups of the active cluster that have a row on the screen.
+pub(crate) fn visible_groups<'a>(model: &'a Model, fleet: &'a FleetState) -> impl Iterator<Item = &'a GroupKey> {
+    let shown = rows_on(model, fleet, fleet.top..fleet.top + page(model, fleet));
+    shown.into_iter().filter(|row| row.cluster == model.active).filter_map(|row| row.row.group())
+}
+
 /// Returns the queries for the newest change records of all groups of a cluster: only they show what is missing or has drifted,
 /// and the totals count that whether or not its row is on the screen. Each is read once, and many in one call. Of the active
 /// cluster, the records that say who drained a node count too.

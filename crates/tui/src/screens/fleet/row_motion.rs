@@ -74,7 +74,7 @@ fn stops(model: &Model, fleet: &FleetState) -> Vec<TroubleStop> {
     for (cluster, _) in lists(model, fleet) {
         let world = &model.clusters[cluster].world;
         let last = |is_it: &dyn Fn(&FleetRow) -> bool| rows.iter().rposition(|(of, row)| *of == cluster && is_it(row));
-        for id in drifted(model, fleet, cluster) {
+        for id in amiss(model, fleet, cluster) {
             if stops.iter().any(|stop| stop.cluster == cluster && stop.id == id) {
                 continue;
             }
@@ -87,12 +87,12 @@ fn stops(model: &Model, fleet: &FleetState) -> Vec<TroubleStop> {
     stops
 }
 
-/// Returns the rows of a cluster's services with drift, or with what was rolled back, that pass the filter, also those that are not listed now.
-fn drifted(model: &Model, fleet: &FleetState, cluster: ClusterId) -> impl Iterator<Item = FleetRowId> {
+/// Returns the rows of a cluster's services with a concern, with drift, or with what was rolled back, that pass the filter, also those that are not listed now.
+fn amiss(model: &Model, fleet: &FleetState, cluster: ClusterId) -> impl Iterator<Item = FleetRowId> {
     let world = &model.clusters[cluster].world;
     let one = &model.clusters[cluster];
     let drifted = one.drifted.keys().chain(one.returned.ids().filter(|id| !one.drifted.contains_key(*id)));
-    let services = drifted.filter_map(|id| world.services.get(id));
+    let services = drifted.chain(&one.ailing).filter_map(|id| world.services.get(id));
     let shown = services.filter(move |service| marks::passes(model, fleet, cluster, service));
     shown.map(|service| FleetRowId::Service(service.id.clone()))
 }
@@ -105,5 +105,5 @@ pub(crate) fn has_trouble(model: &Model, fleet: &FleetState) -> bool {
         FocusedPane::Services => {}
     }
     rows(model, fleet).any(|(_, row)| row.is_trouble() || row.hides_trouble())
-        || lists(model, fleet).any(|(cluster, _)| drifted(model, fleet, cluster).next().is_some())
+        || lists(model, fleet).any(|(cluster, _)| amiss(model, fleet, cluster).next().is_some())
 }

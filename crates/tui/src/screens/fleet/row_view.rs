@@ -371,7 +371,7 @@ fn image_and_marks(pen: &mut LineBuilder<'_>, row: &ServiceRow, cells: usize, by
         return;
     }
     if let (0, Some(wrong)) = (row.lines, &row.wrong) {
-        let role = if wrong.waits { StyleRole::Waiting } else { StyleRole::Failing };
+        let role = if wrong.waits || row.state == HealthState::Ok { StyleRole::Waiting } else { StyleRole::Failing };
         let pause = if row.marks.contains(&Badge::Paused) { Badge::Paused.label() } else { "" };
         let gap = if pause.is_empty() { 0 } else { 2 };
         let room = cells.saturating_sub(width(pause) + gap);

@@ -37,7 +37,7 @@ use crate::screens::{
 };
 use crate::widgets::detail_lines::{StyledText, SummaryLine, wrapped_parts};
 use crate::widgets::tasks::task_dialog;
-use crate::widgets::{diagnosis, service_facts};
+use crate::widgets::{diagnosis, service_facts, usage};
 use crate::{layout, motion};
 
 /// A tab of the service screen.
@@ -105,6 +105,7 @@ impl ServiceState {
     fn summary(&self, model: &Model, service: &Service) -> Vec<SummaryLine> {
         let cluster = &model.clusters[self.cluster];
         let mut lines = service_facts::beside_diagnosis(cluster, service, &self.group, model);
+        lines.extend(usage::lines(model, &cluster.world, service));
         lines.splice(1..1, diagnosis::lines(cluster, service, model.now, |next| remedy::describe(model, self, next)));
         lines
     }

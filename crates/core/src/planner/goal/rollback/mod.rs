@@ -331,7 +331,7 @@ fn check_image(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service, way
         found.extend(check::signatures::check(&case));
     } else {
         if unknown {
-            let message = format!("{} is not known to have run here", image.short(false));
+            let message = format!("{} is not known to have run well here", image.short(false));
             let hint = |name: &str| {
                 "choose an image that ran ("
                     + Control::Candidates.or("--to")

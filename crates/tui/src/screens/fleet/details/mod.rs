@@ -32,7 +32,7 @@ use crate::widgets::line_builder::{draw, draw_lines};
 use crate::widgets::pane::padded;
 use crate::widgets::tasks::{add_error, add_task, add_tasks};
 use crate::widgets::timeline_table::add_entries;
-use crate::widgets::{node_summary, service_facts};
+use crate::widgets::{node_summary, service_facts, usage};
 use crate::wrap::width;
 
 /// The time after the start within which the first lists arrive.
@@ -77,7 +77,17 @@ pub(crate) fn view(frame: &mut Frame<'_>, area: Rect, model: &Model, fleet: &Fle
         return;
     }
     let mut page = DetailLines::new(model.theme(), usize::from(inner.width));
-    let rows = usize::from(inner.height);
+    // Usage keeps its place at the bottom, so that a new reading moves nothing else.
+    let mut gauges = DetailLines::new(model.theme(), usize::from(inner.width));
+    let selected =
+        fleet.row().and_then(FleetRow::service).and_then(|row| model.world().services.get(row.service.as_ref()?));
+    if let (Some(service), FocusedPane::Services) = (selected, fleet.pane) {
+        for line in usage::lines(model, model.world(), service) {
+            gauges.fact(line.label, &line.parts);
+        }
+    }
+    let rows = usize::from(inner.height).saturating_sub(gauges.lines.len());
+    draw_lines(frame, inner, rows, &gauges.lines);
     add_selected(&mut page, model, fleet, rows);
     let hidden = page.lines.len().saturating_sub(rows);
     let shown = if hidden > 0 { rows.saturating_sub(1) } else { rows };

@@ -71,7 +71,11 @@ pub(crate) fn row(view: &FleetRowsInput<'_>, group: &GroupKey, pins: Option<&Pin
     {
         row.state_label = concern.kind.label();
         row.state_role = StyleRole::Waiting;
-        row.wrong = Some(Symptom { text: concern.text, waits: true, ..Symptom::default() });
+        // The state says already that these are errors.
+        let error =
+            view.world.recurring_error(&service.id).filter(|_| concern.kind == concerns::ConcernKind::LogsErrors);
+        let brief = error.map(|error| clean(&error.words.text)).unwrap_or_default();
+        row.wrong = Some(Symptom { text: concern.text, brief, ..Symptom::default() });
     }
     if let Some(running) = view.world.image_before_stall(service)
         && !row.waits_for_operator()
