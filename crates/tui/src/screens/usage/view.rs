@@ -45,14 +45,14 @@ pub(super) fn view(frame: &mut Frame<'_>, area: Rect, model: &Model, screen: &Us
         let note = (if node.usage.is_some() { StyleRole::Failing } else { StyleRole::Dim }, node.note());
         vec![(StyleRole::Text, node.hostname.clone()), cpu, memory, disk, note]
     });
-    table(frame, nodes, model, ["NODE", "CPU", "MEMORY", "DISK"], rows);
+    table(frame, nodes, model, ["NODE", "CPU", "MEMORY", "DISK"], 4, rows);
 
     let rows = screen.list.services.iter().skip(screen.scroll.top).take(screen.page(model)).map(|row| {
         let [cpu, memory] = cells(row.usage.map(|usage| row.gauges(usage)));
         let why = row.tasks.iter().find_map(|task| task.not_measured.clone()).unwrap_or_default();
         vec![(StyleRole::Text, row.name.clone()), cpu, memory, (StyleRole::Dim, row.measured()), (StyleRole::Dim, why)]
     });
-    table(frame, services, model, ["SERVICE", "CPUS", "MEMORY", "MEASURED"], rows);
+    table(frame, services, model, ["SERVICE", "CPUS", "MEMORY", "MEASURED"], 3, rows);
     if !screen.list.services.is_empty() {
         select(frame, service_rows(model, screen), screen.scroll.at.saturating_sub(screen.scroll.top), model, true);
     }
@@ -78,21 +78,27 @@ fn cells<const N: usize>(gauges: Option<[Gauge; N]>) -> [(StyleRole, String); N]
     }
 }
 
-/// Draws rows of a name, three figures and a note. The note gives way first, and then the name.
+/// Draws rows of a name, three figures and a note. The name gives way only to the first `needed` columns.
 fn table(
     frame: &mut Frame<'_>,
     area: Rect,
     model: &Model,
     headings: [&str; 4],
+    needed: usize,
     rows: impl Iterator<Item = StyledText>,
 ) {
     let area = area.inner(Margin::new(2, 0));
     let headings = headings.map(|heading| (StyleRole::TableHeader, heading.to_owned())).to_vec();
     let rows: Vec<StyledText> = std::iter::once(headings).chain(rows).collect();
     let mut widths: Vec<usize> = (0..4).map(|at| rows.iter().map(|row| width(&row[at].1)).max().unwrap_or(0)).collect();
-    let free = usize::from(area.width).saturating_sub(widths[1..].iter().sum::<usize>() + 4 * GAP);
-    widths[0] = widths[0].min(free.max(NAME));
-    widths.push(free.saturating_sub(widths[0]));
+    let left_by =
+        |widths: &[usize]| usize::from(area.width).saturating_sub(widths.iter().map(|cells| cells + GAP).sum());
+    widths[0] = widths[0].min(left_by(&widths[1..needed]).max(NAME));
+    if left_by(&widths[..3]) < widths[3] {
+        widths.truncate(needed);
+    } else if left_by(&widths) > 0 {
+        widths.push(left_by(&widths));
+    }
 
     let rows = rows.iter().map(|row| {
         Row::new(row.iter().zip(&widths).enumerate().map(|(at, ((role, text), cells))| {
