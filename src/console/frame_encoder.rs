@@ -180,6 +180,14 @@ impl FrameEncoder {
                 styles.push(run.style);
             }
         }
+        // Styles that share a colour follow one another, so that it is set once.
+        let met = styles.clone();
+        styles.sort_by_cached_key(|style| {
+            (
+                met.iter().position(|other| other.ground == style.ground),
+                met.iter().position(|other| other.text == style.text),
+            )
+        });
         let draws = |style: &CellStyle, run: &CellRun| {
             *style == run.style
                 || (run.is_blank && style.ground == run.style.ground && !style.modifiers.intersects(ON_BLANKS))
