@@ -7,7 +7,7 @@ use pinnace_engine::docker::{Docker, Endpoint, EngineAddress};
 use pinnace_engine::logs::{LogRequest, read_logs};
 use serde_json::json;
 
-use crate::lab::{Group, SpareLab, name, part, wait_for};
+use crate::lab::{Group, SpareLab, agreed_leader, name, part, restart_engines, wait_for};
 
 #[test]
 #[ignore = "needs the spare lab"]
@@ -93,6 +93,9 @@ fn a_followed_log_has_every_line_of_a_node_that_was_cut_off() {
         .map(|line| line.text.as_str().parse().unwrap())
         .collect();
     assert!(numbers.len() > 12 && numbers.windows(2).all(|pair| pair[0] + 1 == pair[1]), "{numbers:?}");
+    agreed_leader(lab);
+    drop(group);
+    restart_engines(&spare);
 }
 
 #[test]

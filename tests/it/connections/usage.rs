@@ -5,7 +5,7 @@ use std::process::Command;
 use pinnace_core::text::size;
 use serde_json::{Value, json};
 
-use crate::lab::{Group, Lab, Program, SpareLab, part, wait_for};
+use crate::lab::{Group, Lab, Program, SpareLab, agreed_leader, part, restart_engines, wait_for};
 
 const READINGS: u32 = 4;
 
@@ -91,12 +91,13 @@ fn each_way_to_measure_agrees_with_docker_stats() {
 fn a_lost_node_and_a_missing_image_are_named_and_leave_no_sampler() {
     let spare = SpareLab::take();
     let lab = &spare.lab;
-    let (_group, program) = steady(lab);
+    let (group, program) = steady(lab);
     let nodes = lab.engine(1).list("nodes", &[("name", "node-3")]);
     let cut = if nodes[0]["ManagerStatus"]["Leader"] == true { 2 } else { 3 };
     spare.node(cut, "cut");
     let reasons = not_measured(&program);
     spare.node(cut, "heal");
+    agreed_leader(lab);
     assert_eq!(reasons.iter().map(Value::is_string).collect::<Vec<_>>(), [false, cut == 2, cut == 3], "{reasons:?}");
 
     program.configure("config.toml", &format!("probe_image = '{}/usage/missing:1'\n", lab.registry));
@@ -104,6 +105,8 @@ fn a_lost_node_and_a_missing_image_are_named_and_leave_no_sampler() {
     assert!(reasons[0].as_str().unwrap().contains("set `probe_image`"), "{reasons:?}");
     program.run(&["journal", "check"]).exit(0);
     wait_for("the end of the samplers", 60, || (sampler_containers(lab) == 0).then_some(()));
+    drop(group);
+    restart_engines(&spare);
 }
 
 #[test]

@@ -48,13 +48,17 @@ impl<'a> SecondTerm<'a> {
 
 impl Drop for SecondTerm<'_> {
     fn drop(&mut self) {
-        for action in ["heal", "stop", "start"] {
-            std::thread::scope(|scope| {
-                for node in 1..=3 {
-                    let spare = self.0;
-                    scope.spawn(move || spare.node(node, action));
-                }
-            });
-        }
+        restart_engines(self.0);
+    }
+}
+
+/// Ends what a cut has left behind: a manager that comes back calls an election, some seconds later.
+pub fn restart_engines(spare: &SpareLab) {
+    for action in ["heal", "stop", "start"] {
+        std::thread::scope(|scope| {
+            for node in 1..=3 {
+                scope.spawn(move || spare.node(node, action));
+            }
+        });
     }
 }

@@ -15,7 +15,7 @@ use std::time::{Duration, Instant};
 
 use serde_json::{Value, json};
 
-pub use elections::{SecondTerm, agreed_leader};
+pub use elections::{SecondTerm, agreed_leader, restart_engines};
 pub use engine::{Engine, raw_spec};
 pub use group::{Group, for_any_docker, instance, part};
 pub use program::{Program, Running, Said};
