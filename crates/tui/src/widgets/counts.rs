@@ -80,7 +80,8 @@ pub(crate) fn counts(model: &Model, cluster: ClusterId, short: bool) -> ClusterC
             parts.push(format!("{count} {word}"));
         }
     };
-    note(model.clusters[cluster].ailing.len(), "with problems");
+    let ailing = model.clusters[cluster].ailing.len();
+    note(ailing, "with problems");
     note(of(HealthState::Held), "held");
     note(of(HealthState::Updating), "updating");
     note(of(HealthState::Starting), "starting");
@@ -105,6 +106,10 @@ pub(crate) fn counts(model: &Model, cluster: ClusterId, short: bool) -> ClusterC
                 _ => format!("{healthy} · {stopped} stopped"),
             };
             ClusterCounts::new(text, StyleRole::Text)
+        }
+        (false, false) if ailing > 0 => {
+            let brief = std::mem::replace(&mut parts[0], format!("{ailing} of {all}{services} with problems"));
+            ClusterCounts { parts, brief, role: StyleRole::Waiting }
         }
         (false, false) => {
             let text = format!("{} of {all} {}", parts.join(" · "), plural(all, "service"));

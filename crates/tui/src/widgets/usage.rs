@@ -4,7 +4,6 @@ use std::time::Duration;
 
 use pinnace_core::swarm::Service;
 use pinnace_core::swarm::usage::{Gauge, TaskUsage};
-use pinnace_core::text::name_list::counted;
 use pinnace_core::text::sanitize::clean;
 use pinnace_core::world::World;
 use ratatui::buffer::{Buffer, Cell};
@@ -39,18 +38,12 @@ pub(crate) fn lines(model: &Model, world: &World, service: &Service) -> Vec<Summ
     lines.extend(cpu.map(|parts| SummaryLine { label: "CPUs", parts }));
     lines.extend(memory.map(|parts| SummaryLine { label: "memory", parts }));
 
-    let mut notes = Vec::new();
-    notes.extend(times.into_iter().min().filter(|at| model.now.since(*at) >= OLD).map(|at| ago_in_words(model, at)));
-    let unmeasured: Vec<_> = world.running_tasks(&service.id).filter(|task| world.task_usage(task).is_none()).collect();
-    if let Some(task) = unmeasured.first() {
-        let some = if series.is_empty() { String::new() } else { format!("{} ", counted(unmeasured.len(), "task")) };
-        notes.push(clean(&format!(
-            "{some}not measured: {}",
-            world.why_unmeasured(task, model.config.settings.node_host.is_some())
-        )));
-    }
-    if !notes.is_empty() {
-        lines.insert(0, SummaryLine { label: "usage", parts: vec![(StyleRole::Dim, notes.join("; "))] });
+    let note = |label, text: &str| SummaryLine { label, parts: vec![(StyleRole::Dim, clean(text))] };
+    let old = times.into_iter().min().filter(|at| model.now.since(*at) >= OLD);
+    lines.extend(old.map(|at| note("measured", &ago_in_words(model, at))));
+    if let Some(task) = world.running_tasks(&service.id).find(|task| world.task_usage(task).is_none()) {
+        let why = world.why_unmeasured(task, model.config.settings.node_host.is_some());
+        lines.push(note(if series.is_empty() { "usage" } else { "some tasks" }, &format!("not measured: {why}")));
     }
     lines
 }

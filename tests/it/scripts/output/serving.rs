@@ -82,7 +82,7 @@ async fn a_database_that_left_its_data() {
         )
         .await;
     terminal.run("status postgres", 0).await;
-    terminal.run("pins commerce-prod --permanent", 0).await;
+    terminal.pipe("pins commerce-prod --permanent", 0).await;
     insta::assert_snapshot!(terminal.shown);
 }
 

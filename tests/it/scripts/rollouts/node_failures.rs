@@ -206,7 +206,7 @@ async fn a_start_that_the_node_breaks_off_is_no_failure_of_the_image() {
         let told = apply(&operator, &["a"], &["--settle", "1"]).await.json();
         assert_eq!(told["outcome"], outcome, "{told:#}");
         let note = told["notes"].to_string();
-        assert!(note.contains("aborted the start of a task") && note.contains("continued it"), "{told:#}");
+        assert!(note.contains("aborted the start of a task") && note.contains("continued the rollout"), "{told:#}");
         if each_time {
             let why = why(&told);
             assert!(why.contains("paused the rollout 4 times") && why.contains("apply it again"), "{why}");

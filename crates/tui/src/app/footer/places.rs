@@ -30,7 +30,7 @@ pub(super) const OF_ALL_ROWS: [Action; 8] = [
 ];
 
 /// The keys that depend on the row, beside them.
-const OF_THE_ROW: [Action; 17] = [
+const OF_THE_ROW: [Action; 16] = [
     Action::Redeploy,
     Action::Shell,
     Action::Variables,
@@ -44,7 +44,6 @@ const OF_THE_ROW: [Action; 17] = [
     Action::AcceptDrift,
     Action::Login,
     Action::Outdated,
-    Action::Usage,
     Action::ScaleUp,
     Action::ClearFilter,
     Action::FlatList,
