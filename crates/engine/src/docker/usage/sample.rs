@@ -10,13 +10,13 @@ use super::Counters;
 /// The counters of a node at one time.
 #[derive(Clone, Debug)]
 pub struct Sample {
-    uptime: Duration,
     /// In ticks since the machine started.
     cpu: Share,
     memory: Share,
     disk: Share,
     inodes: Share,
-    containers: BTreeMap<String, Counters>,
+    /// Each with the uptime at which it was read: a busy node takes a while to get through them.
+    containers: BTreeMap<String, (Counters, Duration)>,
 }
 
 #[derive(Default)]
@@ -62,14 +62,17 @@ impl Sample {
         let available = node.number("MemAvailable")?.checked_mul(1024)?;
         let [block, blocks, free, usable, inodes, free_inodes] = node.numbers("disk")?;
         let stored = blocks.checked_sub(free)?.checked_mul(block)?;
+        let timed = |fields: &Fields<'_>| {
+            let hundredths = fields.number("uptime").or(node.number("uptime"))?;
+            Some((fields.counters()?, Duration::from_millis(hundredths.checked_mul(10)?)))
+        };
         Some(Self {
-            uptime: Duration::from_millis(node.number("uptime")?.checked_mul(10)?),
             cpu: Share { used: all_ticks - idle - waiting, total: all_ticks },
             memory: Share { used: memory.saturating_sub(available), total: memory },
             // As in `df`, the blocks that only root may use do not count.
             disk: Share { used: stored, total: stored.checked_add(usable.checked_mul(block)?)? },
             inodes: Share { used: inodes.saturating_sub(free_inodes), total: inodes },
-            containers: scopes.iter().filter_map(|(id, fields)| Some(((*id).to_owned(), fields.counters()?))).collect(),
+            containers: scopes.iter().filter_map(|(id, fields)| Some(((*id).to_owned(), timed(fields)?))).collect(),
         })
     }
 
@@ -85,11 +88,10 @@ impl Sample {
             disk_bytes: self.disk,
             inodes: self.inodes,
         };
-        let time = self.uptime.saturating_sub(earlier.uptime);
-        let tasks = self
-            .containers
-            .iter()
-            .filter_map(|(id, counters)| Some((id.clone(), counters.usage_since(*earlier.containers.get(id)?, time)?)));
+        let tasks = self.containers.iter().filter_map(|(id, (counters, until))| {
+            let (before, from) = *earlier.containers.get(id)?;
+            Some((id.clone(), counters.usage_since(before, until.saturating_sub(from))?))
+        });
         (node, tasks.collect())
     }
 }
@@ -121,6 +123,13 @@ mod tests {
             assert_eq!((node.cpu_percent, node.memory_bytes.percent(), node.inodes.percent()), (25, 25, 20));
             assert_eq!(node.disk_bytes, Share { used: 900, total: 950 });
         }
+    }
+
+    #[test]
+    fn a_container_that_is_read_late_has_its_own_time() {
+        let first = Sample::read(&line(1, "a/uptime=200 a/usage_usec=0 a/memory.current=9")).unwrap();
+        let second = Sample::read(&line(3, "a/uptime=300 a/usage_usec=250000 a/memory.current=9")).unwrap();
+        assert_eq!(second.usage_since(&first).1[0].1.nano_cpus, 250_000_000);
     }
 
     #[test]

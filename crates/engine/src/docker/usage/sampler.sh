@@ -10,19 +10,25 @@ while [ "$(booted)" -lt "$end" ] && [ "$(date +%s)" -lt "$2" ]; do
     # shellcheck disable=SC2086
     folders=$(find $roots -maxdepth 6 -type d \( -name "$id" -o -name "docker-$id.scope" \) -prune 2>/dev/null)
     echo "$folders" | awk -v disk="$(stat -f -c %S,%b,%f,%a,%c,%d /)" '
+        function stamp(scope,    line) {
+            getline line <"/proc/uptime"
+            close("/proc/uptime")
+            gsub(/ .*|\./, "", line)
+            printf " %s/uptime=%s", scope, line
+        }
         function show(scope, folder, file, wanted,    path, line, word, count) {
             path = folder "/" file
             while ((getline line <path) > 0) {
                 count = split(line, word, /:? +/)
+                if (file == "cpuacct.usage" || word[1] == "usage_usec") stamp(scope)
                 if (count == 1) printf " %s/%s=%s", scope, file, line
                 else if (word[1] ~ wanted) printf " %s/%s=%s", scope, word[1], word[2]
             }
             close(path)
         }
         BEGIN {
-            getline <"/proc/uptime"
-            sub(/\./, "", $1)
-            printf "sample node/uptime=%s node/disk=%s", $1, disk
+            printf "sample node/disk=%s", disk
+            stamp("node")
             getline <"/proc/stat"
             printf " node/cpu=%s,%s,%s,%s,%s,%s,%s,%s", $2, $3, $4, $5, $6, $7, $8, $9
             show("node", "/proc", "meminfo", "^Mem(Total|Available)$")
