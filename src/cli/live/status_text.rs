@@ -5,10 +5,11 @@ use std::collections::BTreeSet;
 use pinnace_core::diagnosis::SuspectKind;
 use pinnace_core::diagnosis::cause::blame;
 use pinnace_core::diagnosis::circumstances::Circumstances;
+use pinnace_core::diagnosis::concerns::despite_running;
 use pinnace_core::diagnosis::running_logs::describe_unread;
 use pinnace_core::image::registry::Facts;
 use pinnace_core::journal::ReleaseLoss;
-use pinnace_core::swarm::{GroupKey, HealthState, Naming, PublishedPort, Service, Task};
+use pinnace_core::swarm::{GroupKey, Naming, PublishedPort, Service, Task};
 use pinnace_core::text::grouped_as_met;
 use pinnace_core::text::name_list::counted;
 use pinnace_core::text::sanitize::quoted;
@@ -56,7 +57,7 @@ pub(super) fn print(
     document.gap();
     let troubled =
         rows.iter().filter(|(service, row)| world.state(&service.id).is_trouble() || row.returned.is_some()).count();
-    let ailing = rows.iter().filter(|(service, row)| is_ailing(world, service, row)).count();
+    let ailing = rows.iter().filter(|(service, _)| despite_running(world, service).is_some()).count();
     document.paragraph("", service_verdict(troubled, ailing, rows.len()) + " " + node_verdict(&status.nodes));
     if let Some(unread) = describe_unread(&status.unread_logs) {
         document.paragraph("", Tone::Quiet.of(statement(&unread)));
@@ -65,7 +66,8 @@ pub(super) fn print(
         document.paragraph(Tone::Warning.of("! "), missing);
     }
     for (service, row) in &rows {
-        if is_ailing(world, service, row) {
+        let has_diagnosis = row.diagnosis.as_ref().is_some_and(|found| found.is_wrong);
+        if !has_diagnosis && despite_running(world, service).is_some() {
             document.gap();
             for concern in &row.concerns {
                 document.paragraph("", Tone::Warning.of(&row.name) + " " + &concern.text);
@@ -98,16 +100,19 @@ fn services(session: &Session, world: &World, rows: &[(&Service, &StatusService)
     // The rows come worst first, and so do their groups.
     let by_group = rows.iter().map(|(service, row)| ((naming == Naming::Short).then_some(&row.group), (service, row)));
     for (service, row) in grouped_as_met(by_group).into_iter().flat_map(|(_, rows)| rows) {
-        let (sign, tone) =
-            if is_ailing(world, service, row) { ("! ", Tone::Warning) } else { look(world.state(&service.id)) };
+        let concern = despite_running(world, service);
+        let (sign, tone) = if concern.is_some() { ("! ", Tone::Warning) } else { look(world.state(&service.id)) };
         // A pipe keeps the state that the exit code follows.
-        let concern = row.concerns.first().filter(|_| naming == Naming::Short && is_ailing(world, service, row));
+        let state = match concern {
+            Some(concern) if naming == Naming::Short => concern.kind.label(),
+            _ => &row.state,
+        };
         let stalled = world.image_before_stall(service);
         let name = list.name_cell(service, tone.of(sign));
         let tasks = format!("{}/{}", row.running, row.desired);
         list.table.row([
             name,
-            tone.of(concern.map_or(row.state.as_str(), |concern| concern.kind.label())),
+            tone.of(state),
             tasks.into(),
             session.out.image(stalled.unwrap_or(&row.image)).into(),
             ports(service, world.tasks(&service.id), naming == Naming::Short && !session.is_verbose).into(),
@@ -173,12 +178,6 @@ fn nodes(nodes: &[StatusNode], lists_all: bool) -> Table {
         ]);
     }
     table
-}
-
-/// Returns whether concerns are all that is wrong with a service.
-fn is_ailing(world: &World, service: &Service, row: &StatusService) -> bool {
-    let is_root = row.diagnosis.as_ref().is_some_and(|found| found.is_wrong);
-    !row.concerns.is_empty() && world.state(&service.id) == HealthState::Ok && !is_root
 }
 
 fn service_verdict(troubled: usize, ailing: usize, all: usize) -> Text {

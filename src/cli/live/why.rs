@@ -14,7 +14,7 @@ use pinnace_core::report::usage::{UsageList, UsageOrder};
 use pinnace_core::swarm::databases::Effort;
 use pinnace_core::swarm::id::NodeId;
 use pinnace_core::swarm::usage::UsageQuery;
-use pinnace_core::swarm::{GroupKey, HealthState, Node, NodeState, Service};
+use pinnace_core::swarm::{GroupKey, Node, NodeState, Service};
 use pinnace_core::text::name_list::{join_names, plural};
 use pinnace_core::text::sentence::statement;
 use pinnace_core::time::Time;
@@ -164,9 +164,9 @@ fn add_node_usage(document: &mut Document, world: &World, only: Option<&Node>) {
 
 fn headline(document: &mut Document, world: &World, service: &Service, diagnosis: Option<&Diagnosis>) {
     let Some(health) = world.health(&service.id) else { return };
-    let state = match health.state {
-        HealthState::Ok if !concerns::of(world, service).is_empty() => Tone::Warning.of("running with problems"),
-        state => diagnoses::look(state).1.of(state.label()),
+    let state = match concerns::despite_running(world, service) {
+        Some(_) => Tone::Warning.of("running with problems"),
+        None => diagnoses::look(health.state).1.of(health.state.label()),
     };
     let tasks = format!(", {}/{} tasks run", health.running, health.desired);
     document.paragraph("", Tone::Strong.of(&service.name) + ": " + state + tasks);

@@ -9,9 +9,9 @@ use super::model::{NextStep, Remedy};
 use super::next_step::{free_space, remedy, step};
 use crate::image::registry::FactQuery;
 use crate::swarm::postmortem::{RecurringError, Topic};
-use crate::swarm::{Database, Service};
+use crate::swarm::{Database, HealthState, Service};
 use crate::text::{clean, join_names};
-use crate::time::span;
+use crate::time::{Time, span};
 use crate::world::World;
 use crate::world::exposure::{Exposure, Move};
 
@@ -64,6 +64,14 @@ pub fn of(world: &World, service: &Service) -> Vec<Concern> {
     }
     all.extend(errors(world, service));
     all
+}
+
+/// Returns the first concern about a service that would count as well without it. Such a service runs with problems.
+pub fn despite_running(world: &World, service: &Service) -> Option<Concern> {
+    if world.state(&service.id) != HealthState::Ok {
+        return None;
+    }
+    of(world, service).into_iter().next()
 }
 
 /// Returns the queries for the earlier tasks of databases that may have left their data.
@@ -153,14 +161,38 @@ fn errors(world: &World, service: &Service) -> Option<Concern> {
 }
 
 pub(super) fn describe_recurring(world: &World, service: &Service, error: &RecurringError) -> String {
+    let read = world.running_log(&service.id).map_or(error.last, |(_, read)| read);
+    format!("{} ({})", error.words.text, describe_rate(error, read))
+}
+
+/// `read` is when the log was read.
+fn describe_rate(error: &RecurringError, read: Time) -> String {
     let rate = match error.interval() {
         interval if interval < Duration::from_secs(1) => {
             format!("{} times in {}", error.count, span(error.last.since(error.first)))
         }
         interval => format!("about every {}", span(interval)),
     };
-    let quiet = world.running_log(&service.id).map(|(_, read)| read.since(error.last)).unwrap_or_default();
+    let quiet = read.since(error.last);
     let is_overdue = quiet > 3 * error.interval().max(Duration::from_secs(1));
-    let pause = if is_overdue { format!(", then none for {}", span(quiet)) } else { String::new() };
-    format!("{} ({rate}{pause})", error.words.text)
+    if is_overdue { format!("{rate}, then none for {}", span(quiet)) } else { rate }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::swarm::postmortem::LastWords;
+
+    #[test]
+    fn an_error_that_is_overdue_says_so() {
+        for (count, quiet, text) in [
+            (11, 6, "about every 2 s"),
+            (11, 7, "about every 2 s, then none for 7 s"),
+            (100, 2, "100 times in 20 s"),
+            (100, 40, "100 times in 20 s, then none for 40 s"),
+        ] {
+            let error = RecurringError { words: LastWords::default(), count, first: Time(0), last: Time(20_000) };
+            assert_eq!(describe_rate(&error, error.last.after(Duration::from_secs(quiet))), text);
+        }
+    }
 }

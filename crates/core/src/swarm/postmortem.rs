@@ -75,7 +75,7 @@ impl NewError {
 }
 
 /// The excerpt of a log, masked, and what it is about.
-#[derive(Clone, PartialEq, Eq, derive_more::Debug)]
+#[derive(Clone, Default, PartialEq, Eq, derive_more::Debug)]
 #[debug("..")]
 pub struct LastWords {
     /// The line that says most.

@@ -7,9 +7,9 @@ use pinnace_core::diagnosis::cause::causes;
 use pinnace_core::diagnosis::concerns;
 use pinnace_core::finding::Severity;
 use pinnace_core::image::registry::{FactQuery, FactUpdate, LookupError};
+use pinnace_core::swarm::GroupKey;
 use pinnace_core::swarm::databases::patroni::Source;
 use pinnace_core::swarm::databases::{DatabaseQuery, Effort};
-use pinnace_core::swarm::{GroupKey, HealthState};
 use pinnace_core::world::Observation;
 
 use crate::app::State;
@@ -37,8 +37,7 @@ pub(super) fn see(state: &mut State, cluster: ClusterId, seen: Vec<Observation>)
     let world = &one.world;
     let known = one.ailing.iter().filter_map(|id| world.services.get(id));
     let candidates = known.chain(touched.iter().flat_map(|group| world.members(group)));
-    let ailing = candidates
-        .filter(|service| world.state(&service.id) == HealthState::Ok && !concerns::of(world, service).is_empty());
+    let ailing = candidates.filter(|service| concerns::despite_running(world, service).is_some());
     one.ailing = ailing.map(|service| service.id.clone()).collect();
     one.returned.update(&one.world, &touched, is_only_services);
     state.model.clusters.share_guards(cluster, &state.model.config.settings);

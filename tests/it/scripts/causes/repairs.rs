@@ -61,3 +61,16 @@ async fn tasks_that_a_rollback_kept_put_no_blame_on_a_node() {
     let found = diagnosis(&incident.swarm.at("node-1"), "blog_site").await;
     assert_eq!(first_suspect(&found), ["unknown", ""], "{found}");
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_revision_that_had_recovered_is_not_blamed_once_it_is_replaced() {
+    let mut incident = Incident::of(SHOP);
+    incident.scale(REDIS, 0);
+    pass(20).await;
+    incident.scale(REDIS, 1);
+    pass(240).await;
+    incident.deploy(API, GOOD);
+    pass(20).await;
+    let found = diagnosis_in(&incident.swarm.at("node-1").run(&["why", API, "--json"]).await, API);
+    assert!(found["suspects"].as_array().unwrap().iter().all(|suspect| suspect["kind"] != "deploy"), "{found}");
+}

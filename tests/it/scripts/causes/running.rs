@@ -88,3 +88,29 @@ async fn a_folded_stack_shows_its_errors_and_the_next_trouble_key_leads_there() 
     desk.press("end n");
     assert!(desk.lines().iter().any(|line| line.contains('▌') && line.contains("z3")), "{}", desk.text());
 }
+
+#[tokio::test(start_paused = true)]
+async fn errors_about_a_server_that_is_down_lead_to_its_cause() {
+    let mut incident = logging("Error: connect ECONNREFUSED redis:6379").await;
+    incident.deploy(REDIS, CRASHING);
+    pass(20).await;
+    let operator = incident.swarm.at("node-1");
+    let view = operator.run(&["why", "shop_docs", "--json"]).await.exit(0).json();
+    assert_eq!(view["services"][0]["next"]["command"], "pinnace why shop_redis --context given");
+    assert_eq!(first_suspect(&diagnosis(&operator, REDIS).await), ["deploy", REDIS]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_new_service_in_the_stack_is_a_recent_change() {
+    let incident = logging("ERROR too many connections").await;
+    let (_, image) = incident.swarm.image("app:1.0.0");
+    let spec = json!({
+        "Name": "shop_export",
+        "Labels": { "com.docker.stack.namespace": "shop" },
+        "TaskTemplate": { "ContainerSpec": { "Image": image } },
+    });
+    incident.swarm.sim.with(|world| world.create_service(&spec, None)).unwrap();
+    pass(60).await;
+    let said = incident.swarm.at("node-1").run(&["why", "shop_docs"]).await;
+    assert!(said.has("shop_export was created") && !said.has("shop_api was created"));
+}

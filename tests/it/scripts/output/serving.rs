@@ -119,6 +119,36 @@ async fn a_stalled_update_is_rolled_back() {
     insta::assert_snapshot!(terminal.shown);
 }
 
+/// The scheduler's only node has no room for a second task. The last of these builds is deployed start-first.
+async fn stalled_single(builds: &[u32]) -> Terminal {
+    let terminal = Terminal::calm();
+    let placement = json!({ "Constraints": ["node.hostname==prod-swarm-worker-01"], "MaxReplicas": 1 });
+    edit(&terminal, "scheduler", json!({ "TaskTemplate": { "Placement": placement, "ForceUpdate": 1 } })).await;
+    for (at, build) in builds.iter().enumerate() {
+        let order = if at + 1 == builds.len() { "start-first" } else { "stop-first" };
+        let task = json!({ "ContainerSpec": { "Image": backend(*build) } });
+        edit(&terminal, "scheduler", json!({ "UpdateConfig": { "Order": order }, "TaskTemplate": task })).await;
+    }
+    terminal
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_stalled_update_of_one_replica_is_rolled_back() {
+    let mut terminal = stalled_single(&[4]).await;
+    terminal.run("rollback scheduler", 0).await;
+    terminal.run("status scheduler", 0).await;
+    insta::assert_snapshot!(terminal.shown);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_rollback_without_room_asks_before_it_stops_the_only_task() {
+    let mut terminal = stalled_single(&[4, 5]).await;
+    let rollback = format!("rollback scheduler --to {}", short_commit(3));
+    terminal.run(&rollback, 3).await;
+    terminal.run(&format!("{rollback} --stop-first --ack"), 0).await;
+    insta::assert_snapshot!(terminal.shown);
+}
+
 #[tokio::test(start_paused = true)]
 async fn a_second_manager() {
     let mut terminal = Terminal::calm();

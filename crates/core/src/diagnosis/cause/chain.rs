@@ -118,7 +118,10 @@ fn own_suspects<'a>(trouble: &Trouble<'a>) -> Vec<Suspect<'a>> {
     }
     let mut found = prepare::placement(trouble).suspects();
     found.extend(prepare::failure(trouble).and_then(|facts| facts.suspect()));
-    let memory = found.iter().find(|suspect| matches!(suspect.cause, Cause::Memory)).and_then(|suspect| suspect.link);
+    let memory = found
+        .iter()
+        .find(|suspect| matches!(suspect.cause, Cause::Memory | Cause::ProgramMemory))
+        .and_then(|suspect| suspect.link);
     found.extend(prepare::deploy(trouble, memory).and_then(|facts| facts.suspect()));
     found
 }

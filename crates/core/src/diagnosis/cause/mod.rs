@@ -64,7 +64,10 @@ pub fn diagnose(world: &World, facts: &Facts, service: &Service) -> Option<Diagn
     }
     // What a deploy took away, its rollback brings back.
     let is_by_deploy = chain::blames_deploy(&suspects)
-        && matches!(suspects[0].cause, Cause::Memory | Cause::BindSource(_) | Cause::Image | Cause::Port)
+        && matches!(
+            suspects[0].cause,
+            Cause::Memory | Cause::ProgramMemory | Cause::BindSource(_) | Cause::Image | Cause::Port
+        )
         && worded[0].suspect.kind != SuspectKind::Login;
     if is_wrong || trouble.health.state == HealthState::Updating {
         let mended = worded.iter().find(|one| !is_by_deploy || one.suspect.kind == SuspectKind::Deploy);

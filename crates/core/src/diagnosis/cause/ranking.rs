@@ -43,9 +43,7 @@ pub fn is_suspect_node(world: &World, node: &NodeId) -> bool {
 pub fn outgrows_memory_limit(world: &World, service: &Service) -> bool {
     service.memory_limit.is_some()
         && Trouble::of(world, service).is_some_and(|trouble| {
-            !trouble.is_replaced
-                && !trouble.has_hit_own_limit()
-                && rank(&trouble).iter().any(|one| matches!(one.cause, Cause::Memory))
+            !trouble.is_replaced && rank(&trouble).iter().any(|one| matches!(one.cause, Cause::Memory))
         })
 }
 

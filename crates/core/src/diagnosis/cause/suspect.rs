@@ -125,6 +125,8 @@ pub(super) enum Cause<'a> {
     /// A new task had to leave this node, for which the engine paused the rollout.
     PausedBy(&'a Node),
     Memory,
+    /// The program gave up at a limit of its own, such as the size of its heap.
+    ProgramMemory,
     Disk,
     BindSource(&'a str),
     Volume(&'a StaleVolume),

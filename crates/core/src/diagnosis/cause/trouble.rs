@@ -86,13 +86,6 @@ impl<'a> Trouble<'a> {
         })
     }
 
-    /// Returns whether the program itself gave up for lack of memory. The kernel's kill would leave it no time to say so.
-    pub(super) fn has_hit_own_limit(&self) -> bool {
-        self.topic() == Topic::Memory
-            && self.failures.first().is_some_and(|task| task.exit_code.is_some_and(|code| code != 137))
-            && self.postmortem().is_none_or(|found| found.was_out_of_memory != Some(true))
-    }
-
     /// Returns whether its cause is a thing of the past. That of an undone update would strike again.
     pub(crate) fn is_over(&self) -> bool {
         self.health.state == HealthState::Ok && !self.is_taken_back

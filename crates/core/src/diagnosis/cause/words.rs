@@ -134,6 +134,7 @@ impl Trouble<'_> {
                 Worded::new(SuspectKind::Node, host, format!("{host} is {}", node.standing()), next).certain(true)
             }
             Cause::Memory => self.lack_of_memory(is_certain, &on),
+            Cause::ProgramMemory => self.full_heap(),
             Cause::Disk => {
                 let next = free_space(&on);
                 Worded::new(SuspectKind::Disk, &on, format!("a disk of {on} {is} full"), next).certain(is_certain)
@@ -214,15 +215,15 @@ impl Trouble<'_> {
         format!("{} before the {failure}", if time.as_secs() == 0 { "just".to_owned() } else { span(time) })
     }
 
+    fn full_heap(&self) -> Worded {
+        let outer = self.service.memory_limit.map(|limit| format!(", within the service's {}", memory(limit)));
+        let next = advice(format!("raise the program's own limit, such as its heap size{}", outer.unwrap_or_default()));
+        Worded::new(SuspectKind::Memory, &self.service.name, "it ran out of memory", next)
+            .because("The program said so, and ended by itself.")
+    }
+
     fn lack_of_memory(&self, is_certain: bool, on: &str) -> Worded {
         let name = &self.service.name;
-        if self.has_hit_own_limit() {
-            let outer = self.service.memory_limit.map(|limit| format!(", within the service's {}", memory(limit)));
-            let next =
-                advice(format!("raise the program's own limit, such as its heap size{}", outer.unwrap_or_default()));
-            return Worded::new(SuspectKind::Memory, name, "it ran out of memory", next)
-                .because("The program said so, and ended by itself.");
-        }
         let (limit, next) = match self.service.memory_limit {
             Some(limit) => {
                 (format!(" (limit {})", memory(limit)), remedy("raise the limit", Remedy::RaiseLimit(name.clone())))

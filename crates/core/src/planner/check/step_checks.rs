@@ -9,7 +9,7 @@ use super::{
 use crate::finding::{Code, Finding, FindingWithoutSubject, Severity};
 use crate::history::{last_deploy_of, redone};
 use crate::image::registry::{FactQuery, Facts};
-use crate::plan::{ImageStep, PaceMeans, PlanKind, Step, StepAction, has_start_first};
+use crate::plan::{ImageStep, PaceMeans, PlanKind, Step, StepAction, UpdateOrderOption, has_start_first};
 use crate::planner::{Draft, Inputs, about};
 use crate::reference::{ImageRef, same};
 use crate::swarm::{GroupKind, HealthState, NodeLoads, STACK_IMAGE, Service};
@@ -108,6 +108,9 @@ fn circumstances(
         // that never found any.
         HealthState::Failing | HealthState::Paused => ReplacementOrder::StopFirst,
         state if state.is_loop() || !restarts => ReplacementOrder::StopFirst,
+        _ if image.pace.is_some() && starts_first && input.options.replacing != UpdateOrderOption::StartFirst => {
+            ReplacementOrder::StartFirstRollback
+        }
         _ if service.policy.start_first && starts_first => ReplacementOrder::StartFirst,
         _ if image.starts_first() => ReplacementOrder::StartFirstChosen,
         _ => ReplacementOrder::StopFirst,

@@ -1,6 +1,7 @@
 //! Whether the plan on the screen can be applied now, and which of its other actions are possible.
 
 use pinnace_core::admission::{Admitted, Freshness, Need, admit};
+use pinnace_core::finding::Code;
 use pinnace_core::plan::{Goal, Plan, PlanKind, StepAction, UpdateOrderOption, forbids_start_first, needs_stop_first};
 use pinnace_core::planner::forbids_canary;
 use pinnace_core::reference::ImageRef;
@@ -194,8 +195,13 @@ fn is_useless(model: &Model, screen: &PlanState, action: Action) -> Option<Strin
 
 /// Returns whether a plan replaces tasks of a service that needs the order stop-first.
 fn offers_stop_first(model: &Model, screen: &PlanState) -> bool {
+    let plan = &screen.shown.plan;
+    let lacks_room = plan.findings.iter().any(|finding| finding.is(Code::NoRoom));
+    if plan.kind == PlanKind::Rollback && (lacks_room || screen.options.replacing == UpdateOrderOption::StopFirst) {
+        return true;
+    }
     let one = &model.clusters[screen.cluster];
-    let steps = screen.shown.plan.image_steps().filter(|placed| placed.step.action != StepAction::None);
+    let steps = plan.image_steps().filter(|placed| placed.step.action != StepAction::None);
     steps.filter_map(|placed| one.world.services.get(&placed.image.service)).any(needs_stop_first)
 }
 

@@ -7,6 +7,9 @@ use crate::swarm::postmortem::{StaleVolume, Topic};
 use crate::swarm::reason::{Reason, missing_bind_source, reports_exit, reports_full_disk, reports_out_of_memory};
 use crate::timeline::limits::SETTLED;
 
+/// The exit code after SIGKILL, with which the kernel enforces a memory limit.
+const KILLED: i64 = 137;
+
 #[derive(Clone, Copy, Default)]
 pub(in crate::diagnosis::cause) struct FailureFacts<'a> {
     /// The engine's error.
@@ -38,6 +41,9 @@ impl<'a> FailureFacts<'a> {
             Reason::PortTaken => (Cause::Port, Link::Proven),
             _ if self.was_out_of_memory == Some(true) => (Cause::Memory, Link::Proven),
             _ if self.topic == Topic::Disk => (Cause::Disk, Link::Named),
+            _ if self.topic == Topic::Memory && self.exit_code.is_some_and(|code| code != KILLED) => {
+                (Cause::ProgramMemory, Link::Named)
+            }
             _ if self.topic == Topic::Memory || reports_out_of_memory(self.error) => (Cause::Memory, Link::Named),
             Reason::Unhealthy => return None,
             _ if self.may_have_hit_its_limit() => (Cause::Memory, Link::Named),
@@ -49,13 +55,28 @@ impl<'a> FailureFacts<'a> {
     fn may_have_hit_its_limit(&self) -> bool {
         // The engine sometimes misses that the kernel killed a container which had only just started.
         let is_ruled_out = self.was_out_of_memory.is_some() && self.uptime >= SETTLED;
-        self.exit_code == Some(137) && self.has_memory_limit && !is_ruled_out
+        self.exit_code == Some(KILLED) && self.has_memory_limit && !is_ruled_out
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_program_that_reports_a_lack_of_memory_and_exits_has_met_its_own_limit() {
+        for (exit_code, was_out_of_memory, is_own) in
+            [(134, None, true), (1, Some(false), true), (1, Some(true), false), (KILLED, None, false)]
+        {
+            let facts = FailureFacts {
+                topic: Topic::Memory,
+                exit_code: Some(exit_code),
+                was_out_of_memory,
+                ..FailureFacts::default()
+            };
+            assert_eq!(matches!(facts.suspect().unwrap().cause, Cause::ProgramMemory), is_own, "{exit_code}");
+        }
+    }
 
     #[test]
     fn the_engine_proves_a_lack_and_a_log_names_it() {

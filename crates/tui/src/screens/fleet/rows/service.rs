@@ -66,9 +66,7 @@ pub(crate) fn row(view: &FleetRowsInput<'_>, group: &GroupKey, pins: Option<&Pin
         Some(_) if row.pull_cause.is_some() => row.marks.retain(|mark| *mark != Badge::Gone),
         Some(_) => {}
     }
-    if row.state == HealthState::Ok
-        && let Some(concern) = concerns::of(view.world, service).into_iter().next()
-    {
+    if let Some(concern) = concerns::despite_running(view.world, service) {
         row.state_label = concern.kind.label();
         row.state_role = StyleRole::Waiting;
         // The state says already that these are errors.
