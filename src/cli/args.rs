@@ -16,7 +16,7 @@ use pinnace_core::swarm::logs::parse_seconds;
 pub use releases::{ReleasesArgs, ReleasesVerb, RemovalArgs};
 pub use top::TopArgs;
 
-use super::{docker_spellings, help};
+use super::{help, spellings};
 
 /// Terminal console for Docker Swarm: see what is wrong and why, roll back, and deploy with a preview
 #[derive(Debug, Parser)]
@@ -63,7 +63,7 @@ impl Args {
     /// If the command line is invalid, or asks for help or the version.
     pub fn read(args: impl IntoIterator<Item = std::ffi::OsString>) -> Result<Self, clap::Error> {
         let mut command = Self::command_line();
-        let args = docker_spellings::translate(&command, args.into_iter().collect())
+        let args = spellings::translate(&command, args.into_iter().collect())
             .map_err(|advice| clap::Error::raw(clap::error::ErrorKind::InvalidSubcommand, advice))?;
         let matches = command.try_get_matches_from_mut(args)?;
         Self::from_arg_matches(&matches).map_err(|error| error.format(&mut command))
@@ -166,7 +166,7 @@ pub struct PlanArgs {
     /// Start new tasks before old ones stop, where no writable mount and no host port forbids it; this changes the services' update policy permanently
     #[arg(long)]
     pub start_first: bool,
-    /// Stop old tasks before new ones start, in start-first services with a writable mount or a host port; this changes their update policy permanently
+    /// Stop old tasks before new ones start, in start-first services with a writable mount or a host port; this changes their update policy permanently. A rollback stops first in other services too
     #[arg(long, conflicts_with = "start_first")]
     pub stop_first: bool,
     /// Override an error that pinnace guessed from a name, or accept a risk to a database; the history records it
@@ -201,7 +201,7 @@ pub struct CareArgs {
     /// Update N tasks of each service, then pause and exit with 5; use `resume` to continue or roll back
     #[arg(long, value_name = "N", value_parser = |text: &str| text.parse::<u64>().ok().filter(|tasks| *tasks > 0).ok_or("use a number of tasks, 1 or more"))]
     pub canary: Option<u64>,
-    /// Watch the canary for this time (`5m`, at most `1d`), then release the rest if nothing failed
+    /// Watch the canary for this time (`5m`, at most `1d`), then update the rest if nothing failed
     #[arg(long, value_name = "TIME", value_parser = hold_time)]
     pub canary_for: Option<u64>,
     /// Probe each new task: `http://:PORT/PATH`, `tcp://:PORT`, or `off`; default: the service's label `pinnace.probe`
@@ -451,7 +451,7 @@ pub enum Verb {
         #[arg(long, help_heading = "Output")]
         json: bool,
     },
-    /// Plan an update
+    /// Show or save the plan for other images, and change nothing
     #[command(after_help = help::PLAN)]
     Plan {
         /// Group or service whose pins are edited
@@ -467,7 +467,7 @@ pub enum Verb {
         #[arg(long, help_heading = "Output")]
         json: bool,
     },
-    /// Plan an update and apply it, or apply a saved plan
+    /// Change the images of services, or apply a saved plan
     #[command(after_help = help::APPLY)]
     Apply {
         /// Group or service whose pins are edited, or the file of a saved plan; `-` is standard input
@@ -519,7 +519,7 @@ pub enum Verb {
     /// List the releases that worked, or start keeping them
     #[command(after_help = help::RELEASES)]
     Releases(ReleasesArgs),
-    /// Restart tasks
+    /// Restart tasks with the same image and settings
     #[command(after_help = help::REDEPLOY)]
     Redeploy {
         /// GROUP, GROUP/SERVICE, or the name of a service

@@ -14,12 +14,12 @@ mod tools;
 mod args;
 mod docker_cancel;
 mod docker_plugin;
-mod docker_spellings;
 mod failure;
 mod help;
 mod merged_lines;
 mod service_table;
 mod several_clusters;
+mod spellings;
 mod usage_error;
 
 use std::path::PathBuf;

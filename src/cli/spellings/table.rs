@@ -1,10 +1,12 @@
-//! Docker's commands and flags, and what each means to pinnace.
+//! The commands and flags of Docker, kubectl and helm, and what each means to pinnace.
 
 pub(super) enum Meaning {
     Runs(&'static str),
     /// Runs this verb for a name, and `status` without one.
     Shows(&'static str),
     Writes(&'static str),
+    /// It writes the value that follows the name.
+    Assigns(&'static str),
     /// Its flags decide what it writes.
     Updates(&'static [Edit]),
     /// pinnace has no such command.
@@ -42,7 +44,44 @@ const OF_NODE: &[Edit] = &[
 pub(super) const BY_FILE: &str = "edit the stack file, and run `pinnace deploy STACK -c FILE`";
 
 /// The first spelling that matches counts.
-pub(super) const SPELLINGS: &[(&[&str], Meaning)] = &[
+pub(super) type Spellings = &'static [(&'static [&'static str], Meaning)];
+
+/// These two begin like commands of pinnace, and count only if those cannot take their arguments.
+pub(super) const SET_IMAGE: Meaning = Meaning::Assigns("apply @ --pin %");
+pub(super) const ROLLBACK_TO_NUMBER: Meaning = Meaning::Assigns("rollback @ --release %");
+
+pub(super) const OF_KUBECTL: Spellings = &[
+    (&["get pods", "get pod", "get po", "get tasks"], Meaning::Runs("tasks")),
+    (&["get nodes", "get node", "get no"], Meaning::Runs("status --verbose")),
+    (&["get events"], Meaning::Runs("events")),
+    (&["get releases"], Meaning::Runs("releases")),
+    (
+        &["get secrets", "get configs", "get configmaps"],
+        Meaning::Advice("run `docker secret ls` or `docker config ls`"),
+    ),
+    (
+        &["get deployments", "get deployment", "get deploy", "get statefulsets", "get daemonsets"],
+        Meaning::Runs("status"),
+    ),
+    (
+        &["get services", "get service", "get svc", "get stacks", "get namespaces", "get ns", "get all", "get"],
+        Meaning::Runs("status"),
+    ),
+    (&["describe"], Meaning::Shows("why")),
+    (&["rollout history"], Meaning::Runs("history")),
+    // It records what worked, and may start a probe.
+    (&["rollout status"], Meaning::Writes("wait @")),
+    (&["rollout undo"], Meaning::Writes("rollback @")),
+    (&["rollout restart"], Meaning::Writes("redeploy @")),
+    (
+        &["rollout"],
+        Meaning::Advice("`pinnace apply --canary 1` holds an update after one task, and `pinnace resume` continues it"),
+    ),
+    (&["cordon"], Meaning::Writes("node pause @")),
+    (&["uncordon"], Meaning::Writes("node activate @")),
+];
+
+pub(super) const OF_DOCKER: Spellings = &[
     (&["stack deploy", "stack up"], Meaning::Runs("deploy")),
     (&["ps"], Meaning::Shows("tasks")),
     (&["ls", "list", "info", "services", "stacks", "system info"], Meaning::Runs("status")),
@@ -50,7 +89,7 @@ pub(super) const SPELLINGS: &[(&[&str], Meaning)] = &[
     (&["nodes", "node ls", "node list"], Meaning::Runs("status --verbose")),
     (&["stack ls", "stack list", "stack services", "container ls"], Meaning::Runs("status")),
     (&["service ps", "stack ps", "node ps"], Meaning::Runs("tasks")),
-    (&["node inspect", "describe"], Meaning::Shows("why")),
+    (&["node inspect"], Meaning::Shows("why")),
     (&["tags"], Meaning::Runs("inspect --tags")),
     (&["service logs", "stack logs", "log"], Meaning::Runs("logs")),
     (&["system events"], Meaning::Runs("events")),

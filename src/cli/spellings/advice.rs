@@ -3,8 +3,8 @@
 use clap::{ArgAction, Command};
 use pinnace_core::text::sanitize::{clean, quoted};
 
+use super::any_takes_value;
 use super::table::{BY_FILE, IGNORED, Meaning, OF_SERVICE};
-use super::takes_value;
 
 /// Names the commands that do what was typed, on the same cluster.
 pub(super) fn advise(command: &Command, global: &[&str], spelling: &str, meaning: &Meaning, words: &[&str]) -> String {
@@ -12,6 +12,7 @@ pub(super) fn advise(command: &Command, global: &[&str], spelling: &str, meaning
         Meaning::Advice(advice) => return (*advice).to_owned(),
         Meaning::LeftToDocker => return docker_command(global, spelling, words),
         Meaning::Shows(pattern) | Meaning::Runs(pattern) | Meaning::Writes(pattern) => (vec![(*pattern, "")], &[][..]),
+        Meaning::Assigns(_) => (Vec::new(), &[][..]),
         Meaning::Updates(edits) => (Vec::new(), *edits),
     };
     let mut names = Vec::new();
@@ -37,12 +38,16 @@ pub(super) fn advise(command: &Command, global: &[&str], spelling: &str, meaning
             sends_login = true;
         } else if word.starts_with('-') {
             flags.push(word);
-            let is_valued = takes_value(command, word)
-                || command.find_subcommand("rollback").is_some_and(|verb| takes_value(verb, word));
+            let is_valued = any_takes_value(command, word);
             flags.extend(words.by_ref().take(usize::from(is_valued)));
         } else {
             names.push(word);
         }
+    }
+    if let (Meaning::Assigns(pattern), &[_, value]) = (meaning, &names[..]) {
+        // kubectl names a container before its image, and a service has only one.
+        chosen.push((pattern, value.split_once('=').map_or(value, |(_, image)| image)));
+        names.truncate(1);
     }
     if names.is_empty() {
         names.push("NAME");
@@ -60,7 +65,7 @@ pub(super) fn advise(command: &Command, global: &[&str], spelling: &str, meaning
             Meaning::Updates(edits) if *edits == OF_SERVICE => format!(
                 "`pinnace apply SERVICE --pin IMAGE` changes the image, and `pinnace set` variables and limits; for anything else, {BY_FILE}"
             ),
-            Meaning::Writes(pattern) => {
+            Meaning::Writes(pattern) | Meaning::Assigns(pattern) => {
                 format!("see `pinnace {}--help`", pattern.split('@').next().unwrap_or_default())
             }
             _ => "see `pinnace node --help`".to_owned(),

@@ -1,4 +1,4 @@
-//! What somebody who knows Docker types. A command that only reads is carried out. One that writes is answered with pinnace's own,
+//! What somebody who knows Docker, kubectl or helm types. A command that only reads is carried out. One that writes is answered with pinnace's own,
 //! because a guess must not change a swarm. `stack deploy` is the exception: a pipeline changes one word for it.
 
 use std::ffi::OsString;
@@ -6,20 +6,28 @@ use std::ffi::OsString;
 use clap::Command;
 
 use self::advice::advise;
-use self::table::{IGNORED, Meaning, SPELLINGS, UNSUPPORTED};
+use self::kubernetes::{has_namespace, lacks_argument, surplus_word};
+use self::table::{IGNORED, Meaning, OF_DOCKER, OF_KUBECTL, ROLLBACK_TO_NUMBER, SET_IMAGE, Spellings, UNSUPPORTED};
 
 mod advice;
+mod kubernetes;
 mod table;
 
 /// Returns the command line in pinnace's own words, or what to run instead.
 pub(super) fn translate(command: &Command, args: Vec<OsString>) -> Result<Vec<OsString>, String> {
     let Some(words) = args.iter().map(|word| word.to_str()).collect::<Option<Vec<&str>>>() else { return Ok(args) };
+    let words = kubernetes::output_flags(&words)?;
     let (global, typed) = words.split_at(verb_position(command, &words).min(words.len()));
-    let mut spellings =
-        SPELLINGS.iter().flat_map(|(spellings, meaning)| spellings.iter().map(move |spelling| (*spelling, meaning)));
-    let found = spellings.find_map(|(spelling, meaning)| {
-        Some((spelling, meaning, typed.strip_prefix(&spelling.split(' ').collect::<Vec<_>>()[..])?))
-    });
+    let of_kubernetes = find_of_kubernetes(command, &words, typed);
+    let names = of_kubernetes
+        .map(|(_, _, rest)| kubernetes::names(rest, |flag| any_takes_value(command, flag)))
+        .unwrap_or_default();
+    let names: Vec<&str> = names.iter().map(String::as_str).collect();
+    let found = match of_kubernetes {
+        Some((spelling, meaning, _)) => Some((spelling, meaning, &names[..])),
+        None => find(OF_DOCKER, typed),
+    };
+
     let (verb, rest) = match (found, typed) {
         (Some((_, Meaning::Runs("deploy"), rest)), _) | (None, ["deploy", rest @ ..]) => ("deploy", deploy_flags(rest)),
         (Some((_, Meaning::Runs(_) | Meaning::Shows(_), rest)), _)
@@ -35,15 +43,49 @@ pub(super) fn translate(command: &Command, args: Vec<OsString>) -> Result<Vec<Os
             let hint = advise(command, &global[1..], spelling, meaning, rest);
             return Err(format!("pinnace has no command `{spelling}`, and nothing was changed\nhint: {hint}\n"));
         }
-        (None, _) => return Ok(args),
+        (None, _) => return Ok(words.iter().map(OsString::from).collect()),
     };
-    Ok(global
-        .iter()
-        .copied()
-        .chain(verb.split(' '))
-        .map(OsString::from)
-        .chain(rest.into_iter().map(OsString::from))
-        .collect())
+    if verb == "tasks" && rest.iter().any(|word| word == "--json") {
+        return Err("the list of tasks has no JSON\nhint: `pinnace top --json` has the running tasks, and `pinnace status --json` the services\n".to_owned());
+    }
+
+    let mut line = global.to_vec();
+    line.extend(verb.split(' ').filter(|word| !(word.starts_with('-') && typed.contains(word))));
+    line.extend(rest.iter().map(String::as_str));
+    Ok(line.into_iter().map(OsString::from).collect())
+}
+
+/// A spelling, its meaning, and the words after it.
+type Found<'a> = (&'static str, &'static Meaning, &'a [&'a str]);
+
+fn find<'a>(table: Spellings, typed: &'a [&'a str]) -> Option<Found<'a>> {
+    for (spellings, meaning) in table {
+        for spelling in *spellings {
+            if let Some(rest) = typed.strip_prefix(&spelling.split(' ').collect::<Vec<_>>()[..]) {
+                return Some((spelling, meaning, rest));
+            }
+        }
+    }
+    None
+}
+
+/// `typed` is the end of `line`, from its verb on.
+fn find_of_kubernetes<'a>(command: &Command, line: &[&str], typed: &'a [&'a str]) -> Option<Found<'a>> {
+    match typed {
+        ["set", "image", rest @ ..] if lacks_argument(command, line) || has_namespace(rest) => {
+            Some(("set image", &SET_IMAGE, rest))
+        }
+        ["rollback", rest @ ..] if surplus_word(command, line).is_some_and(|word| word.parse::<u64>().is_ok()) => {
+            Some(("rollback NAME N", &ROLLBACK_TO_NUMBER, rest))
+        }
+        _ => find(OF_KUBECTL, typed),
+    }
+}
+
+/// Returns whether a flag takes a value in the commands that others are answered with.
+fn any_takes_value(command: &Command, flag: &str) -> bool {
+    let mut verbs = ["rollback", "wait", "events"].iter().filter_map(|verb| command.find_subcommand(verb));
+    takes_value(command, flag) || verbs.any(|verb| takes_value(verb, flag))
 }
 
 fn takes_value(command: &Command, word: &str) -> bool {
@@ -132,6 +174,19 @@ mod tests {
             ("describe", "status"),
             ("tags shop_api", "inspect --tags shop_api"),
             ("service logs -f -t --tail 5 api", "logs -f --tail 5 api"),
+            ("get", "status"),
+            ("get deployments -A -o json", "status --json"),
+            ("get deployment/api -n shop -c prod", "status shop/api -c prod"),
+            ("get pods --namespace=shop", "tasks shop"),
+            ("get nodes -o wide", "status --verbose"),
+            ("describe node n2", "why n2"),
+            ("describe node", "why node"),
+            ("rollout history deploy/api", "history api"),
+            ("history --output=json", "history --json"),
+            ("status -ojson -- -o", "status --json -- -o"),
+            ("logs -n 5 api", "logs -n 5 api"),
+            ("set image --env-add A=1", "set image --env-add A=1"),
+            ("rollback --settle 1 shop", "rollback --settle 1 shop"),
             ("status ps", "status ps"),
             ("config check", "config check"),
             (
@@ -165,6 +220,15 @@ mod tests {
             ("restart api web", "redeploy api && pinnace redeploy web"),
             ("stop pg1 pg2", "scale pg1=0 pg2=0"),
             ("drain n1 n2", "node drain n1 n2"),
+            ("rollout undo deployment/api -n shop", "rollback shop/api"),
+            ("rollout undo api --to-revision=2", "rollback --help"),
+            ("rollout status deployment api --timeout 5m", "wait api --timeout 5m"),
+            ("set image deployment/api app=r/a:2@sha256:1", "apply api --pin r/a:2@sha256:1"),
+            ("set image deploy/api app=r/a:2 -n shop", "apply shop/api --pin r/a:2"),
+            ("set image api r/a:2 --dry-run", "apply api --pin r/a:2 --dry-run"),
+            ("set image api a=r/a:2 b=r/b:2", "apply --help"),
+            ("rollback shop 1", "rollback shop --release 1"),
+            ("rollback --dry-run shop 12 -n shop", "rollback shop --release 12 --dry-run"),
             ("node update --availability drain n2", "node drain n2"),
             ("node update --availability=active n2", "node activate n2"),
             ("node update --availability off n2", "node --help"),
@@ -195,9 +259,17 @@ mod tests {
     }
 
     #[test]
+    fn another_output_format_is_not_ignored() {
+        for typed in ["get -o yaml", "status -o", "status -o=jsonpath={.a}"] {
+            assert!(translated(typed).unwrap_err().contains("use `-o json`"), "{typed}");
+        }
+        assert!(translated("get pods -o json").unwrap_err().contains("`pinnace top --json`"));
+    }
+
+    #[test]
     fn no_spelling_hides_a_command() {
         let command = Args::command_line();
-        for spelling in SPELLINGS.iter().flat_map(|(spellings, _)| *spellings) {
+        for spelling in OF_DOCKER.iter().chain(OF_KUBECTL).flat_map(|(spellings, _)| *spellings) {
             assert!(
                 spelling.split(' ').try_fold(&command, |command, word| command.find_subcommand(word)).is_none(),
                 "{spelling}"

@@ -1,0 +1,104 @@
+//! Puts the names and flags of kubectl and helm into the form that the table of spellings has.
+
+use clap::Command;
+use clap::error::{ContextKind, ErrorKind};
+
+/// What kubectl writes before a name, as in `deployment/api` or `deployment api`.
+const KINDS: [&str; 13] = [
+    "daemonset",
+    "daemonsets",
+    "deploy",
+    "deployment",
+    "deployments",
+    "ds",
+    "node",
+    "service",
+    "services",
+    "statefulset",
+    "statefulsets",
+    "sts",
+    "svc",
+];
+
+/// Turns `-o json` and `-o wide` into pinnace's flags.
+pub(super) fn output_flags<'a>(words: &[&'a str]) -> Result<Vec<&'a str>, String> {
+    let mut own = Vec::new();
+    let mut words = words.iter().copied();
+    while let Some(word) = words.next() {
+        let format = match word {
+            "-o" | "--output" => Some(words.next().unwrap_or_default()),
+            _ => ["--output=", "-o=", "-o"].iter().find_map(|flag| word.strip_prefix(flag)),
+        };
+        own.push(match format {
+            None => word,
+            Some("json") => "--json",
+            Some("wide") => "--verbose",
+            Some(_) => {
+                return Err(
+                    "pinnace has no such output format\nhint: use `-o json`, or `-o wide` for all details\n".to_owned()
+                );
+            }
+        });
+        if word == "--" {
+            own.extend(words.by_ref());
+        }
+    }
+    Ok(own)
+}
+
+/// Drops the kind before a name, and takes a namespace for the stack.
+pub(super) fn names(words: &[&str], takes_value: impl Fn(&str) -> bool) -> Vec<String> {
+    let mut names = Vec::new();
+    let mut flags = Vec::new();
+    let mut stack = None;
+    let mut words = words.iter().copied();
+    while let Some(word) = words.next() {
+        match word {
+            "-n" | "--namespace" => stack = words.next(),
+            _ if let Some(name) = word.strip_prefix("--namespace=") => stack = Some(name),
+            "-A" | "--all-namespaces" => {}
+            _ if word.starts_with('-') => {
+                flags.push(word.to_owned());
+                if takes_value(word) {
+                    flags.extend(words.next().map(str::to_owned));
+                }
+            }
+            _ => names.push(without_kind(word).to_owned()),
+        }
+    }
+
+    if names.len() > 1 && KINDS.contains(&names[0].as_str()) {
+        names.remove(0);
+    }
+    match (stack, names.first_mut()) {
+        (Some(stack), Some(name)) if name != stack => *name = format!("{stack}/{name}"),
+        (Some(stack), None) => names.push(stack.to_owned()),
+        _ => {}
+    }
+    [names, flags].concat()
+}
+
+pub(super) fn has_namespace(words: &[&str]) -> bool {
+    words.iter().any(|word| *word == "-n" || word.starts_with("--namespace"))
+}
+
+fn without_kind(word: &str) -> &str {
+    match word.split_once('/') {
+        Some((kind, name)) if KINDS.contains(&kind.trim_end_matches(".apps")) => name,
+        _ => word,
+    }
+}
+
+/// Returns the first word of a command line for which pinnace's own command has no place.
+pub(super) fn surplus_word(command: &Command, line: &[&str]) -> Option<String> {
+    let error = command.clone().try_get_matches_from(line).err()?;
+    if error.kind() != ErrorKind::UnknownArgument {
+        return None;
+    }
+    error.get(ContextKind::InvalidArg).map(ToString::to_string)
+}
+
+/// Returns whether pinnace's own command needs more than this command line has.
+pub(super) fn lacks_argument(command: &Command, line: &[&str]) -> bool {
+    command.clone().try_get_matches_from(line).is_err_and(|error| error.kind() == ErrorKind::MissingRequiredArgument)
+}
