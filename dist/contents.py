@@ -10,6 +10,7 @@ import re
 import subprocess
 import sys
 import tomllib
+import uuid
 
 
 def cargo(*arguments):
@@ -40,7 +41,7 @@ def sbom(target, version, packages, nodes):
         return sorted(name(packages[package]) for package in wanted if package in packages)
 
     time = datetime.datetime.fromtimestamp(int(os.environ.get("SOURCE_DATE_EPOCH", 0)), datetime.timezone.utc)
-    return {
+    document = {
         "bomFormat": "CycloneDX",
         "specVersion": "1.5",
         "version": 1,
@@ -55,6 +56,8 @@ def sbom(target, version, packages, nodes):
             key=lambda entry: entry["ref"],
         ),
     }
+    # An attestation needs a serial number. It follows from the content, so that two builds give the same bytes.
+    return {**document, "serialNumber": uuid.uuid5(uuid.NAMESPACE_URL, json.dumps(document, sort_keys=True)).urn}
 
 
 def notices(packages):

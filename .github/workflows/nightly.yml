@@ -1,4 +1,4 @@
-# The parts of `tests/run all` that pull requests do not run, each on a machine of its own.
+# The parts of `tests/run all` that pull requests do not run, each on a machine of its own, and new advisories.
 name: nightly
 on:
   schedule:
@@ -13,6 +13,16 @@ env:
   CI: "true"
 
 jobs:
+  advisories:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
+        with:
+          persist-credentials: false
+      - run: rustup toolchain install --profile minimal "$RUSTUP_TOOLCHAIN"
+      - run: tests/deny advisories
+
   part:
     strategy:
       fail-fast: false
@@ -25,13 +35,13 @@ jobs:
       image: rust:1.95.0-bookworm
       options: --privileged --init --cgroupns=host --volume /tmp
     steps:
-      - uses: actions/checkout@11bd71901bbe5b1630ceea73d27597364c9af683 # v4.2.2
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:
           persist-credentials: false
       - run: git config --global --add safe.directory '*'
       - if: matrix.part == 'clients'
-        uses: mamba-org/setup-micromamba@4b9113af4fba0e9e1124b252dd6497a419e7396d # v1.11.0
+        uses: mamba-org/setup-micromamba@d7c9bd84e824b79d2af72a2d4196c7f4300d3476 # v3.0.0
         with:
-          micromamba-version: 1.5.8-0
+          micromamba-version: 2.6.0-0
           init-shell: none
       - run: ./tests/run ${{ matrix.part }}

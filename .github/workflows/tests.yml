@@ -1,4 +1,4 @@
-# The default parts of `tests/run` that need no lab. The lab needs root on Debian; `nightly` runs it.
+# The default parts of `tests/run` that need no lab, and the licences. The lab needs root on Debian; `nightly` runs it.
 name: tests
 on:
   pull_request:
@@ -21,15 +21,15 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        part: [checks, simulated programs]
+        part: [checks, licences, simulated programs]
     runs-on: ubuntu-24.04
     timeout-minutes: 40
     steps:
-      - uses: actions/checkout@11bd71901bbe5b1630ceea73d27597364c9af683 # v4.2.2
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:
           persist-credentials: false
       - run: rustup toolchain install --profile minimal --component clippy,rustfmt "$RUSTUP_TOOLCHAIN"
       - name: Install tmux
-        if: matrix.part != 'checks'
+        if: matrix.part == 'simulated programs'
         run: sudo apt-get update && sudo apt-get install --yes --no-install-recommends tmux
       - run: ./tests/run ${{ matrix.part }}
