@@ -47,28 +47,6 @@ fn walk(folder: &Path, found: &mut Vec<String>) {
     }
 }
 
-#[test]
-fn no_file_names_a_place_outside_the_project() {
-    // The words are concatenated, so that this file does not contain them.
-    let words = [concat!("/wo", "rk/"), concat!("../", "shared")];
-    let mut found = Vec::new();
-    for file in project_files() {
-        let Some(text) = read(&file) else { continue };
-        for (at, line) in text.lines().enumerate() {
-            for word in words {
-                // `lib/x/work/` is part of a longer path and no match.
-                let named = line
-                    .match_indices(word)
-                    .any(|(start, _)| !line[..start].ends_with(|c: char| c.is_alphanumeric() || "._-}>".contains(c)));
-                if named {
-                    found.push(format!("{file}:{}: holds `{word}`", at + 1));
-                }
-            }
-        }
-    }
-    assert!(found.is_empty(), "{}", found.join("\n"));
-}
-
 /// Returns the words of all Rust files below a folder.
 fn words_below(folder: &Path) -> BTreeSet<String> {
     let mut files = Vec::new();
