@@ -74,7 +74,7 @@ pub enum Fault {
         /// Name or id of the new leader.
         node: String,
     },
-    /// Another client changes a service.
+    /// Another tool changes a service.
     Meddle {
         /// Name or id of the service.
         service: String,

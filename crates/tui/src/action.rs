@@ -32,16 +32,16 @@ actions! {
     PickImage, "pick-image", "change image", "Lists this service's tags, with the newest similar ones first. Pick one to plan the update.";
     Plan, "plan", "plan", "Opens the plan for the edited pins.";
     ToPin, "to-pin", "to pin", "Opens the plan that undoes drift: it updates the services back to their pins.";
-    AcceptDrift, "accept-drift", "accept", "Opens the plan that accepts what another client deployed, against a pin or a rollback; it updates no service.";
+    AcceptDrift, "accept-drift", "accept", "Opens the plan that accepts what another tool deployed, against a pin or a rollback; it updates no service.";
     AskDatabase, "ask-database", "ask Patroni", "Asks the Patroni of this group for roles and replication, once: by exec, or by a short job.";
     MakePermanent, "make-permanent", "make it last", "Opens the plan that writes what this database runs into the spec of its control plane.";
     Redeploy, "redeploy", "redeploy", "Opens the plan that restarts the tasks of this service, or of its group; among the nodes, those that are unevenly spread, to rebalance them.";
     ScaleUp, "scale-up", "scale up", "Opens the plan that adds a replica to this service, or starts it again with its last number; in that plan, adds one more.";
     ScaleDown, "scale-down", "scale down", "Opens the plan that removes a replica from this service, or stops it; in that plan, removes one more.";
     SetReplicas, "set-replicas", "replicas", "Changes the replica count of this service; 0 stops it.";
-    Variables, "variables", "env, limits", "Shows the memory and CPU limits and the environment variables of this service; edit one to plan a hotfix.";
+    Variables, "variables", "env, limits", "Shows the limits, environment variables and constraints of this service; edit one to plan a hotfix.";
     AddVariable, "add-variable", "add a variable", "Adds a variable, typed as NAME=VALUE, and shows the plan.";
-    Unset, "unset", "remove", "Plans the removal of the selected variable or limit.";
+    Unset, "unset", "remove", "Plans the removal of the selected variable, limit or constraint.";
     NodeActions, "node-actions", "drain, pause …", "Lists what can be done with this node: drain, pause, activate, label, promote, demote or remove it; the picked action opens its plan.";
     Usage, "usage", "usage", "Lists the CPU and memory of services, and the CPU, memory and disk of nodes.";
     MeasureNodes, "measure-nodes", "measure nodes", "Starts a temporary service that measures each node, its disk and its tasks.";
@@ -174,7 +174,7 @@ actions! {
 named! {
     /// The context in which a key is pressed; each has one section in a keymap file.
     pub enum KeyContext {
-        Fleet, "fleet", "The fleet: clusters, nodes, and all services.";
+        Fleet, "fleet", "The first screen: clusters, nodes, and all services.";
         Service, "service", "One service: its tasks, labels and update policy.";
         Node, "node", "One node: whether its machine can be stopped, and its tasks.";
         Pins, "pins", "The pins, while nothing is being typed. A pin is the image that a service should run.";

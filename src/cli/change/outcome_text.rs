@@ -50,8 +50,10 @@ pub fn print(session: &Session, result: &ChangeResult<'_>, json: bool) {
     };
     let mut steps = result.plan.steps.iter().zip(&result.progress.steps);
     let advice = steps.find_map(|(step, progress)| progress.failure.as_ref().filter(|it| !is_needless(step, &it.hint)));
-    if let Some(failure) = advice.filter(|_| !json) {
-        out.hint(&failure.hint);
+    if let Some(failure) = advice
+        && !json
+    {
+        out.hint(&session.with_option(&failure.hint));
     }
     for action in &result.outcome.next {
         out.hint(&command(session, result, *action));
@@ -69,14 +71,24 @@ fn services(session: &Session, result: &ChangeResult<'_>) -> Document {
             Tone::Bad.of("  ✖ "),
             Tone::Strong.of(step.named(naming) + ": ") + Tone::Plain.prose(&failure.why),
         );
-        let mut lines = result
-            .diagnosis(&step.name)
-            .map(|found| Diagnosis { next: None, ..found.clone() }.lines())
-            .unwrap_or_default();
-        if !is_logged(session) && result.diagnosis(&step.name).is_none_or(|found| found.excerpt.is_empty()) {
+        let diagnosis = result.diagnosis(&step.name);
+        // Then the diagnosis is about the revision that came back, whose error may be another one.
+        let fails_again = progress.state == StepState::RolledBack
+            && !progress.is_refused
+            && diagnosis.is_some_and(|found| found.is_wrong);
+        let mut lines = Vec::new();
+        if !is_logged(session) && (fails_again || diagnosis.is_none_or(|found| found.excerpt.is_empty())) {
             let labels = std::iter::once("last output").chain(std::iter::repeat(""));
-            lines.splice(..0, labels.zip(progress.output.iter().map(|line| line.text.clone())));
+            lines.extend(labels.zip(progress.output.iter().map(|line| line.text.clone())));
         }
+        if fails_again {
+            document.labelled(6, &std::mem::take(&mut lines));
+            document.paragraph(
+                Tone::Warning.of("  ! "),
+                format!("{}: still in trouble after the rollback", step.named(naming)),
+            );
+        }
+        lines.extend(diagnosis.iter().flat_map(|found| Diagnosis { next: None, ..(*found).clone() }.lines()));
         document.labelled(6, &lines);
     }
     if !is_logged(session) {
@@ -198,7 +210,7 @@ fn command(session: &Session, result: &ChangeResult<'_>, action: NextAction) -> 
             } else {
                 "it rolls back the canary".to_owned()
             };
-            format!("`pinnace resume {change}{cluster} --continue` releases the rest; with `--roll-back` {back}")
+            format!("`pinnace resume {change}{cluster} --continue` updates the rest; with `--roll-back` {back}")
         }
         NextAction::RemoveJob(at) => {
             format!("`docker service rm {}` stops that; {}", quoted(&plan.steps[at].name), Surplus::REMEDY)

@@ -176,7 +176,7 @@ impl Printer<'_> {
                 return output.iter().map(|line| Tone::Quiet.of("log: ") + &line.text).collect();
             }
             ChangeEventKind::Logged { unit, text } => self.about(*unit, &format!("control plane: {text}")),
-            ChangeEventKind::Hold { unit, state } if state.is_released() => self.about(*unit, "released"),
+            ChangeEventKind::Hold { unit, state } if state.is_released() => self.about(*unit, "continued"),
             ChangeEventKind::Asked { question: Question::Held { unit } } => self.about(*unit, "held"),
             _ => return Vec::new(),
         };

@@ -1,7 +1,7 @@
 //! `pinnace resume`: resumes, rolls back or closes an unfinished change, from any manager.
 
 use pinnace_core::admission::{Admitted, Need, Request};
-use pinnace_core::change::{ChangeRecord, OperatorCommand, Progress};
+use pinnace_core::change::{ChangeRecord, OperatorCommand, Progress, Question};
 use pinnace_core::image::registry::{FactQuery, Facts};
 use pinnace_core::journal::{ChangeEntry, ChangeSlot, STILL, find_change};
 use pinnace_core::reference::short_named;
@@ -120,12 +120,12 @@ async fn admit_takeover(
     Ok(admitted)
 }
 
-/// Says that another client's deploy has replaced a hold, and how the change is ended.
+/// Says that another tool's deploy has replaced a hold, and how the change is ended.
 fn offer_end_of_hold(session: &Session, change: &str, service: &Service) {
     let mut document = Document::default();
     let image = short_named(service.image());
     document.title(&format!(
-        "change {change} is superseded: another client deployed {image} to {} during the hold",
+        "change {change} is superseded: another tool deployed {image} to {} during the hold",
         service.name
     ));
     let effect = if service.is_held() {
@@ -181,7 +181,7 @@ async fn offer(session: &Session, entry: &ChangeEntry, record: &ChangeRecord, wo
         if let (true, Some(unit_progress)) = (contradicted.contains(&at), progress.steps.get(at)) {
             document.paragraph(Tone::Warning.of("  ! "), contradiction_note(step, unit_progress.state));
         } else if edited.contains(&at) {
-            document.paragraph(Tone::Warning.of("  ! "), format!("another client changed {} since", step.name));
+            document.paragraph(Tone::Warning.of("  ! "), format!("another tool changed {} since", step.name));
         }
     }
     document.gap();
@@ -197,7 +197,13 @@ fn steps(session: &Session, entry: &ChangeEntry, record: &ChangeRecord) -> Docum
     let mut document = Document::default();
     document.title(&format!("change {} by {} is {}", slot.name(), slot.labels.by, entry.outcome()));
     if let Some(question) = slot.labels.question() {
-        document.say(&format!("it stopped: {}", question.text));
+        let text = match &question.question {
+            Question::Held { unit } if let Some(step) = record.plan.steps.get(*unit) => {
+                question.question.describe(|_| step.name.clone())
+            }
+            _ => question.text.clone(),
+        };
+        document.say(&format!("it stopped: {text}"));
     }
     let mut table = Table::new(2, &[("", Fit::Whole), ("", Fit::Name), ("", Fit::Wrap)]);
     for (at, step) in record.plan.active() {

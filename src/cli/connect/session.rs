@@ -93,6 +93,17 @@ impl Session {
         cluster_option(&self.name, self.cluster.journal.is_local())
     }
 
+    /// Adds those options to each command that a hint quotes with its arguments.
+    pub fn with_option(&self, hint: &str) -> String {
+        let mut pieces: Vec<String> = hint.split('`').map(str::to_owned).collect();
+        for command in pieces.iter_mut().skip(1).step_by(2) {
+            if command.strip_prefix("pinnace ").is_some_and(|words| words.contains(' ')) {
+                *command += &self.option();
+            }
+        }
+        pieces.join("`")
+    }
+
     pub fn detail(&self) -> Detail {
         if self.is_verbose { Detail::Full } else { Detail::Brief }
     }

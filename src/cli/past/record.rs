@@ -1,4 +1,4 @@
-//! `pinnace record`: records what other clients deployed, so that the history is not limited to pinnace's own changes.
+//! `pinnace record`: records what other tools deployed, so that the history is not limited to pinnace's own changes.
 
 use std::time::Duration;
 

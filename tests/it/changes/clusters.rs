@@ -55,7 +55,7 @@ impl Stack {
         let (said, updates, good) = self.apply(lab, "v2", "120");
         assert_eq!((said.code, updates), (Some(0), 3), "{said:#?}");
         let (said, updates, bad) = self.apply(lab, "deaf", "40");
-        assert!((said.code, updates) == (Some(1), 2) && said.has("its gate failed"), "{said:#?}");
+        assert!((said.code, updates) == (Some(1), 2) && said.has("not ready after"), "{said:#?}");
         [good, bad].iter().map(|counted| counted["fewest_members"].as_u64().unwrap()).min().unwrap()
     }
 }

@@ -159,7 +159,7 @@ fn the_manifests_image_named_or_not_is_nothing_to_warn_of() {
     script.end();
 }
 
-/// Case 2: a missing image is refused with one finding; if another client deployed it, a single step rolls back.
+/// Case 2: a missing image is refused with one finding; if another tool deployed it, a single step rolls back.
 #[test]
 #[ignore = "belongs to `tests/run lab-more`"]
 fn an_image_that_is_not_there_is_refused_and_undone() {

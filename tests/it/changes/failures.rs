@@ -1,4 +1,4 @@
-//! Images that fail to start, and other clients that change the same services.
+//! Images that fail to start, and other tools that change the same services.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 
@@ -69,7 +69,7 @@ fn a_service_that_somebody_changes_before_the_claim() {
     assert!(proxy.calls().iter().all(|call| !call.is_write()) && group.slots().is_empty());
 }
 
-/// Sets another image from another client while a unit is updating. `second`: after a first unit is done.
+/// Sets another image from another tool while a unit is updating. `second`: after a first unit is done.
 fn overtaken(lab: &Lab, second: bool) {
     let old = lab.push("it/overtaken/app:1", "sleep", &[]);
     let slow = lab.push("it/overtaken/app:2", "healthy-after:4", &[]);

@@ -59,7 +59,7 @@ fn drift_by_docker_service_update_is_flagged() {
     terminal.wait("the mark", SOON, |text| text.contains("  drift "));
     let said = program.run(&["check", &group.text]);
     assert!(
-        said.out.contains("pinned to 1, runs 2: changed by another client, maybe the pgEdge control plane"),
+        said.out.contains("pinned to 1, runs 2: changed by another tool, maybe the pgEdge control plane"),
         "{said:?}"
     );
     program.run(&["apply", &group.text, "--drift", "--settle", "0", "--json"]).exit(0);

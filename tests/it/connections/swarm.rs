@@ -121,7 +121,7 @@ async fn every_manager_tells_the_same_swarm() {
     assert!(names[0].contains("kitchen-sink"));
 }
 
-/// Checks that a task's spec equals its service's template, unless another client edited the service.
+/// Checks that a task's spec equals its service's template, unless another tool edited the service.
 #[tokio::test]
 #[ignore = "needs the lab"]
 async fn tasks_match_the_templates_they_were_made_from() {
@@ -278,7 +278,7 @@ fn cluster(socket: &Path) -> Cluster {
     Cluster::new(docker(socket, true), CredentialStore::default())
 }
 
-/// Follows the observer: the initial state, a change by another client, a failure, and the end.
+/// Follows the observer: the initial state, a change by another tool, a failure, and the end.
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs the lab"]
 async fn observing() {

@@ -86,7 +86,7 @@ fn forty_services_at_any_size() {
     }
 }
 
-/// Checks that changes by other clients appear automatically.
+/// Checks that changes by other tools appear automatically.
 #[test]
 #[ignore = "belongs to `tests/run lab-more`"]
 fn changes_made_elsewhere_show() {

@@ -230,7 +230,7 @@ pub enum ChangeEventKind {
     Ordered {
         order: OperatorCommand,
     },
-    /// The claim is lost to another client; from here on the change is only watched.
+    /// The claim is lost to another tool; from here on the change is only watched.
     Lost {
         why: String,
     },

@@ -12,7 +12,7 @@ use crate::text::sanitize::clean;
 pub enum Question {
     /// A failed step: how to proceed with the other steps?
     Failed { unit: usize },
-    /// A step whose service another client changed in the meantime.
+    /// A step whose service another tool changed in the meantime.
     #[serde(rename = "overtaken")]
     Superseded { unit: usize },
     /// Steps whose rollback failed.
@@ -31,8 +31,15 @@ pub enum Question {
 }
 
 impl Question {
+    /// An older program recognizes a hold by this end of its stored question.
+    pub(crate) const STORED_HOLD: &str = " is held: release the rest, or take the canary back";
+
     pub fn worded(&self, plan: &Plan) -> OpenQuestion {
-        let text = self.describe(|at| plan.steps.get(*at).map_or("a service", |step| &step.name).to_owned());
+        let name = |at: &usize| plan.steps.get(*at).map_or("a service", |step| &step.name).to_owned();
+        let text = match self {
+            Self::Held { unit } => format!("{:.100}{}", name(unit), Self::STORED_HOLD),
+            _ => self.describe(name),
+        };
         OpenQuestion::new(self.clone(), None, &text)
     }
 
@@ -40,11 +47,11 @@ impl Question {
     pub fn describe(&self, name: impl Fn(&usize) -> String) -> String {
         match self {
             Self::Failed { unit } => format!("{} failed", name(unit)),
-            Self::Superseded { unit } => format!("another client changed {}", name(unit)),
+            Self::Superseded { unit } => format!("another tool changed {}", name(unit)),
             Self::RollbackFailed => "not every service could be rolled back".to_owned(),
             Self::Stopped => "the change is stopped".to_owned(),
             Self::StepPause => "continue with the next step?".to_owned(),
-            Self::Held { unit } => format!("{:.100} is held: release the rest, or take the canary back", name(unit)),
+            Self::Held { unit } => format!("{} is held: update the rest, or roll the canary back", name(unit)),
             Self::Stuck { unit } => format!("{} neither fails nor progresses", name(unit)),
         }
     }
@@ -80,7 +87,7 @@ pub enum Concern {
     DelayedReplica(ServiceId),
 }
 
-/// A question as the slot shows it to other clients.
+/// A question as the slot shows it to other operators.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct OpenQuestion {
     pub question: Question,

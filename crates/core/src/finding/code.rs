@@ -319,8 +319,8 @@ codes! {
         "Add them to the pins to keep them, or acknowledge it; `--unpin` clears a pin without this warning.";
         "pinnace's pins: a pin file replaces all pins of its group";
     Drifted = "drifted", "info":
-        "The service does not run the image of its pin in force: another client, or the engine, changed it. In a plan that accepts drift, also what a service has again after a rollback took it out.";
-        "pinned to 17.9-spock5.0.6-standard-2, runs my-custom-image: changed by another client, maybe the pgEdge control plane";
+        "The service does not run the image of its pin in force: another tool, or the engine, changed it. In a plan that accepts drift, also what a service has again after a rollback took it out.";
+        "pinned to 17.9-spock5.0.6-standard-2, runs my-custom-image: changed by another tool, maybe the pgEdge control plane";
         "Plan the pin again with `--drift`, or pin what runs with `--drift=accept`; pinnace plans neither automatically.";
         "pinnace's pins: a plan contains only what you edited";
 
@@ -421,8 +421,8 @@ codes! {
         "Choose that deploy with `--to`, or acknowledge the older target. Run `pinnace wait` after other tools' deploys, so that they are kept.";
         "the engine's events and previous spec, and pinnace's history";
     OldPassword = "old-password", "warning":
-        "A rollback or a restore brings back a password or a secret that a working release had replaced.";
-        "this brings back a password or secret that a working release replaced: DB_PASSWORD";
+        "A rollback or a restore brings back a password or a secret that a working deploy had replaced.";
+        "this brings back a password or secret that a working deploy replaced: DB_PASSWORD";
         "Keep the current one with `--without`.";
         "the names of variables, and passwords in addresses";
     OnlyInJournal = "only-in-journal", "warning":

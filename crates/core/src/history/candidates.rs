@@ -193,7 +193,7 @@ fn traces(world: &World, group: &GroupKey, service: &Service, now: Time) -> Vec<
         let source = || CandidateSource::Change(step.entry.slot.change.clone());
         let after = traces.note(&step.after, source());
         if matches!(step.state, StepState::Done) {
-            // Where another client brought a further image in between, the end is not known.
+            // Where another tool brought a further image in between, the end is not known.
             after.was(at, ends.iter().find(|(image, _)| same(image, &step.after.image)).and_then(|(_, end)| *end));
             ends = vec![(&step.before.image, at)];
         } else {
@@ -679,7 +679,7 @@ pub(super) mod tests {
         tale.change(100, &pinned("2"), StepState::Done, None);
         tale.change(60, &pinned("3"), StepState::RolledBack, None);
         tale.change(50, &pinned("4"), StepState::Done, None);
-        // Since then, another client updated the service.
+        // Since then, another tool updated the service.
         tale.service.previous = Some(tale.service.places.clone());
         tale.service.places.image = pinned("5");
         tale.service.updated = Some(at(2));
@@ -797,7 +797,7 @@ pub(super) mod tests {
     fn what_others_deployed_in_between_ends_a_run() {
         let mut tale = HistorySample::of(&pinned("0"));
         tale.change(100, &pinned("1"), StepState::Done, None);
-        // Another client brought 2 and then 3: when 1 was replaced is not known.
+        // Another tool brought 2 and then 3: when 1 was replaced is not known.
         tale.service.previous = Some(EditableFields { image: pinned("2"), ..tale.service.places.clone() });
         tale.service.places.image = pinned("3");
         tale.service.updated = Some(at(1));

@@ -1,4 +1,4 @@
-//! Which writes were one deploy: a change of pinnace, or the updates that another client made together.
+//! Which writes were one deploy: a change of pinnace, or the updates that another tool made together.
 //!
 //! `docker stack deploy` writes every service, changed or not, and so overwrites the previous specs of the deploy before. The time of
 //! that one is then known only from tasks.
@@ -75,7 +75,7 @@ impl<'a> Write<'a> {
     }
 }
 
-/// Whether two writes by other clients were one deploy. Docker does not say.
+/// Whether two writes by other tools were one deploy. Docker does not say.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Together {
     No,

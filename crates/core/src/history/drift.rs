@@ -1,4 +1,4 @@
-//! Drift: a service has another image than its pin in force, because another client changed it.
+//! Drift: a service has another image than its pin in force, because another tool changed it.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -53,11 +53,11 @@ impl DriftAuthor {
         match self {
             Self::StackDeploy => "by `docker stack deploy`".to_owned(),
             // It owns the service, but nothing shows that it was not a person.
-            Self::ControlPlane => "by another client, maybe the pgEdge control plane".to_owned(),
+            Self::ControlPlane => "by another tool, maybe the pgEdge control plane".to_owned(),
             Self::Change(change) => format!("by change {change}, which did not complete"),
             Self::Engine => "by the engine, which rolled it back".to_owned(),
             Self::ServiceRollback => "by `docker service rollback`".to_owned(),
-            Self::Unknown => "by another client".to_owned(),
+            Self::Unknown => "by another tool".to_owned(),
         }
     }
 }
@@ -187,7 +187,7 @@ mod tests {
     use crate::swarm::{STACK_IMAGE, SpecDifference, TaskState, UpdateState, UpdateStatus};
     use crate::world::Observation;
 
-    /// Returns the drift after a change set the image to `left` and another client set it to `has`.
+    /// Returns the drift after a change set the image to `left` and another tool set it to `has`.
     fn drift(pin: &str, left: &str, has: &str) -> Option<Drift> {
         let mut tale = HistorySample::of("r/web:0");
         tale.change(10, left, StepState::Done, None);
@@ -262,7 +262,7 @@ mod tests {
         assert_eq!(drift.places.as_ref().map(|places| places.image.clone()), Some(pinned("1")));
         assert_eq!(
             drift.describe(),
-            "changed by another client, seen since 2026-11-19 21:00 UTC, last matched 2026-11-19 21:00 UTC"
+            "changed by another tool, seen since 2026-11-19 21:00 UTC, last matched 2026-11-19 21:00 UTC"
         );
     }
 
@@ -285,7 +285,7 @@ mod tests {
         assert_eq!(by(None, None), DriftAuthor::Unknown);
         assert_eq!(by(Some((STACK_IMAGE, "r/web:2")), None), DriftAuthor::StackDeploy);
         let old_label = by_update(Some((STACK_IMAGE, "r/web:2")), None, &[]);
-        assert_eq!(old_label, DriftAuthor::Unknown, "another client went back to the image of the last stack deploy");
+        assert_eq!(old_label, DriftAuthor::Unknown, "another tool went back to the image of the last stack deploy");
         assert_eq!(by(Some((STACK_IMAGE, "r/web:1")), None), DriftAuthor::Unknown, "the label names another image");
         assert_eq!(by(Some((DATABASE, "s")), None), DriftAuthor::ControlPlane);
         assert_eq!(by(None, Some(UpdateState::RollbackCompleted)), DriftAuthor::Engine);

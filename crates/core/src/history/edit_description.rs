@@ -1,4 +1,4 @@
-//! The words for what other clients did to services, for verbs and screens.
+//! The words for what other tools did to services, for verbs and screens.
 
 use std::collections::BTreeMap;
 

@@ -78,7 +78,7 @@ fn of_node(node: &Node, now: Time) -> Option<ExternalEvent> {
     Some(ExternalEvent { at: written.unwrap_or(now), engine_at: None, is_seen_time: true, by: String::new(), what })
 }
 
-/// Returns an update by another client that is not known yet.
+/// Returns an update by another tool that is not known yet.
 fn of_update(
     world: &World,
     known: &KnownEvents<'_>,
@@ -158,7 +158,7 @@ fn existence(service: &Service, action: ServiceAction, image: &str, when: EventT
     ExternalEvent { at, engine_at, is_seen_time, by: String::new(), what }
 }
 
-/// Returns when another client brought a service its present image, as the engine or an event shows it; `None` if a change
+/// Returns when another tool brought a service its present image, as the engine or an event shows it; `None` if a change
 /// did, or if that is not known.
 pub(super) fn external_deploy(world: &World, group: &GroupKey, service: &Service) -> Option<Time> {
     let is_it = |update: &ServiceUpdate<'_>| update.brought(service) && !update.is_explained(world, TOLERANCE);

@@ -138,8 +138,8 @@ fn availability_origin(world: &World, node: &Node, label: &str) -> ConditionOrig
         Err(_) => return ConditionOrigin::Reading,
         Ok(entry) => entry,
     };
-    // If the node was found in another condition after the change, another client set the present one. A node that takes no
-    // tasks gets none, so a later task proves as well that another client activated it in between.
+    // If the node was found in another condition after the change, another tool set the present one. A node that takes no
+    // tasks gets none, so a later task proves as well that another tool activated it in between.
     let found_other = other.map(|at| found[at].0);
     let took_task = newest_task(world, &node.id);
     let is_superseded = |entry: &ChangeEntry| {

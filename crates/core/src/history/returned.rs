@@ -1,4 +1,4 @@
-//! A rollback is a decision. What it took out of a service has returned if another client deploys it again, and needs attention
+//! A rollback is a decision. What it took out of a service has returned if another tool deploys it again, and needs attention
 //! until a change of pinnace accepts it or brings it on purpose.
 //!
 //! A slot tells whether its change is a rollback, so only the records of rollbacks are read. Those of later changes are needed

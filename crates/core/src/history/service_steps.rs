@@ -1,4 +1,4 @@
-//! What is known of a service's earlier images: its changes in the journal, one after another, and what other clients replaced.
+//! What is known of a service's earlier images: its changes in the journal, one after another, and what other tools replaced.
 
 use std::collections::BTreeSet;
 

@@ -176,7 +176,7 @@ impl<'a> ServiceUpdate<'a> {
         }
     }
 
-    /// Returns whether an update to a step's image may be the step's own. After a change was superseded, another client may
+    /// Returns whether an update to a step's image may be the step's own. After a change was superseded, another tool may
     /// bring the same image: to a service that the change never reached, or from an image that it never knew.
     fn may_be_forward(&self, entry: &ChangeEntry, at: usize, step: &ImageStep) -> bool {
         match (entry.step_state(at), self.edit) {
@@ -265,7 +265,7 @@ fn edits_path(step: &Step, path: &str) -> bool {
 }
 
 /// Returns whether a change may have restored what a step had edited. One that is done, superseded or was never begun has
-/// not: another client did.
+/// not: another tool did.
 fn may_go_back(entry: &ChangeEntry, step: usize) -> bool {
     match entry.step_state(step) {
         StepState::Superseded => false,

@@ -3,7 +3,7 @@
 //! The target of a failing service is the last revision that worked, as a whole.
 //!
 //! That of any other is the image that ran immediately before the current one. The journal's newest change names it
-//! only while the service still runs the result of that change, and no other client deployed since. Otherwise the engine's
+//! only while the service still runs the result of that change, and no other tool deployed since. Otherwise the engine's
 //! previous spec names it, then the list of the service's earlier images. Only an image that is proven to have run, and that
 //! did not fail afterwards, is chosen without a warning; one that likely ran comes before any older one.
 
@@ -308,7 +308,7 @@ pub(crate) fn journal_way(
         if matches!(state, StepState::Untouched | StepState::RolledBack | StepState::Superseded) {
             continue;
         }
-        // Another client may have brought the same image again, after a further one.
+        // Another tool may have brought the same image again, after a further one.
         if step.to.image != now.image || deployed > began(entry) {
             return Ok(None);
         }
@@ -416,7 +416,7 @@ mod tests {
         tale
     }
 
-    /// Another client gives the service an image, and a console sees it.
+    /// Another tool gives the service an image, and a console sees it.
     fn deploy(tale: &mut HistorySample, hours_ago: i64, image: &str) {
         tale.service.previous = Some(tale.service.places.clone());
         tale.service.places.image = image.to_owned();
@@ -523,7 +523,7 @@ mod tests {
         assert!(undoes(&tale));
         deploy(&mut tale, 40, &two);
         deploy(&mut tale, 30, &one);
-        assert!(!undoes(&tale), "another client deployed the current image");
+        assert!(!undoes(&tale), "another tool deployed the current image");
     }
 
     /// Returns `r/web:TAG` with the digest that the registry names for a build.
@@ -612,7 +612,7 @@ mod tests {
         tale.change(30, &second, StepState::Done, None);
         ran(&mut tale, &[(&zero, 90, 60), (&first, 60, 30)]);
         assert_eq!(target(&tale), Some((first.clone(), Some(at(30)))));
-        // The spec had the tag alone when it was redeployed. Only old tasks know that another client had the build in between.
+        // The spec had the tag alone when it was redeployed. Only old tasks know that another tool had the build in between.
         let mut tale = service(&zero);
         tale.change(60, tag, StepState::Done, None);
         tale.change(30, &second, StepState::Done, None);

@@ -28,8 +28,8 @@ pub enum TimelineEntry<'a> {
     Gap(&'a UnwatchedTime),
 }
 
-/// Who made a deploy from outside, if nothing points to a certain client.
-const ANOTHER_CLIENT: &str = "another client";
+/// Who made a deploy from outside, if nothing points to a certain tool.
+const ANOTHER_TOOL: &str = "another tool";
 
 /// Returns the changes and what others changed, newest first: of a group, or a part of it, or else of the whole cluster.
 pub fn timeline<'a>(world: &'a World, only: Option<(&GroupKey, &Scope)>) -> Vec<TimelineEntry<'a>> {
@@ -160,16 +160,22 @@ impl<'a> TimelineEntry<'a> {
         clean(&name)
     }
 
-    /// Returns the operator or the client that did it; empty for a node, where that is never known.
+    /// Returns the operator or the tool that did it; empty for a node, where that is never known.
     pub fn by(&self) -> String {
         clean(match self {
             Self::Change(entry) => &entry.slot.labels.by,
             Self::Event(event) if event.by.is_empty() && event.group().is_some() && !event.is_incident() => {
-                ANOTHER_CLIENT
+                ANOTHER_TOOL
             }
             Self::Event(event) => &event.by,
             Self::Gap(_) => "",
         })
+    }
+
+    /// Returns the same for JSON, where scripts know the unnamed tool by this value.
+    pub(crate) fn by_in_json(&self) -> String {
+        let by = self.by();
+        if by == ANOTHER_TOOL { "another client".to_owned() } else { by }
     }
 
     /// Says who did it, for people: `by ops`. Empty where that is never known.
@@ -181,7 +187,7 @@ impl<'a> TimelineEntry<'a> {
         }
     }
 
-    /// Describes each edit that another client made beside the image, with the names of all variables and labels.
+    /// Describes each edit that another tool made beside the image, with the names of all variables and labels.
     pub fn edits(&self) -> Vec<String> {
         let Self::Event(event) = self else { return Vec::new() };
         let (ExternalEventKind::Deployed { edits, .. } | ExternalEventKind::Service { edits, .. }) = &event.what else {

@@ -1,4 +1,4 @@
-//! Events of the cluster that no change of pinnace explains, as this machine saw them: what other clients did to services,
+//! Events of the cluster that no change of pinnace explains, as this machine saw them: what other tools did to services,
 //! rollbacks by the engine, nodes that were drained, lost or came back, services in trouble, and registries that did not
 //! answer. They are kept in the local log.
 
@@ -32,7 +32,7 @@ pub struct ExternalEvent {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(tag = "event", rename_all = "kebab-case")]
 pub enum ExternalEventKind {
-    /// Another client gave a service another image.
+    /// Another tool gave a service another image.
     Deployed {
         group: GroupKey,
         service_id: ServiceId,
@@ -46,7 +46,7 @@ pub enum ExternalEventKind {
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
         edits: Vec<SpecDifference>,
     },
-    /// Another client created or removed a service, or edited it and left its image.
+    /// Another tool created or removed a service, or edited it and left its image.
     Service {
         group: GroupKey,
         service_id: ServiceId,

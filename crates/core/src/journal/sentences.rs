@@ -1,4 +1,4 @@
-//! What earlier releases stored only as sentences. These texts are theirs: they stay, however the product words things now.
+//! What earlier versions stored only as sentences. These texts are theirs: they stay, however the product words things now.
 
 use super::{ChangeSlot, SlotContent};
 use crate::change::{Concern, OpenQuestion, Question};
@@ -11,7 +11,7 @@ pub(super) fn question(labels: &SlotContent) -> Option<OpenQuestion> {
     let text = labels.summary.strip_prefix("waits for an answer: ")?;
     let held = (0..labels.units.len()).find(|at| labels.units[*at] == StepState::Updating && labels.hold(*at).stands());
     let question = match held {
-        Some(unit) if text.ends_with(" is held: release the rest, or take the canary back") => Question::Held { unit },
+        Some(unit) if text.ends_with(Question::STORED_HOLD) => Question::Held { unit },
         _ => Question::Stopped,
     };
     Some(OpenQuestion::new(question, None, text))

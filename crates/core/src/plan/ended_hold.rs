@@ -11,7 +11,7 @@ pub struct EndedHold {
     pub change: ChangeId,
     /// The name of its service.
     pub service: String,
-    /// Set if the hold is still in the spec; otherwise another client has replaced it.
+    /// Set if the hold is still in the spec; otherwise another tool has replaced it.
     pub stands: bool,
 }
 
@@ -21,7 +21,7 @@ impl EndedHold {
         if self.stands {
             format!("roll back the canary of {name}")
         } else {
-            format!("end the hold of {name}, which another client superseded")
+            format!("end the hold of {name}, which another tool superseded")
         }
     }
 }

@@ -21,7 +21,7 @@ pub enum Goal {
         /// The edited document, in TOML.
         text: String,
         /// The pins that the operator named, to set or to clear them. The services of those that are set get these images, also
-        /// if the pins are as before and another client changed the services.
+        /// if the pins are as before and another tool changed the services.
         #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
         set: BTreeSet<PinScope>,
     },

@@ -104,7 +104,7 @@ pub struct Plan {
     pub extra: UnknownKeys,
 }
 
-/// The acceptance of what another client deployed again after a rollback took it out of a service.
+/// The acceptance of what another tool deployed again after a rollback took it out of a service.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Acceptance {
     pub service: ServiceId,

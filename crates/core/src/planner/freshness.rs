@@ -85,7 +85,7 @@ fn step_difference(step: &Step, now: &Step, new: &Plan) -> Option<String> {
         return Some(format!("{name} has {has} now, not {then}"));
     }
     if now.spec() != step.spec() {
-        return Some(format!("another client edited {name}"));
+        return Some(format!("another tool edited {name}"));
     }
     if let Some(what) = also_stopped(step, now) {
         return Some(what);

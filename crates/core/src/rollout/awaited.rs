@@ -1,4 +1,4 @@
-//! The judgement of a deploy that another client made, for `pinnace wait`.
+//! The judgement of a deploy that another tool made, for `pinnace wait`.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;

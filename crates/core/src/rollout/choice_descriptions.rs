@@ -25,7 +25,7 @@ pub struct CommandContext<'a> {
     pub progress: &'a Progress,
     /// The group's changes, from which the past of each image is described.
     pub history: &'a GroupHistory,
-    /// The steps whose services another client changed since: a rollback leaves them as they are.
+    /// The steps whose services another tool changed since: a rollback leaves them as they are.
     pub edited: &'a BTreeSet<usize>,
     /// The steps whose services have the other value than the journal says, if nobody carries the change out.
     pub contradicted: &'a BTreeSet<usize>,
@@ -41,7 +41,7 @@ pub struct CommandContext<'a> {
 pub fn contradiction_note(step: &Step, state: StepState) -> String {
     let (name, Values { from, to }) = (step.short_name(), step.values(image_at));
     match state {
-        StepState::Untouched => format!("{name} has {to} already: another client set it"),
+        StepState::Untouched => format!("{name} has {to} already: another tool set it"),
         StepState::RolledBack => format!("{name} has {to}, although the change left it at {from}"),
         // Of several edits of a node, the last can be reversed to the value before the first.
         StepState::Done | StepState::Failed if step.node().is_some() => {
@@ -79,7 +79,11 @@ pub fn offer(order: OperatorCommand, offered: CommandContext<'_>) -> String {
     match order {
         OperatorCommand::KeepAsIs if progress.held().is_some() && edited.is_empty() => "leave it held".to_owned(),
         OperatorCommand::Continue if plan.deploys_file() && plan.restored_release().is_none() => {
-            let first = if progress.held().is_some() { "release the canary" } else { "watch the updated services" };
+            let first = if progress.held().is_some() {
+                "update the tasks beside the canary"
+            } else {
+                "watch the updated services"
+            };
             format!("{first}; to apply the rest, run the same `pinnace deploy` again")
         }
         OperatorCommand::Continue => {
@@ -126,7 +130,7 @@ pub fn offer(order: OperatorCommand, offered: CommandContext<'_>) -> String {
     }
 }
 
-/// Returns the steps that a change would bring to their targets, and what it does at a service that another client changed.
+/// Returns the steps that a change would bring to their targets, and what it does at a service that another tool changed.
 fn to_continue(offered: CommandContext<'_>) -> (Vec<&Step>, Option<String>) {
     let CommandContext { plan, progress, edited, contradicted, past, .. } = offered;
     let stops = |at: usize| edited.contains(&at) && !contradicted.contains(&at);
@@ -144,9 +148,9 @@ fn to_continue(offered: CommandContext<'_>) -> (Vec<&Step>, Option<String>) {
             later = if names.is_empty() { later } else { format!(", and {} would be left as is", names.join(", ")) };
         }
         stop = Some(if offered.asks {
-            format!("ask about {name}, which another client changed")
+            format!("ask about {name}, which another tool changed")
         } else {
-            format!("end the change: another client changed {name}{later}")
+            format!("end the change: another tool changed {name}{later}")
         });
     }
     (left.into_iter().map(|(_, step)| step).collect(), stop)
@@ -240,7 +244,7 @@ fn fared(history: &GroupHistory, before: u64, service: &ServiceId, image: &str, 
             until = entry.slot.created.or(until);
         }
     }
-    // It may have run before the first change that the journal still has, or by the hand of another client.
+    // It may have run before the first change that the journal still has, or by the hand of another tool.
     ran.map(|ran| format!("ran at least {}", age(ran)))
 }
 
@@ -315,14 +319,14 @@ mod tests {
                 "p-",
                 &[0][..],
                 &[][..],
-                ["ask about n1, which another client changed", "end the change: nothing has the new image"],
+                ["ask about n1, which another tool changed", "end the change: nothing has the new image"],
             ),
-            ("p-", &[1], &[], ["bring n1 to 6, then ask about n2, which another client changed", "return n1 to 5"]),
+            ("p-", &[1], &[], ["bring n1 to 6, then ask about n2, which another tool changed", "return n1 to 5"]),
             ("p-", &[], &[0], ["bring n1, n2 to 6", "end the change: nothing has the new image"]),
             ("dp", &[], &[1], ["bring n2 to 6", "return n1 to 5 (was failing)"]),
             ("d-", &[], &[0], ["bring n2 to 6", "end the change: nothing has the new image"]),
             ("U-", &[], &[0], ["bring n2 to 6", "keep every service as is, and end the change"]),
-            // Another client made the update: the change passes that service.
+            // Another tool made the update: the change passes that service.
             ("--", &[0], &[0], ["bring n1, n2 to 6", "keep every service as is, and end the change"]),
         ] {
             let mut progress = Progress::new(2);
@@ -348,7 +352,7 @@ mod tests {
                 CommandContext { plan, progress, history, edited, contradicted, past: None, asks: false, offset: 0 };
             offer(OperatorCommand::Continue, offered)
         };
-        let end = "end the change: another client changed";
+        let end = "end the change: another tool changed";
         assert_eq!(offers(0, PlanKind::Pin), format!("{end} n1, and n2 would be left as is"));
         assert_eq!(offers(1, PlanKind::Pin), format!("bring n1 to 6, then {end} n2"));
         assert_eq!(offers(0, PlanKind::Rollback), format!("bring n2 to 6, then {end} n1"));

@@ -1,50 +1,50 @@
-//! Conflicts with other clients that change a service during its update: what they did, and who they likely
+//! Conflicts with other tools that change a service during its update: what they did, and who they likely
 //! are.
 
 use crate::plan::{NodeStep, counted_replicas};
 use crate::swarm::{COMPONENT, Node, STACK_IMAGE, Service, ServiceMode};
 
-/// Says that another client changed a service and left its image.
-pub const OTHER_REVISION: &str = "another client gave it another revision";
+/// Says that another tool changed a service and left its image.
+pub const OTHER_REVISION: &str = "another tool gave it another revision";
 
-/// Describes what another client did to a service whose edited fields hold neither the original nor the
+/// Describes what another tool did to a service whose edited fields hold neither the original nor the
 /// target values. `target` is the image that the service should have.
 pub fn overtaken(service: &Service, target: &str) -> String {
     let image = service.image();
     if image == target {
-        return format!("another client forced an update or changed its platforms: its image is still {image}");
+        return format!("another tool forced an update or changed its platforms: its image is still {image}");
     }
     let tag = image.split('@').next().unwrap_or(image);
     match service.label(STACK_IMAGE) {
-        _ if service.is_stack_deployed() => format!("another client set {image}, likely `docker stack deploy`"),
-        Some(file) if file == tag || file == image => format!("another client set {image}"),
+        _ if service.is_stack_deployed() => format!("another tool set {image}, likely `docker stack deploy`"),
+        Some(file) if file == tag || file == image => format!("another tool set {image}"),
         Some(_) => {
-            format!("another client set {image}, not from its stack file (`docker service update`, or a program)")
+            format!("another tool set {image}, not from its stack file (`docker service update`, or a program)")
         }
         None if service.label(COMPONENT).is_some() => {
-            format!("another client set {image}, maybe the pgEdge control plane, which owns it")
+            format!("another tool set {image}, maybe the pgEdge control plane, which owns it")
         }
-        None => format!("another client set {image}"),
+        None => format!("another tool set {image}"),
     }
 }
 
-/// Describes what another client did to a node whose edited field has neither the original nor the target value.
+/// Describes what another tool did to a node whose edited field has neither the original nor the target value.
 pub fn node_overtaken(node: &Node, step: &NodeStep) -> String {
     if step.edits_labels() {
-        return "another client changed these labels".to_owned();
+        return "another tool changed these labels".to_owned();
     }
-    format!("another client changed it: it is a {}, and its availability is `{}`", node.role, node.availability)
+    format!("another tool changed it: it is a {}, and its availability is `{}`", node.role, node.availability)
 }
 
-/// Describes the number of replicas that another client set.
+/// Describes the number of replicas that another tool set.
 pub fn replicas_set(service: &Service) -> String {
     match service.mode {
-        ServiceMode::Replicated(count) => format!("another client set {}", counted_replicas(count)),
-        _ => "another client changed its mode".to_owned(),
+        ServiceMode::Replicated(count) => format!("another tool set {}", counted_replicas(count)),
+        _ => "another tool changed its mode".to_owned(),
     }
 }
 
-/// Describes what another client did to the other parts of a service that is at its target. Set
+/// Describes what another tool did to the other parts of a service that is at its target. Set
 /// `engine_goes_back` if the service's update policy would roll back automatically.
 pub fn meddled(service: &Service, engine_goes_back: bool) -> String {
     let parts = match service.previous_differs.as_slice() {
@@ -61,7 +61,7 @@ pub fn meddled(service: &Service, engine_goes_back: bool) -> String {
     } else {
         ""
     };
-    format!("another client edited other parts of it meanwhile{parts}: these edits are kept{blind}")
+    format!("another tool edited other parts of it meanwhile{parts}: these edits are kept{blind}")
 }
 
 #[cfg(test)]
@@ -73,10 +73,10 @@ mod tests {
     #[test]
     fn who_it_was_as_far_as_that_shows() {
         let mut service = sample::service("shop_a", "r/app:9@sha256:00");
-        assert_eq!(overtaken(&service, "r/app:2"), "another client set r/app:9@sha256:00");
+        assert_eq!(overtaken(&service, "r/app:2"), "another tool set r/app:9@sha256:00");
         assert!(overtaken(&service, "r/app:9@sha256:00").contains("forced an update"));
         service.labels.insert(STACK_IMAGE.into(), "r/app:9".into());
-        assert_eq!(overtaken(&service, "r/app:2"), "another client set r/app:9@sha256:00", "the label can be older");
+        assert_eq!(overtaken(&service, "r/app:2"), "another tool set r/app:9@sha256:00", "the label can be older");
         service.previous_differs =
             vec![SpecDifference { names: vec![STACK_IMAGE.into()], ..SpecDifference::of("/Labels") }];
         assert!(overtaken(&service, "r/app:2").ends_with("likely `docker stack deploy`"));

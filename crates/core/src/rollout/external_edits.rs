@@ -1,4 +1,4 @@
-//! Edits by other clients of services and nodes that no step of a change is updating: before a step begins, and after it ended.
+//! Edits by other tools of services and nodes that no step of a change is updating: before a step begins, and after it ended.
 
 use std::collections::BTreeSet;
 
@@ -8,14 +8,14 @@ use crate::plan::{Direction, EditedObject, HeldValues, Plan, PlanKind, Step, Ste
 use crate::time::SwarmTime;
 use crate::world::World;
 
-/// Returns the steps whose services or nodes another client changed, before they began or after they ended; none without the
+/// Returns the steps whose services or nodes another tool changed, before they began or after they ended; none without the
 /// plan.
 pub fn edited_by_others(plan: Option<&Plan>, progress: &Progress, world: &World) -> BTreeSet<usize> {
     let Some(plan) = plan.filter(|_| progress.seq > 0) else { return BTreeSet::new() };
     let mut later = world.history(&plan.group).newest_first().take_while(|entry| entry.slot.seq > progress.seq);
     let is_external =
         |entry: &ChangeEntry| entry.record.as_ref().is_some_and(|record| record.plan.kind == PlanKind::ExternalDeploy);
-    // What a later change of pinnace set is no edit by another client.
+    // What a later change of pinnace set is no edit by another tool.
     if !later.all(is_external) {
         return BTreeSet::new();
     }
@@ -31,7 +31,7 @@ pub fn edited_by_others(plan: Option<&Plan>, progress: &Progress, world: &World)
 }
 
 /// Returns the steps whose services or nodes have the other value than the journal says, in a change that nobody carries out:
-/// an update that was not carried out or was reversed, or one that another client made.
+/// an update that was not carried out or was reversed, or one that another tool made.
 pub fn contradicted(plan: Option<&Plan>, progress: &Progress, world: &World) -> BTreeSet<usize> {
     let Some(plan) = plan else { return BTreeSet::new() };
     let claimed = claimed(plan, progress, world);
@@ -84,7 +84,7 @@ fn compare(plan: &Plan, progress: &Progress, at: usize, object: EditedObject<'_>
     }
 }
 
-/// Returns whether another client changed a step's object: since the plan was made if the step has not begun, else since it
+/// Returns whether another tool changed a step's object: since the plan was made if the step has not begun, else since it
 /// ended. `object` may be a little older than `unit`.
 fn is_edited_by_others(
     (planned, unit): (&Step, &StepProgress),
@@ -151,7 +151,7 @@ mod tests {
             (StepState::Updating, "r/api:2", 2000, false),
             (StepState::Done, "r/api:2", 2000, false),
             (StepState::Done, "r/api:1", 2000, true),
-            // An observation from before the change, and another image: that is an edit by another client.
+            // An observation from before the change, and another image: that is an edit by another tool.
             (StepState::Done, "r/api:1", 900, false),
             (StepState::Done, "r/api:3", 2000, false),
             (StepState::Failed, "r/api:1", 2000, true),

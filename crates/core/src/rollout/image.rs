@@ -30,7 +30,7 @@ pub fn assess_image(look: &ServiceObservation<'_>) -> Verdict {
         EditedFieldsState::Target if look.setting.planned == Some(Workload::Periodic) => Verdict::Converged,
         EditedFieldsState::Target => at_goal(look, state),
         _ if rolls && look.is_asked_rollback() => {
-            let what = format!("another client rolled it back to {} (`docker service rollback`)", service.image());
+            let what = format!("another tool rolled it back to {} (`docker service rollback`)", service.image());
             Verdict::Superseded { what }
         }
         _ if state == Some(&UpdateState::RollbackStarted) => Verdict::Pending(Wait::EngineRollsBack),
@@ -42,7 +42,7 @@ pub fn assess_image(look: &ServiceObservation<'_>) -> Verdict {
             Verdict::Superseded { what: OTHER_REVISION.to_owned() }
         }
         EditedFieldsState::Origin => Verdict::Superseded {
-            what: format!("another client set it back to {}, which it ran before", service.image()),
+            what: format!("another tool set it back to {}, which it ran before", service.image()),
         },
         EditedFieldsState::Diverged => Verdict::Superseded { what: overtaken(service, look.target) },
     }
@@ -395,13 +395,13 @@ mod tests {
             other => panic!("{other:?}"),
         };
         let other = Scene::of(None, Vec::new()).at(EditedFieldsState::Diverged, "r/pg:9");
-        assert_eq!(what(&other), "another client set r/pg:9");
+        assert_eq!(what(&other), "another tool set r/pg:9");
         let back = Scene::of(Some(UpdateState::Updating), Vec::new()).at(EditedFieldsState::Origin, OLD);
-        assert_eq!(what(&back), "another client set it back to r/pg:1, which it ran before");
+        assert_eq!(what(&back), "another tool set it back to r/pg:1, which it ran before");
         let asked = Scene::of(Some(UpdateState::RollbackCompleted), Vec::new())
             .with(|scene| scene.service.previous = Some(sample::places(NEW)))
             .at(EditedFieldsState::Origin, OLD);
-        assert!(what(&asked).contains("another client rolled it back"), "the engine's own leaves no previous spec");
+        assert!(what(&asked).contains("another tool rolled it back"), "the engine's own leaves no previous spec");
     }
 
     #[test]

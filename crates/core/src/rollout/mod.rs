@@ -1,4 +1,4 @@
-//! What the swarm shows of a running change: whether a step is done, why it failed, and what other clients did meanwhile.
+//! What the swarm shows of a running change: whether a step is done, why it failed, and what other tools did meanwhile.
 
 pub mod awaited;
 mod choice_descriptions;

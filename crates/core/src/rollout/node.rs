@@ -143,7 +143,7 @@ impl<'a> NodeObservation<'a> {
     /// Returns the tasks that have to run elsewhere and do not, each with the newest task of its slot.
     fn missing(&self) -> Vec<(&'a TaskForecast, Option<&'a Task>)> {
         let is_missing = |forecast: &&TaskForecast| {
-            // After another client scaled the service down, the slot may not exist any more.
+            // After another tool scaled the service down, the slot may not exist any more.
             let wanted = match self.services.get(&forecast.service_id).map(|service| &service.mode) {
                 Some(ServiceMode::Replicated(replicas)) => *replicas,
                 _ => u64::MAX,

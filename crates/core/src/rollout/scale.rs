@@ -154,6 +154,6 @@ mod tests {
             *spot = EditedFieldsState::Diverged;
             service.mode = ServiceMode::Replicated(7);
         });
-        assert_eq!(other, Verdict::Superseded { what: "another client set 7 replicas".into() });
+        assert_eq!(other, Verdict::Superseded { what: "another tool set 7 replicas".into() });
     }
 }

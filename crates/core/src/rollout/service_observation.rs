@@ -23,7 +23,7 @@ pub enum EditedFieldsState {
     Target,
     /// The values that the step comes from.
     Origin,
-    /// Other values, set by another client.
+    /// Other values, set by another tool.
     Diverged,
 }
 

@@ -17,7 +17,7 @@ pub enum Verdict {
     /// against the target: the update can go on.
     PausedWithoutFault(Problem),
     RolledBackByEngine(Problem),
-    /// Another client changed the service or the node.
+    /// Another tool changed the service or the node.
     Superseded {
         what: String,
     },

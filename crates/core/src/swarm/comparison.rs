@@ -15,7 +15,7 @@ const START_MILLIS: i64 = 2000;
 
 /// Says that more tasks are new than were to go first.
 pub fn describe_spread(new: u64, planned: u64) -> String {
-    format!("{new} tasks are new, not {planned}: an election, a drain, a crash or another client's edit moved more")
+    format!("{new} tasks are new, not {planned}: an election, a drain, a crash or another tool's edit moved more")
 }
 
 /// A table, and what the new task said last.

@@ -186,7 +186,7 @@ pub struct StatusChanged {
     pub at: Option<Time>,
 }
 
-/// What another client deployed again after a rollback, in [`StatusService`].
+/// What another tool deployed again after a rollback, in [`StatusService`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct StatusReturned {
     /// The id of the rollback, or of the change that was ordered back.
@@ -238,7 +238,7 @@ pub struct HistoryOutput {
     /// that no longer exists. Newest first.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub local_only: Vec<HistoryChange>,
-    /// Images that other clients deployed, as they were recorded; newest first. Empty unless a group is named.
+    /// Images that other tools deployed, as they were recorded; newest first. Empty unless a group is named.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub external: Vec<ExternalDeployEntry>,
     /// The rollback candidates of a service, newest first, then immutable tags of its repository.
@@ -363,7 +363,7 @@ pub struct HistoryUnit {
     pub outcome: String,
 }
 
-// Records of images that other clients deployed: the output of `pinnace record --json`, and a part of `pinnace history --json`.
+// Records of images that other tools deployed: the output of `pinnace record --json`, and a part of `pinnace history --json`.
 
 /// A service with the image that it was observed to run without trouble.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -564,7 +564,7 @@ impl From<&TimelineEntry<'_>> for TimelineEvent {
             subject: entry.group_name(),
             summary: entry.describe(),
             owner: entry.change().and_then(ChangeEntry::missing_owner).map(str::to_owned),
-            by: entry.by(),
+            by: entry.by_in_json(),
             change: entry.change().map(|change| change.slot.change.clone()),
         }
     }

@@ -109,7 +109,7 @@ pub enum Observation {
         /// The record's config, and why it cannot be read.
         record: UnreadableRecord,
     },
-    /// All recorded observations of images in a group that other clients deployed.
+    /// All recorded observations of images in a group that other tools deployed.
     Sightings {
         /// The group that the observations belong to.
         group: GroupKey,

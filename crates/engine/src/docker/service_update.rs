@@ -33,7 +33,7 @@ pub enum SpecEditState {
     Before,
     /// Every edited place has its target value.
     After,
-    /// A mixture or other values: another client changed the service.
+    /// A mixture or other values: another tool changed the service.
     Diverged,
 }
 

@@ -1,4 +1,4 @@
-//! The execution of a plan by the protocol in `docs/journal.md`: every step is journaled before it is made, steps
+//! The execution of a plan by the protocol in `docs/reference/journal-format.md`: every step is journaled before it is made, steps
 //! follow one another, and each decision comes from the plan or from an order.
 
 mod concurrent_checks;

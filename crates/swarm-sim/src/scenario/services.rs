@@ -120,7 +120,7 @@ pub(super) fn lay(under: &mut Value, over: &Value) {
     }
 }
 
-/// Merges members into a service's spec, as another client would.
+/// Merges members into a service's spec, as another tool would.
 ///
 /// # Errors
 /// Returns the refusal if the service does not exist or cannot have that spec.

@@ -7,7 +7,7 @@ use serde_json::Value;
 use super::services::ServiceUpdate;
 use super::{ApiError, World};
 
-/// Changes a service's image or sets a label, as another client would.
+/// Changes a service's image or sets a label, as another tool would.
 ///
 /// # Errors
 /// Returns the refusal if the service does not exist or cannot have that image.

@@ -59,7 +59,7 @@ fn outcome(name: &str, change: &LocalChange, is_demo: bool, option: &str) -> Str
         return format!("the change of {name} ended: {}", state.label());
     }
     if let Some(why) = &change.progress.lost {
-        return format!("another client has the change of {name} now: {}", clean(why));
+        return format!("another pinnace has the change of {name} now: {}", clean(why));
     }
     match (&change.stage, change.change()) {
         (ChangeStage::Refused { why, .. }, _) => format!("the change of {name} did not start: {}", clean(why)),

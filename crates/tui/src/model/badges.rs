@@ -13,7 +13,7 @@ use pinnace_core::world::World;
 pub enum Badge {
     /// A rollout that is paused, beside a state that says something worse or nothing of it.
     Paused,
-    /// An image or a revision that was rolled back, and that another client deployed again.
+    /// An image or a revision that was rolled back, and that another tool deployed again.
     Returned,
     /// Drift: the service runs another image than the pin in force names.
     Drifted,

@@ -33,7 +33,7 @@ impl Turn {
     pub fn take(self, world: &World, group: &GroupKey) -> Result<Option<ChangeSlot>, Failure> {
         match newest(world, group) {
             Some(slot) if Some(slot.seq) != self.behind => {
-                Err(not_started(slot, "got in first", "deploy again if yours is the newer release".to_owned()))
+                Err(not_started(slot, "got in first", "deploy again if yours is the newer version".to_owned()))
             }
             _ => Ok(self.rested),
         }

@@ -1,4 +1,4 @@
-//! `pinnace wait`: waits until another client's deploy has worked or failed.
+//! `pinnace wait`: waits until another tool's deploy has worked or failed.
 
 mod verify;
 

@@ -29,7 +29,7 @@ async fn the_footer_leads_to_the_canary_and_out_of_it() {
         let swarm = shop("");
         let before = running(&swarm, "1").await;
         let mut desk = held(&swarm).await;
-        assert!(desk.lines()[23].contains("C release the rest  R take canary back"), "{}", desk.text());
+        assert!(desk.lines()[23].contains("C update the rest  R take canary back"), "{}", desk.text());
         let mut other = Desk::open(&swarm.at("node-2"), (80, 24));
         other.wait("the row", 30, |text| text.contains("held, 1 of 6 new")).await;
         desk.press(key);

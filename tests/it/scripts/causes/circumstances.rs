@@ -26,7 +26,10 @@ async fn isolated_worker() -> Incident {
 async fn without_a_link_there_are_facts_and_no_rollback() {
     let incident = isolated_worker().await;
     let said = why(&incident, WORKER).await.replace(" --context given", "");
-    assert!(include_str!("../../../../docs/causes.md").contains(&said), "the manual's example is now:\n{said}");
+    assert!(
+        crate::sources::read("docs/concepts/causes.md").unwrap().contains(&said),
+        "the manual's example is now:\n{said}"
+    );
     let mut desk = Desk::open(&incident.swarm.at("node-1"), (80, 24));
     desk.wait("the facts below the list", 10, |text| {
         text.contains("uses it too") && text.contains("shop_redis changed")

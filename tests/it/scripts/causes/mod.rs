@@ -34,7 +34,7 @@ const DEAF: &str = "1.0.7";
 const CRASHING: &str = "1.0.8";
 const LEAKING: &str = "1.0.9";
 
-/// A swarm, and the story of what other clients did to it.
+/// A swarm, and the story of what other tools did to it.
 struct Incident {
     swarm: Swarm,
     began: Instant,

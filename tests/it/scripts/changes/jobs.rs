@@ -153,7 +153,7 @@ async fn a_stack_puts_all_back() {
     assert_eq!(swarm.specs(&services).await, specs);
 }
 
-/// Changes the image from another client while the first new task is starting: that image stays.
+/// Changes the image from another tool while the first new task is starting: that image stays.
 #[tokio::test(start_paused = true)]
 async fn what_somebody_else_does_stands() {
     let swarm = Swarm::start();

@@ -119,11 +119,11 @@ async fn killed_half_way(swarm: &Swarm) -> String {
     changes(&swarm.at("node-2")).await[0].0.clone()
 }
 
-/// Checks that a service which another client set back after its update is named, and keeps the change from being `done`.
+/// Checks that a service which another tool set back after its update is named, and keeps the change from being `done`.
 #[tokio::test(start_paused = true)]
 async fn a_finished_unit_that_was_reversed_is_named_and_the_rest_goes_on() {
     for (image, says) in
-        [("app:1", "a has 1 again: its update was reversed"), ("app:slow", "another client changed shop_a since")]
+        [("app:1", "a has 1 again: its update was reversed"), ("app:slow", "another tool changed shop_a since")]
     {
         let swarm = Swarm::start();
         let change = killed_half_way(&swarm).await;
@@ -136,12 +136,12 @@ async fn a_finished_unit_that_was_reversed_is_named_and_the_rest_goes_on() {
         let wanted = json!(["superseded", "done"]);
         assert_eq!((&resumed["outcome"], &resumed["units"]), (&json!("partial"), &wanted), "{resumed:#}");
         let why = resumed["failures"][0]["why"].as_str().unwrap();
-        assert!(why.starts_with("after its update, another client set") && why.contains(image), "{why}");
+        assert!(why.starts_with("after its update, another tool set") && why.contains(image), "{why}");
         assert!(swarm.spec("shop_a").await.contains(image) && swarm.spec("shop_b").await.contains("app:2"));
     }
 }
 
-/// Checks that the verb, which never asks, offers what it does where another client changed a service to come.
+/// Checks that the verb, which never asks, offers what it does where another tool changed a service to come.
 #[tokio::test(start_paused = true)]
 async fn a_verb_offers_to_end_the_change_where_a_console_would_ask() {
     let swarm = Swarm::start();
@@ -149,7 +149,7 @@ async fn a_verb_offers_to_end_the_change_where_a_console_would_ask() {
     swarm.deploy("shop_b", "app:slow");
     let second = swarm.at("node-2");
     let offer = second.run(&["resume", &change]).await.exit(3).out;
-    assert!(offer.contains("--continue\n    end the change: another client changed b"), "{offer}");
+    assert!(offer.contains("--continue\n    end the change: another tool changed b"), "{offer}");
     let resumed = second.run(&["resume", &change, "--continue", "--settle", "0", "--json"]).await.exit(5).json();
     assert_eq!((&resumed["outcome"], &resumed["units"]), (&json!("partial"), &json!(["done", "superseded"])));
 }

@@ -50,7 +50,7 @@ async fn the_maintenance_of_a_node_survives_a_closed_console() {
     let status = second.run(&["status"]).await;
     assert!(!status.out.contains("node-3: "), "{}", status.out);
 
-    // What another client does has no author.
+    // What another tool does has no author.
     swarm.fault(Fault::Node { name: "node-2".into(), to: "drain".into() });
     tokio::time::sleep(Duration::from_secs(2)).await;
     let status = second.run(&["status"]).await;

@@ -20,7 +20,7 @@ impl Swarm {
         node["Spec"]["Availability"].as_str().unwrap().to_owned()
     }
 
-    /// Sets the availability of a node, as another client does.
+    /// Sets the availability of a node, as another tool does.
     pub(super) fn set_availability(&self, node: &str, to: &str) {
         let fault = Fault::Node { name: node.to_owned(), to: to.to_owned() };
         self.sim.with_faults(|world, faults| plan_fault(world, faults, PlannedFault { after: 0.0, fault })).unwrap();
@@ -101,7 +101,7 @@ async fn a_drain_of_two_nodes_killed_at_every_write() {
     }
 }
 
-/// Checks that a finished drain which another client reversed is named, and keeps the change from being `done`.
+/// Checks that a finished drain which another tool reversed is named, and keeps the change from being `done`.
 #[tokio::test(start_paused = true)]
 async fn a_finished_drain_that_was_reversed_is_named_and_the_rest_goes_on() {
     let swarm = labelled();
@@ -121,7 +121,7 @@ async fn a_finished_drain_that_was_reversed_is_named_and_the_rest_goes_on() {
     let units: Vec<&str> = resumed["units"].as_array().unwrap().iter().filter_map(Value::as_str).collect();
     assert_eq!(units.iter().filter(|unit| **unit == "superseded").count(), 2, "its pause and its drain: {units:?}");
     let why = resumed["failures"][0]["why"].as_str().unwrap();
-    assert!(why.starts_with("after its update, another client changed it"), "{why}");
+    assert!(why.starts_with("after its update, another tool changed it"), "{why}");
     let other = if drained == "node-3" { "node-2" } else { "node-3" };
     assert_eq!((&*swarm.availability(drained).await, &*swarm.availability(other).await), ("active", "drain"));
 }

@@ -58,7 +58,7 @@ async fn newest(operator: &Operator, group: &str) -> String {
     history["changes"][0]["id"].as_str().unwrap().to_owned()
 }
 
-/// Changes a service right before the next update of it, as another client.
+/// Changes a service right before the next update of it, as another tool.
 fn meddle_before_write(swarm: &Swarm, service: &str, image: &str) {
     let fault = Fault::Meddle {
         service: service.to_owned(),
@@ -69,7 +69,7 @@ fn meddle_before_write(swarm: &Swarm, service: &str, image: &str) {
     swarm.sim.with_faults(|world, faults| plan_fault(world, faults, PlannedFault { after: 0.0, fault })).unwrap();
 }
 
-/// Sets the number of replicas of a service, as another client.
+/// Sets the number of replicas of a service, as another tool.
 fn set(swarm: &Swarm, service: &str, count: u64) {
     swarm.sim.with(|world| {
         let found = world.find_service(service).unwrap();
@@ -161,7 +161,7 @@ async fn a_rollout_forbids_it_also_one_that_begins_meanwhile() {
         );
     }
     assert!(is_untouched(&operator) && replicas(&swarm, "web").await == 3);
-    // Another client deploys between the last check and the update.
+    // Another tool deploys between the last check and the update.
     meddle_before_write(&swarm, "cafe_api", "app:2");
     let raced = operator.run(&["scale", "cafe_api=5", "--json"]).await.exit(1).json();
     assert_eq!(raced["outcome"], "failed");
@@ -184,7 +184,7 @@ async fn a_database_never_has_two_servers() {
     operator.run(&["scale", "postgres-n1-a=start"]).await.exit(3);
     operator.run(&["scale", "postgres-n1-a=start", "--ack"]).await.exit(0);
     assert_eq!(swarm.tasks(&["postgres-n1-a"]).await.len(), 1);
-    // Another client stops a server that takes ten seconds; it must not meet its successor.
+    // Another tool stops a server that takes ten seconds; it must not meet its successor.
     set(&swarm, "ledger", 0);
     tokio::time::sleep(Duration::from_secs(1)).await;
     let most = Arc::new(std::sync::atomic::AtomicUsize::new(0));

@@ -1,5 +1,5 @@
 //! Everything that can keep a swarm from answering, or from more than that: verb and console tell the states apart, and say what
-//! to do. The tables of `docs/connections.md` are what they really say.
+//! to do. The tables of `docs/reference/connections.md` are what they really say.
 
 use std::fmt::Write as _;
 
@@ -170,7 +170,7 @@ async fn each_state_is_told_apart_with_what_to_do() {
         };
         let _ = writeln!(table, "| {name} | {} | {} |", cell(error, "error:"), cell(hint, "hint:"));
     }
-    block("docs/connections.md", "states", &table);
+    block("docs/reference/connections.md", "states", &table);
 }
 
 /// Returns what the console knows of a cluster that answers.
@@ -260,7 +260,7 @@ async fn writes_hang() -> Degradation {
     desk.idle(120).await;
     assert_eq!(degradation(&desk).as_ref(), Some(&limit), "{}", desk.text());
     swarm.fault(Fault::WritesFine);
-    // Another client's edit arrives as an event.
+    // Another tool's edit arrives as an event.
     swarm.deploy("shop_a", "app:2");
     wait_for_its_end(&mut desk, 5).await;
     limit
@@ -299,7 +299,7 @@ async fn a_cluster_that_answers_says_what_it_cannot_do() {
         });
         let _ = writeln!(table, "| {name} | {text} | {} |", limit.hint());
     }
-    block("docs/connections.md", "limits", &table);
+    block("docs/reference/connections.md", "limits", &table);
 }
 
 #[tokio::test(start_paused = true)]

@@ -13,7 +13,7 @@ fn node(state: &str) -> Fault {
     Fault::Node { name: "node-3".to_owned(), to: state.to_owned() }
 }
 
-/// Lets ten minutes pass with a deploy by another client, a node that is lost for a while, and a broken event stream.
+/// Lets ten minutes pass with a deploy by another tool, a node that is lost for a while, and a broken event stream.
 async fn ten_minutes(swarm: &Swarm, desk: &mut Desk, tag: &str) {
     swarm.deploy("shop_a", &format!("app:{tag}"));
     desk.idle(120).await;

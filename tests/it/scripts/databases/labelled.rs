@@ -179,7 +179,7 @@ async fn a_build_that_does_not_join_or_does_not_stay_reaches_one_member() {
 async fn a_member_that_fails_after_its_gate_stops_the_change() {
     let swarm = usual();
     let operator = swarm.at("node-1");
-    says(&update(&operator, "leaves", &["--settle", "0"]).await.exit(1), "after it had passed its gate");
+    says(&update(&operator, "leaves", &["--settle", "0"]).await.exit(1), "after it had been ready");
     assert!(!updated(&operator).contains(&"kv_c".to_owned()), "{:?}", updated(&operator));
     assert_eq!(builds(&swarm), ["1"; 3]);
 }
@@ -273,7 +273,7 @@ async fn a_repair_with_another_bad_build_does_not_end_well() {
     let swarm = usual();
     give(&swarm, &NAMES, "leaves").await;
     let said = update(&swarm.at("node-1"), "deaf", &["--ack"]).await;
-    assert!(said.code != Some(0) && said.has("its gate failed"), "{said:?}");
+    assert!(said.code != Some(0) && said.has("not ready after"), "{said:?}");
 }
 
 #[tokio::test(start_paused = true)]

@@ -344,7 +344,7 @@ async fn the_engines_monitor_period_is_not_held_against_a_member() {
 #[tokio::test(start_paused = true)]
 async fn a_slow_start_fails_an_update_but_no_way_back() {
     let (swarm, options) = (stack(Reach::Exec).led_by(1), ["--ack", "--stuck", "10"]);
-    says(&pin(&swarm.at("node-1"), "apply", "slow", &options).await.exit(1), "its gate failed after 10 s");
+    says(&pin(&swarm.at("node-1"), "apply", "slow", &options).await.exit(1), "not ready after 10 s");
     // The start takes nearly all of the limit, and the member has it again to catch up.
     pin(&swarm.at("node-1"), "apply", "slow", &["--ack", "--stuck", "17"]).await.exit(0);
 

@@ -65,7 +65,7 @@ async fn what_another_client_stopped_or_started_is_not_taken_for_known() {
     let swarm = stopped(Reach::Exec, 2).await;
     scale(&swarm, 1).await;
     scale(&swarm, 0).await;
-    says(&swarm.at("node-1").run(&START).await.exit(3), "pg-2 likely led last, but another client");
+    says(&swarm.at("node-1").run(&START).await.exit(3), "pg-2 likely led last, but another tool");
 }
 
 #[tokio::test(start_paused = true)]

@@ -1,4 +1,4 @@
-//! Stack files, hotfixes, updates that go together, and the wait for another client's deploy. Files need the real `docker`.
+//! Stack files, hotfixes, updates that go together, and the wait for another tool's deploy. Files need the real `docker`.
 
 mod entrypoints;
 mod files;
@@ -187,7 +187,7 @@ fn says(said: &Said, texts: &[&str]) {
     }
 }
 
-/// Another client gives a service this tag.
+/// Another tool gives a service this tag.
 fn set_tag(swarm: &Swarm, name: &str, tag: &str) {
     let image = swarm.image(&format!("app:{tag}")).1;
     meddle(swarm, name, |spec| spec["TaskTemplate"]["ContainerSpec"]["Image"] = json!(image));

@@ -48,7 +48,7 @@ struct Case {
     /// Scenario text added to the base world.
     world: &'static str,
     versions: From,
-    /// Steps before the check, one verb each. `meddle SERVICE IMAGE` is a change by another client, `wait SECONDS`
+    /// Steps before the check, one verb each. `meddle SERVICE IMAGE` is a change by another tool, `wait SECONDS`
     /// lets time pass, `remove SERVICE` removes one, `down HOST` makes a registry unreachable.
     before: &'static [&'static str],
     /// The pins that cause the finding; `{REF}` is replaced by the digest of that image.

@@ -1,4 +1,4 @@
-//! Drift: another client changes a pinned image. It is flagged at once, and is either reverted or becomes the pin.
+//! Drift: another tool changes a pinned image. It is flagged at once, and is either reverted or becomes the pin.
 
 use serde_json::json;
 
@@ -7,7 +7,7 @@ use crate::scripts::*;
 
 const TWO: &str = "r.example:5000/app:2";
 
-/// Sets a service's image, and optionally a label, from another client.
+/// Sets a service's image, and optionally a label, from another tool.
 fn meddle(swarm: &Swarm, service: &str, image: &str, label: Option<&str>) {
     let label = label.map(str::to_owned);
     let fault = Fault::Meddle { service: service.to_owned(), image: Some(image.to_owned()), label, before_write: None };
@@ -82,7 +82,7 @@ async fn what_runs_becomes_the_pin_by_a_verb() {
     let one = swarm.image("app:1").1;
     meddle(&swarm, "shop_a", &one, None);
     tokio::time::sleep(Duration::from_secs(30)).await;
-    assert!(told(&operator).await.unwrap().contains("changed by another client"));
+    assert!(told(&operator).await.unwrap().contains("changed by another tool"));
     let posted = |operator: &Operator| operator.writes().iter().filter(|call| call.service().is_some()).count();
     let before = posted(&operator);
     let done = operator.run(&["apply", "shop", "--drift=accept", "--json"]).await.exit(0).json();
@@ -116,7 +116,7 @@ async fn drift_is_flagged_within_two_seconds_and_settled_by_keys() {
         meddle(&swarm, "shop_a", &one, None);
         desk.wait("the mark", 2, |text| text.contains("  drift ")).await;
         desk.press("D");
-        desk.wait("the details", 5, |text| text.contains("drift") && text.contains("changed by another client")).await;
+        desk.wait("the details", 5, |text| text.contains("drift") && text.contains("changed by another tool")).await;
         desk.press("esc");
         desk.pass(30_000, |_| {}).await;
         desk.press(key);

@@ -27,7 +27,7 @@ impl Swarm {
         self.sim.with_faults(|world, faults| plan_fault(world, faults, planned)).unwrap();
     }
 
-    /// Sets an image as a deployment by another client does.
+    /// Sets an image as a deployment by another tool does.
     pub(crate) fn deploy(&self, service: &str, image: &str) {
         let (service, image) = (service.to_owned(), Some(format!("{HUB}/{image}")));
         self.fault(Fault::Meddle { service, image, label: None, before_write: None });

@@ -1,4 +1,4 @@
-//! A rollback is a decision: what another client deploys again needs attention until somebody accepts it.
+//! A rollback is a decision: what another tool deploys again needs attention until somebody accepts it.
 
 use std::fmt::Write as _;
 
@@ -35,7 +35,7 @@ fn shop() -> (Swarm, Operator) {
     (swarm, operator)
 }
 
-/// Deploys a tag and variables to `shop_api` as another client.
+/// Deploys a tag and variables to `shop_api` as another tool.
 fn post(swarm: &Swarm, tag: &str, variables: &[&str]) {
     let image = swarm.image(&format!("app:{tag}")).1;
     meddle(swarm, "shop_api", |spec| {

@@ -181,7 +181,7 @@ async fn an_image_whose_tasks_another_client_removed_is_not_known_to_run() {
         scale(&swarm, "shop_a", 0);
     };
     let (said, ()) = tokio::join!(operator.run(&args), stop);
-    assert!(said.out.contains("another client set 0 replicas") && said.code != Some(0), "{said:?}");
+    assert!(said.out.contains("another tool set 0 replicas") && said.code != Some(0), "{said:?}");
     assert_eq!(candidates(&operator).await, rows(&[("2", "unknown"), ("1", "ran")]));
 }
 

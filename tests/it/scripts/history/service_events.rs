@@ -1,4 +1,4 @@
-//! What other clients do to services besides deploys: scaling, edits, creation and removal, in the timeline and in the verbs.
+//! What other tools do to services besides deploys: scaling, edits, creation and removal, in the timeline and in the verbs.
 
 use crate::scripts::keys::Desk;
 use crate::scripts::*;
@@ -19,7 +19,7 @@ fn swarm() -> Swarm {
     Swarm::of(&format!("{WORLD}\n{MORE}"))
 }
 
-/// Edits the spec of a service, as another client.
+/// Edits the spec of a service, as another tool.
 fn edit(swarm: &Swarm, service: &str, change: impl FnOnce(&mut Value)) {
     swarm.sim.with(|world| {
         let found = world.find_service(service).unwrap();

@@ -141,10 +141,10 @@ async fn a_stalled_update_of_one_replica_is_rolled_back() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_rollback_without_room_asks_before_it_stops_the_only_task() {
+async fn a_rollback_without_room_stops_the_only_task_on_request() {
     let mut terminal = stalled_single(&[4, 5]).await;
     let rollback = format!("rollback scheduler --to {}", short_commit(3));
-    terminal.run(&rollback, 3).await;
+    terminal.run(&rollback, 1).await;
     terminal.run(&format!("{rollback} --stop-first --ack"), 0).await;
     insta::assert_snapshot!(terminal.shown);
 }

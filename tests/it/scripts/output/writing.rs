@@ -152,3 +152,10 @@ async fn the_command_that_undoes_a_change_does() {
         assert_eq!(state(&terminal).await, before, "{change}");
     }
 }
+
+#[tokio::test(start_paused = true)]
+async fn the_error_of_a_restored_revision_is_not_that_of_the_failed_fix() {
+    let mut terminal = Terminal::after_bad_deploy();
+    terminal.run("set checkout-api --env-add SIM_BEHAVIOUR=exit:7 --ack", 1).await;
+    insta::assert_snapshot!(terminal.shown);
+}

@@ -99,7 +99,7 @@ impl Script {
         ids
     }
 
-    /// Sets an image from another client, as `docker service update` does.
+    /// Sets an image from another tool, as `docker service update` does.
     async fn meddle(&self, service: &str, image: &str) {
         let (service, image) = (service.to_owned(), Some(image.to_owned()));
         let fault = Fault::Meddle { service, image, label: None, before_write: None };
@@ -224,7 +224,7 @@ async fn an_image_that_is_not_there_is_refused_with_one_finding() {
     script.end().await;
 }
 
-/// Case 2, deployed by another client: one service is at 0/1, its cause is shown, and a single step rolls back.
+/// Case 2, deployed by another tool: one service is at 0/1, its cause is shown, and a single step rolls back.
 #[tokio::test(start_paused = true)]
 async fn an_image_that_is_not_there_and_was_deployed_is_told_and_undone() {
     let script = Script::start("").await;

@@ -30,7 +30,7 @@ fn site() -> (Swarm, Operator) {
     (swarm, operator)
 }
 
-/// Deploys as another client does, and lets some seconds pass.
+/// Deploys as another tool does, and lets some seconds pass.
 async fn deploy(swarm: &Swarm, service: &str, tag: &str, environment: &[&str], seconds: u64) {
     let image = swarm.image(&format!("app:{tag}")).1;
     meddle(swarm, service, |spec| {

@@ -57,7 +57,7 @@ async fn a_plan_of_a_moved_swarm_is_refused_and_says_what_moved() {
     type Move = fn(&Swarm);
     let moves: [(&str, Move, &str); 5] = [
         ("its image", |swarm| swarm.meddle(Some("r.example:5000/app:slow"), None), "shop_b runs slow now"),
-        ("the rest of its spec", |swarm| swarm.meddle(None, Some("who=me")), "another client edited shop_b"),
+        ("the rest of its spec", |swarm| swarm.meddle(None, Some("who=me")), "another tool edited shop_b"),
         ("a digest", |swarm| swarm.retag("2", "app:slow"), "the target of shop_a is @"),
         ("its nodes", drained, "shop_a is blocked now: node-1 (ready, drain), node-2 (ready, drain)"),
         ("another swarm", another, "it is for another swarm"),

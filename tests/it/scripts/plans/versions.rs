@@ -42,7 +42,7 @@ async fn verdict(operator: &Operator, verb: &[&str]) -> String {
     words.collect::<Vec<_>>().join(", ")
 }
 
-/// Changes the image of `db` as another client, and lets time pass.
+/// Changes the image of `db` as another tool, and lets time pass.
 async fn deploy(swarm: &Swarm, image: &str, seconds: u64) {
     let (_, pinned) = swarm.image(image);
     swarm.sim.with(|world| edit_service(world, "db", Some(&pinned), None)).unwrap();

@@ -46,11 +46,11 @@ pub(super) enum Fault {
     Kill,
     /// The program is frozen: its requests and their answers are held.
     Freeze,
-    /// Another client changes the image.
+    /// Another tool changes the image.
     Image,
-    /// Another client changes a label.
+    /// Another tool changes a label.
     Label,
-    /// Another client scales the service.
+    /// Another tool scales the service.
     Scale,
     /// A node is drained.
     Drain,

@@ -1,4 +1,4 @@
-//! Random sequences of operations, faults and changes by other clients, under tokio's paused clock. In every sequence
+//! Random sequences of operations, faults and changes by other tools, under tokio's paused clock. In every sequence
 //! the journal must keep its guarantees.
 //!
 //! `PINNACE_SEQUENCES=5000` runs more sequences, `PINNACE_SEED=17` prints the log of a single one, and

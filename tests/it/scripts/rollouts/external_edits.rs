@@ -1,4 +1,4 @@
-//! Edits, deployments and rollbacks by other clients in the middle of a rollout.
+//! Edits, deployments and rollbacks by other tools in the middle of a rollout.
 
 use super::*;
 
@@ -24,7 +24,7 @@ async fn a_label_edit_defeats_the_engines_rollback() {
     until_runs(&swarm, "s_a", &swarm.image("app:1").1, 2).await;
 }
 
-/// Checks that a rollback by pinnace keeps an edit that another client made in the meantime.
+/// Checks that a rollback by pinnace keeps an edit that another tool made in the meantime.
 #[tokio::test(start_paused = true)]
 async fn a_label_edit_survives_the_way_back() {
     let swarm = Swarm::of(&world("exit:1", &part("a", "", &format!("replicas = 2\n{}", policy("pause", 5)))));
@@ -41,7 +41,7 @@ async fn a_label_edit_survives_the_way_back() {
     all_spliced(&operator);
 }
 
-/// Checks an update to a good image with a label edit by another client: both stay, and the output mentions both.
+/// Checks an update to a good image with a label edit by another tool: both stay, and the output mentions both.
 #[tokio::test(start_paused = true)]
 async fn a_label_edit_is_told_and_stays() {
     let swarm = Swarm::of(&world("sleep", &part("a", "", "replicas = 3\n")));
@@ -50,20 +50,20 @@ async fn a_label_edit_is_told_and_stays() {
     let operator = swarm.behind("node-1", at_first_look(label));
     let pin = format!("a={HUB}/app:new");
     let said = operator.run(&["apply", "s", "--pin", &pin, "--settle", "0"]).await.exit(0);
-    assert!(said.out.contains("s_a: another client edited other parts of it meanwhile (Labels)"), "{}", said.out);
+    assert!(said.out.contains("s_a: another tool edited other parts of it meanwhile (Labels)"), "{}", said.out);
     assert!(swarm.spec("s_a").await.contains("\"owner\":\"somebody\""));
     until_runs(&swarm, "s_a", &swarm.image("app:new").1, 3).await;
 }
 
-/// Checks that a failure describes the other client's change, and that this change stays.
+/// Checks that a failure describes the other tool's change, and that this change stays.
 #[tokio::test(start_paused = true)]
 async fn others_are_told_by_what_they_did() {
     for (hand, says) in [
         ("deploy", "likely `docker stack deploy`"),
         ("update", "not from its stack file"),
         ("force", "forced an update"),
-        ("rollback", "another client rolled it back"),
-        ("back", "another client set it back"),
+        ("rollback", "another tool rolled it back"),
+        ("back", "another tool set it back"),
     ] {
         let swarm = Swarm::of(&world("healthy-after:5", &part("a", "", "")));
         let (other, (tag, image), (_, old)) = (swarm.clone(), swarm.image("app:2"), swarm.image("app:1"));

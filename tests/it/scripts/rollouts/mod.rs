@@ -1,5 +1,5 @@
 //! Rollouts on the simulator: the rows shared with the lab, and situations that the lab cannot produce on demand:
-//! failing writes, nodes that fail at a chosen moment, changes by other clients in between.
+//! failing writes, nodes that fail at a chosen moment, changes by other tools in between.
 
 mod external_edits;
 mod node_failures;
@@ -39,7 +39,7 @@ fn policy(action: &str, monitor: u64) -> String {
     format!("[service.spec.UpdateConfig]\nParallelism = 1\nFailureAction = '{action}'\nMonitor = {monitor}000000000\n")
 }
 
-/// Changes the spec of a service, as another client.
+/// Changes the spec of a service, as another tool.
 pub(super) fn meddle(swarm: &Swarm, service: &str, change: impl FnOnce(&mut Value)) {
     swarm.sim.with(|world| {
         let found = world.find_service(service).unwrap();

@@ -1,4 +1,4 @@
-//! Rollbacks of images that other clients deployed.
+//! Rollbacks of images that other tools deployed.
 
 use super::*;
 

@@ -19,7 +19,7 @@ enum Attempt {
     Redeploy,
     /// A plan with a warning.
     StopDatabase,
-    /// A plan whose service another client changes before it is applied.
+    /// A plan whose service another tool changes before it is applied.
     Overtaken,
     Rollback,
     RollbackWithoutRegistry,

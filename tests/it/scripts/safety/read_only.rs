@@ -161,7 +161,7 @@ async fn every_changing_verb_changes_something_and_nothing_in_read_only_mode() {
     }
 }
 
-/// Tries to record the deploy of another client, and to repair a journal whose newest record is lost.
+/// Tries to record the deploy of another tool, and to repair a journal whose newest record is lost.
 #[tokio::test(start_paused = true)]
 async fn the_journal_is_not_written_in_read_only_mode() {
     let swarm = Swarm::start();

@@ -106,7 +106,7 @@ fn created_with(world: &World, group: &GroupKey, service: &Service, text: &str) 
     })?;
     let has_image = matches!(step.object(), Some(ObjectStep::CreateService { image, .. }) if same(text, image));
     let has_run = step.effect.starts > 0 && step.expects.workload != Workload::Periodic;
-    // Another client may have removed it, and made another of that name.
+    // Another tool may have removed it, and made another of that name.
     let is_same_service = service.created <= entry.slot.written;
     let is_proof =
         has_image && has_run && is_same_service && entry.step_state(at) == StepState::Done && was_watched(entry);

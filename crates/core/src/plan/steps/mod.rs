@@ -357,7 +357,7 @@ impl Step {
             // The old job would run against what the new one has done.
             _ if self.is_job() => Inverse::Stays,
             // Each restart of a database is a risk of its own.
-            Inverse::Restore if self.role().is_some() => Inverse::OnOrder("the member passed its gate"),
+            Inverse::Restore if self.role().is_some() => Inverse::OnOrder("the member has rejoined its cluster"),
             Inverse::Restore if self.is_member() => {
                 Inverse::OnOrder("each restart of a member is a risk to its cluster")
             }

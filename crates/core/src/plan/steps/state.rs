@@ -24,7 +24,7 @@ pub enum StepState {
     /// Failed; the service may have the new spec.
     #[serde(rename = "f")]
     Failed,
-    /// Superseded: another client changed the service.
+    /// Superseded: another tool changed the service.
     #[serde(rename = "o")]
     Superseded,
 }

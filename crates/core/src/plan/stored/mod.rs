@@ -34,7 +34,7 @@ enum UnitObject {
     Node,
 }
 
-/// A stored step. docs/json.md describes the keys.
+/// A stored step. docs/reference/json.md describes the keys.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[expect(clippy::struct_excessive_bools, reason = "each is a key of its own in the format")]
 pub(super) struct Unit {

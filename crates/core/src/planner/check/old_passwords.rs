@@ -43,8 +43,7 @@ pub(crate) fn check(
     }
 
     let names: Vec<&str> = old.iter().map(|part| part.referred_name().unwrap_or(&part.key.name)).collect();
-    let message =
-        format!("this brings back a password or secret that a working release replaced: {}", names.join(", "));
+    let message = format!("this brings back a password or secret that a working deploy replaced: {}", names.join(", "));
     // The successor of a secret may be another part.
     let mut choices: Vec<&str> =
         old.iter().map(|part| if is_secret(part) { "secrets" } else { &part.key.name }).collect();

@@ -60,7 +60,7 @@ pub(crate) fn unscale(input: &Inputs<'_>, draft: &mut Draft<'_>, scope: &Scope, 
         let Some(now) = scalable(draft, service) else { continue };
         if now != before && now != after {
             let message = format!(
-                "it has {} now, not the {after} that this change set: another client or a later change set them",
+                "it has {} now, not the {after} that this change set: another tool or a later change set them",
                 counted_replicas(now)
             );
             let hint = Control::SetReplicas.or(format!("pinnace scale {}={before}", clean(&service.name)))

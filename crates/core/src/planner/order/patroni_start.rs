@@ -81,7 +81,7 @@ fn last_leader(input: &Inputs<'_>, cluster: &[&MemberService], taken: &[Taken<'_
         PlannedRole::Broken | PlannedRole::Replica | PlannedRole::Synchronous => return None,
         PlannedRole::Unknown if rule.is_blind => return None,
         _ if cluster.iter().any(is_touched) => {
-            Some("another client has edited the members since, and may have started them")
+            Some("another tool has edited the members since, and may have started them")
         }
         PlannedRole::Unknown => Some("its role was not known when the stop was planned"),
         PlannedRole::Primary | PlannedRole::LastPrimary => None,

@@ -1,5 +1,5 @@
 //! The known products. Folders and variables are those of the products' official images, and of Bitnami's.
-//! `docs/databases.md` names the source of each rule.
+//! `docs/reference/upgrade-rules.md` names the source of each rule.
 
 use super::{DataStep, Detour, Product, Refusal, Upgrade};
 

@@ -69,7 +69,7 @@ pub struct EndedChange<'a> {
     pub progress: &'a Progress,
     /// `None` if it was left open.
     pub state: Option<ChangeState>,
-    /// The steps whose services another client has changed since.
+    /// The steps whose services another tool has changed since.
     pub edited: &'a BTreeSet<usize>,
 }
 
@@ -118,7 +118,7 @@ impl EndedChange<'_> {
         })
     }
 
-    /// Returns whether another client has replaced all that the change left.
+    /// Returns whether another tool has replaced all that the change left.
     fn is_replaced(&self) -> bool {
         !self.edited.is_empty() && self.edits_left().all(|(at, _)| self.edited.contains(&at))
     }
@@ -139,9 +139,9 @@ impl EndedChange<'_> {
             }
             Verdict::NeedsAttention => format!("the {noun} is applied, but the site still fails, as it did before"),
             Verdict::Held => "the canary runs, and the other tasks wait for your decision".to_owned(),
-            Verdict::Unfinished if self.progress.lost.is_some() => format!("another client has taken the {noun} over"),
+            Verdict::Unfinished if self.progress.lost.is_some() => format!("another pinnace has taken the {noun} over"),
             Verdict::Unfinished => format!("the {noun} is unfinished"),
-            _ if self.is_replaced() => format!("the {noun} has ended, and another client has replaced what it changed"),
+            _ if self.is_replaced() => format!("the {noun} has ended, and another tool has replaced what it changed"),
             Verdict::Undone if has_rolled_back => format!("the {noun} was rolled back"),
             Verdict::Undone => format!("the {noun} was called off"),
             Verdict::Failed if has_rolled_back => format!("the {noun} failed and was rolled back"),

@@ -238,7 +238,7 @@ impl<'t> Assessment<'t> {
         tasks.iter().filter(|task| task.desired == TaskState::Running && service.is_up_to_date(task))
     }
 
-    /// Returns whether more tasks are new than the hold lets through, or another client's update has brought or kept its delay.
+    /// Returns whether more tasks are new than the hold lets through, or another tool's update has brought or kept its delay.
     fn is_hold_broken(&self) -> bool {
         let service = self.timeline.service;
         let kept_delay =

@@ -1,6 +1,6 @@
 //! The step from one spec to another: how it is described, recognised in a service, and made in either direction.
 //!
-//! It writes the whole template, and of the rest only what differs. What another client edits there is kept.
+//! It writes the whole template, and of the rest only what differs. What another tool edits there is kept.
 
 use pinnace_core::plan::{Direction, PartChange, Replaced, Rewrite, RewriteEnd, SpecEdit};
 use pinnace_core::swarm::{

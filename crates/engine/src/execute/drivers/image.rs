@@ -203,7 +203,7 @@ impl SpecEditor for ImageStep {
         let had_tasks =
             direction == Direction::Forward && step.settles() && step.effect.restarts + step.effect.stays > 0;
         if matches!(end, WatchEnd::Converged) && had_tasks && seen.revision.service.mode == ServiceMode::Replicated(0) {
-            let why = "another client set 0 replicas: it is not known whether the new image runs well";
+            let why = "another tool set 0 replicas: it is not known whether the new image runs well";
             return Some(WatchEnd::Superseded(ServiceRevision::overtaken(why.to_owned())));
         }
         // A member's gate has said what it proved.
@@ -280,7 +280,7 @@ async fn credentials(
             Ok(UpdateCredentials::Operator(login))
         }
         // The previous spec is the one from before our update: the engine keeps the service's own credentials with it. After
-        // another client's post, or a fence, they are lost there, and those in the present spec stay.
+        // another tool's post, or a fence, they are lost there, and those in the present spec stay.
         (Direction::Back, CredentialOrigin::Operator | CredentialOrigin::Previous)
             if previous.is_some_and(|previous| previous.image == step.from.image) =>
         {

@@ -43,7 +43,7 @@ impl ChangeRun {
     pub(in crate::execute) async fn restore_policies_or_detach(&mut self) -> Result<(), LeaseLost> {
         let mut obstacle = None;
         for (at, step) in self.paced_steps() {
-            // Only its release lets the tasks behind a canary follow; those of another client's deploy must.
+            // Only its release lets the tasks behind a canary follow; those of another tool's deploy must.
             let state = self.state_of(at);
             let name = self.record.plan.steps[at].name.clone();
             let has_hold = self.policies.iter().any(|policy| policy.service == step.service && policy.is_hold());
@@ -116,7 +116,7 @@ impl ChangeRun {
                 paced.service == step.service && matches!(self.state_of(*at), StepState::Done | StepState::RolledBack)
             });
             may_return = now.was_paced(&self.policies);
-            // After another client's deploy that runs, the previous spec is only a canary that nobody released.
+            // After another tool's deploy that runs, the previous spec is only a canary that nobody released.
             let is_needless =
                 may_return && is_quiet && (has_arrived || (hold.is_some() && self.runs_whole(&now.service).await));
             if !now.is_paced() && !is_needless {

@@ -53,7 +53,7 @@ impl SpecEditor for ScaleStep {
         replicas_set(&now.service)
     }
 
-    /// Makes the plan's checks again, because another client may have started a rollout since.
+    /// Makes the plan's checks again, because another tool may have started a rollout since.
     async fn forbids(
         &self,
         run: &mut ChangeRun,
@@ -62,7 +62,7 @@ impl SpecEditor for ScaleStep {
     ) -> Result<Option<Problem>, LeaseLost> {
         let service = &now.service;
         if turn.direction == Direction::Forward && service.image() != self.image.image {
-            let why = format!("not started: another client set {} since the plan was made", service.image());
+            let why = format!("not started: another tool set {} since the plan was made", service.image());
             return Ok(Some(Problem::new(why, "plan again, and look at what changed")));
         }
         let docker = run.cluster.docker.clone();

@@ -196,7 +196,7 @@ impl Reading {
         if service.mode.is_job() { service.job_started } else { service.update.as_ref()?.started }
     }
 
-    /// Reports edits by other clients to other parts of the service, once per step.
+    /// Reports edits by other tools to other parts of the service, once per step.
     fn note_others(&self, run: &mut ChangeRun, watch: &Watch<'_>) {
         let Turn { at, step, direction } = watch.turn;
         // The hash of the rest has the parts that a revision replaces.

@@ -1,7 +1,7 @@
 //! The hold after a step's first tasks, and its release. The hold itself is a part of the step's POST.
 //!
 //! The slot says that a hold stands once it is in the spec, and that it is released before the POST that releases it. So a hold that
-//! is in the slot and not in the spec was replaced by another client.
+//! is in the slot and not in the spec was replaced by another tool.
 
 use std::time::Duration;
 
@@ -46,7 +46,7 @@ impl Gate for CanaryGate {
         }
     }
 
-    /// Marks a hold that another client has replaced; otherwise puts its question again, which the order of the takeover answers.
+    /// Marks a hold that another tool has replaced; otherwise puts its question again, which the order of the takeover answers.
     async fn take_over(&self, run: &mut ChangeRun, turn: Turn<'_>, slot: &ChangeSlot) -> Ruled<()> {
         let Some(image) = turn.step.image() else { return Ok(()) };
         if slot.held_unit() != Some(turn.at) {
@@ -135,7 +135,7 @@ impl CanaryGate {
 }
 
 fn replaced(service: &Service) -> Problem {
-    ServiceRevision::overtaken(format!("another client deployed {} during the hold, which ended it", service.image()))
+    ServiceRevision::overtaken(format!("another tool deployed {} during the hold, which ended it", service.image()))
 }
 
 async fn set_hold(run: &mut ChangeRun, unit: usize, state: HoldState) -> Result<Ruling, LeaseLost> {
@@ -163,5 +163,5 @@ async fn release(run: &mut ChangeRun, now: &ServiceRevision) -> Result<Ruling, L
             }
         }
     };
-    Ok(Ruling::Fail(Problem::new(format!("the hold cannot be released: {why}"), "read the message, then plan again")))
+    Ok(Ruling::Fail(Problem::new(format!("the hold cannot be ended: {why}"), "read the message, then plan again")))
 }

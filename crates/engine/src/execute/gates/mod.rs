@@ -40,7 +40,7 @@ enum Ruling {
     Ask(Option<Concern>, String),
     /// Keeps the step where it is, and never counts as stuck.
     Hold,
-    /// Another client has replaced what the gate set up.
+    /// Another tool has replaced what the gate set up.
     Superseded(Problem),
     /// Returns to the loop, for which an event of the gate has changed what comes next.
     Yield,

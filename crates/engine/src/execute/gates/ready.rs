@@ -95,7 +95,7 @@ impl Gate for ReadyGate {
         }
         Ok(Ruling::Fail(
             Problem::new(lack, Hint::server_logs(&run.name_of(watch.turn.at)))
-                .causing(&format!("its gate failed after {}", span(run.options.stuck))),
+                .causing(&format!("not ready after {}", span(run.options.stuck))),
         ))
     }
 }
@@ -147,12 +147,8 @@ impl ReadyGate {
                 for (id, answer) in answers.iter().filter(|(id, answer)| now.passed.contains(id) && !answer.passes()) {
                     let problem =
                         Problem::new(self.rule.describe(READY_LABEL, id, answer), Hint::server_logs("SERVICE"));
-                    fail_later(
-                        run,
-                        peers.step_of(id).unwrap_or(turn.at),
-                        problem.causing("after it had passed its gate"),
-                    )
-                    .await?;
+                    fail_later(run, peers.step_of(id).unwrap_or(turn.at), problem.causing("after it had been ready"))
+                        .await?;
                 }
                 return Ok(Ruling::Yield);
             }

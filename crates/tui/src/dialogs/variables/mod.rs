@@ -139,7 +139,7 @@ impl VariablesDialog {
         self.rows().into_iter().nth(self.at)
     }
 
-    /// Takes a reading in. The cursor stays on its row, also if another client has added variables.
+    /// Takes a reading in. The cursor stays on its row, also if another tool has added variables.
     pub(crate) fn take(&mut self, read: Result<HotfixTargets, String>) {
         let chosen = self.row().or_else(|| self.editor.as_ref()?.row.clone());
         match read {

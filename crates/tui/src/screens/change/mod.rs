@@ -140,9 +140,9 @@ pub struct ShownChange<'a> {
     pub plan: Option<&'a Plan>,
     /// The progress: live if this console runs the change, else read from the journal.
     pub progress: Cow<'a, Progress>,
-    /// The largest share of the work that was done at any time, in thousandths; 0 for a change of another client.
+    /// The largest share of the work that was done at any time, in thousandths; 0 for a change of another tool.
     pub reached: u64,
-    /// The stage in this console; `None` for a change of another client, known from the journal only.
+    /// The stage in this console; `None` for a change of another tool, known from the journal only.
     pub stage: Option<&'a ChangeStage>,
     /// The change's entry in the journal, once it has one.
     pub entry: Option<&'a ChangeEntry>,
@@ -150,7 +150,7 @@ pub struct ShownChange<'a> {
     pub history: &'a GroupHistory,
     /// The offset of local time in seconds east of UTC.
     pub offset: i32,
-    /// The steps whose services another client changed, before they began or after they ended.
+    /// The steps whose services another tool changed, before they began or after they ended.
     pub edited: BTreeSet<usize>,
     /// The steps whose services have the other value than the journal says, if nobody carries the change out.
     pub contradicted: BTreeSet<usize>,
@@ -399,7 +399,7 @@ impl Screen for ChangeScreenState {
                 "detach now"
             }
             Action::Stop if shown(model, self).is_some_and(|seen| !seen.has_brake()) => "twice: detach",
-            Action::ContinuePastFailure if is_held() => "release the rest",
+            Action::ContinuePastFailure if is_held() => "update the rest",
             Action::Rollback
                 if is_held() && shown(model, self).is_some_and(|seen| seen.progress.carries_beside_hold()) =>
             {
@@ -655,7 +655,7 @@ pub fn shown<'a>(model: &'a Model, screen: &ChangeScreenState) -> Option<ShownCh
     let local = find(&cluster.local_changes, &screen.id);
     let (plan, progress, is_abandoned) = if let Some(local) = local {
         let given_up = matches!(local.stage, ChangeStage::Over { .. }) && local.progress.ended.is_none();
-        // After this console gave the change up, only the journal knows what other clients do with it.
+        // After this console gave the change up, only the journal knows what other operators do with it.
         let progress = match entry {
             Some(entry) if given_up => Cow::Owned(Progress::of_slot(&entry.slot, local.plan.steps.len())),
             _ => Cow::Borrowed(&local.progress),

@@ -166,7 +166,7 @@ impl<'a> ChangeView<'a> {
             _ => {}
         }
         if let Some(why) = &progress.lost {
-            self.say(StyleRole::Failing, &format!("Another client has this change now: {}.", clean(why)), &mut lines);
+            self.say(StyleRole::Failing, &format!("Another pinnace has this change now: {}.", clean(why)), &mut lines);
             self.say(
                 StyleRole::Hint,
                 &format!(
@@ -278,7 +278,7 @@ impl<'a> ChangeView<'a> {
         };
         if let Some(Problem { why, hint }) = told {
             self.say(StyleRole::Text, &clean(&why), &mut lines);
-            // The hint is about what another client replaced.
+            // The hint is about what another tool replaced.
             if edited.is_none() {
                 self.say(
                     StyleRole::Hint,

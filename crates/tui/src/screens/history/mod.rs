@@ -199,7 +199,7 @@ impl HistoryState {
     }
 
     /// Returns the screen that the entry under the cursor opens: an unfinished change, or the service or node of an
-    /// event if it still exists. What another client deployed opens only its details.
+    /// event if it still exists. What another tool deployed opens only its details.
     fn destination(&self, model: &Model, selection: &Selection<'_>) -> Option<Destination> {
         let cluster = self.cluster;
         match chosen(model, self)? {
@@ -223,7 +223,7 @@ impl HistoryState {
         }
     }
 
-    /// Returns whether the cursor is on an entry that opens nothing but its details: what another client deployed or removed, or a
+    /// Returns whether the cursor is on an entry that opens nothing but its details: what another tool deployed or removed, or a
     /// time that nobody watched.
     fn has_only_details(&self, model: &Model) -> bool {
         match chosen(model, self) {

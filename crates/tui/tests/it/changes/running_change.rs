@@ -306,7 +306,7 @@ fn a_change_that_is_done_names_what_needs_attention_now() {
     assert!(screen(&state).contains(text), "{}", screen(&state));
 }
 
-/// Returns the observations of a service that another client gave an image or a number of replicas just now.
+/// Returns the observations of a service that another tool gave an image or a number of replicas just now.
 fn edited(state: &State, edit: impl FnOnce(&mut Service), task: Option<(TaskState, &str)>) -> Vec<Observation> {
     let one = bad_night(6).into_iter().find(|one| one.service.name == "storefront-n2-host-3").unwrap();
     let one = One { tasks: Vec::new(), ..one };
@@ -347,14 +347,14 @@ fn a_pause_names_what_else_needs_attention() {
     };
     let mut state = paused();
     let text = lines_of(&state).join("\n");
-    assert!(text.contains("Continue with the next?") && !text.contains("Another client changed"), "{text}");
+    assert!(text.contains("Continue with the next?") && !text.contains("Another tool changed"), "{text}");
     assert!(text.contains("storefront-n1-host-2 needs attention, as before the change."), "{text}");
     let crash = Some((TaskState::Failed, "task: non-zero exit (1)"));
     let seen = edited(&state, |service| service.places.image = pinned(WRONG, '9'), crash);
     send(&mut state, Msg::Observed { cluster: ClusterId::FIRST, seen });
     let text = lines_of(&state).join("\n");
     assert!(text.contains("storefront-n2-host-3 needs attention now."), "{text}");
-    assert!(text.contains("Another client changed storefront-n2-host-3 since the plan was made."), "{text}");
+    assert!(text.contains("Another tool changed storefront-n2-host-3 since the plan was made."), "{text}");
     for (running, word) in [(1, "stopping"), (0, "stopped")] {
         let mut state = paused();
         let stop = |service: &mut Service| {
@@ -365,7 +365,7 @@ fn a_pause_names_what_else_needs_attention() {
         send(&mut state, Msg::Observed { cluster: ClusterId::FIRST, seen });
         let text = lines_of(&state).join("\n");
         assert!(text.contains(&format!("storefront-n2-host-3 is {word}.")), "{text}");
-        assert!(text.contains("Another client changed storefront-n2-host-3 since the plan was made."), "{text}");
+        assert!(text.contains("Another tool changed storefront-n2-host-3 since the plan was made."), "{text}");
     }
 }
 
@@ -377,21 +377,20 @@ fn a_failure_that_another_client_mended_is_not_offered_to_be_rolled_back() {
     event(&mut state, ChangeEventKind::Unit { unit: 1, state: StepState::Failed });
     event(&mut state, ChangeEventKind::Asked { question: Question::Failed { unit: 1 } });
     let text = lines_of(&state).join("\n");
-    assert!(text.contains("return n1 on mgr-2 to") && !text.contains("Another client"), "{text}");
+    assert!(text.contains("return n1 on mgr-2 to") && !text.contains("Another tool"), "{text}");
     pass(&mut state, 5000);
     let mended = One::new("storefront-n1-host-2", &pinned(WRONG, '8'), 1).database("storefront", "n1").up("mgr-2", 1);
     let tasks = Observation::Tasks { service: mended.service.id.clone(), tasks: mended.tasks };
     let seen = vec![Observation::SomeServices(vec![mended.service]), tasks];
     send(&mut state, Msg::Observed { cluster: ClusterId::FIRST, seen });
     let text = lines_of(&state).join("\n");
-    let now =
-        "Another client changed storefront-n1-host-2 since: now on 18.3-spock5.0.6-standard-2@8f2e · 1/1 running.";
+    let now = "Another tool changed storefront-n1-host-2 since: now on 18.3-spock5.0.6-standard-2@8f2e · 1/1 running.";
     assert!(text.contains(now) && !text.contains("return n1") && !text.contains("look at its logs"), "{text}");
     assert_eq!(orders(&press(&mut state, "R")), [], "nothing is left to roll back");
     assert_eq!(orders(&press(&mut state, "K")), [OperatorCommand::KeepAsIs]);
     event(&mut state, ChangeEventKind::Ended { state: ChangeState::Partial, text: "partial: n1".into() });
     let text = lines_of(&state).join("\n");
-    assert!(text.contains("another client has replaced what it changed.") && text.contains(now), "{text}");
+    assert!(text.contains("another tool has replaced what it changed.") && text.contains(now), "{text}");
 }
 
 #[test]
@@ -520,8 +519,8 @@ fn a_change_left_open_promises_only_what_its_services_still_allow() {
     assert!(screen.contains(&note[..44]) && !screen.contains("R return n1 on mgr-2, n1 on mgr-2"), "{screen}");
     scenario::has_image(&mut state, "storefront-n1-host-2", "my-custom-image");
     let screen = lines_of(&state).join("\n");
-    assert!(screen.contains("Another client changed storefront-n1-host-2 since"), "{screen}");
-    assert!(screen.contains("C  ask about n1 on mgr-2, which another client changed"), "{screen}");
+    assert!(screen.contains("Another tool changed storefront-n1-host-2 since"), "{screen}");
+    assert!(screen.contains("C  ask about n1 on mgr-2, which another tool changed"), "{screen}");
 }
 
 #[test]

@@ -21,7 +21,7 @@ use crate::screen_states::{self, Condition};
 /// The size of the pictures that the documentation shows.
 const SHOWN: (u16, u16) = (120, 22);
 
-/// Returns the steps of an incident, each made from the one before by the keys that `docs/incident.md` names.
+/// Returns the steps of an incident, each made from the one before by the keys that `docs/guides/incident.md` names.
 fn tour(size: (u16, u16)) -> Vec<(&'static str, State)> {
     let mut state = screen_states::start(Condition::Populated, false, size);
 

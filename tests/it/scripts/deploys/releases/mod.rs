@@ -30,7 +30,7 @@ async fn numbers(swarm: &Swarm) -> Vec<u64> {
     listed(swarm).await["releases"].as_array().unwrap().iter().map(|entry| entry["number"].as_u64().unwrap()).collect()
 }
 
-/// Another client replaces all variables of a service.
+/// Another tool replaces all variables of a service.
 fn set_variables(swarm: &Swarm, name: &str, variables: &[&str]) {
     meddle(swarm, name, |spec| spec["TaskTemplate"]["ContainerSpec"]["Env"] = json!(variables));
 }

@@ -129,7 +129,7 @@ impl<'a> Stage<'a> {
         }
     }
 
-    /// Changes a service's spec, as another client does.
+    /// Changes a service's spec, as another tool does.
     fn edit(&self, at: usize, change: impl Fn(&mut Value)) {
         self.swarm.sim.with(|world| {
             let found = world.find_service(&self.plot.services[at].name).unwrap();

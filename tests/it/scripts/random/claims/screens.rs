@@ -128,7 +128,7 @@ fn cause(truth: &Truth, service: &str, since: u64, line: &str) -> Option<String>
     None
 }
 
-/// Checks the rollback target in the footer: it ran in the service. docs/rollbacks.md allows two others, whose plan has to say that
+/// Checks the rollback target in the footer: it ran in the service. docs/concepts/rollbacks.md allows two others, whose plan has to say that
 /// they are unproven: one that likely ran, and the previous spec of a failing service.
 async fn footer(stage: &mut Stage<'_>, desk: &mut Desk, service: &str) {
     let text = desk.text();

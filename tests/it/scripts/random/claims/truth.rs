@@ -160,7 +160,7 @@ impl Standing {
         self.ended(now, 60).into_iter().any(|(slot, ends)| ends >= 2 && !lives(slot))
     }
 
-    /// Returns whether a task of a server's present template crashed, and none has lasted yet: rules 2 and 3 of docs/states.md.
+    /// Returns whether a task of a server's present template crashed, and none has lasted yet: see docs/concepts/states.md.
     fn has_only_crashed(&self, now: Nanos, crash_time: impl Fn(&Life) -> Nanos) -> bool {
         let mut current = self.tasks.iter().filter(|task| task.current);
         let crashes = current.clone().filter(|task| task.state == "failed");
@@ -402,7 +402,7 @@ impl Truth {
     }
 
     /// Returns whether the engine knows a failure that counts against an image. A task that was rejected did not crash, and does not
-    /// count once another has outlived it: rules 1 and 6 of docs/states.md.
+    /// count once another has outlived it: see docs/concepts/states.md.
     pub(super) fn is_known_to_fail(&self, service: &str, image: &str) -> bool {
         let Some(standing) = self.newest(service) else { return false };
         let runs = self.lives(service, image).filter_map(|life| life.ran);

@@ -29,11 +29,11 @@ const NAMES: [&str; 7] = ["alpha", "bravo", "charlie", "delta", "echo", "foxtrot
 /// Something that happens in a world.
 #[derive(Clone, Debug)]
 pub(super) enum Deed {
-    /// Another client deploys an image; `true`: with its digest.
+    /// Another tool deploys an image; `true`: with its digest.
     Deploy(usize, &'static str, bool),
-    /// Another client updates a service without changing its tasks.
+    /// Another tool updates a service without changing its tasks.
     Label(usize),
-    /// Another client restarts all tasks of a service.
+    /// Another tool restarts all tasks of a service.
     Force(usize),
     Scale(usize, u64),
     Node(usize, &'static str),

@@ -90,7 +90,7 @@ pub enum CredentialOrigin {
 }
 
 impl ImageStep {
-    /// Returns whether a service still has the hold of this step, and no other client's deploy.
+    /// Returns whether a service still has the hold of this step, and no other tool's deploy.
     pub fn holds(&self, service: &crate::swarm::Service) -> bool {
         service.is_held() && service.image() == self.to.image
     }

@@ -152,7 +152,7 @@ fn proposed_for<'a>(input: &Inputs<'a>, draft: &mut Draft<'_>, proposed: &Propos
         {
             return Some(service);
         }
-        _ => ("another client has changed it meanwhile", "make the edit again".to_owned()),
+        _ => ("another tool has changed it meanwhile", "make the edit again".to_owned()),
     };
     draft.findings.push(Finding::new(Severity::Error, Code::EngineRefuses, member_of(after), why).hint(hint));
     None

@@ -42,7 +42,7 @@ pub(super) fn earlier_target(input: &Inputs<'_>, service: &Service) -> Option<Ro
     (!failed_here(world, group, service, &target.places.image)).then_some(target)
 }
 
-/// Names the scheduled services of which nothing shows whether another client's deploy, which these targets undo, changed them too.
+/// Names the scheduled services of which nothing shows whether another tool's deploy, which these targets undo, changed them too.
 pub(super) fn name_unknown(input: &Inputs<'_>, draft: &mut Draft<'_>, ways: &Targets) {
     let world = input.world;
     let deployed =

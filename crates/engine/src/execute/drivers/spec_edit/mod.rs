@@ -38,7 +38,7 @@ pub(crate) trait Revision: Sized + Send + Sync {
     type Id: Sync;
     /// The word for such an object.
     const NOUN: &str;
-    /// The advice after another client changed it.
+    /// The advice after another tool changed it.
     const OVERTAKEN_HINT: &str;
 
     async fn read(docker: &Docker, id: &Self::Id) -> Result<Self, DockerError>;
@@ -76,18 +76,18 @@ pub(crate) trait Revision: Sized + Send + Sync {
 
     /// Returns whether the fields that a step does not edit are as its plan saw them.
     fn has_planned_rest(&self, step: &Step) -> bool {
-        // The replicas are among them, and what else another client changed is kept.
+        // The replicas are among them, and what else another tool changed is kept.
         step.rewrite().is_some_and(|rewrite| rewrite.is_scheduled)
             || step.spec().is_some_and(|spec| self.rest_before(spec.edits) == *spec.rest)
     }
 
-    /// Returns what another client did, with the advice for it.
+    /// Returns what another tool did, with the advice for it.
     fn overtaken(why: String) -> Problem {
         Problem::new(why, Self::OVERTAKEN_HINT)
     }
 
     fn removed() -> Problem {
-        Self::overtaken(format!("another client removed the {}", Self::NOUN))
+        Self::overtaken(format!("another tool removed the {}", Self::NOUN))
     }
 }
 
@@ -104,7 +104,7 @@ pub(crate) trait SpecEditor: Sync {
     /// fields have the values that the plan saw.
     fn moved(&self, now: &Self::Revision, name: &str, is_before: bool) -> Option<String>;
 
-    /// Describes the value that another client gave to the edited fields.
+    /// Describes the value that another tool gave to the edited fields.
     fn overtaken(&self, now: &Self::Revision, direction: Direction) -> String;
 
     /// Returns why there is no way back, if the step removes its object.
@@ -210,7 +210,7 @@ async fn moved<K: SpecEditor>(kind: &K, docker: &Docker, step: &Step) -> Result<
         Err(fault) if fault.is_not_found() => return Ok(Some(format!("{noun} {name} no longer exists"))),
         read => read?,
     };
-    let edited = format!("another client edited {noun} {name}");
+    let edited = format!("another tool edited {noun} {name}");
     if now.state(step) != SpecEditState::Before {
         return Ok(SpecEditor::moved(kind, &now, name, false).or(Some(edited)));
     }
@@ -311,7 +311,7 @@ async fn bring<K: SpecEditor>(kind: &K, run: &mut ChangeRun, turn: Turn<'_>) -> 
         }
         // Once our update is in the spec, edits by others to other parts are accepted, and kept on rollback too.
         if is_forward && !revision.has_planned_rest(step) {
-            return superseded("another client edited other parts of it since the plan was made".to_owned());
+            return superseded("another tool edited other parts of it since the plan was made".to_owned());
         }
         let is_first = ready.is_none();
         if is_forward && is_first && (run.stops_for_values(turn) || run.stops_for_others(at, step).await?) {

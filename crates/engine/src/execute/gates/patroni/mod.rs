@@ -260,7 +260,7 @@ impl PatroniGate {
                             if let (StepState::Done, MemberCheck::Waits(lack)) =
                                 (run.state_of(at), cluster.gate(&service, Some(0)))
                             {
-                                fail_later(run, at, lack.causing("after it had passed its gate")).await?;
+                                fail_later(run, at, lack.causing("after it had been ready")).await?;
                                 return Ok(Ruling::Yield);
                             }
                         }

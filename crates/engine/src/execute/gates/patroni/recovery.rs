@@ -85,7 +85,7 @@ impl PatroniGate {
         if now.saturating_sub(*self.recovery.since.get_or_insert(now)) < run.options.stuck {
             return Ok(ruling);
         }
-        Ok(Ruling::Fail(lack.causing(&format!("its gate failed after {}", span(run.options.stuck)))))
+        Ok(Ruling::Fail(lack.causing(&format!("not ready after {}", span(run.options.stuck)))))
     }
 
     /// Looks at a restarted member once. Returns the end of the wait, or remembers what it lacks.

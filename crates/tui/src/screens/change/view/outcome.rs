@@ -115,7 +115,7 @@ impl<'a> ChangeView<'a> {
         findings.filter(is_meant).map(|finding| finding.message.as_str()).collect()
     }
 
-    /// Adds the state of the group's other services, and which steps to come another client changed.
+    /// Adds the state of the group's other services, and which steps to come another tool changed.
     pub(crate) fn attention_before_answer(&self, question: &Question, lines: &mut Vec<Line<'static>>) {
         let asked = match question {
             Question::Failed { unit }
@@ -139,18 +139,18 @@ impl<'a> ChangeView<'a> {
         self.edited_to_come(lines);
     }
 
-    /// Adds which steps to come another client changed.
+    /// Adds which steps to come another tool changed.
     fn edited_to_come(&self, lines: &mut Vec<Line<'static>>) {
         let edited = self.seen.edited.difference(&self.seen.contradicted).filter(|at| self.is_to_come(**at));
         let edited = edited.filter_map(|at| self.unit_of(*at));
         let edited: Vec<String> = edited.map(|step| clean(&step.name)).collect();
         if !edited.is_empty() {
-            let text = format!("Another client changed {} since the plan was made.", join_names(&edited, NAMED));
+            let text = format!("Another tool changed {} since the plan was made.", join_names(&edited, NAMED));
             self.say(StyleRole::Waiting, &text, lines);
         }
     }
 
-    /// Adds what other clients did to the services of an unfinished change, and which of them the journal describes wrongly.
+    /// Adds what other tools did to the services of an unfinished change, and which of them the journal describes wrongly.
     pub(crate) fn attention_before_resuming(&self, lines: &mut Vec<Line<'static>>) {
         self.edited_to_come(lines);
         for at in self.seen.edited.iter().filter(|at| !self.is_to_come(**at)) {
@@ -185,11 +185,11 @@ impl<'a> ChangeView<'a> {
         one.world.services.values().filter(is_down).map(|service| clean(&service.name)).collect()
     }
 
-    /// Adds that another client changed the service of an ended step, and what it runs now.
+    /// Adds that another tool changed the service of an ended step, and what it runs now.
     pub(crate) fn edited_since(&self, at: usize, lines: &mut Vec<Line<'static>>) {
         let Some(step) = self.unit_of(at) else { return };
         let now = self.present(step).map(|now| format!(": {now}")).unwrap_or_default();
-        let text = format!("Another client changed {} since{now}.", clean(&step.name));
+        let text = format!("Another tool changed {} since{now}.", clean(&step.name));
         self.say(StyleRole::Waiting, &text, lines);
     }
 

@@ -163,7 +163,7 @@ fn add_missing_changes(page: &mut DetailLines<'_>, model: &Model, fleet: &FleetS
     }
 }
 
-/// Returns whether the task history of the selected service was read, which shows deploys by other clients.
+/// Returns whether the task history of the selected service was read, which shows deploys by other tools.
 fn is_read(model: &Model, fleet: &FleetState) -> bool {
     let id = fleet.row().and_then(FleetRow::service).and_then(|row| row.service.as_ref());
     id.is_none_or(|id| model.world().knows_history(id))
