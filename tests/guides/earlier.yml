@@ -8,7 +8,7 @@ services:
       replicas: 2
       resources:
         limits: {memory: 256M}
-  mail:
-    image: registry.demo.example/shop/mail:3.3.0
+  stats:
+    image: registry.demo.example/metrics/board:11.1.0
 networks:
   default: {external: true, name: shop_default}

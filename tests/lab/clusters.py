@@ -48,7 +48,7 @@ def push(kind: str, build: str) -> str:
 
 
 def recipe(kind: str) -> str:
-    blocks = (HERE.parents[1] / "docs/databases.md").read_text().split("```yaml\n")
+    blocks = (HERE.parents[1] / "docs/concepts/databases.md").read_text().split("```yaml\n")
     return next(block for block in blocks if block.startswith(f"x-{kind}: &{kind}\n")).split("```")[0]
 
 

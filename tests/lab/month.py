@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Plays a month of releases of the stack in docs/deploys.md on the lab, under requests, with that page's command. PINNACE is the program."""
+"""Plays a month of releases of the stack in docs/concepts/deploys.md on the lab, under requests, with that page's command. PINNACE is the program."""
 import collections
 import os
 import pathlib
@@ -14,7 +14,7 @@ from customer import Customer
 from patroni import docker, wait_for
 from shop import builds
 
-MANUAL = (pathlib.Path(__file__).resolve().parents[2] / "docs/deploys.md").read_text()
+MANUAL = (pathlib.Path(__file__).resolve().parents[2] / "docs/concepts/deploys.md").read_text()
 STACK = f"month{os.getpid()}"
 COMMAND = next(shlex.split(line) for line in MANUAL.splitlines() if line.startswith("pinnace deploy shop") and "--timeout" in line)
 PROGRAM = os.path.abspath(os.environ["PINNACE"])

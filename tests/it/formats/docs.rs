@@ -1,23 +1,33 @@
-//! Documents that are generated from the code. `UPDATE=1 cargo test --test it docs` rewrites them.
+//! Documents that are generated from the code. `UPDATE=1 cargo test --test it formats` rewrites them.
 
 use std::fmt::Write as _;
 
 use pinnace_core::finding::{Code, Finding};
 use pinnace_core::pinning::export::{FixFormat, PermanentFix};
 use pinnace_core::wire::v1;
+use pinnace_tui::action::KeyContext;
 use pinnace_tui::config::Keymap;
 
 use crate::sources::{project_files, read, root};
 
-/// Returns the key table: each action once for each set of keys, with the contexts of those keys.
+/// Returns a table of keys for each section of the keymap.
 fn keys() -> String {
     let (keymap, warnings) = Keymap::load("default", &[]);
     assert_eq!(warnings, []);
-    let mut text = "| keys | where | what |\n|---|---|---|\n".to_owned();
-    for row in keymap.table() {
-        let keys: Vec<String> = row.keys.iter().map(|keys| format!("`{keys}`")).collect();
-        let places: Vec<&str> = row.contexts.iter().map(|context| context.name()).collect();
-        let _ = writeln!(text, "| {} | {} | {} |", keys.join(" "), places.join(", "), row.action.help());
+    let rows = keymap.table();
+    let mut text = String::new();
+    for context in KeyContext::ALL {
+        let _ = writeln!(
+            text,
+            "## `{}`\n\n{}\n\n| keys | action | what it does |\n|---|---|---|",
+            context.name(),
+            context.help()
+        );
+        for row in rows.iter().filter(|row| row.contexts.contains(context)) {
+            let keys: Vec<String> = row.keys.iter().map(|keys| format!("`{keys}`")).collect();
+            let _ = writeln!(text, "| {} | {} | {} |", keys.join(" "), row.action.name(), row.action.help());
+        }
+        text.push('\n');
     }
     text
 }
@@ -33,14 +43,14 @@ pub fn block(file: &str, name: &str, made: &str) {
     }
     assert!(
         std::env::var_os("UPDATE").is_some(),
-        "{file}: the block `{name}` is old; run UPDATE=1 cargo test --test it docs"
+        "{file}: the block `{name}` is old; run UPDATE=1 cargo test --test it formats"
     );
     std::fs::write(root().join(file), format!("{}{made}{}", &text[..start], &text[end..])).unwrap();
 }
 
 #[test]
 fn the_key_reference_lists_every_key() {
-    block("docs/keys.md", "keys", &keys());
+    block("docs/reference/keys.md", "keys", &keys());
 }
 
 /// Returns the reference of all findings.
@@ -57,13 +67,14 @@ fn findings() -> String {
 
 #[test]
 fn the_reference_tells_every_finding() {
-    block("docs/findings.md", "findings", &findings());
+    block("docs/reference/findings.md", "findings", &findings());
 }
 
 /// Returns the JSON block after an example's marker.
 fn example<'t>(text: &'t str, name: &str) -> &'t str {
     let marker = format!("<!-- example: {name} -->\n```json\n");
-    let start = text.find(&marker).unwrap_or_else(|| panic!("docs/json.md has no example `{name}`")) + marker.len();
+    let start =
+        text.find(&marker).unwrap_or_else(|| panic!("docs/reference/json.md has no example `{name}`")) + marker.len();
     text[start..].split_once("```").unwrap().0
 }
 
@@ -76,7 +87,7 @@ fn holds<T: serde::Serialize + serde::de::DeserializeOwned>(text: &str, name: &s
 
 #[test]
 fn the_json_shown_is_the_json_printed() {
-    let text = read("docs/json.md").unwrap();
+    let text = read("docs/reference/json.md").unwrap();
     holds::<v1::StatusOutput>(&text, "status");
     holds::<v1::WhyOutput>(&text, "why");
     holds::<v1::WhyOutput>(&text, "why-node");
@@ -109,10 +120,34 @@ fn the_json_shown_is_the_json_printed() {
 
 #[test]
 fn the_contract_shown_is_one() {
-    let text = read("docs/contracts.md").unwrap();
+    let text = read("docs/reference/contracts.md").unwrap();
     let shown = text.split_once("```toml\n").unwrap().1.split_once("```").unwrap().0;
     let contract = pinnace_core::image::contract::read("shown", shown).unwrap();
     assert!(contract.wants_files() && contract.immutable && contract.most == Some(10_000_000));
+}
+
+#[test]
+fn the_scenarios_shown_can_be_read_and_the_first_one_runs() {
+    let text = read("docs/reference/scenarios.md").unwrap();
+    let shown = text.split("```toml\n").skip(1).map(|block| block.split_once("```").unwrap().0);
+    let scenarios: Vec<_> = shown.map(|block| swarm_sim::Scenario::read(block).unwrap()).collect();
+    let (world, faults) = scenarios[0].world(1_800_000_000_000_000_000).unwrap();
+    assert!(world.find_service("shop_web").is_ok() && faults.len() == 1);
+}
+
+#[test]
+fn the_reference_has_every_key_of_a_scenario() {
+    let text = read("docs/reference/scenarios.md").unwrap();
+    let tables = ["node", "registry", "image", "tag", "gone", "engine_sees", "document", "service", "change"];
+    let others = ["aaa = 1", "engine.aaa = 1", "control_plane.aaa = 1", "[[fault]]\nkind = 'aaa'"].map(str::to_owned);
+    for wrong in tables.map(|table| format!("[[{table}]]\naaa = 1")).into_iter().chain(others) {
+        // The error for an unknown key lists the known ones.
+        let error = swarm_sim::Scenario::read(&wrong).unwrap_err();
+        let (_, known) = error.split_once("expected").unwrap_or_else(|| panic!("{error}"));
+        for key in known.split('`').skip(1).step_by(2) {
+            assert!(text.contains(&format!("`{key}`")) || text.contains(&format!("[{key}]")), "{key}, of {wrong}");
+        }
+    }
 }
 
 #[test]

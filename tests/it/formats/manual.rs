@@ -5,13 +5,13 @@ use std::fmt::Write as _;
 
 use pinnace_tui::config::{KeySequence, Keymap};
 
-use crate::sources::{project_files, read};
+use crate::sources::{project_files, read, root};
 use crate::support::listed_verbs;
 
-/// Returns the short help of each command that has no further ones, by its words: `journal repair`.
+/// Returns the help of each command, by its words: `journal repair`.
 fn commands(path: &str) -> BTreeMap<String, String> {
     let program =
-        std::process::Command::new(env!("CARGO_BIN_EXE_pinnace")).args(path.split_whitespace()).arg("-h").output();
+        std::process::Command::new(env!("CARGO_BIN_EXE_pinnace")).args(path.split_whitespace()).arg("--help").output();
     let help = String::from_utf8(program.unwrap().stdout).unwrap();
     let verbs = listed_verbs(&help).into_iter();
     let mut all: BTreeMap<_, _> = verbs.flat_map(|verb| commands(format!("{path} {verb}").trim())).collect();
@@ -26,14 +26,17 @@ fn flags(text: &str) -> impl Iterator<Item = &str> {
 
 /// Returns the flags that a help lists.
 fn options(help: &str) -> BTreeSet<&str> {
-    help.lines().filter(|line| line.trim_start().starts_with('-')).filter_map(|line| flags(line).next()).collect()
+    help.lines()
+        .filter(|line| line.trim_start().starts_with('-') && !line.trim_start().starts_with("- "))
+        .filter_map(|line| flags(line).next())
+        .collect()
 }
 
 /// Returns each piece of code in the manual with its page: what stands in backquotes, and the lines of shell blocks.
 fn code() -> Vec<(String, String)> {
     let mut all = Vec::new();
     let pages = project_files().into_iter().filter(|file| file == "README.md" || file.starts_with("docs/"));
-    for page in pages.filter(|page| page != "docs/releasing.md") {
+    for page in pages.filter(|page| !["docs/releasing.md", "docs/reference/commands.md"].contains(&page.as_str())) {
         for (nth, part) in read(&page).unwrap().split("```").enumerate() {
             let pieces: Vec<&str> = match part.strip_prefix("sh\n") {
                 _ if nth % 2 == 0 => part.split('`').skip(1).step_by(2).collect(),
@@ -46,15 +49,80 @@ fn code() -> Vec<(String, String)> {
     all
 }
 
-#[test]
-fn the_reference_has_the_usage_of_each_command() {
-    let mut text = "| command | what |\n|---|---|\n".to_owned();
-    for help in commands("").values().skip(1).filter(|help| !help.contains("<COMMAND>")) {
-        let usage = help.lines().find_map(|line| line.strip_prefix("Usage: ")).unwrap().replace(" [OPTIONS]", "");
-        let what = help.split("\n\n").next().unwrap().replace('\n', " ");
-        let _ = writeln!(text, "| `{}` | {what} |", usage.replace('|', "\\|"));
+/// Returns the arguments and options of a help, each with its description.
+fn described_options(help: &str) -> Vec<(&str, String)> {
+    let mut all: Vec<(&str, String)> = Vec::new();
+    let mut is_within = false;
+    for line in help.lines().filter(|line| !line.trim().is_empty()) {
+        let text = line.trim();
+        if !line.starts_with("        ") {
+            is_within = line.starts_with(' ') && text.starts_with(['-', '<', '[']);
+            if is_within {
+                let (name, description) = text.split_once("  ").unwrap_or((text, ""));
+                all.push((name, description.trim().to_owned()));
+            }
+        } else if is_within && let Some((_, description)) = all.last_mut() {
+            *description += if description.is_empty() { "" } else { "<br>" };
+            *description += text;
+        }
     }
-    super::docs::block("docs/commands.md", "commands", &text);
+    all
+}
+
+#[test]
+fn the_reference_has_every_option_of_each_command() {
+    let commands = commands("");
+    let common = described_options(&commands[""]);
+    let mut text = String::new();
+    for (path, help) in commands.iter().filter(|(_, help)| !help.contains("<COMMAND>")) {
+        let usage = help.lines().find_map(|line| line.strip_prefix("Usage: ")).unwrap();
+        let what = help.split("\n\n").next().unwrap();
+        let _ = writeln!(text, "## {}\n\n{what}.\n\n```text\n{usage}\n```\n", format!("pinnace {path}").trim());
+
+        let mut rows = described_options(help);
+        assert!(options(help).iter().all(|flag| rows.iter().any(|(name, _)| name.contains(flag))), "{path}");
+        if !path.is_empty() {
+            rows.retain(|(name, _)| common.iter().all(|(shared, _)| shared != name));
+        }
+        if !rows.is_empty() {
+            text += "| option | meaning |\n|---|---|\n";
+            for (name, description) in rows {
+                let _ = writeln!(text, "| `{}` | {} |", name.replace('|', "\\|"), description.replace('|', "\\|"));
+            }
+            text.push('\n');
+        }
+        if let Some((_, rest)) = help.split_once("\nExamples:\n") {
+            let examples: Vec<&str> = rest.lines().map_while(|line| line.strip_prefix("  ")).collect();
+            let _ = writeln!(text, "```text\n{}\n```\n", examples.join("\n"));
+        }
+    }
+    super::docs::block("docs/reference/commands.md", "commands", &text);
+}
+
+/// Returns the anchor that GitHub gives a heading.
+fn anchor(heading: &str) -> String {
+    let kept = heading.chars().filter(|letter| letter.is_alphanumeric() || " -_".contains(*letter));
+    kept.collect::<String>().trim().to_lowercase().replace(' ', "-")
+}
+
+#[test]
+fn each_link_leads_to_a_file_and_a_heading() {
+    let link = regex::Regex::new(r#"(?:\]\(|src(?:set)?=")([^)#":]*)(?:#([^)]*))?[)"]"#).unwrap();
+    let mut checked = 0;
+    let mut broken = Vec::new();
+    for page in project_files().iter().filter(|file| file.strip_suffix(".md").is_some()) {
+        for found in link.captures_iter(&read(page).unwrap()) {
+            let own = root().join(page);
+            let target = if found[1].is_empty() { own } else { own.with_file_name(&found[1]) };
+            let text = std::fs::read_to_string(&target).unwrap_or_default();
+            let mut anchors = text.lines().filter(|line| line.starts_with('#')).map(anchor);
+            checked += 1;
+            if !target.exists() || found.get(2).is_some_and(|wanted| anchors.all(|anchor| anchor != wanted.as_str())) {
+                broken.push(format!("{page}: {}", &found[0]));
+            }
+        }
+    }
+    assert!(checked > 100 && broken.is_empty(), "{checked}: {broken:#?}");
 }
 
 #[test]
@@ -94,7 +162,7 @@ fn each_key_of_the_manual_is_bound() {
                 && piece.parse::<KeySequence>().is_ok())
     };
     // These two pages name letters of the journal, and keys of a keymap to write.
-    let has_keys = |page: &str| !["docs/journal.md", "docs/configuration.md"].contains(&page);
+    let has_keys = |page: &str| !["docs/reference/journal-format.md", "docs/reference/keys.md"].contains(&page);
     let keys: Vec<_> = code().into_iter().filter(|(page, piece)| has_keys(page) && is_key(piece)).collect();
     let unbound: Vec<_> = keys.iter().filter(|(_, key)| !table.iter().any(|row| row.keys.contains(key))).collect();
     assert!(keys.len() > 50 && unbound.is_empty(), "{unbound:?}");

@@ -1,67 +1,95 @@
-//! Runs the example at the top of each guide on the demo's swarms. `UPDATE=1` writes its output into the page.
+//! Runs the `console` blocks of the manual on the demo's swarms, a page at a time. `UPDATE=1` writes their output into the page.
+//!
+//! Comments in a page set the scene: `<!-- demo cluster: 2 -->`, `<!-- before: pinnace … -->` for a command that is not shown, and
+//! `<!-- output: pipe -->`. Stack files are those of `tests/guides`.
 
 use std::fmt::Write as _;
 
 use pinnace::cli::{Out, Transcript, run_on};
 
+use super::Operator;
 use super::databases::pass;
 use super::diagnosis::demo_world::cluster;
 use super::output::screen_of;
-use crate::sources::{read, root};
+use crate::sources::{project_files, read, root};
 
 const COLUMNS: usize = 100;
+const BLOCK: &str = "```console\n";
 
-/// Runs the page's commands after those of `setup`, which the page does not show.
-async fn example(page: &str, nth_cluster: usize, setup: &[&str]) {
-    let is_log = page == "ci";
-    let page = if page == "README" { "README.md".to_owned() } else { format!("docs/{page}.md") };
-    let (_swarm, operator) = cluster(nth_cluster, "mgr-1");
-    pass(20).await;
-    let run = async |line: &str| {
-        let line = format!("pinnace {}", line.replace(" stack.yml", " tests/guides/stack.yml"));
-        let transcript = if is_log { Transcript::pipe() } else { Transcript::terminal(COLUMNS) };
-        let words: Vec<&str> = line.split(' ').collect();
-        let exit = run_on(&words, Out::Transcript(transcript.clone()), operator.given.clone()).await;
-        (exit as i32, screen_of(&transcript.text()))
-    };
-    for line in setup {
-        let (code, screen) = run(line).await;
-        assert_eq!(code, 0, "{screen}");
-        pass(600).await;
-    }
-    let text = read(&page).unwrap();
-    let (before, rest) = text.split_once("```console\n").unwrap();
-    let (shown, after) = rest.split_once("```").unwrap();
-    let mut made = String::new();
-    for line in shown.lines().filter_map(|line| line.strip_prefix("$ pinnace ")) {
-        let (code, screen) = run(line).await;
-        assert!(!screen.is_empty() && code != 2, "{line}: {screen}");
-        write!(made, "$ pinnace {line}\n{screen}").unwrap();
-    }
+fn comments<'a>(text: &'a str, name: &'a str) -> impl Iterator<Item = &'a str> {
+    text.lines().filter_map(move |line| {
+        line.strip_prefix("<!-- ")?.strip_prefix(name)?.strip_prefix(": ")?.strip_suffix(" -->")
+    })
+}
+
+/// Returns the exit code and the screen.
+async fn run(operator: &Operator, line: &str, is_pipe: bool) -> (i32, String) {
+    let folder = |word: &str| if word.strip_suffix(".yml").is_some() { "tests/guides/" } else { "" };
+    let words: Vec<String> = line.split(' ').map(|word| format!("{}{word}", folder(word))).collect();
+    let words: Vec<&str> = words.iter().map(String::as_str).collect();
+    let transcript = if is_pipe { Transcript::pipe() } else { Transcript::terminal(COLUMNS) };
+    let exit = run_on(&words, Out::Transcript(transcript.clone()), operator.given.clone()).await;
     // A user has neither the test's cluster nor its folder.
-    let made = made.replace(" --context given", "").replace("\ngiven ", "\nprod  ").replace("tests/guides/", "");
-    assert!(!made.is_empty() && !before.contains("\n#"), "{page} does not begin with an example");
-    if std::env::var_os("UPDATE").is_some() {
-        std::fs::write(root().join(page), format!("{before}```console\n{made}```{after}")).unwrap();
-    } else {
-        assert_eq!(shown, made, "{page} is old; UPDATE=1 writes it");
+    let screen = screen_of(&transcript.text()).replace(" --context given", "").replace("\ngiven ", "\nprod  ");
+    (exit as i32, screen.replace("tests/guides/", ""))
+}
+
+/// Returns a page with the output that its commands have now.
+async fn with_output(text: &str) -> String {
+    let (_swarm, operator) =
+        cluster(comments(text, "demo cluster").next().map_or(0, |nth| nth.parse().unwrap()), "mgr-1");
+    let is_pipe = comments(text, "output").any(|output| output == "pipe");
+    pass(20).await;
+
+    let mut made = String::new();
+    let mut rest = text;
+    while let Some((before, block)) = rest.split_once(BLOCK) {
+        for line in comments(before, "before") {
+            let (code, screen) = run(&operator, line, is_pipe).await;
+            assert_eq!(code, 0, "{line}: {screen}");
+            pass(600).await;
+        }
+        write!(made, "{before}{BLOCK}").unwrap();
+        let (shown, after) = block.split_at(block.find("```").unwrap());
+        for line in shown.lines().filter_map(|line| line.strip_prefix("$ ")).filter(|line| *line != "echo $?") {
+            let (code, screen) = run(&operator, line, is_pipe).await;
+            assert!(!screen.is_empty() && code != 2, "{line}: {screen}");
+            write!(made, "$ {line}\n{screen}").unwrap();
+            if shown.contains("$ echo $?") {
+                writeln!(made, "$ echo $?\n{code}").unwrap();
+            }
+        }
+        pass(30).await;
+        rest = after;
     }
+    made + rest
+}
+
+async fn check_pages(with_deploys: bool) {
+    let mut checked = 0;
+    for page in project_files().iter().filter(|file| *file == "README.md" || file.starts_with("docs/")) {
+        let text = read(page).unwrap();
+        if !text.contains(BLOCK) || text.contains("$ pinnace deploy") != with_deploys {
+            continue;
+        }
+        checked += 1;
+        let made = with_output(&text).await;
+        if std::env::var_os("UPDATE").is_some() {
+            std::fs::write(root().join(page), made).unwrap();
+        } else {
+            assert_eq!(text, made, "{page} is old; UPDATE=1 writes it");
+        }
+    }
+    assert!(checked >= 2);
 }
 
 #[tokio::test(start_paused = true)]
-async fn each_guide_begins_with_real_output() {
-    for page in ["start", "incident", "pins", "rollbacks", "rollouts", "updates", "nodes", "states", "clusters"] {
-        example(page, 0, &[]).await;
-    }
-    example("databases", 2, &[]).await;
-    let pin = "apply shop_docs --pin registry.demo.example/shop/web:1.31.0";
-    example("releases", 0, &["rollback shop_api", "releases enable", pin, "set shop_api --env-add DB_POOL=20"]).await;
+async fn the_manual_shows_real_output() {
+    check_pages(false).await;
 }
 
 #[tokio::test(start_paused = true)]
 #[ignore = "needs docker"]
-async fn the_guides_for_deploys_begin_with_real_output() {
-    for page in ["README", "deploys", "ci"] {
-        example(page, 0, &["deploy -c tests/guides/earlier.yml blog"]).await;
-    }
+async fn the_manual_shows_the_real_output_of_deploys() {
+    check_pages(true).await;
 }
