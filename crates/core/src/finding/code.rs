@@ -194,7 +194,7 @@ codes! {
         "`16` names a major version only, and the pin keeps it floating";
         "Remove `floating = true`: the plan then fixes the digest.";
         "Docker's documentation of `docker service update --image`";
-    TagDigest = "tag-digest-disagree", "info if the tag is one that moves or the image ran here, otherwise warning":
+    TagDigest = "tag-digest-disagree", "info if the tag is one that moves or the image ran here; a warning otherwise, and if a fixed tag is new beside the running digest":
         "The tag now points to a different digest than the pinned one. The engine uses the digest and ignores the tag.";
         "`17.9-spock5.0.6-standard-2` names @1f2e3d4c now; the pinned @9a8b7c6d will run";
         "Write the tag that belongs to the digest, or the digest that belongs to the tag.";

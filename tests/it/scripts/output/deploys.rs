@@ -70,3 +70,19 @@ async fn with_a_site_to_verify() {
     terminal.run("history billing", 0).await;
     insta::assert_snapshot!(terminal.shown);
 }
+
+#[tokio::test(start_paused = true)]
+#[ignore = "needs docker"]
+async fn a_new_tag_beside_the_old_digest() {
+    let mut terminal = Terminal::calm();
+    let (_, pinned) = terminal.swarm.image(&format!("example-labs/commerce/backend:{}", commit(3)));
+    for (image, code) in [(pinned.clone(), 0), (pinned.replace(&commit(3), &commit(4)), 3), (backend(4), 0)] {
+        std::fs::write(terminal.operator.home().join("stack.yml"), format!("services: {{api: {{image: '{image}'}}}}"))
+            .unwrap();
+        terminal.run(DEPLOY, code).await;
+        pass(600).await;
+    }
+    let (_, pinned) = terminal.swarm.image(&format!("example-labs/commerce/backend:{}", commit(4)));
+    terminal.run(&format!("apply billing_api --pin {}", pinned.replace(&commit(4), &commit(5))), 3).await;
+    insta::assert_snapshot!(terminal.shown);
+}

@@ -9,7 +9,7 @@ use crate::plan::ServiceFate;
 use crate::planner::check::image_check_input::ImageCheckReason;
 use crate::planner::check::similar_stack::similar_stack;
 use crate::planner::check::stack_file::FileImage;
-use crate::planner::check::{Checked, local_images, retries, signatures, stack_file};
+use crate::planner::check::{Checked, local_images, retries, signatures, stack_file, tags};
 use crate::planner::{Draft, Inputs};
 use crate::reference::{ImageRef, same, short_named};
 use crate::swarm::Service;
@@ -28,6 +28,7 @@ pub(super) fn check(input: &Inputs<'_>, draft: &Draft<'_>) -> Checked {
         checked.wants.extend(RolledBack::queries(world, group));
         if let ServiceFate::Changed { before, .. } = &proposed.fate {
             if same(before.image(), after.image()) {
+                check_new_tag(input, after, &mut checked);
                 continue;
             }
             replaced.push(&after.name);
@@ -138,4 +139,14 @@ fn as_placed_after(input: &Inputs<'_>, draft: &Draft<'_>, finding: Finding) -> F
     let hint = Hint::from(format!("keep it on {host}, or push the image; if the other nodes have it too, "))
         + Control::AcceptUnverified.press_or_add("--unverified");
     Finding { severity: Severity::Warning, message, ..finding }.hint(hint)
+}
+
+/// The build of a service stays. If the file gives it another tag, that may have been meant to name another build.
+fn check_new_tag(input: &Inputs<'_>, after: &Service, checked: &mut Checked) {
+    let Ok(image) = ImageRef::parse(after.image()) else { return };
+    let case = input.image_case(after, &image, ImageCheckReason::Pin(&input.pins));
+    if image.tag.is_some() && !input.restores_release() && tags::changes_only_tag(&case) {
+        checked.wants.push(FactQuery::Image(image.without_digest().to_owned()));
+        checked.findings.extend(tags::disagree(&case));
+    }
 }

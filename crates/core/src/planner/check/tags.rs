@@ -44,7 +44,7 @@ pub fn check(case: &ImageCheckInput<'_>) -> Vec<Finding> {
     found
 }
 
-fn disagree(case: &ImageCheckInput<'_>) -> Option<Finding> {
+pub(super) fn disagree(case: &ImageCheckInput<'_>) -> Option<Finding> {
     let (tag, digest) = (case.image.tag.as_deref()?, case.image.digest.as_ref()?);
     let named = case.facts.image(case.image.without_digest());
     let now = named.known()?;
@@ -61,10 +61,21 @@ fn disagree(case: &ImageCheckInput<'_>) -> Option<Finding> {
     }
     // A floating tag is expected to be ahead of the pinned digest; a fixed tag that disagrees is probably a
     // mistake.
-    let severity = if constancy(tag).floats() || case.ran_here() { Severity::Info } else { Severity::Warning };
+    let is_expected = constancy(tag).floats() || (case.ran_here() && !changes_only_tag(case));
+    let severity = if is_expected { Severity::Info } else { Severity::Warning };
     let message = format!("`{tag}` names @{index} now; the pinned @{part} will run");
-    let hint = format!("the engine ignores the tag; to run what it names now, pin {}", case.image.without_digest());
+    let hint = format!(
+        "the engine ignores the tag; to run what it names now, write {} without a digest",
+        case.image.without_digest()
+    );
     Some(case.all(severity, Code::TagDigest, message).hint(hint))
+}
+
+/// Returns whether a service keeps its digest under another tag, as when somebody edits the version in a line that has both.
+pub(super) fn changes_only_tag(case: &ImageCheckInput<'_>) -> bool {
+    let services = case.services.iter().filter_map(|service| case.world.services.get(&service.id));
+    let mut images = services.filter_map(|service| ImageRef::parse(service.image()).ok());
+    images.any(|running| running.digest == case.image.digest && running.tag != case.image.tag)
 }
 
 /// Returns the digest that the tag of a running image names now, if that is another image.

@@ -18,8 +18,9 @@ pub(super) fn notes(input: &Inputs<'_>, draft: &mut Draft<'_>, (from, to): (&str
     if from.digest.is_some() && from.digest == input.facts.digest(&to.text) {
         let is_renamed =
             !input.is_rollback() && from.tag.as_ref().zip(to.tag.as_ref()).is_some_and(|(old, new)| old != new);
+        let is_named_so = from.digest == input.facts.digest(to.without_digest());
         return Vec::from_iter(
-            is_renamed.then(|| Note::SameBuild { old_tag: short(&from.text), tag: short(&to.text) }),
+            (is_renamed && is_named_so).then(|| Note::SameBuild { old_tag: short(&from.text), tag: short(&to.text) }),
         );
     }
     want_builds(input, draft, (&from, &to), goes_back);
