@@ -222,7 +222,7 @@ async fn of_node(session: &Session, world: &mut World, id: &NodeId, json: bool) 
             document.paragraph("  ", absence.describe(now));
         }
         if !report.moved.is_empty() {
-            document.paragraph("  ", format!("tasks moved {}", describe_moves(&report.moved)));
+            document.paragraph("  ", format!("its tasks are {}", describe_moves(&report.moved)));
         }
         for (service, running, desired) in &report.short {
             document.paragraph(Tone::Warning.of("  ! "), format!("{service}: {running} of {desired} tasks run"));

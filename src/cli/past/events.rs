@@ -124,7 +124,7 @@ impl TimelinePrinter {
         for entry in entries.iter().rev().filter(|entry| is_wanted(entry)) {
             let event = TimelineEvent::from(entry);
             let when = event.at.map(|at| format!("{} {}", at.date(offset), at.clock(offset))).unwrap_or_default();
-            let by = if event.by.is_empty() { String::new() } else { format!("  by {}", event.by) };
+            let by = if event.by.is_empty() { String::new() } else { format!("  by {}", entry.by()) };
             let subject = if event.subject.is_empty() { String::new() } else { format!("{}  ", event.subject) };
             let line =
                 format!("{when:<19}  {:<12}  {subject}{}{by}", entry.outcome(), entry.describe_beside_group(offset));
@@ -136,7 +136,7 @@ impl TimelinePrinter {
                 self.out.json_line(event.at, &event)
             } else {
                 let lead = Tone::Quiet.of(format!("{when:<19}  "));
-                let by = if event.by.is_empty() { String::new() } else { format!(" · by {}", event.by) };
+                let by = if event.by.is_empty() { String::new() } else { format!(" · by {}", entry.by()) };
                 let subject = if event.subject.is_empty() { String::new() } else { format!(" · {}", event.subject) };
                 let what = format!("{subject} · {}", entry.describe_beside_group(offset));
                 let text = history_text::result(entry.outcome()) + what + Tone::Quiet.of(by);

@@ -180,6 +180,7 @@ mod tests {
             ("get pods --namespace=shop", "tasks shop"),
             ("get nodes -o wide", "status --verbose"),
             ("describe node n2", "why n2"),
+            ("get node n2", "why n2"),
             ("describe node", "why node"),
             ("rollout history deploy/api", "history api"),
             ("history --output=json", "history --json"),

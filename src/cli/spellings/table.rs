@@ -52,7 +52,7 @@ pub(super) const ROLLBACK_TO_NUMBER: Meaning = Meaning::Assigns("rollback @ --re
 
 pub(super) const OF_KUBECTL: Spellings = &[
     (&["get pods", "get pod", "get po", "get tasks"], Meaning::Runs("tasks")),
-    (&["get nodes", "get node", "get no"], Meaning::Runs("status --verbose")),
+    (&["get nodes", "get no"], Meaning::Runs("status --verbose")),
     (&["get events"], Meaning::Runs("events")),
     (&["get releases"], Meaning::Runs("releases")),
     (
@@ -67,7 +67,7 @@ pub(super) const OF_KUBECTL: Spellings = &[
         &["get services", "get service", "get svc", "get stacks", "get namespaces", "get ns", "get all", "get"],
         Meaning::Runs("status"),
     ),
-    (&["describe"], Meaning::Shows("why")),
+    (&["describe", "get node"], Meaning::Shows("why")),
     (&["rollout history"], Meaning::Runs("history")),
     // It records what worked, and may start a probe.
     (&["rollout status"], Meaning::Writes("wait @")),
@@ -135,7 +135,13 @@ pub(super) const OF_DOCKER: Spellings = &[
         &["service inspect"],
         Meaning::Advice("`docker service inspect` prints the spec; `pinnace why SERVICE` shows its state"),
     ),
-    (&["pin", "upgrade"], Meaning::Advice("`pinnace apply SERVICE --pin IMAGE:TAG` changes the image")),
+    (
+        &["upgrade", "install"],
+        Meaning::Advice(
+            "`pinnace deploy STACK -c FILE` deploys a stack file; `pinnace apply SERVICE --pin IMAGE:TAG` changes the image",
+        ),
+    ),
+    (&["pin"], Meaning::Advice("`pinnace apply SERVICE --pin IMAGE:TAG` changes the image")),
     (&["unpin"], Meaning::Advice("`pinnace apply STACK --unpin SERVICE` clears a pin")),
     (&["context"], Meaning::Advice("use `docker context`; `pinnace --context NAME` chooses one")),
     (&["login", "logout"], Meaning::Advice("pinnace uses the credentials of `docker login`")),

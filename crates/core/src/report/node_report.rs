@@ -307,7 +307,7 @@ pub fn describe_moves(moved: &[MovedTask]) -> String {
             _ => format!("{} ({count} tasks)", clean(name)),
         };
         let names = services.into_iter().map(name).collect::<Vec<_>>().join(", ");
-        if is_placed { format!("to {}: {names}", clean(node)) } else { format!("not running elsewhere: {names}") }
+        if is_placed { format!("now on {}: {names}", clean(node)) } else { format!("not running elsewhere: {names}") }
     };
     places.into_iter().map(place).collect::<Vec<_>>().join("; ")
 }
@@ -455,7 +455,7 @@ mod tests {
             tasks.push(ended("old", 1, TaskState::Shutdown, 9000));
             world.apply(Observation::OnNode { node: "a-id".into(), tasks }, sample::NOW);
             let report = report(&world);
-            assert_eq!(describe_moves(&report.moved), "not running elsewhere: db; to b: api, web", "{state}");
+            assert_eq!(describe_moves(&report.moved), "not running elsewhere: db; now on b: api, web", "{state}");
             assert_eq!(report.on_one_node, [("web".to_owned(), "b".to_owned())]);
             assert_eq!(report.short, [("db".to_owned(), 0, 1)]);
         }

@@ -42,7 +42,7 @@ async fn the_maintenance_of_a_node_survives_a_closed_console() {
     assert_eq!((&condition["condition"], &condition["reason"]), (&"drained".into(), &"replace disk".into()));
     assert!(condition["since"].is_string() && condition["by"].is_string(), "{condition}");
     let why = second.run(&["why", "node-3"]).await;
-    assert!(why.out.contains("tasks moved ") && why.out.contains("to node-"), "{}", why.out);
+    assert!(why.out.contains("its tasks are ") && why.out.contains("now on node-"), "{}", why.out);
     desk.press("R");
     desk.wait("the way back", 10, |text| text.contains("preview")).await;
     desk.press("a");

@@ -49,7 +49,7 @@ async fn pass(seconds: u64) {
     tokio::time::sleep(Duration::from_secs(seconds)).await;
 }
 
-/// Updates `web` as another client does.
+/// Updates `web` as another tool does.
 fn update(swarm: &Swarm, members: Value) {
     swarm.sim.with(|world| {
         let found = world.find_service("web").unwrap();
