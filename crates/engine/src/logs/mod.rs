@@ -69,7 +69,7 @@ pub async fn read_logs(
         streams: Semaphore::new(if docker.endpoint().host.is_ssh() { SSH_STREAMS } else { STREAMS }),
         polls: Semaphore::new(1),
         unread: AtomicUsize::new(request.services.len()),
-        recovered: watch::Sender::new(Time::default()),
+        recovered: watch::Sender::new(()),
         began: docker.clock().now(),
     };
     reader.refresh().await?;
@@ -128,8 +128,8 @@ struct LogReader<'a, F> {
     polls: Semaphore,
     /// The number of services whose existing lines were not all read yet.
     unread: AtomicUsize,
-    /// It is sent when a node answers again, with the time since which its lines may be missing.
-    recovered: watch::Sender<Time>,
+    /// It is sent when a node answers again.
+    recovered: watch::Sender<()>,
     began: Time,
 }
 
@@ -204,14 +204,11 @@ impl<F: Fn(LogNews) + Send + Sync> LogReader<'_, F> {
                 (true, true) => Duration::from_secs(86_400),
             };
             let (pieces, end) = tokio::select! {
-                            biased;
-                            // A stream has no more lines of a node that was away; the next one repeats what is lost here.
-                            _ = recovered.changed() => {
-            progress.newest = progress.newest.min(Some(*recovered.borrow()));
-            return Ok(());
-            }
-                            batch = next_batch(&mut stream, wait) => batch,
-                        };
+                biased;
+                // A stream has no more lines of a node that was away; the next one repeats what is lost here.
+                _ = recovered.changed() => return Ok(()),
+                batch = next_batch(&mut stream, wait) => batch,
+            };
             has_lines |= !pieces.is_empty();
             let is_fresh = !pieces.is_empty() && pieces.iter().all(|piece| piece.at >= Some(opened));
             if follow && (is_fresh || matches!(end, BatchEnd::Silence)) {
@@ -242,7 +239,12 @@ impl<F: Fn(LogNews) + Send + Sync> LogReader<'_, F> {
         if let Some(newest) = progress.newest {
             // The clocks of the nodes differ. But lines before a tail were left out on purpose.
             let skew = if self.request.tail.is_some() { 0 } else { 60_000 };
-            let since = Some(Time(newest.0 - skew)).max(self.request.since);
+            let mut since = Time(newest.0 - skew);
+            if follow {
+                // Any node may have been cut off from the last stream, while the others went on.
+                since = since.min(self.began);
+            }
+            let since = Some(since).max(self.request.since);
             return LogRange { tail: Some(REPEATED), since, follow };
         }
         let tasks = u32::try_from(self.directory().len()).unwrap_or(u32::MAX).max(1);
@@ -335,7 +337,7 @@ impl<F: Fn(LogNews) + Send + Sync> LogReader<'_, F> {
     async fn look_at_nodes(&self) {
         let suspects = self.directory().suspects();
         let mut is_new = false;
-        let mut missing_since = Vec::new();
+        let mut has_recovered = false;
         for (suspect, answer) in suspects.iter().zip(join_all(suspects.iter().map(|suspect| self.ask(suspect))).await) {
             let mut directory = self.directory();
             let is_changed = directory.set_gap(&suspect.node, answer.as_ref().err().map(String::as_str));
@@ -343,12 +345,10 @@ impl<F: Fn(LogNews) + Send + Sync> LogReader<'_, F> {
             let Ok(newest) = answer else { continue };
             // After a short cut, the stream goes on without that node, and nothing says so (moby#33183).
             let heard = directory.last_heard(&suspect.id).unwrap_or_default().max(self.began);
-            if is_changed || (self.request.follow && newest > Some(heard)) {
-                missing_since.push(heard);
-            }
+            has_recovered |= is_changed || (self.request.follow && newest > Some(heard));
         }
-        if let Some(since) = missing_since.into_iter().min() {
-            self.recovered.send_replace(since);
+        if has_recovered {
+            self.recovered.send_replace(());
         }
         if is_new {
             self.report_gaps();

@@ -114,6 +114,27 @@ async fn a_log_is_followed_in_order() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_stream_that_breaks_during_a_cut_loses_no_line() {
+    let swarm = Swarm::of(CHATTY);
+    let kept = Arc::default();
+    let operator = swarm.at("node-1");
+    let args = ["pinnace", "logs", "shop_web", "--follow", "--tail", "1"];
+    let verb = run_on(&args, Out::Kept(Arc::clone(&kept)), operator.given.clone());
+    let node = |to: &str| Fault::Node { name: "node-3".into(), to: to.into() };
+    let faults = async {
+        for (seconds, fault) in [(7, node("down")), (6, Fault::DaemonGone), (1, Fault::DaemonBack), (0, node("up"))] {
+            tokio::time::sleep(Duration::from_secs(seconds)).await;
+            swarm.fault(fault);
+        }
+    };
+    let (ended, ()) = tokio::join!(tokio::time::timeout(Duration::from_secs(40), verb), faults);
+    assert!(ended.is_err(), "it goes on");
+    let (out, _) = kept.lock().unwrap().clone();
+    let [steady, cut] = ["@node-1 ", "@node-3 "].map(|node| out.matches(node).count());
+    assert!((35..=42).contains(&steady) && steady.abs_diff(cut) <= 1, "{out}");
+}
+
+#[tokio::test(start_paused = true)]
 async fn more_services_than_streams_are_followed() {
     let service = |at: usize| {
         format!("[[service]]\nname = \"many_{at}\"\nimage = \"r.example:5000/app:chatty\"\nstack = \"many\"\n")
