@@ -335,9 +335,9 @@ impl<'a> ServiceObservation<'a> {
         Some(match task.reason() {
             Reason::ContainerLost => format!("the engine on {host} restarted, which ended a task there"),
             Reason::Evicted => format!("{host} no longer meets the constraints, which ended a task there"),
-            Reason::StartCancelled => format!(
-                "{host} aborted the start of a task (`context canceled`, a fault of the engine and not of the image)"
-            ),
+            Reason::StartCancelled => {
+                format!("{host} aborted the start of a task (a fault of the engine and not of the image)")
+            }
             _ => format!("a task on {host} was killed, possibly because its engine restarted ({})", task.error),
         })
     }

@@ -23,7 +23,8 @@ pub enum Reason {
     DiskFull,
     /// The node no longer satisfies its constraints.
     Evicted,
-    /// With containerd's image store, the engine breaks off a start if the wanted state changes at that moment.
+    /// The engine broke off the start by a race of its own: with containerd's image store if the wanted state changes at that moment,
+    /// or on a busy node while it mounts secrets.
     StartCancelled,
     /// The engine crashed, and did not find the container again.
     ContainerLost,
@@ -75,7 +76,7 @@ impl Reason {
             "" => Self::Other,
             _ if reports_exit(error) && error.len() <= EXITED.len() + " (255)".len() => Self::Exited,
             _ if error.starts_with("No such container") => Self::ContainerLost,
-            _ if error.ends_with("context canceled") => Self::StartCancelled,
+            _ if is_aborted_start(error) => Self::StartCancelled,
             _ if error.starts_with("No such image") => Self::Pull,
             _ if error.contains("unhealthy container") => Self::Unhealthy,
             _ if reports_exit(error) => Self::Exited,
@@ -107,6 +108,10 @@ impl Reason {
             Self::Pull => Fault::Registry,
         }
     }
+}
+
+fn is_aborted_start(error: &str) -> bool {
+    error.ends_with("context canceled") || (error.ends_with("resource busy") && error.contains("unable to remount dir"))
 }
 
 // What an error can say beside its reason.
@@ -216,6 +221,10 @@ mod tests {
             ("failed to set up container networking: Address already in use", Reason::Network),
             ("failed to set up container networking: bind: address already in use", Reason::PortTaken),
             ("failed to set up container networking: context canceled", Reason::StartCancelled),
+            (
+                "starting container failed: unable to remount dir as readonly: mount tmpfs:/c/mounts/secrets: device or resource busy",
+                Reason::StartCancelled,
+            ),
             ("network sandbox join failed: error creating vxlan interface: file exists", Reason::Network),
             ("failed to initialize logging driver: dial tcp: connection refused", Reason::LogDriver),
             ("error while mounting volume '/data': connection timed out", Reason::Volume),
