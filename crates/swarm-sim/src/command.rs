@@ -16,7 +16,7 @@ use super::synthetic::{WorldSize, world};
 use super::world::World;
 
 /// The hint shown with every scenario error.
-const MEND: &str = "mend the scenario";
+const HINT: &str = "correct the scenario";
 
 /// The world to simulate, and the addresses to serve it on.
 #[derive(Clone, Debug, Args)]
@@ -71,7 +71,7 @@ pub async fn run(options: &Options, read: FileReader) -> Result<(), CommandError
     let sim = Sim::start_now(made, options.time_scale);
     for fault in planned {
         let done = sim.with_faults(|world, faults| plan_fault(world, faults, fault));
-        done.map_err(|refusal| error(format!("the scenario: {}", refusal.message), MEND))?;
+        done.map_err(|refusal| error(format!("the scenario: {}", refusal.message), HINT))?;
     }
     let cannot = |place: &str, why: &std::io::Error| {
         error(
@@ -117,7 +117,7 @@ fn made(options: &Options, read: FileReader) -> Result<(World, Vec<PlannedFault>
     let folder = path.parent().unwrap_or(Path::new(""));
     let included = |name: &str| read(&folder.join(name)).map_err(|why| why.to_string());
     let scenario = Scenario::read_with(&text, &included).and_then(|scenario| scenario.world(outside()));
-    scenario.map_err(|why| error(why, MEND))
+    scenario.map_err(|why| error(why, HINT))
 }
 
 /// Prints a line. A closed pipe is ignored: the simulator keeps running.
