@@ -84,6 +84,8 @@ pub(super) fn has_namespace(words: &[&str]) -> bool {
 
 fn without_kind(word: &str) -> &str {
     match word.split_once('/') {
+        // That is pinnace's own name for a standalone service.
+        Some(("service", _)) => word,
         Some((kind, name)) if KINDS.contains(&kind.trim_end_matches(".apps")) => name,
         _ => word,
     }

@@ -16,7 +16,11 @@ mod table;
 /// Returns the command line in pinnace's own words, or what to run instead.
 pub(super) fn translate(command: &Command, args: Vec<OsString>) -> Result<Vec<OsString>, String> {
     let Some(words) = args.iter().map(|word| word.to_str()).collect::<Option<Vec<&str>>>() else { return Ok(args) };
-    let words = kubernetes::output_flags(&words)?;
+    let words = match find(OF_DOCKER, words.get(verb_position(command, &words)..).unwrap_or_default()) {
+        // Docker has its own `-o`, as in `network create`.
+        Some((_, Meaning::LeftToDocker, _)) => words.clone(),
+        _ => kubernetes::output_flags(&words)?,
+    };
     let (global, typed) = words.split_at(verb_position(command, &words).min(words.len()));
     let of_kubernetes = find_of_kubernetes(command, &words, typed);
     let names = of_kubernetes
@@ -181,6 +185,7 @@ mod tests {
             ("get nodes -o wide", "status --verbose"),
             ("describe node n2", "why n2"),
             ("get node n2", "why n2"),
+            ("describe service/web", "why service/web"),
             ("describe node", "why node"),
             ("rollout history deploy/api", "history api"),
             ("history --output=json", "history --json"),
@@ -242,6 +247,7 @@ mod tests {
 
     #[test]
     fn what_only_docker_does_is_repeated_without_the_values_of_flags() {
+        assert!(translated("network create -o encrypted n").unwrap_err().contains("`docker network create`"));
         assert!(translated("secret ls").unwrap_err().ends_with("run `docker secret ls`\n"));
         assert!(
             translated("swarm join --token T a:1")

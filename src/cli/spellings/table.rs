@@ -53,6 +53,7 @@ pub(super) const ROLLBACK_TO_NUMBER: Meaning = Meaning::Assigns("rollback @ --re
 pub(super) const OF_KUBECTL: Spellings = &[
     (&["get pods", "get pod", "get po", "get tasks"], Meaning::Runs("tasks")),
     (&["get nodes", "get no"], Meaning::Runs("status --verbose")),
+    (&["describe", "get node"], Meaning::Shows("why")),
     (&["get events"], Meaning::Runs("events")),
     (&["get releases"], Meaning::Runs("releases")),
     (
@@ -67,7 +68,6 @@ pub(super) const OF_KUBECTL: Spellings = &[
         &["get services", "get service", "get svc", "get stacks", "get namespaces", "get ns", "get all", "get"],
         Meaning::Runs("status"),
     ),
-    (&["describe", "get node"], Meaning::Shows("why")),
     (&["rollout history"], Meaning::Runs("history")),
     // It records what worked, and may start a probe.
     (&["rollout status"], Meaning::Writes("wait @")),

@@ -126,7 +126,7 @@ pub enum StopRequest {
     No,
     /// A stop after the current step.
     AfterUnit,
-    /// A release of the change: this console gives it up, and another tool can finish it.
+    /// A release of the change: this console gives it up, and another operator can finish it.
     Detached,
 }
 

@@ -142,7 +142,7 @@ pub struct ShownChange<'a> {
     pub progress: Cow<'a, Progress>,
     /// The largest share of the work that was done at any time, in thousandths; 0 for a change of another tool.
     pub reached: u64,
-    /// The stage in this console; `None` for a change of another tool, known from the journal only.
+    /// The stage in this console; `None` for a change of another process, known from the journal only.
     pub stage: Option<&'a ChangeStage>,
     /// The change's entry in the journal, once it has one.
     pub entry: Option<&'a ChangeEntry>,
