@@ -78,8 +78,11 @@ pub(super) fn names(words: &[&str], takes_value: impl Fn(&str) -> bool) -> Vec<S
     [names, flags].concat()
 }
 
+/// To Docker, `-n 5` and `-n all` are numbers of lines.
 pub(super) fn has_namespace(words: &[&str]) -> bool {
-    words.iter().any(|word| *word == "-n" || word.starts_with("--namespace"))
+    let is_name = |word: &str| word != "all" && word.starts_with(char::is_alphabetic);
+    words.iter().any(|word| word.starts_with("--namespace"))
+        || words.windows(2).any(|pair| pair[0] == "-n" && is_name(pair[1]))
 }
 
 fn without_kind(word: &str) -> &str {

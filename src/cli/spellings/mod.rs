@@ -82,13 +82,14 @@ fn find_of_kubernetes<'a>(command: &Command, line: &[&str], typed: &'a [&'a str]
         ["rollback", rest @ ..] if surplus_word(command, line).is_some_and(|word| word.parse::<u64>().is_ok()) => {
             Some(("rollback NAME N", &ROLLBACK_TO_NUMBER, rest))
         }
+        ["logs", rest @ ..] if has_namespace(rest) => Some(("logs", &Meaning::Runs("logs"), rest)),
         _ => find(OF_KUBECTL, typed),
     }
 }
 
 /// Returns whether a flag takes a value in the commands that others are answered with.
 fn any_takes_value(command: &Command, flag: &str) -> bool {
-    let mut verbs = ["rollback", "wait", "events"].iter().filter_map(|verb| command.find_subcommand(verb));
+    let mut verbs = ["rollback", "wait", "events", "logs"].iter().filter_map(|verb| command.find_subcommand(verb));
     takes_value(command, flag) || verbs.any(|verb| takes_value(verb, flag))
 }
 
@@ -191,6 +192,9 @@ mod tests {
             ("history --output=json", "history --json"),
             ("status -ojson -- -o", "status --json -- -o"),
             ("logs -n 5 api", "logs -n 5 api"),
+            ("logs -n all api", "logs -n all api"),
+            ("logs --tail 5 deploy/api -n shop -f", "logs shop/api --tail 5 -f"),
+            ("logs --namespace shop", "logs shop"),
             ("set image --env-add A=1", "set image --env-add A=1"),
             ("rollback --settle 1 shop", "rollback --settle 1 shop"),
             ("status ps", "status ps"),
