@@ -190,11 +190,10 @@ pub(super) fn of_trouble(trouble: &Trouble<'_>) -> String {
     };
     let has_recovered = health.has_recovered() || (trouble.is_replaced && trouble.is_over());
     let when = if trouble.is_replaced { "before its last update" } else { "lately" };
-    let (lead, when) = match (health.is_up_again(), has_recovered) {
-        (true, _) => ("too early to tell; ", when),
-        (false, true) if trouble.is_replaced => ("recovered since its last update; ", "before that update"),
-        (false, true) => ("recovered; ", when),
-        (false, false) => ("", when),
+    let lead = match (health.is_up_again(), has_recovered) {
+        (true, _) => "too early to tell; ",
+        (false, true) => "recovered; ",
+        (false, false) => "",
     };
     format!("{lead}{} failed {when}: {}", counted(trouble.failures.len(), "task"), end.trim_start_matches("task: "))
 }
