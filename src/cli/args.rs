@@ -506,7 +506,7 @@ pub enum Verb {
         /// Restore this release, with the services that were removed since; `pinnace releases` lists the numbers
         #[arg(long, value_name = "N")]
         #[arg(conflicts_with_all = ["to", "image_only", "with", "all_at_once", "whole_deploy", "out"])]
-        #[arg(conflicts_with_all = ["start_first", "stop_first", "keep_credentials", "order", "via", "spec"])]
+        #[arg(conflicts_with_all = ["start_first", "keep_credentials", "order", "via", "spec"])]
         release: Option<u64>,
         /// With `--release`, remove the services that it does not have, once the rest works
         #[arg(long, requires = "release", conflicts_with_all = ["to", "image_only", "with", "whole_deploy"])]

@@ -140,7 +140,12 @@ impl<'a> Inputs<'a> {
 
     /// Returns whether the plan switches a service to stop-first: the operator chose it, and the service needs it.
     pub(super) fn switches_to_stop_first(&self, service: &Service) -> bool {
-        self.options.replacing == UpdateOrderOption::StopFirst && needs_stop_first(service)
+        self.options.replacing == UpdateOrderOption::StopFirst && self.can_switch_to_stop_first(service)
+    }
+
+    /// A proposed spec is written with the policy that it has.
+    pub(super) fn can_switch_to_stop_first(&self, service: &Service) -> bool {
+        self.proposal.is_none() && needs_stop_first(service)
     }
 
     /// Returns the name of a node, with its id if others have the same host name.

@@ -91,6 +91,9 @@ pub async fn restore(
     without: &[String],
     args: &PlanApplyArgs,
 ) -> Result<Exit, Failure> {
+    if args.plan.stop_first && args.plan.care.canary.or(args.plan.care.canary_for).is_some() {
+        return Err(usage("a canary keeps the update order of the release", "leave out `--stop-first`, or the canary"));
+    }
     let session = Session::open(cli)?;
     let world = session.world().await?;
     let (group, scope) = releases::target(&session, &world, target).await?;

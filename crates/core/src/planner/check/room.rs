@@ -19,8 +19,8 @@ pub(crate) enum ReplacementOrder {
     StartFirst,
     /// The same, because the operator chose it for this plan.
     StartFirstChosen,
-    /// The same in a rollback, which has an order of its own.
-    StartFirstRollback,
+    /// The same, in a plan that the operator can switch to stop-first.
+    StartFirstOptional,
 }
 
 /// Returns the finding about an update to these editable fields; `None` if all new tasks fit, or if no node is open to
@@ -60,7 +60,7 @@ pub(super) fn check(
             ReplacementOrder::StartFirstChosen => {
                 "leave start-first off: the old task then makes room for the new one".into()
             }
-            _ if service.exclusive || order == ReplacementOrder::StartFirstRollback => {
+            ReplacementOrder::StartFirstOptional => {
                 Control::StopFirst.or("--stop-first") + " makes this plan stop the old task first, which makes room"
             }
             // With another order, the present rollout would stop tasks that still run well.

@@ -103,15 +103,14 @@ fn circumstances(
         has_start_first(&target).unwrap_or(service.policy.start_first && target.update == service.places.update);
     let starts_first = image.pace.map_or(by_policy, |pace| pace.start_first);
     let restarts = step.effect.restarts > 0;
-    // The restore of a release has a pace too, but takes no `--stop-first`.
-    let can_choose_order = image.pace.is_some() && !input.restores_release();
+    let can_choose_order = image.pace.is_some() || input.can_switch_to_stop_first(service);
     let order = match input.world.state(&service.id) {
         // A task that fails makes room by itself. One that stays needs none beside it, as on the way back from an update
         // that never found any.
         HealthState::Failing | HealthState::Paused => ReplacementOrder::StopFirst,
         state if state.is_loop() || !restarts => ReplacementOrder::StopFirst,
         _ if can_choose_order && starts_first && input.options.replacing != UpdateOrderOption::StartFirst => {
-            ReplacementOrder::StartFirstRollback
+            ReplacementOrder::StartFirstOptional
         }
         _ if service.policy.start_first && starts_first => ReplacementOrder::StartFirst,
         _ if image.starts_first() => ReplacementOrder::StartFirstChosen,

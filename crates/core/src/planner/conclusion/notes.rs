@@ -243,7 +243,9 @@ fn downtime_note(input: &Inputs<'_>, service: &Service, target: &EditableFields,
 fn order_effect(input: &Inputs<'_>, service: &Service, starts_first: bool) -> Option<OrderEffect> {
     match (input.options.replacing, service.policy.start_first) {
         // The rollback stops first by its own pace, and the policy stays.
-        (UpdateOrderOption::StopFirst, true) if starts_first && input.is_rollback() => None,
+        (UpdateOrderOption::StopFirst, true) if input.restores_release() || (starts_first && input.is_rollback()) => {
+            None
+        }
         (UpdateOrderOption::StopFirst, true) if starts_first => Some(OrderEffect::CannotClash),
         (UpdateOrderOption::StopFirst, true) => Some(OrderEffect::BecomesStopFirst {
             docker_rolls_back: service.policy.on_failure == FailureAction::Rollback,

@@ -113,8 +113,11 @@ pub(crate) fn check_action(model: &Model, screen: &PlanState, action: Action) ->
         Action::SavePlan | Action::Copy if plan.deploy.is_some() => {
             Err(Unavailable::Obstacle("a hotfix cannot be saved or copied: its plan has no values".to_owned()))
         }
-        Action::StartFirst | Action::StopFirst | Action::Credentials if plan.deploy.is_some() => {
+        Action::StartFirst | Action::Credentials if plan.deploy.is_some() => {
             Err(Unavailable::Obstacle("a hotfix keeps the service's update order and login".to_owned()))
+        }
+        Action::StopFirst if plan.deploy.is_some() && !has_pace(plan) => {
+            Err(Unavailable::Obstacle("this plan keeps the service's update order".to_owned()))
         }
         Action::LeaveOut => screen.step_to_leave_out().map(drop),
         Action::Via => check_via(model, screen),
@@ -197,12 +200,17 @@ fn is_useless(model: &Model, screen: &PlanState, action: Action) -> Option<Strin
 fn offers_stop_first(model: &Model, screen: &PlanState) -> bool {
     let plan = &screen.shown.plan;
     let lacks_room = plan.findings.iter().any(|finding| finding.is(Code::NoRoom));
-    if plan.kind == PlanKind::Rollback && (lacks_room || screen.options.replacing == UpdateOrderOption::StopFirst) {
+    if has_pace(plan) && (lacks_room || screen.options.replacing == UpdateOrderOption::StopFirst) {
         return true;
     }
     let one = &model.clusters[screen.cluster];
     let steps = plan.image_steps().filter(|placed| placed.step.action != StepAction::None);
     steps.filter_map(|placed| one.world.services.get(&placed.image.service)).any(needs_stop_first)
+}
+
+/// Returns whether a plan replaces tasks in an order of its own, as a rollback does.
+fn has_pace(plan: &Plan) -> bool {
+    plan.image_steps().any(|placed| placed.image.pace.is_some())
 }
 
 /// Returns whether errors block every step of a plan, so that there is nothing to acknowledge or to apply.

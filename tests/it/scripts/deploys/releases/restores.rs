@@ -62,6 +62,49 @@ async fn the_console_lists_the_releases_of_a_stack_and_restores_one() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_restore_without_room_stops_first_on_request_and_keeps_the_policies_of_the_release() {
+    let crowded = "spec.TaskTemplate.Placement = { Constraints = ['node.hostname==node-1'], MaxReplicas = 1 }\n\
+        spec.TaskTemplate.ContainerSpec.Mounts = [{ Type = 'volume', Source = 'media', Target = '/media' }]\n\
+        spec.RollbackConfig = { Parallelism = 1, Order = 'start-first' }\n";
+    for (order, by_keys) in [("start-first", false), ("stop-first", false), ("start-first", true)] {
+        let swarm = swarm(&["api"], crowded);
+        let set_order = |order: &str| {
+            meddle(&swarm, "shop_api", |spec| {
+                spec["Mode"]["Replicated"]["Replicas"] = json!(1);
+                spec["UpdateConfig"] = json!({ "Parallelism": 1, "Order": order });
+            });
+        };
+        set_order(order);
+        pass(60).await;
+        let operator = swarm.at("node-1");
+        run(&operator, &["releases", "enable"]).await.exit(0);
+        let first = specs(&swarm).await;
+        set_order("stop-first");
+        hotfix(&operator, 1).await.exit(0);
+
+        if by_keys {
+            let mut desk = Desk::open(&operator, (120, 40));
+            desk.idle(2).await;
+            desk.press("g g B");
+            desk.wait("the list", 10, |text| text.contains("runs now")).await;
+            desk.press("G enter");
+            desk.wait("the hint", 20, |text| text.contains("U makes this plan")).await;
+            desk.idle(2).await;
+            desk.press("U");
+            desk.wait("the plan", 20, |text| text.contains("a apply")).await;
+            desk.idle(2).await;
+            desk.press("a");
+            desk.wait("its end", 120, |text| text.contains("Done.")).await;
+        } else {
+            says(&run(&operator, &["rollback", "shop", "--release=1"]).await, &["no-room", "`--stop-first`"]);
+            run(&operator, &["rollback", "shop", "--release=1", "--stop-first", "--canary=1"]).await.exit(2);
+            run(&operator, &["rollback", "shop", "--release=1", "--stop-first"]).await.exit(0);
+        }
+        assert_eq!(specs(&swarm).await, first, "{order} {by_keys}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
 async fn a_removed_stack_comes_back_and_keeps_its_images() {
     let (swarm, operator) = enabled().await;
     let first = specs(&swarm).await;

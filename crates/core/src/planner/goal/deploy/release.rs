@@ -6,7 +6,7 @@ use crate::image::registry::FactQuery;
 use crate::journal::{Release, SpecOutline};
 use crate::plan::{
     LostResource, Pace, PaceChoice, Proposal, ProposedRelease, ProposedService, Resource, Rotation, ServiceFate,
-    TaskImpact,
+    TaskImpact, UpdateOrderOption,
 };
 use crate::planner::check::image_check_input::ImageCheckReason;
 use crate::planner::check::{data_step, old_passwords};
@@ -139,7 +139,9 @@ pub(super) fn pace(input: &Inputs<'_>, service: &Service, after: &Service, effec
     if effect.restarts == 0 || care.canary.or(care.canary_for).is_some() {
         return None;
     }
-    Some(Pace::toward(service, after.policy.orders(), PaceChoice::default())?.with_means(after, || false))
+    let start_first = (input.options.replacing == UpdateOrderOption::StopFirst).then_some(false);
+    let choice = PaceChoice { start_first, ..PaceChoice::default() };
+    Some(Pace::toward(service, after.policy.orders(), choice)?.with_means(after, || false))
 }
 
 /// Holds a database that comes back against the last version that ran: its volume has outlived the service.
