@@ -22,11 +22,12 @@ const NAMED: usize = 12;
 
 /// Prints a plan. Its time counts `settle` for each step whose tasks have to stay up.
 pub fn print(session: &Session, stream: Stream, plan: &Plan, settle: Duration) {
-    let view = PlanView { plan, detail: session.detail(), naming: session.out.naming() };
+    let view = PlanView { session, plan, detail: session.detail(), naming: session.out.naming() };
     session.out.print_to(stream, &view.lay_out(settle));
 }
 
 struct PlanView<'a> {
+    session: &'a Session,
     plan: &'a Plan,
     detail: Detail,
     naming: Naming,
@@ -101,10 +102,10 @@ impl PlanView<'_> {
         }
         let infos = content.findings.iter().filter(|finding| finding.severity == Severity::Info && !finding.leads());
         if self.detail == Detail::Full {
-            return infos.for_each(|info| document.finding(2, info));
+            return infos.for_each(|info| self.add_finding(info, document));
         }
         let infos = infos.map(|info| {
-            let hint = if info.hint.is_empty() { String::new() } else { format!("; {}", info.hint) };
+            let hint = if info.hint.is_empty() { String::new() } else { format!("; {}", self.hint(info)) };
             ((info.is_risk(), format!("{}{hint}", info.message)), info)
         });
         for ((is_risk, text), infos) in grouped_as_met(infos) {
@@ -116,7 +117,14 @@ impl PlanView<'_> {
     }
 
     fn add_finding(&self, finding: &Finding, document: &mut Document) {
-        document.finding(2, &Finding { subject: self.subject(finding), ..finding.clone() });
+        document.finding(
+            2,
+            &Finding { subject: self.subject(finding), hint: self.hint(finding).into(), ..finding.clone() },
+        );
+    }
+
+    fn hint(&self, finding: &Finding) -> String {
+        self.session.with_option(&finding.hint)
     }
 
     fn subject(&self, finding: &Finding) -> String {

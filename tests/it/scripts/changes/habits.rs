@@ -32,7 +32,7 @@ async fn a_rollback_after_a_scaling_names_what_undoes_that() {
     let before = swarm.spec("s_api").await;
     operator.run(&["scale", "s_api=3"]).await.exit(0);
     let said = operator.run(&["rollback", "s_api"]).await.exit(0);
-    assert!(said.has("`pinnace rollback 's#1'`"), "{said:?}");
+    assert!(said.has("`pinnace rollback 's#1' --context given`"), "{said:?}");
     operator.run(&["rollback", "s#1"]).await.exit(0);
     assert_eq!(swarm.spec("s_api").await, before);
 }

@@ -150,6 +150,18 @@ async fn a_rollback_without_room_stops_the_only_task_on_request() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_hotfix_without_room_is_not_offered_a_flag_that_it_lacks() {
+    let mut terminal = stalled_single(&[]).await;
+    let mounts = json!([{ "Type": "volume", "Source": "spool", "Target": "/spool" }]);
+    edit(&terminal, "scheduler", json!({ "TaskTemplate": { "ContainerSpec": { "Mounts": mounts } } })).await;
+    edit(&terminal, "scheduler", json!({ "UpdateConfig": { "Order": "start-first" } })).await;
+    terminal.run("set scheduler --env-add A=1 --dry-run", 1).await;
+    edit(&terminal, "scheduler", json!({ "UpdateConfig": { "Order": "stop-first" } })).await;
+    terminal.run("set scheduler --env-add A=1", 0).await;
+    insta::assert_snapshot!(terminal.shown);
+}
+
+#[tokio::test(start_paused = true)]
 async fn a_second_manager() {
     let mut terminal = Terminal::calm();
     terminal.prepare("node demote prod-swarm-manager-02 prod-swarm-manager-03 --ack").await;
