@@ -166,7 +166,7 @@ pub struct PlanArgs {
     /// Start new tasks before old ones stop, where no writable mount and no host port forbids it; this changes the services' update policy permanently
     #[arg(long)]
     pub start_first: bool,
-    /// Stop old tasks before new ones start, in start-first services with a writable mount or a host port; this changes their update policy permanently. A rollback stops first in other services too
+    /// Stop old tasks before new ones start, in start-first services with a writable mount or a host port; this changes their update policy permanently, except with `rollback --release`. A rollback stops first in other services too
     #[arg(long, conflicts_with = "start_first")]
     pub stop_first: bool,
     /// Override an error that pinnace guessed from a name, or accept a risk to a database; the history records it
@@ -505,7 +505,7 @@ pub enum Verb {
         to: Option<String>,
         /// Restore this release, with the services that were removed since; `pinnace releases` lists the numbers
         #[arg(long, value_name = "N")]
-        #[arg(conflicts_with_all = ["to", "image_only", "with", "all_at_once", "whole_deploy", "out"])]
+        #[arg(conflicts_with_all = ["to", "image_only", "with", "whole_deploy", "out"])]
         #[arg(conflicts_with_all = ["start_first", "keep_credentials", "order", "via", "spec"])]
         release: Option<u64>,
         /// With `--release`, remove the services that it does not have, once the rest works

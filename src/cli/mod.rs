@@ -169,7 +169,7 @@ async fn verb(cli: &CliContext, verb: Verb) -> Result<Exit, Failure> {
         }
         Verb::Releases(args) => Box::pin(releases::run(cli, &args)).await,
         Verb::Rollback { target, release: Some(number), prune, choice, args, .. } => {
-            Box::pin(change::deploy::restore(cli, &target, number, prune, &choice.without, &args)).await
+            Box::pin(change::deploy::restore(cli, &target, number, prune, &choice, &args)).await
         }
         Verb::Rollback { target, to, choice, args, .. } => {
             // To roll back `shop#3` is to undo that change.

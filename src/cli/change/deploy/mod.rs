@@ -20,7 +20,7 @@ use pinnace_core::world::World;
 use pinnace_engine::docker::{NotRestorable, Rotate, StackCommand, StackInput};
 
 use self::unfinished::{Earlier, Successor, Turn};
-use crate::cli::args::{DeployArgs, PlanApplyArgs, PlanArgs, ProposalArgs, SetArgs};
+use crate::cli::args::{DeployArgs, PlanApplyArgs, PlanArgs, ProposalArgs, RollbackArgs, SetArgs};
 use crate::cli::change::planning::PlanWithInput;
 use crate::cli::change::progress_text::awaiting;
 use crate::cli::change::{apply, planning, scale, stack_file};
@@ -78,8 +78,8 @@ pub async fn deploy(cli: &CliContext, args: &DeployArgs) -> Result<Exit, Failure
         let sites = awaiting(&session, "the sites of `--verify`", NamedSites::propose(&sites, docker)).await;
         Ok(Proposal { sites, ..docker.propose_stack(&command, writes).await? })
     };
-    let ways = args.how.plan();
-    let attempt = |turn| Box::pin(carry_out(&session, group.clone(), &args.how, &ways, &args.skip, turn, &propose));
+    let choices = Choices { plan: &args.how.plan(), skip: &args.skip, all_at_once: false };
+    let attempt = |turn| Box::pin(carry_out(&session, group.clone(), &args.how, &choices, turn, &propose));
     unfinished::in_turn(&session, world, &group, args.how.dry_run, attempt).await
 }
 
@@ -88,16 +88,20 @@ pub async fn restore(
     target: &str,
     number: u64,
     prune: bool,
-    without: &[String],
+    rollback: &RollbackArgs,
     args: &PlanApplyArgs,
 ) -> Result<Exit, Failure> {
-    if args.plan.stop_first && args.plan.care.canary.or(args.plan.care.canary_for).is_some() {
-        return Err(usage("a canary keeps the update order of the release", "leave out `--stop-first`, or the canary"));
+    if (args.plan.stop_first || rollback.all_at_once) && args.plan.care.canary.or(args.plan.care.canary_for).is_some() {
+        let flag = if rollback.all_at_once { "--all-at-once" } else { "--stop-first" };
+        return Err(usage(
+            "a canary keeps the update policy of the release",
+            format!("leave out `{flag}`, or the canary"),
+        ));
     }
     let session = Session::open(cli)?;
     let world = session.world().await?;
     let (group, scope) = releases::target(&session, &world, target).await?;
-    let without = without.iter().map(|name| name.trim().to_owned()).collect();
+    let without = rollback.without.iter().map(|name| name.trim().to_owned()).collect();
     let choice = ReleaseChoice { group: group.clone(), scope, number, prune, without };
     let propose = || async {
         session.cluster.propose_release(&choice).await.map_err(|error| {
@@ -114,7 +118,8 @@ pub async fn restore(
     };
     let PlanApplyArgs { dry_run, plan, apply, json, .. } = args.clone();
     let how = ProposalArgs { dry_run, exit_code: false, allow: plan.allow, care: plan.care, apply, json };
-    let attempt = |turn| Box::pin(carry_out(&session, group.clone(), &how, &args.plan, &[], turn, &propose));
+    let choices = Choices { plan: &args.plan, skip: &[], all_at_once: rollback.all_at_once };
+    let attempt = |turn| Box::pin(carry_out(&session, group.clone(), &how, &choices, turn, &propose));
     unfinished::in_turn(&session, world.clone(), &group, dry_run, attempt).await
 }
 
@@ -151,7 +156,15 @@ pub async fn set(cli: &CliContext, args: &SetArgs) -> Result<Exit, Failure> {
         }
     }
     let propose = || async { Ok(session.cluster.docker.propose_hotfix(&service.id, &edits).await?) };
-    Box::pin(carry_out(&session, group, &args.how, &args.how.plan(), &[], None, propose)).await
+    let choices = Choices { plan: &args.how.plan(), skip: &[], all_at_once: false };
+    Box::pin(carry_out(&session, group, &args.how, &choices, None, propose)).await
+}
+
+/// The flags that shape the plan.
+struct Choices<'a> {
+    plan: &'a PlanArgs,
+    skip: &'a [String],
+    all_at_once: bool,
 }
 
 /// A hotfix and a dry run wait for no `turn`.
@@ -159,8 +172,7 @@ async fn carry_out<F>(
     session: &Session,
     group: GroupKey,
     how: &ProposalArgs,
-    ways: &PlanArgs,
-    skip: &[String],
+    choices: &Choices<'_>,
     turn: Option<Turn>,
     propose: impl Fn() -> F,
 ) -> Result<Exit, Failure>
@@ -169,7 +181,7 @@ where
 {
     let mut proposal = propose().await?;
     let mut world = session.world().await?;
-    let left_out = skipped(&world, &group, &proposal, skip)?;
+    let left_out = skipped(&world, &group, &proposal, choices.skip)?;
     let rested = turn.map(|turn| turn.take(&world, &group)).transpose()?.flatten();
     let successor = Successor { session, proposal: &proposal, left_out: &left_out, how, rested };
     let earlier = if how.dry_run { Earlier::None } else { successor.end_unfinished(&mut world, &group).await? };
@@ -189,7 +201,8 @@ where
     }
     let follows_unfinished =
         how.dry_run && !proposal.files.is_empty() && unfinished::would_give_way(session, &mut world, &group).await?;
-    let options = PlanOptions { left_out, follows_unfinished, ..planning::options(&world, &group, ways)? };
+    let mut options = PlanOptions { left_out, follows_unfinished, ..planning::options(&world, &group, choices.plan)? };
+    options.rollback.all_at_once = choices.all_at_once;
     let is_busy = world.history(&group).unfinished().is_some();
     let rotation = proposal.rotation.clone();
     let goal = Goal::Deploy { group, proposal: Arc::new(proposal) };

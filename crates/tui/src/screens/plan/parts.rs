@@ -1,7 +1,7 @@
 //! The parts of a rollback on the plan screen: their rows below the steps, and the operator's choices about them.
 
 use pinnace_core::finding::Code;
-use pinnace_core::plan::{Pace, PaceChoice, PartChoice, PlannedPart, Step};
+use pinnace_core::plan::{Pace, PaceChoice, PartChoice, PlannedPart, Step, StepAction};
 use pinnace_core::planner::{PlanDraft, plan};
 use pinnace_core::time::Time;
 
@@ -97,7 +97,10 @@ impl PlanState {
     fn can_hurry(&self, model: &Model) -> bool {
         let world = &model.clusters[self.cluster].world;
         let choice = PaceChoice { all_at_once: true, start_first: None };
-        let paced = self.shown.plan.image_updates().filter(|placed| placed.image.pace.is_some());
+        let plan = &self.shown.plan;
+        // A redeploy that spreads tasks has a pace too, but a fixed one.
+        let goes_back = |step: &Step| step.action == StepAction::Rollback || plan.restored_release().is_some();
+        let paced = plan.image_updates().filter(|placed| placed.image.pace.is_some() && goes_back(placed.step));
         let mut services = paced.filter_map(|placed| world.services.get(&placed.image.service));
         services.any(|service| Pace::of(service, choice).is_some_and(|pace| pace.all_at_once))
     }

@@ -110,14 +110,17 @@ pub(crate) fn check_action(model: &Model, screen: &PlanState, action: Action) ->
             parts::check(model, screen, action)
         }
         Action::EndWatch => screen.watched_change(model).map(drop),
-        Action::SavePlan | Action::Copy if plan.deploy.is_some() => {
-            Err(Unavailable::Obstacle("a hotfix cannot be saved or copied: its plan has no values".to_owned()))
-        }
+        Action::SavePlan | Action::Copy if plan.deploy.is_some() => Err(Unavailable::Obstacle(
+            "a hotfix or restore cannot be saved or copied: its plan has no values".to_owned(),
+        )),
         Action::StartFirst | Action::Credentials if plan.deploy.is_some() => {
-            Err(Unavailable::Obstacle("a hotfix keeps the service's update order and login".to_owned()))
+            Err(Unavailable::Obstacle("a hotfix or restore has no such choice".to_owned()))
         }
         Action::StopFirst if plan.deploy.is_some() && !has_pace(plan) => {
             Err(Unavailable::Obstacle("this plan keeps the service's update order".to_owned()))
+        }
+        Action::Canary if plan.deploy.is_some() && has_chosen_pace(screen) => {
+            Err(Unavailable::Obstacle("it cannot keep the pace that you chose".to_owned()))
         }
         Action::LeaveOut => screen.step_to_leave_out().map(drop),
         Action::Via => check_via(model, screen),
@@ -211,6 +214,10 @@ fn offers_stop_first(model: &Model, screen: &PlanState) -> bool {
 /// Returns whether a plan replaces tasks in an order of its own, as a rollback does.
 fn has_pace(plan: &Plan) -> bool {
     plan.image_steps().any(|placed| placed.image.pace.is_some())
+}
+
+fn has_chosen_pace(screen: &PlanState) -> bool {
+    screen.options.replacing == UpdateOrderOption::StopFirst || screen.options.rollback.all_at_once
 }
 
 /// Returns whether errors block every step of a plan, so that there is nothing to acknowledge or to apply.

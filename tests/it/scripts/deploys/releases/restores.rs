@@ -93,6 +93,8 @@ async fn a_restore_without_room_stops_first_on_request_and_keeps_the_policies_of
             desk.press("U");
             desk.wait("the plan", 20, |text| text.contains("a apply")).await;
             desk.idle(2).await;
+            desk.press("f");
+            desk.wait("the refusal of a canary", 5, |text| text.contains("the pace that you chose")).await;
             desk.press("a");
             desk.wait("its end", 120, |text| text.contains("Done.")).await;
         } else {
@@ -102,6 +104,22 @@ async fn a_restore_without_room_stops_first_on_request_and_keeps_the_policies_of
         }
         assert_eq!(specs(&swarm).await, first, "{order} {by_keys}");
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_restore_replaces_all_tasks_at_once_on_request() {
+    let swarm = swarm(&["api"], "spec.RollbackConfig = { Parallelism = 1, Delay = 600000000000 }\n");
+    pass(60).await;
+    let operator = swarm.at("node-1");
+    run(&operator, &["releases", "enable"]).await.exit(0);
+    let first = specs(&swarm).await;
+    hotfix(&operator, 1).await.exit(0);
+
+    run(&operator, &["rollback", "shop", "--release=1", "--all-at-once", "--canary=1"]).await.exit(2);
+    let begun = tokio::time::Instant::now();
+    run(&operator, &["rollback", "shop", "--release=1", "--all-at-once"]).await.exit(0);
+    assert!(begun.elapsed().as_secs() < 600, "it waited for the delay of the rollback policy");
+    assert_eq!(specs(&swarm).await, first);
 }
 
 #[tokio::test(start_paused = true)]

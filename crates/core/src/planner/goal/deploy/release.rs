@@ -140,7 +140,7 @@ pub(super) fn pace(input: &Inputs<'_>, service: &Service, after: &Service, effec
         return None;
     }
     let start_first = (input.options.replacing == UpdateOrderOption::StopFirst).then_some(false);
-    let choice = PaceChoice { start_first, ..PaceChoice::default() };
+    let choice = PaceChoice { all_at_once: input.options.rollback.all_at_once, start_first };
     Some(Pace::toward(service, after.policy.orders(), choice)?.with_means(after, || false))
 }
 
