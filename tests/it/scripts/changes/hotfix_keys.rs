@@ -40,7 +40,7 @@ async fn each_edit_is_planned_applied_and_undone() {
         }
         desk.wait("the plan", 10, |text| text.contains(said) && text.contains("preview")).await;
         for (key, answer) in
-            [("W", "cannot be saved"), ("S", "keeps the service's update order"), ("Y", "as a docker command: whole")]
+            [("W", "cannot be saved"), ("S", "has no such choice"), ("Y", "as a docker command: whole")]
         {
             desk.press(key);
             assert!(desk.text().contains(answer), "{}", desk.text());

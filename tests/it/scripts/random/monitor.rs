@@ -9,7 +9,7 @@ use base64::Engine as _;
 use serde_json::Value;
 use swarm_sim::{Config, ConfigOrSecret, RolloutPhase, Service, World};
 
-use super::specs::{Landing, Track, brief, node_spec, splice};
+use super::specs::{Landing, Track, brief, node_spec, splice, with_own_policy};
 use super::step::{Labels, Step, is_terminal, label, labels_of, of_slot};
 use super::swarm_checks::SwarmState;
 
@@ -96,6 +96,17 @@ impl Judge {
         Some((&slot.change, unit, index, parts.next()? == "back"))
     }
 
+    /// Returns a spec of an object without the temporary update policy that its open slot names.
+    fn own_spec(&self, track: &Track, spec: &Value) -> Value {
+        let policies = self.open(track.group).map_or("", |slot| label(&slot.labels, "policies"));
+        with_own_policy(spec, &track.id, policies)
+    }
+
+    /// Returns whether a write only ends a temporary update policy, which needs no announcement of its own.
+    fn restores_policy(&self, track: &Track, spec: &Value) -> bool {
+        track.spec != *spec && self.own_spec(track, &track.spec) == *spec
+    }
+
     fn unit(&self, change: &str, unit: usize) -> Option<&Value> {
         self.records.get(change)?["plan"]["units"].get(unit)
     }
@@ -126,6 +137,7 @@ impl Judge {
     fn sent_update(&mut self, line: usize, id: &str, version: u64, body: &Value) -> Step {
         let Some((name, track)) = self.objects.iter().find(|(_, track)| track.id == id) else { return Step::Other };
         let (name, is_fence, group) = (name.clone(), track.spec == *body, track.group);
+        let restores_policy = self.restores_policy(track, body);
         let held = self.open(group).map(|slot| label(&slot.labels, "owner").to_owned());
         let names = self.owners.get(&line);
         let ours = held.as_ref().is_some_and(|held| names.is_some_and(|names| names.contains(held)));
@@ -137,6 +149,10 @@ impl Judge {
         }
         if is_fence {
             return Step::Fence;
+        }
+        if restores_policy {
+            self.story.push(format!("line {line} restores the update policy of {name}"));
+            return Step::BackPost;
         }
         let Some((change, unit, index, back)) = self.announced(group) else {
             self.fault(format!("line {line} posts to {name} at {version}; no slot says so"));
@@ -201,13 +217,13 @@ impl Judge {
         cause: Cause,
     ) -> Option<Landing> {
         let Some(track) = self.objects.get(name) else {
-            let (spec, stood) = (spec.clone(), BTreeSet::new());
-            let track = Track { id: id.to_owned(), group, index, spec, previous: None, stood, last: None };
+            let (spec, policy, stood) = (spec.clone(), spec["UpdateConfig"].clone(), BTreeSet::new());
+            let track = Track { id: id.to_owned(), group, index, spec, policy, previous: None, stood, last: None };
             self.objects.insert(name.to_owned(), track);
             return None;
         };
         let mut landed = None;
-        let is_changed = track.spec != *spec;
+        let is_changed = track.spec != *spec && !self.restores_policy(track, spec);
         if is_changed {
             self.story.push(format!("{cause:?}: {name} {}", brief(spec)));
             if let Cause::Line(line) = cause {
@@ -215,9 +231,9 @@ impl Judge {
             }
         }
         let track = self.objects.get_mut(name)?;
-        track.index = index;
+        (track.index, track.spec) = (index, spec.clone());
         if is_changed {
-            (track.spec, track.last) = (spec.clone(), landed.clone());
+            track.last.clone_from(&landed);
         }
         landed
     }
@@ -239,7 +255,8 @@ impl Judge {
 
     fn landed(&mut self, name: &str, spec: &Value, line: usize) -> Option<Landing> {
         let track = self.objects.get(name)?;
-        let (mut expected, index, last, id) = (track.spec.clone(), track.index, track.last.clone(), track.id.clone());
+        let (mut expected, spec) = (self.own_spec(track, &track.spec), self.own_spec(track, spec));
+        let (index, last, id) = (track.index, track.last.clone(), track.id.clone());
         let found = self.announced(track.group).map(|(change, unit, at, back)| (change.to_owned(), unit, at, back));
         let Some((change, unit, at, back)) = found else {
             self.fault(format!("an update of {name} by line {line} landed, and no open slot announces one"));
@@ -255,7 +272,7 @@ impl Judge {
         for edit in shown["edits"].as_array().into_iter().flatten() {
             splice(&mut expected, edit, back);
         }
-        if expected != *spec {
+        if expected != spec {
             self.fault(format!("{name}: what landed is not what the record of {change} shows"));
         }
         let landing = Landing { object: name.to_owned(), change, unit, back };
@@ -336,9 +353,10 @@ impl Judge {
         self.slots.insert(config.name.clone(), slot);
     }
 
-    /// Checks the final state: the unit letters must match the accepted updates.
+    /// Checks the final state: the unit letters must match the accepted updates, and each service has its own update policy.
     pub(super) fn ended(&mut self) {
-        let mut wrong = Vec::new();
+        let paced = self.objects.iter().filter(|(_, track)| track.spec["UpdateConfig"] != track.policy);
+        let mut wrong: Vec<String> = paced.map(|(name, _)| format!("{name} keeps a temporary update policy")).collect();
         for slot in self.slots.values() {
             let (state, letters) = (label(&slot.labels, "state"), label(&slot.labels, "units"));
             if !is_terminal(&slot.labels) {

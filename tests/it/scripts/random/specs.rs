@@ -23,6 +23,8 @@ pub(super) struct Track {
     pub(super) group: &'static str,
     pub(super) index: u64,
     pub(super) spec: Value,
+    /// The update policy that it had at first.
+    pub(super) policy: Value,
     /// The previous spec of a service.
     pub(super) previous: Option<Arc<Spec>>,
     /// All images that the spec has had.
@@ -40,6 +42,23 @@ pub(super) fn node_spec(node: &Node) -> Value {
 pub(super) fn brief(spec: &Value) -> String {
     let image = &spec["TaskTemplate"]["ContainerSpec"]["Image"];
     if image.is_null() { spec.to_string() } else { format!("{image} {}", spec["Mode"]) }
+}
+
+/// Returns a spec with its service's own update policy, if it has a temporary one that `policies`, the label of a slot, names.
+pub(super) fn with_own_policy(spec: &Value, id: &str, policies: &str) -> Value {
+    // The engine does not store every zero.
+    let stored = |policy: &Value| {
+        let mut members = policy.as_object().cloned().unwrap_or_default();
+        members.retain(|_, value| value.as_f64() != Some(0.0));
+        members
+    };
+    let named: Vec<Value> = serde_json::from_str(policies).unwrap_or_default();
+    let stands = |one: &&Value| one["service"] == id && stored(&one["temporary"]) == stored(&spec["UpdateConfig"]);
+    let mut own = spec.clone();
+    if let Some(policy) = named.iter().find(stands) {
+        own["UpdateConfig"] = policy["own"].clone();
+    }
+    own
 }
 
 /// Applies an edit to a spec, independently of the product's code.
