@@ -103,6 +103,13 @@ impl Crash<'_> {
         self.waited < self.parts.stuck
     }
 
+    /// A start-first update keeps the old tasks only until it ends, even if no new one works. Unless Docker halts it, a wait costs
+    /// those tasks, and so needs a sign that the task depends on the part.
+    fn risks_outage(&self) -> bool {
+        let policy = &self.look.service.policy;
+        policy.start_first && !policy.halts_on_failure() && self.look.old().is_some()
+    }
+
     /// Finds the likeliest of the parts that it may wait for.
     fn missing_part(&self) -> Option<Excuse> {
         let (complaint, created) = (Complaint::of(self.task, self.last_words), self.task.created?);
@@ -111,7 +118,8 @@ impl Crash<'_> {
             let (readiness, is_used) = (self.parts.readiness(at, self.step, created), self.step.needs(other));
             // A job takes as long as it takes.
             let has_time = self.has_time() || (other.is_job() && self.parts.progress.state(at).is_open());
-            if has_time && waits(complaint, readiness, other.is_job(), is_used) {
+            let counts_as = if self.risks_outage() { readiness.min(Readiness::MayBeStarting) } else { readiness };
+            if has_time && waits(complaint, counts_as, other.is_job(), is_used) {
                 found.push((self.names(other), readiness, is_used, at));
             }
         }

@@ -229,6 +229,11 @@ pub struct StartFirst {
 }
 
 impl UpdatePolicy {
+    /// Returns whether Docker pauses or rolls back an update whose tasks all fail.
+    pub fn halts_on_failure(&self) -> bool {
+        matches!(self.on_failure, FailureAction::Pause | FailureAction::Rollback) && self.max_failure_ratio < 1.0
+    }
+
     pub fn orders(&self) -> StartFirst {
         StartFirst { on_update: self.start_first, on_rollback: self.rollback.start_first }
     }

@@ -47,3 +47,31 @@ async fn a_start_first_deploy_says_if_its_rollback_would_stop_first() {
         assert_eq!(said.has("a rollback would be stop-first"), is_said, "{said:?}");
     }
 }
+
+#[tokio::test(start_paused = true)]
+#[ignore = "needs docker"]
+async fn a_wait_that_would_cost_the_old_tasks_needs_a_sign_of_dependence() {
+    for (action, ratio, uses_api, waits) in [
+        ("pause", 0, false, true),
+        ("continue", 0, false, false),
+        ("pause", 1, false, false),
+        ("continue", 0, true, true),
+    ] {
+        let policy = json!({ "order": "start-first", "failure_action": action, "max_failure_ratio": ratio });
+        let link = if uses_api { "API_URL=http://api:8000" } else { "MODE=alone" };
+        let stack = |tag, behaviour| {
+            let mut web = app(tag, &[behaviour, link], &json!({ "update_config": policy }));
+            web["healthcheck"] = json!({ "test": ["CMD", "true"], "interval": "1s", "retries": 2 });
+            let mut api = app(tag, &["SIM_BEHAVIOUR=healthy-after:14"], &json!({}));
+            api["healthcheck"] = json!({ "test": ["CMD", "true"], "interval": "1s", "retries": 20 });
+            if uses_api {
+                // With a health check, it would be ready before its user begins.
+                api = app(tag, &[], &json!({}));
+            }
+            json!({ "web": web, "api": api })
+        };
+        let (_, operator) = deployed(&stack("1", "SIM_BEHAVIOUR=healthy-after:1")).await;
+        let said = deploy(&operator, &stack("2", "SIM_BEHAVIOUR=unhealthy"), &["--ack"]).await.exit(1);
+        assert_eq!(said.has("shop_web: a task has failed;"), waits, "{action} {ratio} {uses_api}: {said:?}");
+    }
+}

@@ -20,8 +20,7 @@ pub(crate) fn may_end(service: &Service) -> bool {
 /// Returns what the engine does when the new tasks end within the monitor time; `None` if it lets them end.
 fn reaction(service: &Service) -> Option<&FailureAction> {
     let policy = &service.policy;
-    let stops = matches!(policy.on_failure, FailureAction::Pause | FailureAction::Rollback);
-    (may_end(service) && stops && policy.max_failure_ratio < 1.0).then_some(&policy.on_failure)
+    (may_end(service) && policy.halts_on_failure()).then_some(&policy.on_failure)
 }
 
 /// Predicts what the engine will do with the end of a one-shot's new tasks; `None` for other services, and if it does nothing.
