@@ -168,11 +168,7 @@ pub fn options(world: &World, group: &GroupKey, ways: &PlanArgs) -> Result<PlanO
         (_, true) => CredentialPolicy::Stored,
         _ => CredentialPolicy::Auto,
     };
-    let replacing = match (ways.start_first, ways.stop_first) {
-        (true, _) => UpdateOrderOption::StartFirst,
-        (_, true) => UpdateOrderOption::StopFirst,
-        _ => UpdateOrderOption::AsItIs,
-    };
+    let replacing = update_order(ways);
     let order = services_named(world, group, &ways.order)?;
     let via = ways.via.map(|via| if via == ViaArg::Direct { Via::Direct } else { Via::ControlPlane });
     // Whoever resumes the change may be in another folder.
@@ -203,4 +199,12 @@ pub fn services_named(world: &World, group: &GroupKey, names: &[String]) -> Resu
         services.extend(world.members(group).filter(|service| scope.holds(service)).map(|service| service.id.clone()));
     }
     Ok(services)
+}
+
+pub(super) fn update_order(args: &PlanArgs) -> UpdateOrderOption {
+    match (args.start_first, args.stop_first) {
+        (true, _) => UpdateOrderOption::StartFirst,
+        (_, true) => UpdateOrderOption::StopFirst,
+        _ => UpdateOrderOption::AsItIs,
+    }
 }

@@ -12,7 +12,7 @@ use pinnace_core::admission::{Need, plan_needs};
 use pinnace_core::finding::{Code, Severity};
 use pinnace_engine::sites::NamedSites;
 
-use pinnace_core::plan::{Goal, Hotfix, PlanOptions, Proposal, ReleaseChoice, ServiceFate};
+use pinnace_core::plan::{Goal, Hotfix, PaceChoice, PlanOptions, Proposal, ReleaseChoice, ServiceFate};
 use pinnace_core::swarm::{GroupKey, member_of};
 use pinnace_core::text::fuzzy::nearest;
 use pinnace_core::text::sanitize::quoted;
@@ -91,7 +91,8 @@ pub async fn restore(
     rollback: &RollbackArgs,
     args: &PlanApplyArgs,
 ) -> Result<Exit, Failure> {
-    if (args.plan.stop_first || rollback.all_at_once) && args.plan.care.canary.or(args.plan.care.canary_for).is_some() {
+    let pace = PaceChoice::for_restore(planning::update_order(&args.plan), rollback.all_at_once);
+    if !pace.allows_canary() && args.plan.care.canary.or(args.plan.care.canary_for).is_some() {
         let flag = if rollback.all_at_once { "--all-at-once" } else { "--stop-first" };
         return Err(usage(
             "a canary keeps the update policy of the release",

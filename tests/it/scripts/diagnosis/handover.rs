@@ -186,6 +186,8 @@ async fn a_start_first_service_is_spread_and_keeps_its_policy() {
     desk.wait("the offer", 30, |text| text.contains("d spread 1 service")).await;
     desk.press("d");
     desk.wait("the plan", 30, |text| text.contains("stop first this time") && text.contains("a apply")).await;
+    desk.press("F");
+    desk.wait("the refusal to hurry", 5, |text| text.contains("only for a rollback")).await;
     desk.press("a");
     desk.wait("the end", 200, |text| text.contains("Done")).await;
 

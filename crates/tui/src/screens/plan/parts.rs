@@ -115,6 +115,7 @@ pub(super) fn check(model: &Model, screen: &PlanState, action: Action) -> Result
             "this plan leaves out no service of the same deploy".to_owned()
         }
         (Action::MarkAll, _) if !screen.each().any(PlanState::offers_parts) => "no part is left out".to_owned(),
+        (Action::AllAtOnce, _) if screen.options.care.canary.is_some() => "this plan has a canary".to_owned(),
         (Action::AllAtOnce, _) if !options.all_at_once && !screen.each().any(|one| one.can_hurry(model)) => {
             "it is only for a rollback, and never for a database".to_owned()
         }

@@ -2,7 +2,9 @@
 
 use pinnace_core::admission::{Admitted, Freshness, Need, admit};
 use pinnace_core::finding::Code;
-use pinnace_core::plan::{Goal, Plan, PlanKind, StepAction, UpdateOrderOption, forbids_start_first, needs_stop_first};
+use pinnace_core::plan::{
+    Goal, PaceChoice, Plan, PlanKind, StepAction, UpdateOrderOption, forbids_start_first, needs_stop_first,
+};
 use pinnace_core::planner::forbids_canary;
 use pinnace_core::reference::ImageRef;
 use pinnace_core::swarm::GroupKind;
@@ -119,7 +121,7 @@ pub(crate) fn check_action(model: &Model, screen: &PlanState, action: Action) ->
         Action::StopFirst if plan.deploy.is_some() && !has_pace(plan) => {
             Err(Unavailable::Obstacle("this plan keeps the service's update order".to_owned()))
         }
-        Action::Canary if plan.deploy.is_some() && has_chosen_pace(screen) => {
+        Action::Canary if plan.deploy.is_some() && !chosen_pace(screen).allows_canary() => {
             Err(Unavailable::Obstacle("it cannot keep the pace that you chose".to_owned()))
         }
         Action::LeaveOut => screen.step_to_leave_out().map(drop),
@@ -216,8 +218,8 @@ fn has_pace(plan: &Plan) -> bool {
     plan.image_steps().any(|placed| placed.image.pace.is_some())
 }
 
-fn has_chosen_pace(screen: &PlanState) -> bool {
-    screen.options.replacing == UpdateOrderOption::StopFirst || screen.options.rollback.all_at_once
+fn chosen_pace(screen: &PlanState) -> PaceChoice {
+    PaceChoice::for_restore(screen.options.replacing, screen.options.rollback.all_at_once)
 }
 
 /// Returns whether errors block every step of a plan, so that there is nothing to acknowledge or to apply.

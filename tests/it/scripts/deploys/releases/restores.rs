@@ -116,6 +116,17 @@ async fn a_restore_replaces_all_tasks_at_once_on_request() {
     hotfix(&operator, 1).await.exit(0);
 
     run(&operator, &["rollback", "shop", "--release=1", "--all-at-once", "--canary=1"]).await.exit(2);
+    run(&operator, &["rollback", "shop", "--release=1", "--canary=1", "--dry-run"]).await.exit(0);
+    let mut desk = Desk::open(&operator, (120, 40));
+    desk.idle(2).await;
+    desk.press("g g B");
+    desk.wait("the list", 10, |text| text.contains("runs now")).await;
+    desk.press("G enter");
+    desk.wait("the plan", 20, |text| text.contains("a apply")).await;
+    desk.press("f F");
+    desk.wait("the refusal", 5, |text| text.contains("this plan has a canary")).await;
+    drop(desk);
+
     let begun = tokio::time::Instant::now();
     run(&operator, &["rollback", "shop", "--release=1", "--all-at-once"]).await.exit(0);
     assert!(begun.elapsed().as_secs() < 600, "it waited for the delay of the rollback policy");

@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
+use crate::plan::UpdateOrderOption;
 use crate::swarm::{Database, FailureAction, PublishMode, Service, ServiceMode, StartFirst, UpdatePolicy, UpdateState};
 
 /// How fast a rollback replaces the tasks of a service.
@@ -44,6 +45,17 @@ pub struct PaceChoice {
     pub all_at_once: bool,
     /// The order, if it is not left to the rollback policy.
     pub start_first: Option<bool>,
+}
+
+impl PaceChoice {
+    pub fn for_restore(order: UpdateOrderOption, all_at_once: bool) -> Self {
+        Self { all_at_once, start_first: (order == UpdateOrderOption::StopFirst).then_some(false) }
+    }
+
+    /// A canary has update policies of its own, which would override any choice.
+    pub fn allows_canary(self) -> bool {
+        !self.all_at_once && self.start_first.is_none()
+    }
 }
 
 impl Pace {

@@ -6,7 +6,7 @@ use crate::image::registry::FactQuery;
 use crate::journal::{Release, SpecOutline};
 use crate::plan::{
     LostResource, Pace, PaceChoice, Proposal, ProposedRelease, ProposedService, Resource, Rotation, ServiceFate,
-    TaskImpact, UpdateOrderOption,
+    TaskImpact,
 };
 use crate::planner::check::image_check_input::ImageCheckReason;
 use crate::planner::check::{data_step, old_passwords};
@@ -139,8 +139,7 @@ pub(super) fn pace(input: &Inputs<'_>, service: &Service, after: &Service, effec
     if effect.restarts == 0 || care.canary.or(care.canary_for).is_some() {
         return None;
     }
-    let start_first = (input.options.replacing == UpdateOrderOption::StopFirst).then_some(false);
-    let choice = PaceChoice { all_at_once: input.options.rollback.all_at_once, start_first };
+    let choice = PaceChoice::for_restore(input.options.replacing, input.options.rollback.all_at_once);
     Some(Pace::toward(service, after.policy.orders(), choice)?.with_means(after, || false))
 }
 
