@@ -230,7 +230,7 @@ pub struct StartFirst {
 
 impl UpdatePolicy {
     /// Returns whether Docker pauses or rolls back an update whose tasks all fail.
-    pub fn halts_on_failure(&self) -> bool {
+    pub(crate) fn halts_on_failure(&self) -> bool {
         matches!(self.on_failure, FailureAction::Pause | FailureAction::Rollback) && self.max_failure_ratio < 1.0
     }
 
