@@ -8,6 +8,7 @@ use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
 use bytes::Bytes;
+use futures_util::FutureExt as _;
 use http::{Method, Request};
 use http_body_util::Full;
 use jiff::fmt::rfc2822::DateTimeParser;
@@ -237,7 +238,7 @@ impl Docker {
         let known = lock(&self.inner.api).clone();
         match known {
             Some(api) => Ok(api),
-            None => Ok(self.ping().await?.api),
+            None => Ok(self.ping().boxed().await?.api),
         }
     }
 
@@ -252,7 +253,7 @@ impl Docker {
         if !done.as_ref().is_err_and(DockerError::is_unsupported_api) {
             return done;
         }
-        let now = self.ping().await?.api;
+        let now = self.ping().boxed().await?.api;
         if now == used { done } else { call(now).await }
     }
 
@@ -305,6 +306,7 @@ impl Docker {
             let body = self.good(what, answer).map_err(|fault| fault.of_call(&Method::GET, path))?;
             Ok((body, own))
         })
+        .boxed()
         .await
     }
 
@@ -324,6 +326,7 @@ impl Docker {
             let body = tokio::time::timeout(READ.time, read).await.unwrap_or_else(|_| Ok(Bytes::new()))?;
             Err(DockerError::http(what, status, &body).of_call(&Method::GET, path))
         })
+        .boxed()
         .await
     }
 
@@ -340,7 +343,7 @@ impl Docker {
         let (method, body, used) = (&method, &body, self.inner.managers.in_use());
         let done = self.at_own_api(|api| async move { self.write_at(&api, what, method, path, body, headers).await });
         // It may have been carried out: whoever made it reads the object again, from another manager.
-        done.await.inspect_err(|fault| {
+        done.boxed().await.inspect_err(|fault| {
             let _ = self.leave_manager(used, fault);
         })
     }

@@ -127,7 +127,7 @@ impl HttpClient {
             let body = read_body(what, &address, body, limit.bytes).await?;
             Ok(HttpResponse { status: head.status, headers: head.headers, body })
         };
-        timeout(limit.time, whole).await.unwrap_or_else(|_| Err(DockerError::timeout(what, limit.time)))
+        timeout(limit.time, whole).boxed().await.unwrap_or_else(|_| Err(DockerError::timeout(what, limit.time)))
     }
 
     /// Sends a request and reads the head of the answer within `time`; the body is a stream without a limit.
@@ -160,8 +160,7 @@ impl HttpClient {
         }
         let mut left = UNSENT;
         loop {
-            // Boxed: the futures of whole changes contain those of their requests.
-            let answer = Box::pin(send(&self.client, self.address.as_deref(), request.clone())).await;
+            let answer = send(&self.client, self.address.as_deref(), request.clone()).boxed().await;
             match &answer {
                 Err(error) if left > 0 && was_never_sent(error) => left -= 1,
                 _ => return answer,

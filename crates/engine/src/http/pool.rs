@@ -6,9 +6,9 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use futures_util::future::BoxFuture;
-use http::{HeaderMap, StatusCode, Uri};
+use http::{HeaderMap, Request, StatusCode, Uri};
 use http_body_util::Full;
-use hyper_util::client::legacy::Client;
+use hyper_util::client::legacy::{Client, ResponseFuture};
 use hyper_util::rt::{TokioExecutor, TokioTimer};
 
 use super::Connection;
@@ -18,14 +18,29 @@ use super::Connection;
 const PING: Duration = Duration::from_secs(3);
 
 /// A pooled client: HTTP/1.1, or HTTP/2 where the TLS handshake chose it. Clones share its connections.
-pub(crate) type PooledClient = Client<BoxedConnector, Full<Bytes>>;
+///
+/// The closure hides hyper's types, which the compiler would otherwise walk for each proof that a future is `Send`.
+#[derive(Clone)]
+pub(crate) struct PooledClient(Arc<dyn Fn(Request<Full<Bytes>>) -> ResponseFuture + Send + Sync>);
+
+impl PooledClient {
+    pub(crate) fn request(&self, request: Request<Full<Bytes>>) -> ResponseFuture {
+        (self.0)(request)
+    }
+}
+
+impl std::fmt::Debug for PooledClient {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str("PooledClient")
+    }
+}
 
 type ConnectFailure = Box<dyn std::error::Error + Send + Sync>;
 type Connecting = BoxFuture<'static, Result<Connection, ConnectFailure>>;
 
 /// The function that makes the connections of a pool.
 #[derive(Clone)]
-pub(crate) struct BoxedConnector(Arc<dyn Fn(Uri) -> Connecting + Send + Sync>);
+struct BoxedConnector(Arc<dyn Fn(Uri) -> Connecting + Send + Sync>);
 
 impl tower_service::Service<Uri> for BoxedConnector {
     type Response = Connection;
@@ -43,13 +58,14 @@ impl tower_service::Service<Uri> for BoxedConnector {
 
 /// Makes a pool that keeps a connection without requests for `idle`.
 pub(crate) fn pool(connect: impl Fn(Uri) -> Connecting + Send + Sync + 'static, idle: Duration) -> PooledClient {
-    Client::builder(TokioExecutor::new())
+    let client = Client::builder(TokioExecutor::new())
         .timer(TokioTimer::new())
         .pool_timer(TokioTimer::new())
         .pool_idle_timeout(idle)
         .http2_keep_alive_interval(PING)
         .http2_keep_alive_timeout(PING)
-        .build(BoxedConnector(Arc::new(connect)))
+        .build(BoxedConnector(Arc::new(connect)));
+    PooledClient(Arc::new(move |request| client.request(request)))
 }
 
 /// A complete response, with whatever status.

@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use ::http::{HeaderValue, Method, Request, StatusCode, Uri, header};
 use bytes::Bytes;
+use futures_util::FutureExt as _;
 use pinnace_core::image::registry::{LookupError, ResolvedImage};
 use pinnace_core::reference::{Digest, ImageRef};
 use pinnace_core::text::hash::hex;
@@ -206,7 +207,7 @@ impl RegistryClientInner {
         let mut repeats = 0..REPEATS;
         loop {
             self.pauses.wait(&image.host).await?;
-            let answer = Box::pin(self.open_logged_in(image, method.clone(), uri.clone(), accept)).await;
+            let answer = self.open_logged_in(image, method.clone(), uri.clone(), accept).boxed().await;
             let again = match &answer {
                 Ok(answer) if answer.status == StatusCode::FORBIDDEN => self.has_new_credentials(image).await,
                 Ok(answer) => self.pauses.note(&image.host, answer.status, &answer.headers),
