@@ -1,5 +1,5 @@
-//! The build script of pinnace. It sets `PINNACE_VERSION`: the package's version, and the commit with its date as far as
-//! they are known, as in `0.1.0 (abc1234 2026-12-23)`. It also links `static_glibc.c` where that is needed.
+//! The build script of pinnace. It sets `PINNACE_VERSION`: the package's version and, in a release build, the commit with its
+//! date as far as they are known, as in `0.1.0 (abc1234 2026-12-23)`. It also links `static_glibc.c` where that is needed.
 #![expect(clippy::print_stdout, reason = "Cargo reads what a build script prints")]
 
 use std::path::{Path, PathBuf};
@@ -10,7 +10,10 @@ const ARCHIVE: &str = "dist/commit.txt";
 
 fn main() {
     let version = std::env::var("CARGO_PKG_VERSION").unwrap_or_default();
-    let commit = from_git().or_else(from_archive).map(|commit| format!(" ({commit})"));
+    // If other builds named the commit too, each commit would compile the program and its tests again.
+    let is_release = std::env::var("PROFILE").is_ok_and(|profile| profile == "release");
+    let commit = if is_release { from_git().or_else(from_archive) } else { None };
+    let commit = commit.map(|commit| format!(" ({commit})"));
     println!("cargo::rerun-if-changed={ARCHIVE}");
     println!("cargo::rustc-env=PINNACE_VERSION={version}{}", commit.unwrap_or_default());
     let has = |name, word| std::env::var(name).is_ok_and(|words| words.split(',').any(|one| one == word));

@@ -79,7 +79,7 @@ def notices(packages):
 
 def main(target, version, out):
     # `metadata` also lists what only tests need; `tree` knows the difference.
-    tree = cargo("tree", "--locked", "--target", target, "--edges", "normal", "--prefix", "none", "--no-dedupe", "--format", "{p}")
+    tree = cargo("tree", "--locked", "-p", "pinnace", "--target", target, "--edges", "normal", "--prefix", "none", "--no-dedupe", "--format", "{p}")
     built = {tuple(re.match(r"(\S+) v(\S+)", line).groups()) for line in tree.splitlines() if line}
     metadata = json.loads(cargo("metadata", "--locked", "--format-version", "1", "--filter-platform", target))
     packages = {package["id"]: package for package in metadata["packages"] if (package["name"], package["version"]) in built}

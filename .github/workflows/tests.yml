@@ -15,6 +15,7 @@ permissions:
 env:
   RUSTUP_TOOLCHAIN: "1.95.0"
   CI: "true"
+  CARGO_INCREMENTAL: "0"
 
 jobs:
   part:

@@ -138,7 +138,7 @@ fn fleet_with_a_lost_link_and_an_unreachable_registry() {
     insta::assert_snapshot!("fleet_link_lost_80x24", lines(&draw(&state)).join("\n"));
 }
 
-/// Takes all pictures again: `INSTA_UPDATE=always INSTA_FORCE_PASS=1 cargo test -p pinnace-tui --test it every_screen`.
+/// Takes all pictures again: `INSTA_UPDATE=always INSTA_FORCE_PASS=1 cargo test --workspace --test it every_screen`.
 #[test]
 fn every_screen_in_every_condition() {
     for size in SIZES {

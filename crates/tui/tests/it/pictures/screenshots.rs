@@ -1,6 +1,6 @@
 //! The pictures of the documentation, drawn by the real views.
 //!
-//! `UPDATE=1 cargo test -p pinnace-tui --test it screenshots` writes them again.
+//! `UPDATE=1 cargo test --workspace --test it screenshots` writes them again.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
@@ -85,7 +85,7 @@ fn screenshots_show_the_present_screens() {
     }
     let old: BTreeSet<&String> =
         made.keys().chain(kept.keys()).filter(|name| made.get(*name) != kept.get(*name)).collect();
-    let command = "UPDATE=1 cargo test -p pinnace-tui --test it screenshots";
+    let command = "UPDATE=1 cargo test --workspace --test it screenshots";
     assert!(std::env::var_os("UPDATE").is_some(), "{old:?} differ from the screens; run {command}");
     for name in kept.keys().filter(|name| !made.contains_key(*name)) {
         std::fs::remove_file(folder().join(name)).unwrap();
