@@ -8,7 +8,7 @@ use pinnace_core::swarm::id::ServiceId;
 use pinnace_core::time::Time;
 use pinnace_engine::clock::Clock;
 use pinnace_tui::action::{Action, KeyContext};
-use pinnace_tui::app::update::update;
+use pinnace_tui::app::update::{follow_up, pace, take_in, update};
 use pinnace_tui::app::{Dialog, State, reading_time};
 use pinnace_tui::config::{Config, ConfigTexts, Key, SourceText, load};
 use pinnace_tui::dialogs::palette::{Palette, PaletteEntry, PaletteTarget};
@@ -19,6 +19,7 @@ use tokio::runtime::Handle;
 
 use super::*;
 use crate::drawing;
+use crate::support::sample;
 
 /// A console with a simulated user.
 pub(super) struct Desk {
@@ -26,6 +27,7 @@ pub(super) struct Desk {
     effects: EffectRunner,
     messages: MsgQueue,
     clock: Clock,
+    ticked: Time,
     quit: bool,
 }
 
@@ -66,7 +68,7 @@ impl Desk {
         let folder = Some(given[0].1.state.clone());
         let effects =
             EffectRunner::start(Handle::current(), inbox, parts.collect(), state.model.active, folder, &settings);
-        Self { state, effects, messages, clock, quit: false }
+        Self { state, effects, messages, clock, ticked: clock.now(), quit: false }
     }
 
     /// Returns true if the console has ended by a key.
@@ -87,7 +89,33 @@ impl Desk {
 
     fn take_at(&mut self, at: Time, msg: Msg) {
         self.effects.values.hand_to(&mut self.state);
-        for effect in update(&mut self.state, ArrivedMsg { at, msg }) {
+        let effects = update(&mut self.state, ArrivedMsg { at, msg });
+        self.run(effects);
+    }
+
+    /// Takes in the waiting messages and a tick that is due, and then works out once what follows, as the event loop does.
+    /// Returns whether a message was waiting.
+    fn take_waiting(&mut self) -> bool {
+        let at = self.clock.now();
+        let mut waiting: Vec<Msg> =
+            std::iter::from_fn(|| self.messages.try_recv()).map(|arrived| arrived.msg).collect();
+        let came = !waiting.is_empty();
+        if at.since(self.ticked) >= pace(&self.state).interval().min(Duration::from_secs(1)) {
+            self.ticked = at;
+            waiting.push(Msg::Tick);
+        }
+        for msg in waiting {
+            self.effects.values.hand_to(&mut self.state);
+            let effects = take_in(&mut self.state, ArrivedMsg { at, msg });
+            self.run(effects);
+        }
+        let effects = follow_up(&mut self.state);
+        self.run(effects);
+        came
+    }
+
+    fn run(&mut self, effects: Vec<Effect>) {
+        for effect in effects {
             if effect == Effect::Quit {
                 self.quit = true;
             }
@@ -195,13 +223,7 @@ impl Desk {
     pub(super) async fn pass(&mut self, milliseconds: u64, mut look: impl FnMut(&Self)) {
         for step in 0..milliseconds.div_ceil(50) {
             tokio::time::sleep(Duration::from_millis(50)).await;
-            let mut came = false;
-            while let Some(stamped) = self.messages.try_recv() {
-                came = true;
-                self.take(stamped.msg);
-            }
-            self.take(Msg::Tick);
-            if came || step % 10 == 9 {
+            if self.take_waiting() || step % 10 == 9 {
                 look(self);
             }
         }
@@ -220,12 +242,14 @@ impl Desk {
 
     /// Lets some seconds pass in few steps; much quicker than [`Self::pass`] if nobody looks meanwhile.
     pub(super) async fn idle(&mut self, seconds: u64) {
-        for _ in 0..seconds * 2 {
-            tokio::time::sleep(Duration::from_millis(500)).await;
-            while let Some(stamped) = self.messages.try_recv() {
-                self.take(stamped.msg);
-            }
-            self.take(Msg::Tick);
+        self.idle_in_steps(seconds * 2, Duration::from_millis(500)).await;
+    }
+
+    /// Lets time pass in steps of this length; messages wait for the end of theirs.
+    pub(super) async fn idle_in_steps(&mut self, steps: u64, step: Duration) {
+        for _ in 0..steps {
+            tokio::time::sleep(step).await;
+            self.take_waiting();
         }
     }
 
@@ -233,13 +257,8 @@ impl Desk {
     pub(super) async fn wait(&mut self, what: &str, seconds: u64, wanted: impl Fn(&str) -> bool) {
         let began = Instant::now();
         for step in 0.. {
-            let mut came = false;
-            while let Some(stamped) = self.messages.try_recv() {
-                came = true;
-                self.take(stamped.msg);
-            }
             // Between messages only ages change, and drawing is what costs the time.
-            if came || step % 10 == 0 {
+            if self.take_waiting() || step % 20 == 0 {
                 let text = self.text();
                 if wanted(&text) {
                     return;
@@ -247,7 +266,6 @@ impl Desk {
                 assert!(began.elapsed() < Duration::from_secs(seconds), "no {what} in {seconds} s:\n{text}");
             }
             tokio::time::sleep(Duration::from_millis(50)).await;
-            self.take(Msg::Tick);
         }
     }
 
@@ -263,9 +281,7 @@ impl Desk {
                 return;
             }
             tokio::time::sleep(Duration::from_millis(50)).await;
-            while let Some(stamped) = self.messages.try_recv() {
-                self.take(stamped.msg);
-            }
+            self.take_waiting();
         }
         panic!("the journal does not say in 10 s that the change is over");
     }
@@ -292,7 +308,7 @@ pub(super) const DATABASE: [&str; 3] = ["postgres-n1-a", "postgres-n1-b", "postg
 
 #[tokio::test(start_paused = true)]
 async fn there_and_back_by_keys() {
-    for size in [(80, 24), (120, 40)] {
+    for size in [(80, 24), (120, 40)].into_iter().take(sample::amount(1, 2)) {
         let swarm = Swarm::start();
         let operator = swarm.at("node-1");
         let before = swarm.specs(&DATABASE).await;

@@ -346,7 +346,7 @@ impl Operator {
 
     /// Returns the writes without heartbeats.
     fn writes(&self) -> Vec<Call> {
-        self.calls().into_iter().filter(|call| call.nth.is_some()).collect()
+        self.wire.calls.lock().unwrap().iter().filter(|call| call.nth.is_some()).cloned().collect()
     }
 
     fn calls(&self) -> Vec<Call> {

@@ -4,7 +4,6 @@ mod messages;
 mod module_cycles;
 mod modules;
 
-use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 /// Returns the repository root.
@@ -47,17 +46,13 @@ fn walk(folder: &Path, found: &mut Vec<String>) {
     }
 }
 
-/// Returns the words of all Rust files below a folder.
-fn words_below(folder: &Path) -> BTreeSet<String> {
+/// Returns the text of all Rust files below a folder, without the lines of comments.
+fn code_below(folder: &Path) -> String {
     let mut files = Vec::new();
     walk(folder, &mut files);
     let sources = files.iter().filter(|file| Path::new(file).extension().is_some_and(|end| end == "rs"));
-    let mut words = BTreeSet::new();
-    for text in sources.filter_map(|file| read(file)) {
-        let code = text.lines().filter(|line| !line.trim_start().starts_with("//"));
-        words.extend(code.flat_map(|line| line.split(|c: char| !c.is_alphanumeric() && c != '_')).map(str::to_owned));
-    }
-    words
+    let text: String = sources.filter_map(|file| read(file)).collect();
+    regex::Regex::new("(?m)^ *//.*").unwrap().replace_all(&text, "").into_owned()
 }
 
 /// The lint `unused_crate_dependencies` looks at one target at a time, and so reports what only another target uses.
@@ -67,12 +62,12 @@ fn every_dependency_is_used() {
     let mut unused = Vec::new();
     for folder in members.chain([root()]) {
         let manifest: toml::Table = std::fs::read_to_string(folder.join("Cargo.toml")).unwrap().parse().unwrap();
-        let [product, tests, examples] = ["src", "tests", "examples"].map(|part| words_below(&folder.join(part)));
+        let [product, tests, examples] = ["src", "tests", "examples"].map(|part| code_below(&folder.join(part)));
         for section in ["dependencies", "dev-dependencies"] {
             for (name, entry) in manifest.get(section).and_then(toml::Value::as_table).into_iter().flatten() {
                 let is_for_tests = section == "dev-dependencies" || entry.get("optional").is_some();
-                let word = name.replace('-', "_");
-                if !(product.contains(&word) || is_for_tests && (tests.contains(&word) || examples.contains(&word))) {
+                let word = regex::Regex::new(&format!(r"(?-u)\b{}\b", name.replace('-', "_"))).unwrap();
+                if !(word.is_match(&product) || is_for_tests && (word.is_match(&tests) || word.is_match(&examples))) {
                     unused.push(format!("{}: {name} in [{section}]", folder.display()));
                 }
             }

@@ -16,6 +16,16 @@ pub fn pairs<A: Copy, B: Copy, const N: usize>(
     first.into_iter().flat_map(move |one| second.map(|other| (one, other))).step_by(amount(stride, 1))
 }
 
+/// Returns each item of the first list with one of the second, whose items take turns. An exhaustive run has all pairs.
+pub fn in_turns<A: Clone, B: Clone>(first: impl IntoIterator<Item = A>, second: &[B]) -> Vec<(A, B)> {
+    let mut pairs = Vec::new();
+    for (turn, item) in first.into_iter().enumerate() {
+        let partners = amount(std::slice::from_ref(&second[turn % second.len()]), second);
+        pairs.extend(partners.iter().map(|partner| (item.clone(), partner.clone())));
+    }
+    pairs
+}
+
 /// Returns every `stride`th of the moments before and after so many writes, which count from 1.
 pub fn moments(writes: usize, stride: usize) -> impl Iterator<Item = (usize, When)> {
     pairs(1..=writes, [When::Before, When::After], stride)

@@ -7,7 +7,7 @@ use pinnace_tui::config::Theme;
 use pinnace_tui::model::clusters::ClusterId;
 use ratatui::Terminal;
 use ratatui::backend::TestBackend;
-use ratatui::buffer::Buffer;
+use ratatui::buffer::{Buffer, Cell};
 
 /// Draws the state into a terminal of this size, which may differ from the size in the state. A plan or a question that
 /// was shown just now is drawn as it is once the operator had the time to read it, and what this machine saw earlier was read.
@@ -27,25 +27,27 @@ pub fn draw_at(state: &State, size: (u16, u16), theme: &Theme) -> Buffer {
 /// Draws the state as it is at its own time.
 pub fn draw_now(state: &State, (width, height): (u16, u16)) -> Buffer {
     let mut terminal = Terminal::new(TestBackend::new(width, height)).unwrap();
-    terminal.draw(|frame| pinnace_tui::app::view::view(frame, state)).unwrap();
-    terminal.backend().buffer().clone()
+    pinnace_tui::app::view::view(&mut terminal.get_frame(), state);
+    std::mem::take(terminal.current_buffer_mut())
 }
 
 /// Returns the lines of text in a buffer.
 pub fn lines(buffer: &Buffer) -> Vec<String> {
-    let area = buffer.area;
-    let line = |y| {
+    let line = |cells: &[Cell]| {
         let mut line = String::new();
         let mut skip = 0;
-        for x in 0..area.width {
+        for cell in cells {
             if skip > 0 {
                 skip -= 1;
                 continue;
             }
-            line.push_str(buffer[(x, y)].symbol());
-            skip = pinnace_tui::wrap::width(buffer[(x, y)].symbol()).saturating_sub(1);
+            let symbol = cell.symbol();
+            line.push_str(symbol);
+            if symbol.len() > 1 {
+                skip = pinnace_tui::wrap::width(symbol).saturating_sub(1);
+            }
         }
         line.trim_end().to_owned()
     };
-    (0..area.height).map(line).collect()
+    buffer.content.chunks(usize::from(buffer.area.width).max(1)).map(line).collect()
 }

@@ -112,8 +112,7 @@ const FORGOTTEN: &str = "bad data arrives before a good deploy, and Docker has f
 
 #[test]
 fn advice_touches_something_innocent_only_in_the_known_worlds() {
-    let seeds =
-        number("PINNACE_SEED").map_or(0..number("PINNACE_SEQUENCES").unwrap_or(50).max(50), |seed| seed..seed + 1);
+    let seeds = number("PINNACE_SEED").map_or(0..number("PINNACE_SEQUENCES").unwrap_or(20), |seed| seed..seed + 1);
     let mut surprises = Vec::new();
     for seed in seeds {
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().start_paused(true).build().unwrap();

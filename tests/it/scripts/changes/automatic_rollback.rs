@@ -3,6 +3,7 @@
 use serde_json::json;
 
 use crate::scripts::*;
+use crate::support::sample;
 
 /// A stack whose first service fails with its present image. No rollout of the second is paused: a killed change with one could
 /// only be resumed forward.
@@ -57,7 +58,7 @@ async fn a_repaired_service_stays_repaired_after_a_kill() {
     let writes: Vec<String> = operator.writes().iter().map(Call::what).collect();
     let claim = writes.iter().position(|write| write == "claim").unwrap() + 1;
     let end = writes.iter().position(|write| write.starts_with("slot left")).unwrap() + 1;
-    for nth in claim + 1..=end {
+    for nth in (claim + 1..=end).step_by(sample::amount(3, 1)) {
         let swarm = Swarm::of(&format!("{WORLD}{STACK}"));
         let first =
             swarm.behind(

@@ -79,10 +79,8 @@ async fn killed(nth: usize, at: When, writes: &[String]) {
 async fn killed_at_every_write() {
     let writes = writes().await;
     assert!(writes.len() >= 9, "{writes:?}");
-    for nth in 1..=writes.len() {
-        for at in [When::Before, When::After] {
-            killed(nth, at, &writes).await;
-        }
+    for (nth, at) in sample::moments(writes.len(), 3) {
+        killed(nth, at, &writes).await;
     }
 }
 

@@ -7,6 +7,7 @@ use serde_json::json;
 use crate::scripts::databases::{pass, says};
 use crate::scripts::keys::Desk;
 use crate::scripts::*;
+use crate::support::sample;
 
 const VOLUME: &str = "spec.TaskTemplate.ContainerSpec.Mounts = [{ Type = 'volume', Source = 'd', Target = '/data' }]";
 const SWAP: [&str; 8] = ["node", "label", "node-2", "gpu=yes", "a.b/c~d=1", "--rm=web", "--ack", "--json"];
@@ -130,23 +131,22 @@ async fn killed_at_every_write() {
     operator.run(&SWAP).await.exit(0);
     let after = labels(&whole).await;
     let mut resumed = 0;
-    for nth in 1..=operator.writes().len() {
-        for (at, goes_on) in [(When::Before, true), (When::Before, false), (When::After, true), (When::After, false)] {
-            let swarm = swarm();
-            let kill = move |call: &Call, when| if call.nth == Some(nth) && when == at { Act::Kill } else { Act::Pass };
-            assert_eq!(swarm.behind("node-1", kill).run(&SWAP).await.code, None);
-            let second = swarm.at("node-3");
-            let change = second.run(&["history", "--json"]).await.json()["changes"][0].clone();
-            let mut is_set = change["outcome"] == "done";
-            if change["outcome"] == "running" {
-                let order = if goes_on { "--continue" } else { "--roll-back" };
-                second.run(&["resume", change["id"].as_str().unwrap(), order]).await.exit(0);
-                (is_set, resumed) = (goes_on, resumed + 1);
-            }
-            assert_eq!(&labels(&swarm).await, if is_set { &after } else { &before }, "{at:?} write {nth}");
+    let ways = [(When::Before, true), (When::After, false), (When::After, true), (When::Before, false)];
+    for (nth, (at, goes_on)) in sample::in_turns(1..=operator.writes().len(), &ways) {
+        let swarm = swarm();
+        let kill = move |call: &Call, when| if call.nth == Some(nth) && when == at { Act::Kill } else { Act::Pass };
+        assert_eq!(swarm.behind("node-1", kill).run(&SWAP).await.code, None);
+        let second = swarm.at("node-3");
+        let change = second.run(&["history", "--json"]).await.json()["changes"][0].clone();
+        let mut is_set = change["outcome"] == "done";
+        if change["outcome"] == "running" {
+            let order = if goes_on { "--continue" } else { "--roll-back" };
+            second.run(&["resume", change["id"].as_str().unwrap(), order]).await.exit(0);
+            (is_set, resumed) = (goes_on, resumed + 1);
         }
+        assert_eq!(&labels(&swarm).await, if is_set { &after } else { &before }, "{at:?} write {nth}");
     }
-    assert!(resumed >= 12, "{resumed}");
+    assert!(resumed >= sample::amount(4, 12), "{resumed}");
 }
 
 #[tokio::test(start_paused = true)]

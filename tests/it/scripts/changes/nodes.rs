@@ -289,7 +289,7 @@ async fn world(seed: u64, compared: &mut Comparison) {
 fn what_a_drain_does_is_what_its_plan_says() {
     let seeds = match random::number("PINNACE_SEED") {
         Some(seed) => seed..seed + 1,
-        None => 0..random::number("PINNACE_WORLDS").unwrap_or(WORLDS),
+        None => 0..random::number("PINNACE_WORLDS").unwrap_or(sample::amount(20, WORLDS)),
     };
     let mut compared = Comparison::default();
     for seed in seeds {

@@ -7,6 +7,7 @@ use ratatui::buffer::Buffer;
 
 use crate::scripts::diagnosis::demo_world::demo;
 use crate::scripts::keys::Desk;
+use crate::support::sample;
 
 /// A terminal that is sent each frame twice: in few bytes, and as the drawing library writes it.
 struct TwoScreens {
@@ -80,12 +81,10 @@ async fn sizes(size: (u16, u16)) -> Vec<usize> {
 /// In true colour, whose codes are twice as long as those of 256 colours.
 #[tokio::test(start_paused = true)]
 async fn a_cursor_move_costs_little() {
-    let mut all = Vec::new();
-    for size in [(200, 60), (120, 40), (80, 24)] {
+    let screens = [((80, 24), [700, 1000]), ((120, 40), [1000, 2000]), ((200, 60), [1000, 2000])];
+    for (size, limits) in screens.into_iter().take(sample::amount(2, 3)) {
         let sizes = sizes(size).await;
-        all.push((size, sizes[sizes.len() / 2], sizes[sizes.len() - 1], sizes));
-    }
-    for ((size, median, most, _), limits) in all.iter().zip([[1000, 2000], [1000, 2000], [700, 1000]]) {
-        assert!(*median < limits[0] && *most < limits[1], "{size:?}: median {median}, most {most}\n{all:?}");
+        let (median, most) = (sizes[sizes.len() / 2], sizes[sizes.len() - 1]);
+        assert!(median < limits[0] && most < limits[1], "{size:?}: median {median}, most {most}\n{sizes:?}");
     }
 }

@@ -15,13 +15,14 @@ fn node(state: &str) -> Fault {
 
 /// Lets ten minutes pass with a deploy by another tool, a node that is lost for a while, and a broken event stream.
 async fn ten_minutes(swarm: &Swarm, desk: &mut Desk, tag: &str) {
+    let step = Duration::from_secs(3);
     swarm.deploy("shop_a", &format!("app:{tag}"));
-    desk.idle(120).await;
+    desk.idle_in_steps(40, step).await;
     swarm.fault(node("down"));
-    desk.idle(90).await;
+    desk.idle_in_steps(30, step).await;
     swarm.fault(node("up"));
     swarm.fault(Fault::EventsCut);
-    desk.idle(390).await;
+    desk.idle_in_steps(130, step).await;
 }
 
 #[tokio::test(start_paused = true)]

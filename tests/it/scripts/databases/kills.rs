@@ -14,7 +14,7 @@ async fn killed_at_every_write() {
         let operator = stack(reach).led_by(1).at("node-1");
         pin(&operator, "apply", tag, &options).await.exit(code);
         let writes: Vec<String> = operator.writes().iter().map(Call::what).collect();
-        for (nth, at) in sample::moments(writes.len(), 23) {
+        for (nth, at) in sample::moments(writes.len(), 41) {
             let swarm = stack(reach).led_by(1);
             assert_eq!(pin(&killed_at(&swarm, nth, at), "apply", tag, &options).await.code, None);
             let second = swarm.at("node-1");

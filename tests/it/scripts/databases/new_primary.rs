@@ -62,7 +62,7 @@ async fn a_rollback_takes_a_failing_primary_first() {
 async fn killed_at_every_write() {
     let operator = stack(Reach::Exec).led_by(1).at("node-1");
     pin(&operator, "apply", "dies", &[]).await.exit(1);
-    for (nth, at) in sample::moments(operator.writes().len(), 17) {
+    for (nth, at) in sample::moments(operator.writes().len(), 53) {
         let swarm = stack(Reach::Exec).led_by(1);
         let first = super::kills::killed_at(&swarm, nth, at);
         pin(&first, "apply", "dies", &[]).await;

@@ -1,6 +1,7 @@
 //! Migrations that run in the entrypoint of a server, and the siblings that crash until they are done.
 
 use super::*;
+use crate::support::sample;
 
 /// A server that migrates for so many seconds before it serves.
 pub(super) fn migrating(tag: &str, seconds: u64, has_check: bool) -> Value {
@@ -20,7 +21,7 @@ fn scheduler(tag: &str, schema: &str) -> Value {
 #[tokio::test(start_paused = true)]
 #[ignore = "needs docker"]
 async fn a_scheduler_waits_for_the_migration_of_its_sibling() {
-    for (has_check, comes_first) in [(true, false), (false, false), (true, true), (false, true)] {
+    for (has_check, comes_first) in sample::in_turns([true, false], &[false, true]) {
         let file = |tag, seconds| {
             let mut file = json!({ "web": migrating(tag, seconds, has_check), "beat": scheduler(tag, tag) });
             file["web"]["depends_on"] = json!(Vec::from_iter(comes_first.then_some("beat")));

@@ -4,6 +4,7 @@ use swarm_sim::ServiceUpdate;
 
 use super::*;
 use crate::scripts::keys::Desk;
+use crate::support::sample;
 
 type Edit = fn(&mut Value);
 
@@ -30,19 +31,16 @@ fn new_image(swarm: &Swarm) -> impl Fn(&mut Value) {
 
 #[tokio::test(start_paused = true)]
 async fn without_an_earlier_image_the_last_deploy_is_undone_once() {
-    for edit in [LABEL, PORT, VARIABLE] {
-        for (target, consent) in
-            [("shop_web", "--ack"), ("shop", "--ack"), ("shop_web", "--with=all"), ("shop", "--last-deploy")]
-        {
-            let (swarm, operator) = site().await;
-            let before = specs(&swarm).await;
-            edit_web(&swarm, edit).await;
-            assert_eq!(warnings(&operator, &["rollback", target]).await, ["no-earlier-image"]);
-            for _ in 0..2 {
-                let said = run(&operator, &["rollback", target, consent]).await.exit(0);
-                assert_eq!(specs(&swarm).await, before, "{said:?}");
-                pass(700).await;
-            }
+    let commands = [("shop_web", "--ack"), ("shop", "--ack"), ("shop_web", "--with=all"), ("shop", "--last-deploy")];
+    for ((target, consent), edit) in sample::in_turns(commands, &[LABEL, PORT, VARIABLE]) {
+        let (swarm, operator) = site().await;
+        let before = specs(&swarm).await;
+        edit_web(&swarm, edit).await;
+        assert_eq!(warnings(&operator, &["rollback", target]).await, ["no-earlier-image"]);
+        for _ in 0..2 {
+            let said = run(&operator, &["rollback", target, consent]).await.exit(0);
+            assert_eq!(specs(&swarm).await, before, "{said:?}");
+            pass(700).await;
         }
     }
 }
@@ -83,7 +81,8 @@ async fn dockers_rollback_is_not_flipped_back() {
 async fn what_went_back_with_a_failed_change_is_not_flipped_back() {
     let (swarm, operator) = site().await;
     let pins = [format!("--pin=api={HUB}/app:2"), format!("--pin=web={HUB}/app:crash")];
-    run(&operator, &["apply", "shop", &pins[0], &pins[1], "--settle=400"]).await.exit(1);
+    let settle = sample::amount("--settle=130", "--settle=400");
+    run(&operator, &["apply", "shop", &pins[0], &pins[1], settle]).await.exit(1);
     pass(700).await;
     run(&operator, &["rollback", "shop_api", "--ack"]).await.exit(0);
     assert_eq!(tag(&swarm, "api").await, "1");

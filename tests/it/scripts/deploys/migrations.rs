@@ -1,6 +1,7 @@
 //! Jobs and periodic services in a deploy.
 
 use super::*;
+use crate::support::sample;
 
 fn release(tag: &str, migrate: &Value) -> Value {
     json!({ "migrate": migrate, "api": server(tag, &[]) })
@@ -64,7 +65,8 @@ async fn a_failed_job_touches_no_server_and_is_tried_again() {
         }
         assert_eq!(runs(&swarm, "migrate").await, "1 complete, 2 failed, 2 failed");
         assert_eq!(runs(&swarm, "api").await, "1 running");
-        deploy(&operator, &release("2", &job("2", 900, 0)), &[]).await.exit(0);
+        // A job may run for much longer than anything else is waited for.
+        deploy(&operator, &release("2", &job("2", 75, 0)), &["--stuck=10"]).await.exit(0);
     }
 }
 
@@ -134,22 +136,22 @@ async fn a_reverted_commit_deploys_without_its_job() {
 #[tokio::test(start_paused = true)]
 #[ignore = "needs docker"]
 async fn a_running_job_outlasts_a_timeout_and_whatever_is_deployed_next() {
-    for job in both_kinds() {
-        for (next, expected) in [
-            (release("2", &job("2", 200, 0)), "1 complete, 2 complete"),
-            (release("3", &job("2", 200, 0)), "1 complete, 2 complete"),
-            (release("3", &job("3", 1, 0)), "1 complete, 2 complete, 3 complete"),
-            (release("1", &job("1", 1, 0)), "1 complete, 2 complete"),
-        ] {
-            let (swarm, operator) = deployed(&release("1", &job("1", 1, 0))).await;
-            let said =
-                deploy(&operator, &release("2", &job("2", 200, 0)), &["--timeout", "30", "--stuck", "2"]).await.exit(5);
-            assert!(said.out.ends_with("is still running\n") && said.took.as_secs() >= 30, "{said:?}");
-            deploy(&swarm.at("node-2"), &next, &["--timeout", "30"]).await.exit(5);
-            assert_eq!(tag(&swarm, "api").await, "1");
-            deploy(&swarm.at("node-2"), &next, &[]).await.exit(0);
-            assert_eq!(runs(&swarm, "migrate").await, expected);
-        }
+    let next_files = [
+        ("2", "2", 100, "1 complete, 2 complete"),
+        ("3", "2", 100, "1 complete, 2 complete"),
+        ("3", "3", 1, "1 complete, 2 complete, 3 complete"),
+        ("1", "1", 1, "1 complete, 2 complete"),
+    ];
+    for ((server_tag, job_tag, seconds, expected), job) in sample::in_turns(next_files, &both_kinds()) {
+        let next = release(server_tag, &job(job_tag, seconds, 0));
+        let (swarm, operator) = deployed(&release("1", &job("1", 1, 0))).await;
+        let said =
+            deploy(&operator, &release("2", &job("2", 100, 0)), &["--timeout", "30", "--stuck", "2"]).await.exit(5);
+        assert!(said.out.ends_with("is still running\n") && said.took.as_secs() >= 30, "{said:?}");
+        deploy(&swarm.at("node-2"), &next, &["--timeout", "30"]).await.exit(5);
+        assert_eq!(tag(&swarm, "api").await, "1");
+        deploy(&swarm.at("node-2"), &next, &[]).await.exit(0);
+        assert_eq!(runs(&swarm, "migrate").await, expected);
     }
 }
 

@@ -1,6 +1,7 @@
 //! A deploy with nobody to ask: timeouts, other pipelines, and what earlier ones left behind.
 
 use super::*;
+use crate::support::sample;
 
 fn stack(api: &str, web: &str) -> Value {
     json!({ "api": service(api), "web": server(web, &["API=api:80"]) })
@@ -10,15 +11,15 @@ fn stack(api: &str, web: &str) -> Value {
 #[ignore = "needs docker"]
 async fn only_the_timeout_ends_a_deploy_that_is_stuck() {
     for (healthy_after, policy, exit, kept) in
-        [(100, "roll-back-all", 0, "2"), (900, "roll-back-all", 1, "1"), (900, "stop", 5, "2")]
+        [(40, "roll-back-all", 0, "2"), (900, "roll-back-all", 1, "1"), (900, "stop", 5, "2")]
     {
         let (swarm, operator) = deployed(&json!({ "api": server("1", &[]) })).await;
         let mut api = server("2", &[&format!("SIM_BEHAVIOUR=healthy-after:{healthy_after}")]);
         api["healthcheck"] = json!({ "test": "true", "interval": "5s", "start_period": "30m" });
-        let said = deploy(&operator, &json!({ "api": api }), &["--stuck=5", "--timeout=3m", "--on-failure", policy])
+        let said = deploy(&operator, &json!({ "api": api }), &["--stuck=5", "--timeout=1m", "--on-failure", policy])
             .await
             .exit(exit);
-        assert_eq!(said.has("timed out") && (180..230).contains(&said.took.as_secs()), exit != 0, "{said:?}");
+        assert_eq!(said.has("timed out") && (60..110).contains(&said.took.as_secs()), exit != 0, "{said:?}");
         assert_eq!(tag(&swarm, "api").await, kept);
     }
 }
@@ -57,20 +58,19 @@ async fn of_two_pipelines_that_start_together_one_waits() {
 #[tokio::test(start_paused = true)]
 #[ignore = "needs docker"]
 async fn another_file_takes_over_and_proves_what_was_written() {
-    for is_probed in [false, true] {
-        for (written, next, exit) in [("2", "2", 0), ("2", "3", 0), ("late", "late", 1), ("crash", "3", 0)] {
-            let file = |api, web| {
-                let mut file = stack(api, web);
-                file["api"]["deploy"]["labels"] =
-                    json!({ "pinnace.probe": if is_probed { "http://:8080/" } else { "off" } });
-                file
-            };
-            let (swarm, _) = deployed(&file("1", "1")).await;
-            assert_eq!(deploy(&killed_at(&swarm, "api"), &file(written, "2"), &[]).await.code, None);
-            let options: &[&str] = if exit == 0 { &[] } else { &["--ack"] };
-            says(&deploy(&swarm.at("node-2"), &file(next, "3"), options).await.exit(exit), &["takes over"]);
-            assert_eq!(tag(&swarm, "web").await, if exit == 0 { "3" } else { "1" });
-        }
+    let files = [("2", "2", 0), ("2", "3", 0), ("late", "late", 1), ("crash", "3", 0)];
+    for ((written, next, exit), is_probed) in sample::in_turns(files, &[false, true]) {
+        let file = |api, web| {
+            let mut file = stack(api, web);
+            file["api"]["deploy"]["labels"] =
+                json!({ "pinnace.probe": if is_probed { "http://:8080/" } else { "off" } });
+            file
+        };
+        let (swarm, _) = deployed(&file("1", "1")).await;
+        assert_eq!(deploy(&killed_at(&swarm, "api"), &file(written, "2"), &[]).await.code, None);
+        let options: &[&str] = if exit == 0 { &[] } else { &["--ack"] };
+        says(&deploy(&swarm.at("node-2"), &file(next, "3"), options).await.exit(exit), &["takes over"]);
+        assert_eq!(tag(&swarm, "web").await, if exit == 0 { "3" } else { "1" });
     }
 }
 

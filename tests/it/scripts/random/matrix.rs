@@ -113,7 +113,7 @@ fn every_write_of_three_units() {
             }
         }
     }
-    let cases: Vec<Case> = cases.into_iter().step_by(sample::amount(11, 1)).collect();
+    let cases: Vec<Case> = cases.into_iter().step_by(sample::amount(35, 1)).collect();
     let (next, told, wrong) = (AtomicU64::new(0), Mutex::new(BTreeMap::new()), Mutex::new(Vec::new()));
     std::thread::scope(|scope| {
         for _ in 0..2 {

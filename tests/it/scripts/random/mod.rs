@@ -31,6 +31,7 @@ use tokio::sync::mpsc;
 
 use super::safety::admission::admitted;
 use super::*;
+use crate::support::sample;
 
 const SHOP: &str = include_str!("world.toml");
 
@@ -341,7 +342,7 @@ fn random_sequences_keep_the_journals_promises() {
 
 #[test]
 fn a_seed_gives_the_same_story_each_time() {
-    for seed in 0..6 {
+    for seed in 0..sample::amount(2, 6) {
         let [first, second] = [(); 2].map(|()| played(&Sequence::of(seed)).story);
         assert_eq!(first, second, "seed {seed}");
     }

@@ -14,6 +14,7 @@ use super::keys::Desk;
 use super::*;
 use crate::changes::rollback::is_spliced;
 use crate::rollouts::rows::{ROWS, Row, errors};
+use crate::support::sample;
 
 /// Returns a scenario with three managers and a registry with `app:1`, `app:2` and an
 /// `app:new` of the given behaviour.
@@ -173,7 +174,7 @@ async fn every_row() {
 /// A busy engine does that now and then, so the rows have to hold on the lab all the same.
 #[tokio::test(start_paused = true)]
 async fn every_row_when_the_engine_breaks_off_a_start() {
-    for one in ROWS {
+    for one in ROWS.iter().step_by(sample::amount(3, 1)) {
         row(one, "28.5.2", 1).await;
     }
 }

@@ -10,6 +10,7 @@ use pinnace_tui::config::Keymap;
 use crate::scripts::changes::nodes::with_lost_worker;
 use crate::scripts::keys::Desk;
 use crate::scripts::*;
+use crate::support::sample;
 
 /// Returns the files that an operator's program wrote, without those that a key asked for: copied texts and saved logs.
 fn files(operator: &Operator) -> Vec<std::path::PathBuf> {
@@ -71,12 +72,8 @@ fn operator(swarm: &Swarm, read_only: bool) -> Operator {
 
 /// Returns the changing calls, with heartbeats of the journal.
 fn changes(operator: &Operator) -> Vec<String> {
-    operator
-        .calls()
-        .iter()
-        .filter(|call| call.is_write())
-        .map(|call| format!("{} {}", call.method, call.path))
-        .collect()
+    let calls = operator.wire.calls.lock().unwrap();
+    calls.iter().filter(|call| call.is_write()).map(|call| format!("{} {}", call.method, call.path)).collect()
 }
 
 #[tokio::test(start_paused = true)]
@@ -231,7 +228,7 @@ async fn run_and_confirm(desk: &mut Desk, action: Action) {
 async fn no_action_of_any_screen_changes_anything() {
     let pin = format!("a={HUB}/app:2");
     let apply = ["apply", "shop", "--pin", &pin, "--ack", "--settle", "0"];
-    for (keys, context) in SCREENS {
+    for (turn, (keys, context)) in SCREENS.iter().enumerate() {
         let swarm = Swarm::start();
         operator(&swarm, false).run(if *context == KeyContext::Change { STEP } else { &apply }).await;
         let reader = operator(&swarm, true);
@@ -242,7 +239,11 @@ async fn no_action_of_any_screen_changes_anything() {
         }
         assert_eq!(desk.screen(), *context, "{keys}:\n{}", desk.text());
         let opened = desk.state();
-        for action in actions(*context) {
+        // In the sample, the screens share out the actions that they all have.
+        let stride = sample::amount(5, 1);
+        let (shared, own): (Vec<_>, Vec<_>) =
+            actions(*context).partition(|action| actions(KeyContext::Global).any(|global| global == *action));
+        for action in own.into_iter().chain(shared.into_iter().skip(turn % stride).step_by(stride)) {
             run_and_confirm(&mut desk, action).await;
             assert_eq!(changes(&reader), Vec::<String>::new(), "{action:?} on {context:?}:\n{}", desk.text());
             desk.go_back_to(&opened);

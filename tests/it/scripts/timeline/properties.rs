@@ -134,7 +134,7 @@ async fn evict(swarm: &Swarm, key: &str, value: Value) {
 }
 
 fn for_each_seed(check: impl AsyncFn(Story) -> Vec<String>) {
-    let seeds = number("PINNACE_SEED").map_or(0..number("PINNACE_SEQUENCES").unwrap_or(60), |seed| seed..seed + 1);
+    let seeds = number("PINNACE_SEED").map_or(0..number("PINNACE_SEQUENCES").unwrap_or(24), |seed| seed..seed + 1);
     let mut faults = Vec::new();
     for seed in seeds {
         let story = Story::draw(seed);

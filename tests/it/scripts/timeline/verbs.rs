@@ -38,7 +38,7 @@ async fn a_repair_is_done_only_after_the_known_crashes() {
             assert_eq!(desk.text().contains("1 service healthy"), exit == 0, "{}", desk.text());
             drop(desk);
             ask(&swarm, &["wait", "s"]).await.exit(exit);
-            ask(&swarm, &["wait", "s", "--settle", "600"]).await.exit(0);
+            ask(&swarm, &["wait", "s", "--settle", "210"]).await.exit(0);
         }
     }
 }

@@ -62,17 +62,11 @@ const NIGHT: [&str; 43] = [
 
 /// Returns the states to test in, by name.
 pub fn states() -> Vec<(String, State)> {
-    let night = || {
-        let mut state = console(120, 40, seen(bad_night(6), six_nodes(), Vec::new()));
-        scenario::send(
-            &mut state,
-            pinnace_tui::msg::Msg::Observed { cluster: ClusterId::FIRST, seen: fixture::history() },
-        );
-        state
-    };
+    let mut night = console(120, 40, seen(bad_night(6), six_nodes(), Vec::new()));
+    scenario::send(&mut night, pinnace_tui::msg::Msg::Observed { cluster: ClusterId::FIRST, seen: fixture::history() });
     let mut all = Vec::new();
     for keys in NIGHT {
-        let mut state = night();
+        let mut state = night.clone();
         press(&mut state, keys);
         all.push((format!("night, {keys}"), state));
     }
@@ -80,8 +74,9 @@ pub fn states() -> Vec<(String, State)> {
     for name in
         ["pins", "pins-bad", "plan", "back", "working", "asking", "stuck", "done", "left"].into_iter().chain(scaling)
     {
+        let story = scenario::told(name, 120, 40).unwrap();
         for keys in ["", "esc", "enter", "n", "end", "h", "i"] {
-            let mut state = scenario::told(name, 120, 40).unwrap();
+            let mut state = story.clone();
             press(&mut state, keys);
             all.push((format!("{name}, {keys}"), state));
         }

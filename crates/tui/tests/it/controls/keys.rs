@@ -1,5 +1,7 @@
 //! Tests of keys: keys in, effects and state out.
 
+use std::collections::BTreeSet;
+
 use pinnace_core::image::registry::FactQuery;
 use pinnace_core::journal::{ExternalEvent, ExternalEventKind};
 use pinnace_core::time::Time;
@@ -309,18 +311,21 @@ fn a_lost_link_says_so_and_keeps_what_was_seen() {
 
 #[test]
 fn every_command_can_be_pressed_everywhere_without_harm() {
+    let keymap = night().model.config.keymap;
+    let keys_of = |action: &Action| -> BTreeSet<String> {
+        let contexts = pinnace_tui::action::KeyContext::ALL.iter();
+        contexts.filter_map(|context| keymap.keys_for(*context, *action).map(ToString::to_string)).collect()
+    };
+    let commands: Vec<_> = Action::ALL.iter().map(keys_of).collect();
     for screen in ["", "enter", "enter tab", "enter tab tab", "h", "l", ":", "?", "m", "T", "/", "D", "tab", "tab tab"]
     {
         let mut opened = night();
         press(&mut opened, screen);
-        for action in Action::ALL {
+        for command in &commands {
             let mut state = opened.clone();
-            let keys: Vec<String> = pinnace_tui::action::KeyContext::ALL
-                .iter()
-                .filter_map(|context| state.model.config.keymap.keys_for(*context, *action).map(ToString::to_string))
-                .collect();
-            for keys in keys {
-                press(&mut state, &keys);
+            // The second press meets whatever the first has opened.
+            for keys in command.iter().chain(command) {
+                press(&mut state, keys);
             }
         }
     }

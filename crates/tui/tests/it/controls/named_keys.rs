@@ -53,7 +53,14 @@ fn a_refusal_names_keys_that_work_and_covers_none() {
             continue;
         }
         let keys = lines_of(&state).pop().unwrap();
-        for action in Action::ALL.iter().copied().filter(|action| resolve(&state, *action).is_err()) {
+        let mut reasons = Vec::new();
+        for action in Action::ALL.iter().copied() {
+            let Err(reason) = resolve(&state, action) else { continue };
+            // Most actions are refused for the same few reasons.
+            if reasons.contains(&reason) {
+                continue;
+            }
+            reasons.push(reason);
             let mut after = state.clone();
             carry_out(&mut after, action);
             let Some(notice) = after.model.notice.clone() else { continue };

@@ -3,10 +3,12 @@
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 use super::*;
+use crate::support::sample;
 
-/// Plays a story with a kill before and after each write, until it says that its verb has ended by itself.
-fn with_each_kill(least: usize, story: &impl AsyncFn(&dyn Fn(&Swarm) -> Operator) -> bool) {
-    for moment in 0.. {
+/// Plays a story with a kill before and after each write, until it says that its verb has ended by itself. The sample
+/// has every `stride`th kill.
+fn with_each_kill(least: usize, stride: usize, story: &impl AsyncFn(&dyn Fn(&Swarm) -> Operator) -> bool) {
+    for moment in (0..).step_by(sample::amount(stride, 1)) {
         println!("killed at moment {moment}");
         let doomed = |swarm: &Swarm| {
             let moments = AtomicUsize::new(0);
@@ -24,7 +26,7 @@ fn with_each_kill(least: usize, story: &impl AsyncFn(&dyn Fn(&Swarm) -> Operator
 
 #[test]
 fn a_killed_enable_is_finished_by_the_next() {
-    with_each_kill(2, &async |doomed| {
+    with_each_kill(2, 1, &async |doomed| {
         let swarm = swarm(&["api"], "");
         pass(60).await;
         let first = run(&doomed(&swarm), &["releases", "enable"]).await;
@@ -36,7 +38,7 @@ fn a_killed_enable_is_finished_by_the_next() {
 
 #[test]
 fn no_release_goes_before_its_successor_is_stored() {
-    with_each_kill(2, &async |doomed| {
+    with_each_kill(2, 1, &async |doomed| {
         let (swarm, operator) = enabled().await;
         run(&operator, &["releases", "enable", "--keep=1"]).await.exit(0);
         set_variables(&swarm, "shop_api", &["A=1"]);
@@ -61,7 +63,7 @@ async fn finish(swarm: &Swarm, args: &[&str]) {
 
 #[test]
 fn any_manager_resumes_a_rollback_to_a_release() {
-    with_each_kill(5, &async |doomed| {
+    with_each_kill(5, 5, &async |doomed| {
         let (swarm, _) = enabled().await;
         let good = specs(&swarm).await;
         lose_every_copy(&swarm).await;
@@ -75,7 +77,7 @@ fn any_manager_resumes_a_rollback_to_a_release() {
 
 #[test]
 fn any_manager_resumes_the_restore_of_the_oldest_release() {
-    with_each_kill(8, &async |doomed| {
+    with_each_kill(8, 7, &async |doomed| {
         let (swarm, operator) = enabled().await;
         run(&operator, &["releases", "enable", "--keep=1"]).await.exit(0);
         let good = specs(&swarm).await;

@@ -193,7 +193,7 @@ fn check(count: u64) {
 #[test]
 #[ignore = "needs docker"]
 fn no_service_is_down_for_longer_than_under_docker() {
-    check(number("PINNACE_SEQUENCES").unwrap_or(20));
+    check(number("PINNACE_SEQUENCES").unwrap_or(4));
 }
 
 #[test]

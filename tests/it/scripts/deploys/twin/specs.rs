@@ -1,6 +1,7 @@
 //! A deploy leaves the specs that Docker leaves, and its exit code says whether the stack works.
 
 use super::*;
+use crate::support::sample;
 
 const STUCK: u64 = 120;
 
@@ -213,17 +214,17 @@ fn play_all(count: u64, migration: Migration) {
 #[test]
 #[ignore = "needs docker"]
 fn a_deploy_brings_up_what_docker_does_and_exits_with_0_only_then() {
-    play_all(20, Migration::Job);
+    play_all(sample::amount(4, 20), Migration::Job);
 }
 
 #[test]
 #[ignore = "needs docker"]
 fn so_it_does_with_a_migration_in_the_entrypoint() {
-    play_all(12, Migration::Entrypoint { has_check: true });
+    play_all(sample::amount(4, 12), Migration::Entrypoint { has_check: true });
 }
 
 #[test]
 #[ignore = "needs docker"]
 fn so_it_does_with_a_migration_in_the_entrypoint_and_no_health_check() {
-    play_all(12, Migration::Entrypoint { has_check: false });
+    play_all(sample::amount(4, 12), Migration::Entrypoint { has_check: false });
 }

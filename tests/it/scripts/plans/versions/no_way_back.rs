@@ -1,6 +1,7 @@
 //! Updates after which the older server refuses the data.
 
 use super::*;
+use crate::support::sample;
 
 const OLD: &str = "elasticsearch:8.17.0";
 const NEW: &str = "elasticsearch:8.17.4";
@@ -12,7 +13,7 @@ fn swarm(old: &str, new: &str, behaviour: &str, more: &str) -> Swarm {
 
 #[tokio::test(start_paused = true)]
 async fn a_failed_update_stays_if_the_newer_server_has_started() {
-    for (old, new, behaviour, stays) in [
+    let updates = [
         (OLD, NEW, "unhealthy", true),
         (OLD, NEW, "no-layer", false),
         ("opensearch:2.19.0", "opensearch:2.19.1", "exit:1", true),
@@ -23,17 +24,16 @@ async fn a_failed_update_stays_if_the_newer_server_has_started() {
         ("mysql:8.4.1", "mysql:8.4.6", "exit:1", false),
         ("influxdb:2.6.1", "influxdb:2.7.0", "exit:1", true),
         ("influxdb:2.7.0", "influxdb:2.7.1", "exit:1", false),
-    ] {
-        for policy in ["roll-back-all", "roll-back-unit"] {
-            let swarm = swarm(old, new, behaviour, "");
-            let pin = format!("--pin={HUB}/{new}");
-            let said = swarm.at("node-1").run(&["apply", "db", &pin, "--no-pull-first", "--on-failure", policy]).await;
-            assert_eq!(swarm.spec("db").await.contains(new), stays, "{said:#?}");
-            assert_eq!(said.has("not rolled back"), stays, "{said:#?}");
-            if stays {
-                let back = ["rollback", "db", "--to", &swarm.image(old).1, "--dry-run"];
-                assert_eq!(verdict(&swarm.at("node-1"), &back).await, "warning downgrade", "{new}");
-            }
+    ];
+    for ((old, new, behaviour, stays), policy) in sample::in_turns(updates, &["roll-back-all", "roll-back-unit"]) {
+        let swarm = swarm(old, new, behaviour, "");
+        let pin = format!("--pin={HUB}/{new}");
+        let said = swarm.at("node-1").run(&["apply", "db", &pin, "--no-pull-first", "--on-failure", policy]).await;
+        assert_eq!(swarm.spec("db").await.contains(new), stays, "{said:#?}");
+        assert_eq!(said.has("not rolled back"), stays, "{said:#?}");
+        if stays {
+            let back = ["rollback", "db", "--to", &swarm.image(old).1, "--dry-run"];
+            assert_eq!(verdict(&swarm.at("node-1"), &back).await, "warning downgrade", "{new}");
         }
     }
 }

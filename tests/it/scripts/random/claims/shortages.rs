@@ -116,7 +116,7 @@ async fn play(seed: u64) -> (Vec<String>, usize) {
 
 #[test]
 fn status_is_not_green_once_a_service_has_lacked_tasks_for_the_stuck_time() {
-    let (worlds, checked) = (number("PINNACE_WORLDS").unwrap_or(WORLDS / 2), Mutex::new(0));
+    let (worlds, checked) = (number("PINNACE_WORLDS").unwrap_or(sample::amount(8, WORLDS / 2)), Mutex::new(0));
     let failed = in_parallel(worlds, |seed| {
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().start_paused(true).build().unwrap();
         let (wrong, count) = runtime.block_on(play(seed));
