@@ -133,8 +133,8 @@ async fn evict(swarm: &Swarm, key: &str, value: Value) {
     pass(8).await;
 }
 
-fn for_each_seed(check: impl AsyncFn(Story) -> Vec<String>) {
-    let seeds = number("PINNACE_SEED").map_or(0..number("PINNACE_SEQUENCES").unwrap_or(24), |seed| seed..seed + 1);
+fn for_each_seed(count: u64, check: impl AsyncFn(Story) -> Vec<String>) {
+    let seeds = number("PINNACE_SEED").map_or(0..number("PINNACE_SEQUENCES").unwrap_or(count), |seed| seed..seed + 1);
     let mut faults = Vec::new();
     for seed in seeds {
         let story = Story::draw(seed);
@@ -153,7 +153,7 @@ fn are_opposite(one: Option<bool>, other: Option<bool>) -> bool {
 
 #[test]
 fn verbs_and_console_never_contradict_each_other() {
-    for_each_seed(async |story| {
+    for_each_seed(24, async |story| {
         let swarm = story.play().await;
         let mut faults = Vec::new();
         let operator = swarm.at("node-2");
@@ -195,7 +195,8 @@ fn verbs_and_console_never_contradict_each_other() {
 
 #[test]
 fn what_is_not_the_fault_of_a_revision_never_reverses_its_verdict() {
-    for_each_seed(async |story| {
+    // Fewer seeds have no story in which an eviction could pass for a crash.
+    for_each_seed(60, async |story| {
         let mut faults = Vec::new();
         for noise in [Noise::None, story.noise] {
             let swarm = Story { noise, ..story }.play().await;

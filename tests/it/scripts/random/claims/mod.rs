@@ -209,7 +209,7 @@ fn no_screen_and_no_verb_claims_what_is_not_true() {
         assert!(came.wrong.is_empty(), "seed {seed}");
         return;
     }
-    let failed = in_parallel(number("PINNACE_WORLDS").unwrap_or(sample::amount(6, WORLDS)), |seed| {
+    let failed = in_parallel(number("PINNACE_WORLDS").unwrap_or(sample::amount(10, WORLDS)), |seed| {
         played(&Plot::of(seed)).wrong
     });
     if let Some((seed, _)) = failed.first() {
