@@ -10,7 +10,7 @@ const TESTS: &str = "--edges normal,build,dev";
 /// Returns the crates that Cargo builds for some packages, each with its features.
 fn crates(edges: &str, packages: &str) -> BTreeSet<String> {
     let output = Command::new(env!("CARGO"))
-        .args(["tree", "--frozen", "--prefix", "none", "--format", "{p} with [{f}]"])
+        .args(["tree", "--locked", "--prefix", "none", "--format", "{p} with [{f}]"])
         .args(edges.split_whitespace().chain(packages.split_whitespace()))
         .current_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/../.."))
         .output()
