@@ -28,5 +28,6 @@ pub fn in_turns<A: Clone, B: Clone>(first: impl IntoIterator<Item = A>, second: 
 
 /// Returns every `stride`th of the moments before and after so many writes, which count from 1.
 pub fn moments(writes: usize, stride: usize) -> impl Iterator<Item = (usize, When)> {
+    assert!(stride < 2 * writes, "with {writes} writes, a stride of {stride} tries only the moment before the first");
     pairs(1..=writes, [When::Before, When::After], stride)
 }
