@@ -3,7 +3,7 @@
 use std::process::ExitCode;
 
 fn main() -> ExitCode {
-    if let Err(error) = color_eyre::install() {
+    if let Err(error) = color_eyre::config::HookBuilder::default().display_env_section(false).install() {
         tracing::warn!(%error, "panics will be reported plainly");
     }
     pinnace::cli::run()

@@ -22,16 +22,15 @@ mod several_clusters;
 mod spellings;
 mod usage_error;
 
+use std::io::Write as _;
 use std::path::PathBuf;
 use std::process::ExitCode;
 
 use args::{Args, ConfigVerb, JournalVerb, Verb};
 use change::{apply, check, node, plan, resume, scale};
-pub use connect::clusters::TestContext;
 use connect::config_files::settings;
 use connect::console_clusters;
 use connect::session::{CliContext, offset};
-pub use failure::{Exit, Failure};
 use failure::{trouble, usage};
 use images::{image_search, inspect};
 use live::{logs, show_pins, status, why};
@@ -42,8 +41,12 @@ use tools::{completion, config, demo, replay, sim};
 
 use crate::console::ConsoleSetup;
 use crate::out::standard_output;
-pub use crate::out::{Out, Transcript};
 use crate::program_log::ProgramLog;
+
+pub use connect::clusters::TestContext;
+pub use failure::{Exit, Failure};
+
+pub use crate::out::{Out, Transcript};
 
 /// Parses the command line and runs a verb or the console.
 pub fn run() -> ExitCode {
@@ -220,8 +223,18 @@ async fn verb(cli: &CliContext, verb: Verb) -> Result<Exit, Failure> {
 
 async fn console(cli: &CliContext, record: Option<PathBuf>) -> Result<Exit, Failure> {
     let parts = ConsoleSetup { record, ..console_clusters::console_setup(cli)? };
-    let shown = crate::console::console(parts).await;
-    shown
-        .map_err(|error| usage(error.to_string(), "use `pinnace status` or another command: they need no terminal"))?;
-    Ok(Exit::Done)
+    console_exit(crate::console::console(parts).await, "use `pinnace status` or another command: they need no terminal")
+}
+
+/// Reports how the console ended; `hint` is for one that could not start.
+fn console_exit(shown: std::io::Result<()>, hint: &str) -> Result<Exit, Failure> {
+    match shown.map_err(crate::console::fault::report) {
+        Ok(()) => Ok(Exit::Done),
+        Err(Ok(report)) => {
+            // The terminal may be what failed.
+            let _ = writeln!(anstream::stderr(), "Error: {report:?}");
+            Ok(Exit::Usage)
+        }
+        Err(Err(error)) => Err(usage(error.to_string(), hint)),
+    }
 }

@@ -27,6 +27,7 @@ use super::change_runner::carry_out;
 use super::cluster_task::{ClusterTask, ConsoleCluster};
 use super::messages::{MsgSender, notice};
 use super::screen_values::ScreenValues;
+use super::task_output;
 
 /// The number of lines that are read of a failed task.
 const LAST_LINES: u32 = 10;
@@ -49,6 +50,8 @@ pub struct EffectRunner {
     settings: Settings,
     changes: BTreeMap<ChangeId, RunningChange>,
     logs: Option<JoinHandle<()>>,
+    /// The reader of the logs that a pane shows.
+    output: Option<JoinHandle<()>>,
     files: Option<JoinHandle<()>>,
     pub values: ScreenValues,
     reading_values: Option<JoinHandle<()>>,
@@ -78,6 +81,7 @@ impl EffectRunner {
             settings: settings.clone(),
             changes: BTreeMap::new(),
             logs: None,
+            output: None,
             files: None,
             values: ScreenValues::default(),
             reading_values: None,
@@ -141,12 +145,10 @@ impl EffectRunner {
                     inbox.send(Msg::TaskLog { task, lines });
                 });
             }
-            Effect::ReadTaskOutput { cluster, task } => {
-                let Some(cluster) = self.clusters.get(&cluster).map(|open| open.watch.cluster.clone()) else { return };
-                self.handle.spawn(async move {
-                    let found = cluster.postmortem(&task).await;
-                    inbox.send(Msg::TaskOutput { task, lines: found.last_words.map(|_| found.output) });
-                });
+            Effect::FollowOutput { cluster, tasks } => {
+                stop(&mut self.output);
+                let Some(open) = self.clusters.get(&cluster).filter(|_| !tasks.is_empty()) else { return };
+                self.output = Some(self.handle.spawn(task_output::follow(open.watch.cluster.clone(), tasks, inbox)));
             }
             Effect::ReadValues { cluster, step } => {
                 stop(&mut self.reading_values);

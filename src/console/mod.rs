@@ -2,9 +2,11 @@
 //! recordings of the screen.
 
 mod change_runner;
+mod charset;
 mod cluster_task;
 mod effects;
 pub mod event_loop;
+pub(crate) mod fault;
 mod flow_control;
 mod frame_backend;
 pub mod frame_encoder;
@@ -18,6 +20,7 @@ mod screen_recorder;
 pub mod screen_recording;
 mod screen_values;
 mod start;
+mod task_output;
 mod task_shell;
 pub mod terminal;
 pub mod terminal_input;

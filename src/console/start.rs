@@ -23,10 +23,11 @@ use tokio::task::spawn_blocking;
 use super::cluster_task::ConsoleCluster;
 use super::effects::EffectRunner;
 use super::event_loop::{self, MsgSender};
-use super::layout_file;
+use super::fault::ConsoleFault;
 use super::screen_recorder::ScreenRecorder;
 use super::terminal::{ConsoleTerminal, install_panic_hook};
 use super::terminal_input::read_terminal;
+use super::{charset, layout_file};
 use crate::{program_log, recorder};
 
 /// The arguments of the console.
@@ -145,7 +146,8 @@ fn open(handle: &Handle, parts: ConsoleSetup, tour: Option<Tour>) -> io::Result<
     program_log::report_to(move |notice| notices.send(notice));
     event_loop::watch_signals(handle, &inbox)?;
     let clusters = parts.clusters.iter().map(listed).collect();
-    let config = parts.config.clone().for_depth(depth);
+    let mut config = parts.config.clone().for_depth(depth);
+    config.settings.ascii |= charset::is_ascii_only(|name| env::var(name).ok());
     let mut state = State::new(clusters, config, event_loop::size()?, clock::now(), parts.offset);
     state.model.tour = tour;
     note_warnings(&mut state, &parts);
@@ -199,5 +201,5 @@ fn open(handle: &Handle, parts: ConsoleSetup, tour: Option<Tour>) -> io::Result<
     }
     left.outcomes(&state).iter().for_each(|line| note(line));
     // Drawing on a terminal that hung up fails; that is no fault of the console.
-    if io::stdin().is_terminal() { ended } else { Ok(()) }
+    if io::stdin().is_terminal() { ended.map_err(|error| ConsoleFault::wrap(error, &state)) } else { Ok(()) }
 }

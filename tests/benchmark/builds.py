@@ -66,7 +66,7 @@ def measure_dates(path: str, repository: str, registry: DistantRegistry) -> list
     def ours() -> float:
         with Console(path) as console:
             begun = open_picker(console)
-            lists.append(console.wait(rb"commit") - begun)
+            lists.append(console.wait(rb"BUILT|commits|CHECK") - begun)
             took = wait_for_dates(console) - begun
             assert registry.take_pulls() >= DATES
             console.press(ESCAPE)
@@ -102,7 +102,7 @@ def measure_keys(path: str) -> list[str]:
     for _ in range(OPTIONS.turns):
         with Console(path) as console:
             open_picker(console)
-            console.wait(rb"commit")
+            console.wait(rb"BUILT|commits|CHECK")
             for _ in range(KEYS):
                 times.append(console.move(DOWN, UP)[0])
                 console.rest(0.01)

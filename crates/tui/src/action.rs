@@ -26,10 +26,10 @@ macro_rules! actions {
 actions! {
     // Actions for an engineer on call.
     Rollback, "rollback", "roll back", "Plans a rollback to what worked before; while a change runs, rolls it back at once.";
-    Candidates, "candidates", "earlier images", "Lists what this service can be rolled back to: its revisions, the images it ran, and tags of its repository. On a stack, lists its releases.";
+    Candidates, "candidates", "revisions", "Lists what this service can be rolled back to: its revisions, the images it ran, and tags of its repository. On a stack, lists its releases.";
     Why, "why", "why pending", "Shows why a task of this service is pending, node by node, and what would help.";
     Pins, "pins", "pins", "Opens the pins of this group, with the cursor on this service.";
-    PickImage, "pick-image", "change image", "Lists this service's tags, with the newest similar ones first. Pick one to plan the update.";
+    PickImage, "pick-image", "image", "Opens the list of this service's images. Choose or type one to plan the update.";
     Plan, "plan", "plan", "Opens the plan for the edited pins.";
     ToPin, "to-pin", "to pin", "Opens the plan that undoes drift: it updates the services back to their pins.";
     AcceptDrift, "accept-drift", "accept", "Opens the plan that accepts what another tool deployed, against a pin or a rollback; it updates no service.";
@@ -42,10 +42,10 @@ actions! {
     Variables, "variables", "env, limits", "Shows the limits, environment variables and constraints of this service; edit one to plan a hotfix.";
     AddVariable, "add-variable", "add a variable", "Adds a variable, typed as NAME=VALUE, and shows the plan.";
     Unset, "unset", "remove", "Plans the removal of the selected variable, limit or constraint.";
-    NodeActions, "node-actions", "drain, pause …", "Lists what can be done with this node: drain, pause, activate, label, promote, demote or remove it; the picked action opens its plan.";
+    NodeActions, "node-actions", "change node", "Lists what can be done with this node: drain, pause, activate, label, promote, demote or remove it; the picked action opens its plan.";
     Usage, "usage", "usage", "Lists the CPU and memory of services, and the CPU, memory and disk of nodes.";
     MeasureNodes, "measure-nodes", "measure nodes", "Starts a temporary service that measures each node, its disk and its tasks.";
-    Outdated, "outdated", "outdated", "Lists the services that have a newer build or version, and plans their updates.";
+    Outdated, "outdated", "updates", "Lists the services that have a newer build or version, and plans their updates.";
     Open, "open", "open", "Opens the selected row, or confirms the choice.";
     Logs, "logs", "logs", "Shows the logs of the selected task, service or group.";
     Shell, "shell", "shell", "Opens a shell in the selected task, or in a running task of this service; the console comes back when it ends.";
@@ -53,7 +53,7 @@ actions! {
     Timeline, "timeline", "all events", "Shows the history with all events: changes, deploys by others, services in trouble, nodes and registries.";
     Report, "report", "handover report", "Shows and copies a handover in Markdown: what is wrong, what changed, and what is still open.";
     Filter, "filter", "filter", "Shows only the rows that match the typed text.";
-    ClearFilter, "clear-filter", "clear filter", "Removes the marks, else the filter; a screen without either closes.";
+    ClearFilter, "clear-filter", "clear", "Removes the marks, else the filter; a screen without either closes.";
     SortNext, "sort-next", "sort", "Sorts the services, or the focused nodes, by the next column, such as name or age; after the last one, trouble first again.";
     SortPrevious, "sort-previous", "sort back", "Sorts by the previous column.";
     Inspect, "inspect", "image details", "Shows details of the image under the cursor, from its registry.";
@@ -67,6 +67,7 @@ actions! {
     Apply, "apply", "apply", "Applies the plan.";
     EndWatch, "end-watch", "end watch, apply", "Ends the change that this plan waits for, if that is only being watched, and then applies the plan, unless the plan has changed.";
     Acknowledge, "acknowledge", "acknowledge", "Acknowledges the warnings, so that the plan can be applied.";
+    Options, "options", "options", "Lists the options of the plan with their state and their keys, or hides them again.";
     AcceptUnverified, "accept-unverified", "use unverified", "Accepts images that no registry confirms: they ran here, or are local.";
     StopFirst, "stop-first", "set stop-first", "Switches start-first services whose tasks could clash, such as databases, to stop-first, or back.";
     Override, "override", "override", "Allows an error that is inferred from names, or a risk to a database, or withdraws that; it is recorded in the change's reason.";
@@ -101,21 +102,21 @@ actions! {
 
     // A running change, or one left unfinished.
     ContinuePastFailure, "continue-past-failure", "continue", "Continues with the other services after one failed.";
-    Stop, "stop", "stop after this", "Stops after the current service; press it again to detach from the change at once.";
+    Stop, "stop", "stop", "Stops after the current service; press it again to detach from the change at once.";
     ResumeContinue, "resume-continue", "finish", "Resumes an unfinished change.";
     ResumeRollBack, "resume-roll-back", "roll back", "Rolls back the services that an unfinished change updated.";
     ResumeKeep, "resume-keep", "keep as is", "Closes an unfinished change and keeps all services as they are.";
 
     // The pins' text.
-    Complete, "complete", "complete", "Lists images to insert: those of the version manifest, and tags of the repository.";
+    Complete, "complete", "complete", "In the list of images, completes the typed tag; in the text of the pins, opens that list.";
     SelectTag, "select-tag", "select tag", "Selects the tag of the image in this line, which becomes a pin if it is a comment: what you type next replaces it.";
-    Edit, "edit", "edit", "Edits the selected pin in the table, or moves the cursor into the text.";
+    Edit, "edit", "edit", "Opens the list of images for the selected pin, or moves the cursor into the text.";
     PinNewest, "pin-newest", "newest", "Pins the newest version that does not change a database's data, the newest commit, or the new build of the tag.";
     Unpin, "unpin", "unpin", "Removes the selected pin.";
     PinSameTag, "pin-same-tag", "same for all", "Gives the selected tag to all services of the group that run from its repository.";
     PinView, "pin-view", "table or text", "Switches between the table of the pins and their text.";
     LeaveEditor, "leave-editor", "leave editor", "Leaves the editor: single keys are commands again. The draft is saved.";
-    Revert, "revert", "revert", "Discards the draft and shows the pins in force.";
+    Revert, "revert", "discard", "Discards your edits and shows the pins in force.";
     Undo, "undo", "undo", "Undoes the last edit.";
     Redo, "redo", "redo", "Redoes the last undone edit.";
 
@@ -129,8 +130,8 @@ actions! {
     AllClusters, "all-clusters", "all clusters", "Lists the services of all clusters, or only those of the cluster under the cursor.";
     FlatList, "flat-list", "flat list", "Lists what is wrong in all clusters as one list, the worst first; again, cluster by cluster.";
     ToggleFold, "toggle-fold", "fold", "Folds or unfolds the selected row; takes a part of a rollback, or leaves it out.";
-    NextPane, "next-pane", "next pane", "Moves to the next pane.";
-    PreviousPane, "previous-pane", "previous pane", "Moves to the previous pane.";
+    NextPane, "next-pane", "next list", "Moves to the next list: services, nodes and clusters, or the tabs of a service.";
+    PreviousPane, "previous-pane", "previous list", "Moves to the previous list.";
     Down, "down", "down", "Moves down by one.";
     Up, "up", "up", "Moves up by one.";
     PageDown, "page-down", "page down", "Moves down by a screen.";
@@ -144,8 +145,8 @@ actions! {
     Palette, "palette", "commands", "Finds a command, service, group, node, cluster, change or finding by some of its letters, and goes there.";
     Help, "help", "keys", "Shows the keys that work here.";
     Messages, "messages", "messages", "Shows the messages of this session.";
-    ToggleNodes, "toggle-nodes", "nodes", "Goes to the nodes; from there, hides them.";
-    DetailsPane, "details-pane", "move details", "Moves the details of the selected row: beside the list, below it, or off the screen.";
+    ToggleNodes, "toggle-nodes", "nodes", "Goes to the nodes; from there, back to the services, without the lists of clusters and nodes.";
+    DetailsPane, "details-pane", "pane", "Hides the pane about the selected row, or shows it again.";
     Tour, "tour", "tour", "Shows or hides the tour of the demo.";
     Mouse, "mouse", "mouse", "Turns the mouse on or off. On: a click selects, a double click opens, the wheel moves, and the keys in the footer can be clicked. Off: the terminal selects text.";
     ThemePicker, "theme-picker", "theme", "Lists the themes to choose from.";
@@ -178,15 +179,15 @@ named! {
         Service, "service", "One service: its tasks, labels and update policy.";
         Node, "node", "One node: whether its machine can be stopped, and its tasks.";
         Pins, "pins", "The pins, while nothing is being typed. A pin is the image that a service should run.";
-        PinCell, "pin-cell", "A pin in the table: type a tag or a whole image. Other keys are those of the palette.";
+        PinCell, "pin-cell", "The list of images: type a tag, a commit, a digest or a whole image. Other keys are those of the palette.";
         Editor, "editor", "The text of the pins. A pin is the image that a service should run.";
-        Complete, "complete", "The list of images over the text of the pins; other keys continue typing.";
+        Complete, "complete", "The list of images, opened from the text of the pins. Other keys are those of the editor.";
         Plan, "plan", "A plan.";
         Change, "change", "A change: running, unfinished or ended.";
         History, "history", "The history of changes.";
-        Candidates, "candidates", "The rollback candidates of a service, and the releases of a stack.";
+        Candidates, "candidates", "The list of images with the revisions of a service, until you type; and the releases of a stack.";
         Usage, "usage", "What services and nodes use of CPU, memory and disk.";
-        Outdated, "outdated", "The services that have a newer build or version.";
+        Outdated, "outdated", "The pins of all services that have a newer build or version.";
         Logs, "logs", "The logs of a task, a service or a group.";
         Image, "image", "The details of an image.";
         Variables, "variables", "The limits and variables of a service.";
@@ -196,6 +197,19 @@ named! {
         FooterInput, "prompt", "A line to type into, such as the filter.";
         Palette, "palette", "The search over commands and the cluster, and other lists to pick from by typing.";
         Global, "global", "Everywhere, unless the screen has its own use for the key.";
+    }
+}
+
+impl Action {
+    /// Returns its name in footer, help, palette and manual. Only the key that confirms is named by what it confirms.
+    pub const fn label_in(self, context: KeyContext) -> &'static str {
+        match (self, context) {
+            (Self::Open, KeyContext::PinCell | KeyContext::Complete | KeyContext::Candidates) => "choose",
+            (Self::ToggleFold, KeyContext::Plan) => "toggle",
+            (Self::MarkAll, KeyContext::Plan) => "restore all",
+            (Self::Open, KeyContext::Outdated) => Self::Plan.label(),
+            _ => self.label(),
+        }
     }
 }
 

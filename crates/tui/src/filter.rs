@@ -10,6 +10,7 @@ use std::collections::BTreeSet;
 
 use pinnace_core::image::registry::{FactQuery, Facts};
 use pinnace_core::report::image_search::{SearchSubject, is_searched};
+use pinnace_core::report::summary::Status;
 use pinnace_core::swarm::logs::find;
 use pinnace_core::swarm::{GroupKey, HealthState, Service, member_of};
 use pinnace_core::world::World;
@@ -172,7 +173,8 @@ impl FleetFilter {
                             && badges().iter().any(|badge| has(badge.label(), &term.wanted)))
                 }
                 FilterQualifier::State => {
-                    state_is(world.health(&service.id).map_or(HealthState::Unknown, |h| h.state), &term.wanted)
+                    state_is(world.state(&service.id), &term.wanted)
+                        || Status::of(world, service).word.starts_with(&term.wanted)
                         || (Badge::ALL.iter().any(|badge| badge_is(*badge, &term.wanted))
                             && badges().into_iter().any(|badge| badge_is(badge, &term.wanted)))
                 }

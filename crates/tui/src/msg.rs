@@ -219,8 +219,9 @@ pub enum Effect {
         /// The task's id.
         task: String,
     },
-    /// Answered by [`Msg::TaskOutput`].
-    ReadTaskOutput { cluster: ClusterId, task: String },
+    /// Keeps reading the ends of the logs of these tasks, and of no others; answered by [`Msg::TaskOutput`]. The first reading
+    /// waits a moment, so that a cursor which passes a row reads nothing.
+    FollowOutput { cluster: ClusterId, tasks: Vec<String> },
     /// Reads the values of the parts of a step, for the terminal alone; answered by [`Msg::ValuesRead`].
     ReadValues { cluster: ClusterId, step: Box<ImageStep> },
     /// Reads the limits and variables of a service, and the value of one; answered by [`Msg::VariablesRead`].

@@ -1,9 +1,12 @@
 //! What a screen hands to a dialog: a text to show, a question to ask, the purpose of an input line, the pins to choose
 //! an image for.
 
+use std::time::Duration;
+
 use pinnace_core::change::OperatorCommand;
 use pinnace_core::pins::PinScope;
 use pinnace_core::swarm::GroupKey;
+use pinnace_core::swarm::id::ServiceId;
 
 use crate::action::{Action, KeyContext};
 use crate::config::Keymap;
@@ -147,3 +150,32 @@ pub struct PinTarget {
     pub group: GroupKey,
     pub key: PinScope,
 }
+
+/// A request to choose an image.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ImageRequest {
+    pub target: PinTarget,
+    /// What the image is for, for the title.
+    pub name: String,
+    pub purpose: ImagePurpose,
+}
+
+/// What becomes of a chosen image.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum ImagePurpose {
+    /// It is pinned by a plan. The other pins get the same tag.
+    Update { others: Vec<PinTarget> },
+    /// The service is rolled back to it. Whole revisions are offered too.
+    Rollback { service: ServiceId, name: String },
+    /// It goes into a draft of the pins.
+    Pin {
+        draft: String,
+        /// What the input line begins with.
+        typed: String,
+        /// The section of the keymap: the table and the text of the pins each have one for this.
+        context: KeyContext,
+    },
+}
+
+/// The pause after the last edit before an image is looked up, or a draft is saved.
+pub(crate) const TYPING_PAUSE: Duration = Duration::from_millis(300);

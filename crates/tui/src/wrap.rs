@@ -3,9 +3,6 @@
 use pinnace_core::text::sanitize::is_printable_ascii;
 use unicode_width::{UnicodeWidthChar as _, UnicodeWidthStr as _};
 
-/// The cells beside the lines of a screen of text: two before each line, and one at its end.
-pub(crate) const MARGIN: usize = 3;
-
 /// Returns the width of a text, in cells.
 pub fn width(text: &str) -> usize {
     if is_printable_ascii(text) { text.len() } else { text.width() }

@@ -31,7 +31,7 @@ pub async fn run(cli: &CliContext, asked: &InspectArgs) -> Result<Exit, Failure>
     // `redis` stays the image, also where a service has that name.
     let may_be_service = asked.reference.contains('_') && !asked.reference.contains([':', '/']);
     let may_be_printed = (asked.reference.contains([':', '@']) || may_be_shortened(&asked.reference))
-        && short_forms::may_be_short(&asked.reference);
+        && pinnace_core::pinning::short_forms::may_be_short(&asked.reference);
     let world = if may_be_service || may_be_printed { session.world().await.ok() } else { None };
     let reference = match world.as_ref().and_then(|world| world.service_named(&asked.reference)) {
         Some(service) => service.image().to_owned(),

@@ -5,8 +5,9 @@ use pinnace_core::diagnosis::circumstances::next_step;
 use pinnace_core::diagnosis::concerns::{self, Concern};
 use pinnace_core::diagnosis::{Diagnosis, NextStep};
 use pinnace_core::image::registry::{FactQuery, Facts};
+use pinnace_core::report::summary::Condition;
+use pinnace_core::swarm::Service;
 use pinnace_core::swarm::id::ServiceId;
-use pinnace_core::swarm::{HealthState, Service};
 use pinnace_core::world::World;
 
 use crate::cli::connect::session::Session;
@@ -89,12 +90,12 @@ pub fn add_next(document: &mut Document, next: Option<&NextStep>) {
     }
 }
 
-/// Returns the sign and the tone of a state.
-pub fn look(state: HealthState) -> (&'static str, Tone) {
-    match state {
-        HealthState::Ok => ("● ", Tone::Good),
-        HealthState::Finished | HealthState::Stopped => ("○ ", Tone::Quiet),
-        state if state.is_trouble() => ("✖ ", Tone::Bad),
-        _ => ("◐ ", Tone::Warning),
+pub fn tone(condition: Condition) -> Tone {
+    match condition {
+        Condition::Failing => Tone::Bad,
+        Condition::AtRisk => Tone::Warning,
+        Condition::Changing | Condition::Unknown => Tone::Plain,
+        Condition::Ok => Tone::Good,
+        Condition::Finished | Condition::Stopped => Tone::Quiet,
     }
 }

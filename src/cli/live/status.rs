@@ -7,6 +7,8 @@ use pinnace_core::diagnosis::circumstances::next_step;
 use pinnace_core::diagnosis::running_logs;
 use pinnace_core::history::returned::Returned;
 use pinnace_core::history::{DockerRollback, changed_since_good};
+use pinnace_core::image::registry::Facts;
+use pinnace_core::report::summary::Summary;
 
 use pinnace_core::reference::digest_of;
 use pinnace_core::swarm::databases::Effort;
@@ -66,7 +68,14 @@ pub async fn run(cli: &CliContext, group: Option<&str>, asks: bool, json: bool) 
             let drifted_from = drifted.remove(&service.id);
             (
                 health.state,
-                StatusService { returned, drifted_from, diagnosis, concerns, next, ..row(&world, service, health) },
+                StatusService {
+                    returned,
+                    drifted_from,
+                    diagnosis,
+                    concerns,
+                    next,
+                    ..row(&world, &facts, service, health, now)
+                },
             )
         })
         .collect();
@@ -135,7 +144,7 @@ fn returned_of(returned: &Returned, now: Time) -> StatusReturned {
     }
 }
 
-fn row(world: &World, service: &Service, health: &Health) -> StatusService {
+fn row(world: &World, facts: &Facts, service: &Service, health: &Health, now: Time) -> StatusService {
     let changed = changed_since_good(world, &GroupKey::of(service), service).filter(|changed| changed.has_parts);
     let error = health.error.as_ref().map(|error| error.text.clone()).or_else(|| health.waits.clone());
     let error = error.or_else(|| world.membership(service)?.trouble);
@@ -148,6 +157,7 @@ fn row(world: &World, service: &Service, health: &Health) -> StatusService {
         running: health.running,
         desired: health.desired,
         state: health.state.label().to_owned(),
+        summary: Summary::of(world, facts, service, now).into(),
         ports: service.published_ports(world.tasks(&service.id)).iter().map(StatusPort::from).collect(),
         // A rollout that is not stuck yet may already have the engine's reason why it will be.
         error: error.filter(|_| health.state.is_trouble() || health.error.is_some() || service.is_held()),

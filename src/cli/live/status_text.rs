@@ -9,6 +9,7 @@ use pinnace_core::diagnosis::concerns::despite_running;
 use pinnace_core::diagnosis::running_logs::describe_unread;
 use pinnace_core::image::registry::Facts;
 use pinnace_core::journal::ReleaseLoss;
+use pinnace_core::report::summary::Status;
 use pinnace_core::swarm::{GroupKey, Naming, PublishedPort, Service, Task};
 use pinnace_core::text::grouped_as_met;
 use pinnace_core::text::name_list::counted;
@@ -18,7 +19,7 @@ use pinnace_core::time::{Time, age};
 use pinnace_core::wire::v1::{StatusNode, StatusOutput, StatusService};
 use pinnace_core::world::World;
 
-use super::diagnoses::{self, INDENT, look};
+use super::diagnoses::{self, INDENT, tone};
 use crate::cli::connect::session::Session;
 use crate::cli::releases::tell_loss;
 use crate::cli::service_table::ServiceTable;
@@ -100,27 +101,20 @@ fn services(session: &Session, world: &World, rows: &[(&Service, &StatusService)
     // The rows come worst first, and so do their groups.
     let by_group = rows.iter().map(|(service, row)| ((naming == Naming::Short).then_some(&row.group), (service, row)));
     for (service, row) in grouped_as_met(by_group).into_iter().flat_map(|(_, rows)| rows) {
-        let concern = despite_running(world, service);
-        let (sign, tone) = if concern.is_some() { ("! ", Tone::Warning) } else { look(world.state(&service.id)) };
-        // A pipe keeps the state that the exit code follows.
-        let state = match concern {
-            Some(concern) if naming == Naming::Short => concern.kind.label(),
-            _ => &row.state,
-        };
-        let stalled = world.image_before_stall(service);
-        let name = list.name_cell(service, tone.of(sign));
+        let status = Status::of(world, service);
+        let tone = tone(status.condition);
+        let name = list.name_cell(service, tone.of(format!("{} ", status.condition.sign())));
         let tasks = format!("{}/{}", row.running, row.desired);
         list.table.row([
             name,
-            tone.of(state),
+            tone.of(status.word),
             tasks.into(),
-            session.out.image(stalled.unwrap_or(&row.image)).into(),
+            session.out.image(&row.summary.image).into(),
             ports(service, world.tasks(&service.id), naming == Naming::Short && !session.is_verbose).into(),
         ]);
 
-        if stalled.is_some() {
-            list.table
-                .below(Tone::Warning.of(format!("↳ its update to {} finds no node", session.out.image(&row.image))));
+        if let Some(old) = &row.summary.old_version {
+            list.table.below(Tone::Warning.of(format!("↳ {old}")));
         }
         if let Some(pinned) = &row.drifted_from {
             list.table.below(Tone::Warning.of(format!("↳ drifted from its pin, {}", session.out.image(pinned))));
@@ -204,7 +198,7 @@ fn node_verdict(nodes: &[StatusNode]) -> Text {
 fn add_problem(document: &mut Document, session: &Session, world: &World, service: &Service, row: &StatusService) {
     let Some(symptom) = row.diagnosis.as_ref().map(|found| &found.symptom).or(row.error.as_ref()) else { return };
     document.gap();
-    let (_, tone) = look(world.state(&service.id));
+    let tone = tone(Status::of(world, service).condition);
     let tone = if tone == Tone::Bad { tone } else { Tone::Strong };
     document.paragraph("", tone.of(format!("{}:", service.name)) + " " + symptom);
 

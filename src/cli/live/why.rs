@@ -10,6 +10,7 @@ use pinnace_core::history::{DockerRollback, TargetSearch};
 use pinnace_core::image::registry::{FactQuery, Facts};
 use pinnace_core::plan::Scope;
 use pinnace_core::report::node_report::{describe_moves, node_report};
+use pinnace_core::report::summary::{Status, old_version};
 use pinnace_core::report::usage::{UsageList, UsageOrder};
 use pinnace_core::swarm::databases::Effort;
 use pinnace_core::swarm::id::NodeId;
@@ -164,14 +165,14 @@ fn add_node_usage(document: &mut Document, world: &World, only: Option<&Node>) {
 
 fn headline(document: &mut Document, world: &World, service: &Service, diagnosis: Option<&Diagnosis>) {
     let Some(health) = world.health(&service.id) else { return };
-    let state = match concerns::despite_running(world, service) {
-        Some(_) => Tone::Warning.of("running with problems"),
-        None => diagnoses::look(health.state).1.of(health.state.label()),
-    };
+    let status = Status::of(world, service);
+    let state = diagnoses::tone(status.condition).of(status.word);
     let tasks = format!(", {}/{} tasks run", health.running, health.desired);
     document.paragraph("", Tone::Strong.of(&service.name) + ": " + state + tasks);
     let rollback = DockerRollback::of(world, &GroupKey::of(service), service).map(|rollback| rollback.describe());
-    for line in diagnosis.map(|found| found.symptom.clone()).into_iter().chain(rollback) {
+    for line in
+        diagnosis.map(|found| found.symptom.clone()).into_iter().chain(old_version(world, service)).chain(rollback)
+    {
         document.paragraph("  ", line);
     }
 }

@@ -55,7 +55,7 @@ pub async fn run(common: &CommonArgs, record: Option<PathBuf>) -> Result<Exit, F
         record,
     };
     let shown = crate::console::demo(parts).await;
-    shown.map(|()| Exit::Done).map_err(|error| usage(error.to_string(), "run the demo in a terminal"))
+    crate::cli::console_exit(shown, "run the demo in a terminal")
 }
 
 /// Creates the handle of a simulated swarm and its registries, over connections within the process.

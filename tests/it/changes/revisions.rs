@@ -127,7 +127,7 @@ fn every_bad_part_goes_back_and_the_healthy_tasks_stay() {
         broken_and_back(&lab, &old.text, &by_keys, |stack| {
             let (mut terminal, _folder) = Terminal::console(&lab, (80, 24), "settle_seconds = 1\n");
             let soon = limit(20);
-            terminal.wait("first screen", soon, |text| text.contains("SERVICES"));
+            terminal.wait("first screen", soon, |text| text.contains("╭ Services"));
             terminal.press(&format!("/{}_\r", stack.group.name));
             terminal.wait("the stack alone", soon, |text| text.contains("3 shown") && !text.contains("loading"));
             terminal.press("ggR");

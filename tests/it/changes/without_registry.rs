@@ -48,7 +48,7 @@ fn drift_by_docker_service_update_is_flagged() {
     let pin = format!("n1={}", old.pinned());
     program.run(&["apply", &group.text, "--pin", &pin, "--settle", "0", "--ack"]).exit(0);
     let (mut terminal, _folder) = Terminal::console(&lab, (100, 30), "settle_seconds = 0\n");
-    terminal.wait("first screen", SOON, |text| text.contains("SERVICES"));
+    terminal.wait("first screen", SOON, |text| text.contains("╭ Services"));
     terminal.press("/");
     terminal.press(&group.name);
     terminal.press("\r");

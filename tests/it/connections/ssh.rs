@@ -192,11 +192,11 @@ fn logs_and_calls_share_four_channels() {
     hosts.program(&lab).run(&["logs", &group.text]).exit(0);
     let (mut terminal, _folder) = Terminal::console_at(&hosts.environment(), (120, 40), "");
     let soon = std::time::Duration::from_secs(20);
-    terminal.wait("first screen", soon, |text| text.contains("SERVICES"));
+    terminal.wait("first screen", soon, |text| text.contains("╭ Services"));
     terminal.filter(&group.name, |text| text.contains("6 shown"));
     terminal.press("gg");
     terminal.press("l");
-    terminal.wait("the logs of the group", soon, |text| text.contains("› logs") && text.contains(" line "));
+    terminal.wait("the logs of the group", soon, |text| text.contains("╭ Log") && text.contains(" line "));
     terminal.press("\x1b");
     terminal.wait("the fleet", soon, |text| text.contains("6 shown"));
     terminal.press("\u{3}");

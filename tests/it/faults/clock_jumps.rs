@@ -70,7 +70,7 @@ fn a_clock_that_is_set_during_a_change_loses_nothing_and_falsifies_no_age() {
     let host = ("DOCKER_HOST".to_owned(), format!("unix://{}", lab.socket(2).display()));
     let environment = [&clock[..], &[host]].concat();
     let (mut console, _home) = Terminal::console_at(&environment, (140, 40), "");
-    console.wait("first screen", SOON, |text| text.contains("SERVICES"));
+    console.wait("first screen", SOON, |text| text.contains("╭ Services"));
     console.filter(&group.name, |text| text.contains("3 shown"));
     console.press("gg");
     console.press("j");

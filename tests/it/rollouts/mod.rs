@@ -180,7 +180,7 @@ fn back_by_keys(lab: &Lab, old: &Image) {
     let (group, before, tasks) = badly(lab, old);
     let (mut terminal, _folder) = Terminal::console(lab, (80, 24), "settle_seconds = 2\n");
     let soon = limit(20);
-    terminal.wait("first screen", soon, |text| text.contains("SERVICES"));
+    terminal.wait("first screen", soon, |text| text.contains("╭ Services"));
     terminal.press("/");
     terminal.press(&group.services[0]);
     terminal.press("\r");

@@ -298,7 +298,7 @@ impl Desk {
         // Removes the comment sign and a space, then replaces the tag and the closing quote.
         self.press("delete delete end backspace backspace");
         self.type_in(&format!("{tag}\""));
-        self.wait("the registry's answer", 10, |text| text.contains("linux/amd64") || text.contains("● n1 on")).await;
+        self.wait("the registry's answer", 10, |text| text.contains("✓ exists") || text.contains("warning: ")).await;
         self.press("esc P");
         self.wait("the plan", 10, |text| text.contains("preview")).await;
     }

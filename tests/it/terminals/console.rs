@@ -15,13 +15,13 @@ fn start(lab: &Lab, size: (u16, u16)) -> (Terminal, tempfile::TempDir) {
 fn it_leaves_the_terminal_as_it_was() {
     let lab = Lab::get();
     let (mut terminal, _folder) = start(&lab, (80, 24));
-    terminal.wait("first screen", Duration::from_secs(10), |text| text.contains("SERVICES"));
+    terminal.wait("first screen", Duration::from_secs(10), |text| text.contains("╭ Services"));
     terminal.press("q");
     assert_eq!(terminal.end(Duration::from_secs(10)), 0);
     terminal.assert_given_back();
 
     let (mut terminal, _folder) = start(&lab, (80, 24));
-    terminal.wait("first screen", Duration::from_secs(10), |text| text.contains("SERVICES"));
+    terminal.wait("first screen", Duration::from_secs(10), |text| text.contains("╭ Services"));
     terminal.signal(rustix::process::Signal::TERM);
     assert_eq!(terminal.end(Duration::from_secs(10)), 0);
     terminal.assert_given_back();
@@ -95,7 +95,7 @@ fn changes_made_elsewhere_show() {
     let group = Group::stack(&lab, &[("watched", &one.text)]);
     let service = group.services[0].clone();
     let (mut terminal, _folder) = start(&lab, (120, 40));
-    terminal.wait("first screen", Duration::from_secs(10), |text| text.contains("SERVICES"));
+    terminal.wait("first screen", Duration::from_secs(10), |text| text.contains("╭ Services"));
     terminal.filter(&group.name, |text| text.contains("watched") && text.contains("seen:1"));
     lab.engine(2).set_image(&service, &two.text);
     terminal.wait("the new image", Duration::from_secs(10), |text| text.contains("seen:2"));
@@ -113,7 +113,7 @@ fn a_killed_process_shows() {
     let image = lab.push("console/killed:1", "sleep", &[]);
     let group = Group::stack(&lab, &[("victim", &image.text)]);
     let (mut terminal, _folder) = start(&lab, (120, 40));
-    terminal.wait("first screen", Duration::from_secs(10), |text| text.contains("SERVICES"));
+    terminal.wait("first screen", Duration::from_secs(10), |text| text.contains("╭ Services"));
     terminal.filter(&group.name, |text| text.contains("1 shown") && text.contains(" ok "));
     let tasks = lab.engine(1).list("tasks", &[("service", &group.services[0]), ("desired-state", "running")]);
     let pid = tasks[0]["Status"]["ContainerStatus"]["PID"].as_i64().unwrap();

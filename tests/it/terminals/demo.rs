@@ -160,7 +160,7 @@ fn is_whole(text: &str, (width, height): (u16, u16)) -> bool {
 }
 
 fn is_whole_list(text: &str, size: (u16, u16)) -> bool {
-    is_whole(text, size) && text.contains(" SERVICES ") && text.contains("ENOTFOUND redsi") && text.ends_with("? keys")
+    is_whole(text, size) && text.contains("╭ Services ") && text.contains("ENOTFOUND redsi") && text.ends_with("? keys")
 }
 
 #[test]
@@ -186,7 +186,7 @@ fn a_window_that_is_dragged_while_keys_are_pressed_ends_with_the_right_screen() 
 fn a_key_counts_that_overtakes_the_news_of_a_larger_window() {
     let (mut terminal, _folder) = demo((120, 40));
     terminal.wait("the first screen", SOON, |text| text.contains("ENOTFOUND redsi"));
-    for (key, shown) in [("h", "› changes"), (ESCAPE, " SERVICES ")].repeat(5) {
+    for (key, shown) in [("h", "╭ History"), (ESCAPE, "╭ Services ")].repeat(5) {
         terminal.resize((59, 15));
         terminal.wait("the note on the size", SOON, |text| text.contains("this is 59x15"));
         // It finds the signal and the key at the same moment.

@@ -43,7 +43,7 @@ fn from_a_bad_pin_to_the_question() {
     group.wait_until_up();
     let (specs, tasks) = (group.specs(), group.tasks());
     let (mut terminal, _folder) = console(&lab, (100, 30));
-    terminal.wait("first screen", SOON, |text| text.contains("SERVICES"));
+    terminal.wait("first screen", SOON, |text| text.contains("╭ Services"));
     pin(&mut terminal, &group, "1", "bad");
     terminal.choose("apply");
     terminal.wait("the task's own error, and the question", Duration::from_secs(30), |text| {
@@ -77,7 +77,7 @@ pub fn there_and_back(lab: &Lab, kind: &str, open: impl FnOnce((u16, u16), &str)
     group.record(lab);
     let specs = group.specs();
     let (mut terminal, _folder) = open((80, 24), "settle_seconds = 0\n");
-    terminal.wait("first screen", SOON, |text| text.contains("SERVICES"));
+    terminal.wait("first screen", SOON, |text| text.contains("╭ Services"));
     pin(&mut terminal, &group, "1", "2");
     // A database uses step mode: the first unit, a question, then the next unit.
     terminal.choose("apply");
@@ -124,7 +124,7 @@ fn a_terminal_that_nobody_reads_holds_no_change_up() {
         |tasks: &Vec<(String, String)>| !tasks.is_empty() && tasks.iter().all(|(_, image)| *image == new.pinned());
     wait_for("what somebody else brought", 60, || group.tasks().iter().all(arrived).then_some(()));
     let (mut terminal, _folder) = console(&lab, (120, 40));
-    terminal.wait("first screen", SOON, |text| text.contains("SERVICES"));
+    terminal.wait("first screen", SOON, |text| text.contains("╭ Services"));
     terminal.filter(&group.name, |text| text.contains("3 shown") && text.contains("3/3"));
     terminal.press("gg");
     terminal.press("R");
@@ -156,7 +156,7 @@ fn a_terminal_that_hangs_up_ends_the_console_after_the_running_unit() {
     group.wait_until_up();
     group.record(&lab);
     let (mut terminal, _folder) = Terminal::console(&lab, (80, 24), "settle_seconds = 8\n");
-    terminal.wait("first screen", SOON, |text| text.contains("SERVICES"));
+    terminal.wait("first screen", SOON, |text| text.contains("╭ Services"));
     pin(&mut terminal, &group, "1", "2");
     terminal.press("s");
     terminal.choose("apply");

@@ -11,7 +11,7 @@ use crate::lab::{Group, Lab, SpareLab, limit, part, wait_for};
 use crate::support::terminal::{Reader, Terminal};
 
 fn filter(terminal: &mut Terminal, text: &str, shown: &str) {
-    terminal.wait("first screen", limit(10), |text| text.contains("SERVICES"));
+    terminal.wait("first screen", limit(10), |text| text.contains("╭ Services"));
     terminal.press("/");
     terminal.press(text);
     terminal.press("\r");

@@ -27,7 +27,7 @@ fn the_console_steps_aside_for_a_shell_and_comes_back() {
     let setting = format!("node_host = 'unix://{}/{{hostname}}/docker.sock'", std::env::var("PINNACE_LAB").unwrap());
     for (node, code) in nodes.into_iter().zip([0, 3]) {
         let (mut terminal, _folder) = Terminal::console(&lab, (200, 60), &setting);
-        terminal.wait("the list", SOON, |text| text.contains("SERVICES"));
+        terminal.wait("the list", SOON, |text| text.contains("╭ Services"));
         terminal.filter(&format!("{}_{node}", group.name), |text| text.contains("1 shown"));
         terminal.wait("a running task", SOON, |text| text.contains("s shell") && text.contains("● running"));
         terminal.press("s");

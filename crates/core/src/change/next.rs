@@ -239,7 +239,10 @@ fn going_back(plan: &Plan, steps: &[usize], progress: &Progress, mode: Execution
 
 /// Asks the operator; if there is nobody to ask, ends or detaches the change instead.
 fn question(question: Question, steps: &[usize], progress: &Progress, mode: ExecutionPolicy) -> Decision {
+    let is_undone = |at: &usize| progress.state(*at) == StepState::RolledBack;
     match (mode.asks, &question) {
+        // No step is left to take, to keep or to roll back.
+        (true, Question::Failed { .. }) if steps.iter().all(is_undone) => Decision::End(outcome(steps, progress)),
         (true, _) => Decision::Ask(question),
         (false, Question::Stopped | Question::StepPause) => Decision::Detach,
         (false, _) => Decision::End(outcome(steps, progress)),

@@ -196,7 +196,7 @@ impl fmt::Display for Wait {
             Self::JudgedAfterDelay(delay) => {
                 write!(out, "a task has ended; the engine reacts after the update delay ({})", span(*delay))
             }
-            Self::MonitorPeriod => write!(out, "all tasks run; the engine's monitor period is not over yet"),
+            Self::MonitorPeriod => write!(out, "all tasks run; watching for crashes"),
             Self::JobRuns { host } => write!(out, "the job is still running on {host}"),
             Self::FurtherRun => write!(out, "Docker has started the job more often than asked, and may do so again"),
             Self::Recovery => write!(out, "tasks have failed, and their replacements are not working yet"),
@@ -242,7 +242,7 @@ impl fmt::Display for NextTask {
                 write!(out, "{host} is pulling the image for the next (preparing)")
             }
             Self::In { state: TaskState::Starting, host } => {
-                write!(out, "the next is starting on {host}; its health check, if any, has not passed yet")
+                write!(out, "the next is starting on {host}")
             }
             Self::In { state, .. } => write!(out, "the next is {state}"),
         }

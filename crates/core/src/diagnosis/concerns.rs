@@ -33,8 +33,8 @@ impl ConcernKind {
     pub fn label(self) -> &'static str {
         match self {
             Self::DataLeft => "moved",
-            Self::DiskFull => "disk full",
-            Self::MemoryLimit | Self::CpuLimit => "at limit",
+            Self::DiskFull => "disk-full",
+            Self::MemoryLimit | Self::CpuLimit => "at-limit",
             Self::LogsErrors => "errors",
         }
     }

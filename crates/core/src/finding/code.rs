@@ -164,9 +164,9 @@ codes! {
         "PostgreSQL wiki, \"Locale data changes\"";
     DiffersFromManifest = "differs-from-manifest", "info":
         "The image is not the one that the version manifest has for this version.";
-        "image \"acme/pg:17.9\" is not the manifest image for version 17.9_5 (manifest image: pgedge-postgres:17.9-spock5.0.6-standard-2)";
+        "not the manifest image for 17.9_5, which is 17.9-spock5.0.6-standard-2";
         "Do nothing if this is intended.";
-        "the words are those of pgEdge control-plane pull request 401";
+        "pgEdge control-plane pull request 401";
     EqualsManifest = "equals-manifest", "info":
         "The image is the one in the version manifest: the pin changes nothing now, and keeps it when the manifest changes.";
         "it is the manifest image for 17.9_5; this pin keeps it fixed";

@@ -50,9 +50,18 @@ pub(super) fn action_word(action: ServiceAction, edits: &[SpecDifference]) -> &'
 }
 
 /// Describes edits in one line, the number of replicas first.
-pub fn describe_edits(edits: &[SpecDifference]) -> String {
+pub(crate) fn describe_edits(edits: &[SpecDifference]) -> String {
     let (replicas, others): (Vec<_>, Vec<_>) = edits.iter().partition(|edit| edit.path == REPLICAS);
     replicas.into_iter().chain(others).map(|edit| describe_edit(edit, MOST_NAMES)).collect::<Vec<_>>().join("; ")
+}
+
+/// Names an edit in a word or two.
+pub(crate) fn edit_word(edit: &SpecDifference) -> &str {
+    match edit.path.as_str() {
+        REPLICAS => "replicas",
+        FORCE => "restart",
+        path => field_word(path),
+    }
 }
 
 pub fn field_word(path: &str) -> &str {

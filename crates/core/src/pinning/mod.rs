@@ -6,6 +6,7 @@ mod effective;
 pub mod export;
 mod scopes;
 mod short_commits;
+pub mod short_forms;
 pub mod stack_file;
 
 pub use database_spec_import::{ImportError, PinImport, import, is_json};

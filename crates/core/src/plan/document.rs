@@ -2,6 +2,7 @@
 
 use super::{ChangeRow, ForecastLine, ImageStep, NodeAction, Plan, Rank, Step, StepAction, StepKind, StepNote, Values};
 use crate::finding::{Code, Finding, Severity};
+use crate::plan::steps::impact::Impact;
 use crate::reference::{ImageRef, apart, short, without_digest};
 use crate::swarm::{GroupKind, IMAGE, Naming};
 use crate::text::{clean, grouped_as_met, join_names, plural};
@@ -72,6 +73,7 @@ pub struct Difference {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct PlanNote {
     pub rank: Rank,
+    pub impact: Option<Impact>,
     /// With the names of its services, if the plan has several.
     pub text: String,
 }
@@ -112,11 +114,16 @@ impl Plan {
         for (note, names) in &all[..shown] {
             let text =
                 if has_several { format!("{}: {}", join_names(names, named), note.text) } else { note.text.clone() };
-            notes.push(PlanNote { rank: note.rank, text: clean(&text) });
+            notes.push(PlanNote {
+                rank: note.rank,
+                impact: Impact::of_note(&note.code, note.rank),
+                text: clean(&text),
+            });
         }
         if let more @ 1.. = all.len() - shown {
             notes.push(PlanNote {
                 rank: Rank::Info,
+                impact: None,
                 text: format!("{more} more {} in the details", plural(more, "note")),
             });
         }
@@ -204,7 +211,8 @@ impl ImageStep {
     }
 }
 
-fn other_changes(step: &Step) -> Vec<ChangeRow> {
+/// Lists what a deploy or a hotfix changes besides the image.
+pub fn other_changes(step: &Step) -> Vec<ChangeRow> {
     if step.replicas().is_some() {
         return Vec::new();
     }

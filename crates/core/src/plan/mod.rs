@@ -18,7 +18,7 @@ mod stored;
 mod summary;
 mod title;
 
-pub use document::{Detail, Difference, PlanDocument, PlanNote, StepEntry};
+pub use document::{Detail, Difference, PlanDocument, PlanNote, StepEntry, other_changes};
 pub use edits::{SpecEdit, edits};
 pub use ended_hold::EndedHold;
 pub use format::VERSION;
@@ -43,6 +43,7 @@ pub use steps::expectation::{Expectation, NeededService};
 pub use steps::gate::{Canary, GateWait, PlannedGate, Pull};
 pub use steps::image::pace::{Pace, PaceChoice, PaceMeans};
 pub use steps::image::{CredentialOrigin, ImageStep, NoWayBack, Rebuilt};
+pub use steps::impact::Impact;
 pub use steps::node::labels::NodeLabels;
 pub use steps::node::task_forecast::{ForecastLine, OtherInstances, TaskFate, TaskForecast};
 pub(crate) use steps::node::task_forecast::{at_most, risks};

@@ -349,7 +349,7 @@ impl Plan {
         })
     }
 
-    pub fn guesses(&self, state: Guess) -> BTreeSet<&str> {
+    pub(crate) fn guesses(&self, state: Guess) -> BTreeSet<&str> {
         let found = self.findings.iter().filter(|finding| finding.guess == Some(state));
         found.map(|finding| finding.code.as_str()).collect()
     }

@@ -5,7 +5,7 @@ use super::release::Release;
 use super::tag::TagScheme;
 
 /// The digits that git shows of a commit.
-pub const DIGITS: usize = 7;
+pub(crate) const DIGITS: usize = 7;
 /// Shorter ids are abbreviations already, and stay as their authors wrote them.
 const SHORTENED_FROM: usize = 12;
 const WHOLE: usize = 40;
@@ -85,7 +85,7 @@ pub fn digits_apart<'a>(tags: impl IntoIterator<Item = &'a str>) -> usize {
 }
 
 /// Returns whether a text is this tag, or the tag with seven or more digits of its commit.
-pub fn is_short_form(typed: &str, tag: &str) -> bool {
+pub(crate) fn is_short_form(typed: &str, tag: &str) -> bool {
     let Some(CommitTag { prefix, commit, suffix }) = CommitTag::of(tag) else { return typed == tag };
     typed.strip_prefix(prefix).and_then(|rest| rest.strip_suffix(suffix)).is_some_and(|digits| agree(digits, commit))
 }

@@ -31,7 +31,7 @@ impl Digest {
     }
 
     /// Returns whether its hexadecimal digits begin with these.
-    pub fn begins_with(&self, start: &str) -> bool {
+    pub(crate) fn begins_with(&self, start: &str) -> bool {
         self.0[7..].starts_with(start)
     }
 
@@ -289,7 +289,7 @@ pub fn is_equivalent(one: &str, other: &str) -> bool {
 }
 
 /// Splits an image as screens show it into the name, which may be empty, and the first digits of its digest.
-pub fn with_short_digest(text: &str) -> Option<(&str, &str)> {
+pub(crate) fn with_short_digest(text: &str) -> Option<(&str, &str)> {
     let (name, digest) = text.trim().rsplit_once('@')?;
     let start = digest.strip_prefix("sha256:").unwrap_or(digest);
     ((4..=64).contains(&start.len()) && is_hex(start) && Digest::parse(digest).is_none()).then_some((name, start))
@@ -297,7 +297,7 @@ pub fn with_short_digest(text: &str) -> Option<(&str, &str)> {
 
 /// Returns whether screens show an image by this name, alone or before a short digest: its tag, its repository or the last part of
 /// that, or one of those with the tag.
-pub fn is_shown_as(image: &str, shown: &str) -> bool {
+pub(crate) fn is_shown_as(image: &str, shown: &str) -> bool {
     let Ok(image) = ImageRef::parse(image) else { return false };
     [image.repository(), image.name()].contains(&shown) || image.is_tagged_as(shown)
 }

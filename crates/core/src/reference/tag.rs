@@ -113,7 +113,7 @@ pub enum TagMutability {
 
 impl TagMutability {
     /// Returns whether the tag is expected to move.
-    pub fn floats(self) -> bool {
+    pub(crate) fn floats(self) -> bool {
         matches!(self, Self::Floating(_))
     }
 
@@ -126,7 +126,7 @@ impl TagMutability {
 }
 
 /// Guesses from a tag's format whether it is immutable. Only a digest gives certainty.
-pub fn constancy(tag: &str) -> TagMutability {
+pub(crate) fn constancy(tag: &str) -> TagMutability {
     use TagMutability::{Floating, Immutable};
     let last = tag.rsplit('-').next().unwrap_or(tag);
     let is_date = last.len() == 8 && number(last).is_some_and(|date| (19_700_101..=29_991_231).contains(&date));

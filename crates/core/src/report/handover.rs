@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use serde::Serialize;
 
+use super::summary::{Status, old_version};
 use crate::change::ChangeState;
 use crate::diagnosis::cause::{diagnose, diagnose_node};
 use crate::diagnosis::circumstances::{Circumstances, absences};
@@ -308,7 +309,7 @@ fn wrong(world: &World, facts: &Facts, only: Only<'_>, period: Period) -> Vec<St
         let diagnosis = diagnose(world, facts, service).unwrap_or_default();
         let cause = diagnosis.suspects.first().map(|first| format!("; {}", first.headline())).unwrap_or_default();
         let why = format!(": {}{cause}", diagnosis.symptom);
-        let (state, running, desired) = (health.state.label(), health.running, health.desired);
+        let (state, running, desired) = (Status::of(world, service).word, health.running, health.desired);
         let around = Circumstances::of(world, facts, service).without_log();
         let events = around
             .events
@@ -320,13 +321,16 @@ fn wrong(world: &World, facts: &Facts, only: Only<'_>, period: Period) -> Vec<St
         all.push(format!("{}: {state}{since}, {running}/{desired} tasks run{why}{}", service.name, around.concat()));
     }
     for service in ailing(world, only) {
+        let state = Status::of(world, service).word;
         for concern in concerns::of(world, service) {
+            // The error is a line of a log too.
             let text =
                 if concern.kind == ConcernKind::LogsErrors { "runs, and keeps logging errors" } else { &concern.text };
-            all.push(format!("{}: {text}", service.name));
+            all.push(format!("{}: {state}: {text}", service.name));
         }
     }
     for service in services(world, only) {
+        all.extend(old_version(world, service).map(|old| format!("{}: {old}", service.name)));
         let back = returned::of(world, &GroupKey::of(service), service);
         all.extend(
             back.map(|back| format!("{}: {}", service.name, back.describe(|at| format!("at {}", period.clock(at))))),

@@ -5,5 +5,6 @@ pub mod image_search;
 pub mod inspect;
 pub mod node_report;
 pub mod outcome;
+pub mod summary;
 pub mod updates;
 pub mod usage;

@@ -347,7 +347,7 @@ mod tests {
         let (waits, stuck) = updating(task("2", NEW, TaskState::Preparing, 5));
         assert!(!stuck && waits.ends_with("a is pulling the image for the next (preparing)"), "{waits}");
         let (waits, stuck) = updating(task("2", NEW, TaskState::Starting, 5));
-        assert!(!stuck && waits.contains("starting on a; its health check"), "{waits}");
+        assert!(!stuck && waits.ends_with("starting on a"), "{waits}");
         let ready = Task { desired: TaskState::Ready, ..task("2", NEW, TaskState::Ready, 5) };
         assert!(updating(ready.clone()).0.ends_with("is waiting for an old task to stop"));
         let refused = Task { error: "no suitable node".into(), ..task("12", "r/pg:old", TaskState::Pending, 900) };

@@ -47,7 +47,8 @@ pub struct CrashCount {
 impl CrashSeries {
     /// Describes the series: `4 crashes in 2 min, about every 26 s, exit 3`.
     pub fn describe(&self) -> String {
-        let every = match self.every.map(span) {
+        // One interval is no rate.
+        let every = match self.every.filter(|_| self.count > self.places + 1).map(span) {
             None => String::new(),
             Some(every) if self.places == 1 => format!(", about every {every}"),
             Some(every) => format!(", about every {every} per task"),
@@ -229,7 +230,7 @@ mod tests {
                 "task: non-zero exit (137): dockerexec: unhealthy container",
                 "1 crash, exit 137: stopped because its health check failed",
             ),
-            (&service, &[(1, 40, 1), (1, 9, 2)], "", "2 crashes in 51 s, about every 31 s, exit 1 or 2"),
+            (&service, &[(1, 40, 1), (1, 9, 2)], "", "2 crashes in 51 s, exit 1 or 2"),
             (
                 &service,
                 &[(1, 40, 1), (2, 30, 1), (1, 10, 1), (2, 0, 1)],

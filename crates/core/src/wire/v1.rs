@@ -25,6 +25,7 @@ pub use crate::plan::{
     UnknownKeys,
 };
 use crate::reference::Digest;
+use crate::report::summary::Summary;
 use crate::swarm::{ChangeId, PublishMode, PublishedPort, SpecDifference};
 use crate::time::Time;
 
@@ -103,6 +104,9 @@ pub struct StatusService {
     pub desired: u64,
     /// The state, a word of [`State::label`](crate::swarm::HealthState::label).
     pub state: String,
+    /// The service as the console and the table of `status` show it.
+    #[serde(default)]
+    pub summary: StatusSummary,
     #[serde(default)]
     pub ports: Vec<StatusPort>,
     /// The newest task error, or the reason why a task is pending; only if the state needs attention.
@@ -134,6 +138,29 @@ pub struct StatusService {
     /// What to do, by its diagnosis and the concerns about it and its servers.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub next: Option<NextStep>,
+}
+
+/// The summary of a service in [`StatusService`]. Its words are for people, and may change.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct StatusSummary {
+    pub state: String,
+    /// The image that serves: that of the spec, unless only old tasks run.
+    pub image: String,
+    /// Says that tasks still run another image than the spec's; `null` if none does.
+    pub old_version: Option<String>,
+    /// One line that explains the state; `null` if there is nothing to explain.
+    pub explanation: Option<String>,
+}
+
+impl From<Summary> for StatusSummary {
+    fn from(summary: Summary) -> Self {
+        Self {
+            state: summary.status.word.to_owned(),
+            image: summary.image,
+            old_version: summary.old_version,
+            explanation: summary.explanation.map(|explanation| explanation.brief),
+        }
+    }
 }
 
 /// Docker's own rollback, in [`StatusService`].

@@ -561,13 +561,6 @@ impl World {
         }
     }
 
-    /// Returns the image that still runs, if no task with that of the spec has found a node.
-    pub fn image_before_stall(&self, service: &Service) -> Option<&str> {
-        self.health(&service.id).filter(|health| health.fresh == 0)?;
-        let running = self.running_tasks(&service.id).max_by_key(|task| task.created)?;
-        self.tasks(&service.id).iter().any(Task::waits_for_node).then_some(&running.image)
-    }
-
     /// Returns the platforms of a service's candidate nodes.
     pub fn platforms(&self, service: &Service) -> BTreeSet<Platform> {
         self.candidates(service).into_iter().map(|node| node.platform.clone()).collect()

@@ -123,7 +123,7 @@ impl World {
     }
 
     /// Returns what its busiest tasks use.
-    pub(crate) fn service_usage(&self, service: &ServiceId) -> Option<TaskUsage> {
+    pub fn service_usage(&self, service: &ServiceId) -> Option<TaskUsage> {
         self.running_tasks(service).filter_map(|task| self.task_usage(task)).reduce(TaskUsage::busier)
     }
 

@@ -95,6 +95,8 @@ fn is_trouble(service: &Service, open_nodes: &[Node]) -> bool {
         // No count says that a task of a global job failed.
         || service.mode == ServiceMode::GlobalJob
  || may_repeat(service)
+        // Only its history has a task that was told to stop, and has not.
+        || (!service.mode.is_job() && service.running > service.desired)
         || service.is_held()
         || service.update.as_ref().is_some_and(|update| update.state != UpdateState::Completed)
 }

@@ -5,6 +5,7 @@ use pinnace_core::settings::NotificationKind;
 use pinnace_core::text::sanitize::clean;
 
 use crate::app::State;
+use crate::ascii;
 use crate::model::Model;
 use crate::model::clusters::at_work;
 use crate::msg::Effect;
@@ -29,9 +30,10 @@ pub fn window_title(state: &State) -> Option<String> {
                 None => format!("▶ {group} {done}/{all}"),
             }
         }
-        None => counts(&state.model, state.model.active, true).text(),
+        None => counts(&state.model, state.model.active).text(),
     };
-    Some(if now.is_empty() { format!("{cluster} · pinnace") } else { format!("{now} · {cluster} · pinnace") })
+    let title = if now.is_empty() { format!("{cluster} · pinnace") } else { format!("{now} · {cluster} · pinnace") };
+    Some(if state.model.config.settings.ascii { ascii::text(&title) } else { title })
 }
 
 /// Calls the operator, who may look elsewhere while a change runs.

@@ -16,7 +16,7 @@ use crate::model::clusters::ClusterId;
 use crate::msg::Effect;
 use crate::prompts::{ActionToConfirm, FooterInputPurpose};
 use crate::screens::change::{self, shown};
-use crate::screens::plan::{self, readiness};
+use crate::screens::plan::{self, PlanState, readiness};
 use crate::screens::usage;
 
 /// Asks for what a protected cluster needs, then for confirmation, as far as either is due, and acts.
@@ -74,7 +74,7 @@ pub(super) fn carry_out(state: &mut State, what: ActionToConfirm, effects: &mut 
             if let Some(why) = readiness::obstacle(&state.model, screen) {
                 return state.model.say(Severity::Warning, format!("not applied: {why}"), "");
             }
-            let plans = screen.clone().into_applied();
+            let plans = PlanState::clone(screen);
             group_queue::begin(state, plans, effects);
         }
         (Some(OpenScreen::Change(screen)), ActionToConfirm::OperatorCommand(order)) => {

@@ -40,6 +40,7 @@ pub(super) fn watch(state: &mut State, effects: &mut Vec<Effect>) {
     // The operator is active right after the start, but a registry is queried for more only after a first key.
     let at_keys = state.model.is_in_use() && state.model.last_key.is_some();
     attend(state, effects);
+    follow_output(state, effects);
     for cluster in state.model.clusters.ids() {
         let is_shown = cluster == state.model.active;
         let mut wants = BTreeSet::new();
@@ -76,9 +77,7 @@ pub(super) fn watch(state: &mut State, effects: &mut Vec<Effect>) {
         }
         wants.extend(group_queue::queries(state, cluster));
         wants.extend(super::handover::queries(state, cluster));
-        if let Some(Dialog::Images(picker)) = &state.modal {
-            wants.extend(picker.queries(&state.model, cluster));
-        }
+
         ask(state, cluster, &wants, effects);
     }
     // They get what the failing services have left of the budget.
@@ -127,6 +126,17 @@ fn attend(state: &mut State, effects: &mut Vec<Effect>) {
             effects.push(poll);
         }
     }
+}
+
+/// Emits the tasks whose logs the pane shows, if they are others than before.
+fn follow_output(state: &mut State, effects: &mut Vec<Effect>) {
+    let (cluster, tasks) = (state.model.active, state.top().followed_tasks(&state.model));
+    if state.followed.1 == tasks && (tasks.is_empty() || state.followed.0 == cluster) {
+        return;
+    }
+    state.model.output.retain(|task, _| tasks.contains(task));
+    state.followed = (cluster, tasks.clone());
+    effects.push(Effect::FollowOutput { cluster, tasks });
 }
 
 /// Emits the registries to watch, for each cluster whose services run from others than before.

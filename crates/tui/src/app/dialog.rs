@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use pinnace_core::change::OperatorCommand;
 use pinnace_core::finding::Severity;
 use pinnace_core::plan::{Goal, NodeLabels, Proposal, ReplicaTarget};
 use pinnace_core::swarm::id::ServiceId;
@@ -11,22 +12,23 @@ use ratatui::layout::Rect;
 use crate::action::Action;
 use crate::app::confirmation::{self, asks, take_name};
 use crate::app::input_line::{self, complete, help_with_filter, take_line};
-use crate::app::{Dialog, State, go_to, perform, reading_time, resolve_on_screen, stack};
+use crate::app::stack::{self, OpenScreen};
+use crate::app::{Dialog, State, go_to, perform, reading_time, resolve_on_screen};
 use crate::clipboard::{copy, copy_named};
 use crate::dialogs::footer_input::FooterInput;
 use crate::dialogs::help::Help;
 use crate::dialogs::palette::view;
 use crate::dialogs::picker::{self, PickerChoice, PickerState};
 use crate::dialogs::texts::{self, ask, text};
-use crate::dialogs::{image_picker, login, part_values, variables};
+use crate::dialogs::{login, part_values, variables};
 use crate::model::unavailable::Unavailable;
-use crate::motion;
-use crate::motion::ListState;
+use crate::motion::{self, ListState};
 use crate::msg::Effect;
-use crate::prompts::{FooterInputPurpose, TextDialog};
+use crate::prompts::{ActionToConfirm, FooterInputPurpose, TextDialog};
+use crate::screens::change::shown;
 use crate::screens::fleet::marked_actions;
 use crate::screens::{Intent, Resolution, commands};
-use crate::widgets::line_input::{LineInput, editing};
+use crate::widgets::line_input::{LineInput, edits_line};
 use crate::widgets::popup::{PICKS, popup_page};
 use crate::wrap::wrapped;
 
@@ -95,20 +97,8 @@ pub(super) fn run(state: &mut State, action: Action, effects: &mut Vec<Effect>) 
         }
         return;
     }
-    if let Some(change) = editing(action)
-        && matches!(
-            state.modal,
-            Some(
-                Dialog::FooterInput(_)
-                    | Dialog::Palette(_)
-                    | Dialog::Themes(..)
-                    | Dialog::NodeActions(..)
-                    | Dialog::Images(_)
-                    | Dialog::Login(_)
-            )
-        )
-    {
-        return edit(state, change);
+    if edits_line(action) {
+        return edit(state, |line| line.run(action));
     }
     if action == Action::Back {
         return close(state);
@@ -120,13 +110,7 @@ pub(super) fn run(state: &mut State, action: Action, effects: &mut Vec<Effect>) 
         }
         Some(Dialog::Palette(_)) => go_to::run(state, action, effects),
         Some(Dialog::Themes(..) | Dialog::NodeActions(..)) => pick(state, action),
-        Some(Dialog::Images(picker)) => {
-            if let Some(goals) = picker.run(&mut state.model, action) {
-                state.set_dialog(None);
-                marked_actions::warn_of_copies(&mut state.model, &state.fleet);
-                stack::open_plans(state, goals);
-            }
-        }
+
         Some(Dialog::Login(form)) => {
             if let Some(login) = form.run(action) {
                 state.set_dialog(None);
@@ -229,7 +213,7 @@ pub(super) fn edit(state: &mut State, change: impl FnOnce(&mut LineInput)) {
             palette.at = 0;
             show_theme(state);
         }
-        Some(Dialog::Images(picker)) => change(&mut picker.line),
+
         Some(Dialog::Login(form)) => login::edit(form, change),
         Some(Dialog::Variables(dialog)) => dialog.edit(change),
         _ => {}
@@ -310,7 +294,7 @@ fn messages(state: &mut State, action: Action, effects: &mut Vec<Effect>) {
 
 fn slide(state: &mut State, action: Action) {
     let page = popup_page(&state.model);
-    let width = usize::from(state.model.body().width).saturating_sub(6).max(1);
+    let width = usize::from(state.model.size.width).saturating_sub(6).max(1);
     let help = help(state).height();
     match &mut state.modal {
         Some(Dialog::Help(scroll)) => {
@@ -340,7 +324,7 @@ pub fn view(frame: &mut Frame<'_>, area: Rect, state: &State) {
         Some(Dialog::Detail(detail)) => text(frame, area, &state.model, detail),
         Some(Dialog::Values(dialog)) => part_values::view(frame, area, &state.model, dialog, &[]),
         Some(Dialog::Variables(dialog)) => variables::view::view(frame, area, &state.model, dialog, false),
-        Some(Dialog::Images(picker)) => image_picker::view(frame, area, &state.model, picker),
+
         Some(Dialog::Login(form)) => login::view(frame, area, &state.model, form),
         Some(Dialog::Ask(question)) => ask(frame, area, &state.model, question),
     }
@@ -349,17 +333,45 @@ pub fn view(frame: &mut Frame<'_>, area: Rect, state: &State) {
 /// Lists the keys that work on the top screen now.
 fn help(state: &State) -> Help {
     let selection = state.selection();
-    let label = |action: Action| {
-        resolve_on_screen(state, &selection, action).ok()?;
-        Some(match action {
-            Action::Palette => "all other commands".to_owned(),
-            Action::Back if state.screens.is_empty() => return None,
-            // Arrows need no help, unless they do more than to move.
-            Action::Left | Action::Right => state.top().label(&state.model, &selection, action)?,
-            // The footer's label reads on from that of the key before it.
-            Action::Candidates => action.label().to_owned(),
-            _ => state.top().label(&state.model, &selection, action).unwrap_or_else(|| action.label().to_owned()),
-        })
+    let is_possible = |action: Action| {
+        resolve_on_screen(state, &selection, action).is_ok() && (action != Action::Back || !state.screens.is_empty())
     };
-    Help::new(&state.model, &label)
+    Help::new(&state.model, &is_possible)
+}
+
+/// Lists the actions of a dialog for the footer.
+pub(super) fn keys(dialog: &Dialog) -> &'static [Action] {
+    match dialog {
+        Dialog::Variables(_) => &[Action::Open, Action::AddVariable, Action::Unset, Action::Values],
+        Dialog::Messages(_) => &[Action::Details, Action::Copy],
+        Dialog::Help(_) | Dialog::Detail(_) | Dialog::Values(_) => &[Action::Copy],
+        _ => &[Action::Open],
+    }
+}
+
+/// Names an action in a dialog, where the same two keys say yes and no to different things.
+pub(super) fn name(state: &State, dialog: &Dialog, action: Action) -> String {
+    let name = match (dialog, action) {
+        (Dialog::Ask(question), Action::Open) => answer(state, question.what),
+        (Dialog::Ask(_), Action::Back) => "cancel",
+        (Dialog::Detail(TextDialog { copy: Some(text), .. }), Action::Copy) => return format!("copy {}", text.what),
+        (Dialog::Variables(dialog), _) => dialog.label(action),
+        (Dialog::Login(_), Action::Open) => Action::Login.label(),
+        (Dialog::NodeActions(..) | Dialog::Themes(..) | Dialog::Palette(_), Action::Open) => "choose",
+        _ => action.label(),
+    };
+    name.to_owned()
+}
+
+/// Names the key that answers a question with yes.
+fn answer(state: &State, asked: ActionToConfirm) -> &'static str {
+    let is_rollback = match state.screens.last() {
+        Some(OpenScreen::Change(screen)) => shown(&state.model, screen).is_some_and(|seen| seen.returns()),
+        _ => false,
+    };
+    // "Roll back" would read as the way back to what ran.
+    match asked {
+        ActionToConfirm::OperatorCommand(OperatorCommand::RollBack) if is_rollback => "undo the rollback",
+        _ => asked.label(),
+    }
 }

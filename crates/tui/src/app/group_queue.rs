@@ -5,12 +5,13 @@
 //! cluster depends on another one.
 
 use std::collections::{BTreeSet, VecDeque};
+use std::sync::Arc;
 
 use pinnace_core::admission::{Admitted, Freshness};
 use pinnace_core::change::{ChangeState, ExecutionPolicy, Progress, Question, default_policy};
 use pinnace_core::finding::Severity;
 use pinnace_core::image::registry::FactQuery;
-use pinnace_core::plan::Target;
+use pinnace_core::plan::{Plan, Target};
 use pinnace_core::swarm::GroupKey;
 use pinnace_core::world::ConnectionState;
 
@@ -35,6 +36,8 @@ pub struct GroupQueue {
     begun: usize,
     /// The plans of the groups that wait.
     pub waiting: VecDeque<PlanState>,
+    /// The plans of all groups, for the table of each change.
+    batch: Arc<[(ClusterId, Plan)]>,
     /// Set once the operator stopped the change that runs.
     is_stopped: bool,
 }
@@ -52,11 +55,6 @@ enum QueueStep {
 }
 
 impl GroupQueue {
-    /// Describes which of the groups is changed now: `group 2 of 3`.
-    fn describe(&self) -> String {
-        format!("group {} of {}", self.begun, self.begun + self.waiting.len())
-    }
-
     /// Names the groups that wait.
     fn names(&self, state: &State) -> String {
         self.waiting
@@ -109,18 +107,27 @@ impl GroupQueue {
 }
 
 /// Applies the plans: the first now, the others one after another.
-pub(super) fn begin(state: &mut State, mut plans: VecDeque<PlanState>, effects: &mut Vec<Effect>) {
+pub(super) fn begin(state: &mut State, screen: PlanState, effects: &mut Vec<Effect>) {
+    let batch: Arc<[_]> =
+        screen.each().filter(|_| screen.has_others()).map(|plan| (plan.cluster, plan.shown.plan.clone())).collect();
+    let mut plans = screen.into_applied();
     let Some(first) = plans.pop_front() else { return };
     let admitted = match admitted(&state.model, &first) {
         Ok(admitted) => admitted,
         Err(why) => return state.model.say(Severity::Warning, format!("not applied: {why}"), ""),
     };
-    let queue =
-        GroupQueue { cluster: first.cluster, current: id_of(&first), begun: 1, waiting: plans, is_stopped: false };
-    let screen = apply(state, first, admitted, effects);
+    let queue = GroupQueue {
+        cluster: first.cluster,
+        current: id_of(&first),
+        begun: 1,
+        waiting: plans,
+        batch,
+        is_stopped: false,
+    };
+    let screen = apply(state, first, admitted, &queue, effects);
     // The way back from the new change leads past the ended one that it came from.
     let is_left = |screen: &OpenScreen| match screen {
-        OpenScreen::Plan(_) | OpenScreen::Pins(_) => true,
+        OpenScreen::Plan(_) | OpenScreen::Pins(_) | OpenScreen::Outdated(_) | OpenScreen::Chooser(_) => true,
         OpenScreen::Change(change) => shown(&state.model, change).is_some_and(|change| change.has_ended()),
         _ => false,
     };
@@ -138,7 +145,13 @@ fn id_of(plan: &PlanState) -> (GroupKey, String) {
 }
 
 /// Starts a plan as a change, and returns the change's screen. Its services lose their marks.
-fn apply(state: &mut State, screen: PlanState, admitted: Admitted, effects: &mut Vec<Effect>) -> OpenScreen {
+fn apply(
+    state: &mut State,
+    screen: PlanState,
+    admitted: Admitted,
+    queue: &GroupQueue,
+    effects: &mut Vec<Effect>,
+) -> OpenScreen {
     let (cluster, plan) = (screen.cluster, screen.shown.plan);
     let mode = ExecutionPolicy { step: screen.stepping == PauseMode::On, ..default_policy(&plan.group, true) };
     let progress = Progress::new(plan.steps.len());
@@ -155,7 +168,7 @@ fn apply(state: &mut State, screen: PlanState, admitted: Admitted, effects: &mut
     }
     let (group, id) = (plan.group.clone(), ChangeKey::Plan(plan.id.clone()));
     effects.push(Effect::Execute { cluster, admitted, mode });
-    OpenScreen::Change(ChangeScreenState::new(cluster, group, id))
+    OpenScreen::Change(ChangeScreenState { batch: queue.batch.clone(), ..ChangeScreenState::new(cluster, group, id) })
 }
 
 /// Begins the changes of the groups whose turn has come.
@@ -188,7 +201,7 @@ pub(super) fn advance(state: &mut State, effects: &mut Vec<Effect>) {
                 let Some(next) = queue.waiting.pop_front() else { continue };
                 let (cluster, (group, _)) = (queue.cluster, std::mem::replace(&mut queue.current, id_of(&next)));
                 (queue.cluster, queue.begun) = (next.cluster, queue.begun + 1);
-                let screen = apply(state, next, admitted, effects);
+                let screen = apply(state, next, admitted, &queue, effects);
                 // Who watches the changes sees the next one; who left them stays where he is.
                 let is_watched = |top: &&mut OpenScreen| matches!(top, OpenScreen::Change(top) if top.cluster == cluster && top.group == group);
                 if let Some(top) = state.screens.last_mut().filter(is_watched) {
@@ -204,12 +217,6 @@ pub(super) fn advance(state: &mut State, effects: &mut Vec<Effect>) {
 pub(super) fn queries(state: &State, cluster: ClusterId) -> BTreeSet<FactQuery> {
     let next = state.queues.iter().filter_map(|queue| queue.waiting.front());
     next.filter(|plan| plan.cluster == cluster).flat_map(|plan| plan.queries().clone()).collect()
-}
-
-/// Describes which of several groups a change is for, such as `group 2 of 3`; `None` if it is for one alone.
-pub(super) fn place_of(state: &State, cluster: ClusterId, group: &GroupKey) -> Option<String> {
-    let queue = state.queues.iter().find(|queue| queue.cluster == cluster && queue.current.0 == *group)?;
-    Some(queue.describe())
 }
 
 /// Describes the groups that would not be changed if the console ended now; `None` without any.

@@ -1,30 +1,36 @@
 //! The header line, and the banner below it.
 //!
 //! ```text
-//!  prod-eu                       3 of 42 need you · 1 node down                        live 02:14
+//!  prod ✖3   edge ✖1   data ●               nodes ●●●○ wrk-1 drained   live 17:26
 //!  ! ghcr.io unreachable from mgr-1 since 02:03: restarts and deploys may hang
 //! ```
 
+use pinnace_core::report::summary::Condition;
 use pinnace_core::settings::WriteProtection;
-use pinnace_core::swarm::{GroupKey, HealthState};
+use pinnace_core::swarm::GroupKey;
+use pinnace_core::text::grouped_as_met;
+use pinnace_core::text::name_list::counted;
 use pinnace_core::text::sanitize::clean;
 use pinnace_core::time::age;
-use pinnace_core::world::{ConnectionState, Degradation};
+use pinnace_core::world::ConnectionState;
 use ratatui::Frame;
-use ratatui::layout::Rect;
 use ratatui::style::Modifier;
+use ratatui::text::Line;
 
 use crate::action::Action;
 use crate::app::stack::OpenScreen;
-use crate::app::{State, group_queue, resolve_on_screen};
+use crate::app::{State, resolve_on_screen};
 use crate::config::StyleRole;
-use crate::layout;
+use crate::layout::FrameLayout;
 use crate::model::Model;
 use crate::model::banner::{Banner, banner};
 use crate::model::clusters::{self, ClusterId};
+use crate::screens::fleet::order::{NodeOrder, nodes_in_order};
 use crate::screens::{Destination, Intent};
-use crate::widgets::counts::counts;
+use crate::widgets::counts::ClusterSign;
 use crate::widgets::line_builder::{LineBuilder, draw};
+use crate::widgets::styled_text::{StyledText, styled, text_width};
+use crate::widgets::symbols;
 use crate::wrap::{end, middle, width};
 
 /// The least room for a hint in the banner, in cells.
@@ -33,79 +39,141 @@ const LEAST_HINT: usize = 18;
 /// The least cells for a problem that is cut to make room for its hint.
 const LEAST_CAUSE: usize = 60;
 
+/// The most nodes that get a sign each.
+const SIGNED_NODES: usize = 12;
+const GAP: usize = 3;
+
 /// Draws the header, and the banner if there is one.
-pub fn view(frame: &mut Frame<'_>, area: Rect, state: &State) {
-    let room = usize::from(area.width);
-    frame.buffer_mut().set_style(area, state.model.theme().style(StyleRole::Header));
-    let (link, link_role) = link(&state.model);
-    let link = match awaited(&state.model, room) {
-        Some(text) => format!("{text} · {link}"),
-        None => link,
+pub fn view(frame: &mut Frame<'_>, layout: &FrameLayout, state: &State) {
+    let (model, area) = (&state.model, layout.header);
+    let room = usize::from(area.width).saturating_sub(1);
+    frame.buffer_mut().set_style(area, model.theme().style(StyleRole::Header));
+
+    let mut end = Vec::from_iter(awaited(model).map(|text| styled(StyleRole::Unknown, text)));
+    end.extend(model.mouse.is_on.then(|| styled(StyleRole::Dim, "mouse on")));
+    let (link, link_role) = link(model);
+    end.push(styled(link_role, link));
+    let mut flags = Vec::from_iter(guard(model).map(|(word, role)| styled(role, word)));
+    flags.extend(at_work(state).map(|(text, role)| styled(role, text)));
+
+    // The fullest form that fits is shown. Flags and the link are in each.
+    let forms: &[(ShownClusters, ShownNodes)] = if layout.lists.is_empty() {
+        &[
+            (ShownClusters::All, ShownNodes::WithException),
+            (ShownClusters::All, ShownNodes::Signs),
+            (ShownClusters::Troubled, ShownNodes::Signs),
+            (ShownClusters::Counted, ShownNodes::Signs),
+            (ShownClusters::Counted, ShownNodes::None),
+        ]
+    } else {
+        &[(ShownClusters::Active, ShownNodes::None)]
     };
-    let counts = counts(&state.model, state.model.active, room < 100);
-    let mut pen = LineBuilder::new(state.model.theme(), room);
-    put_place(&mut pen, state);
-    pen.gap(2);
-    if state.model.mouse.is_on {
-        pen.put(StyleRole::Dim, "mouse on").gap(2);
+    let mut line = Line::default();
+    for (clusters, nodes) in forms {
+        let mut pen = LineBuilder::new(model.theme(), room);
+        put_clusters(&mut pen, model, *clusters);
+        for flag in &flags {
+            pen.gap(GAP).put_all(flag);
+        }
+        let right: Vec<StyledText> = node_signs(state, *nodes).into_iter().chain(end.iter().cloned()).collect();
+        let cells: usize = right.iter().map(|text| GAP + text_width(text)).sum();
+        let fits = cells <= pen.room();
+        pen.until(room.saturating_sub(cells));
+        for text in &right {
+            pen.gap(GAP).put_all(text);
+        }
+        line = pen.line();
+        if fits {
+            break;
+        }
     }
-    if let Some((word, role)) = guard(&state.model) {
-        pen.put(role, word).gap(2);
-    }
-    if let Some((text, role)) = at_work(state) {
-        pen.put(role, &text).gap(2);
-    }
-    let most = pen.room().saturating_sub(width(&link) + 2);
-    let trouble = counts.fitting(most);
-    pen.put(counts.role, &trouble);
-    // Trouble stands between blanks of its own colour.
-    let between = match trouble.as_str() {
-        "" => "",
-        text if text.ends_with(' ') => "· ",
-        _ => " · ",
-    };
-    let elsewhere = elsewhere(&state.model, most.saturating_sub(width(&trouble) + 3));
-    let left = most.saturating_sub(width(&trouble) + width(&elsewhere) + 6);
-    if !elsewhere.is_empty() {
-        pen.put(StyleRole::Dim, between).put(StyleRole::Failing, &elsewhere);
-    }
-    let drift = format!("{} drifted", state.model.cluster().drifted.len());
-    if !state.model.cluster().drifted.is_empty() && counts.is_whole(&trouble) && width(&drift) <= left {
-        pen.put(StyleRole::Dim, if elsewhere.is_empty() { between } else { " · " }).put(StyleRole::Dim, &drift);
-    }
-    pen.until(room.saturating_sub(width(&link) + 1)).put(link_role, &link);
-    draw(frame, area, 0, &pen.line());
-    if let Some(banner) = banner(&state.model) {
-        let parts = layout::frame(state.model.size, true, false, false);
-        let mut pen = LineBuilder::new(state.model.theme(), room.saturating_sub(1));
+    draw(frame, area, 0, &line);
+
+    if let Some(banner) = banner(model) {
+        let mut pen = LineBuilder::new(model.theme(), room);
         put_banner(&mut pen, state, &banner);
-        draw(frame, parts.banner, 0, &pen.line());
+        draw(frame, layout.banner, 0, &pen.line());
     }
 }
 
-/// Names the other clusters that need attention in up to `room` cells, or counts them; empty if none does or nothing fits.
-fn elsewhere(model: &Model, room: usize) -> String {
-    let others = model.clusters.iter().filter(|(id, _)| *id != model.active);
-    let mut all: Vec<(HealthState, String)> = others
-        .filter_map(|(_, one)| {
-            let name = clean(one.title());
-            if matches!(one.world.link, ConnectionState::Lost { .. }) {
-                return Some((HealthState::Unknown, format!("{name}: no answer")));
-            }
-            if let Some(limit) = one.world.degradation().filter(Degradation::blocks_changes) {
-                return Some((HealthState::Unknown, format!("{name}: {}", limit.label())));
-            }
-            one.trouble().map(|(worst, text)| (worst, format!("{name}: {text}")))
-        })
-        .collect();
-    all.sort();
-    let count =
-        format!("{} other {} attention", all.len(), if all.len() == 1 { "cluster needs" } else { "clusters need" });
-    let names = all.iter().map(|(_, text)| text.as_str()).collect::<Vec<_>>().join(", ");
-    [names, count, "trouble elsewhere".to_owned()]
-        .into_iter()
-        .find(|text| !all.is_empty() && width(text) <= room)
-        .unwrap_or_default()
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum ShownClusters {
+    All,
+    /// The active one, and those that need attention.
+    Troubled,
+    /// The active one, and the number of others that need attention.
+    Counted,
+    /// The active one with its address: the list has the others.
+    Active,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum ShownNodes {
+    /// Their signs, and the first one that is not well by its name.
+    WithException,
+    Signs,
+    None,
+}
+
+fn put_clusters(pen: &mut LineBuilder<'_>, model: &Model, shown: ShownClusters) {
+    let (mut gap, mut left_out) = (1, 0);
+    for (id, cluster) in model.clusters.iter() {
+        let sign = ClusterSign::of(cluster);
+        let is_failing = sign.condition == Condition::Failing;
+        if id == model.active {
+            put_active(pen.gap(gap), model);
+        } else if shown == ShownClusters::All || (shown == ShownClusters::Troubled && is_failing) {
+            pen.gap(gap).put(StyleRole::Dim, &clean(cluster.title()));
+        } else {
+            left_out += usize::from(is_failing);
+            continue;
+        }
+        let (role, text) =
+            if shown == ShownClusters::Active { (StyleRole::Dim, clean(&cluster.endpoint)) } else { sign.brief() };
+        pen.gap(1).put(role, &text);
+        gap = GAP;
+    }
+    if left_out > 0 && shown == ShownClusters::Counted {
+        pen.gap(GAP).put(StyleRole::Failing, &format!("✖ {}", counted(left_out, "other")));
+    }
+}
+
+/// Writes the name of the active cluster, in its accent if the operator chose one.
+fn put_active(pen: &mut LineBuilder<'_>, model: &Model) {
+    let cluster = model.cluster();
+    let name = clean(cluster.title());
+    let accent = model.config.settings.accents.iter().find(|accent| accent.is_for([&cluster.name, cluster.title()]));
+    let Some(accent) = accent else {
+        // Brackets tell it from the others without colours too.
+        pen.put(StyleRole::Title, &if model.clusters.count() > 1 { format!("[{name}]") } else { name });
+        return;
+    };
+    let badge = model.theme().style(accent.color).add_modifier(Modifier::REVERSED | Modifier::BOLD);
+    let word = if accent.word.is_empty() { String::new() } else { format!("{} ", clean(&accent.word)) };
+    pen.put_styled(badge, &format!(" {word}{name} "));
+}
+
+/// Returns a sign for each node. Of many, equal signs are counted.
+fn node_signs(state: &State, shown: ShownNodes) -> Option<StyledText> {
+    let world = state.model.world();
+    if shown == ShownNodes::None || world.nodes.is_empty() {
+        return None;
+    }
+    let nodes = nodes_in_order(world, NodeOrder::default());
+    let signs: Vec<_> = nodes.iter().map(|node| symbols::node(world, node)).collect();
+    let mut text = styled(StyleRole::Dim, "nodes ");
+    if signs.len() <= SIGNED_NODES {
+        text.extend(signs.iter().map(|(sign, _, role)| (*role, (*sign).to_owned())));
+    } else {
+        let kinds = grouped_as_met(signs.iter().map(|(sign, _, role)| (*sign, *role)));
+        text.extend(kinds.into_iter().map(|(sign, roles)| (roles[0], format!("{sign}{} ", roles.len()))));
+    }
+    let exceptions = nodes.iter().zip(&signs).filter(|(_, (_, word, _))| !word.is_empty());
+    let worst = exceptions.min_by_key(|(_, (.., role))| *role != StyleRole::Failing);
+    if let Some((node, (_, word, role))) = worst.filter(|_| shown == ShownNodes::WithException) {
+        text.push((*role, format!(" {} {word}", clean(&node.hostname))));
+    }
+    Some(text)
 }
 
 /// Puts a problem with its hint on one line; if they are too long, they are cut, and the key that shows all is named.
@@ -135,24 +203,6 @@ fn put_banner(pen: &mut LineBuilder<'_>, state: &State, banner: &Banner) {
     pen.put(StyleRole::Dim, " · ").put(StyleRole::Hint, &more);
 }
 
-/// Writes the cluster, in its accent if the operator chose one, and the place within it.
-fn put_place(pen: &mut LineBuilder<'_>, state: &State) {
-    let (one, place) = (state.model.cluster(), title(state));
-    let name = clean(one.title());
-    match state.model.config.settings.accents.iter().find(|accent| accent.is_for([&one.name, one.title()])) {
-        None => pen.gap(1).put(StyleRole::Title, &name),
-        Some(accent) => {
-            // Reversed, the badge is visible without colours too.
-            let badge = state.model.theme().style(accent.color).add_modifier(Modifier::REVERSED | Modifier::BOLD);
-            let word = if accent.word.is_empty() { String::new() } else { format!("{} ", clean(&accent.word)) };
-            pen.put_styled(badge, &format!(" {word}{name} "))
-        }
-    };
-    if !place.is_empty() {
-        pen.put(StyleRole::Title, &format!(" › {place}"));
-    }
-}
-
 /// Describes the running changes of this console, unless the top screen shows one.
 fn at_work(state: &State) -> Option<(String, StyleRole)> {
     if matches!(state.screens.last(), Some(OpenScreen::Change(_))) {
@@ -162,13 +212,11 @@ fn at_work(state: &State) -> Option<(String, StyleRole)> {
     let asking = running.iter().find(|(_, change)| change.progress.asking.is_some());
     let count = running.len();
     let noun = match running.as_slice() {
-        [(cluster, change)] => {
-            let place = group_queue::place_of(state, *cluster, &change.plan.group);
-            let place = place.map(|place| format!(" ({place})")).unwrap_or_default();
+        [(cluster, _)] => {
             let is_here = *cluster == state.model.active;
             let cluster =
                 if is_here { String::new() } else { format!(" in {}", clean(state.model.clusters[*cluster].title())) };
-            format!("change{cluster}{place}")
+            format!("change{cluster}")
         }
         _ => "changes".to_owned(),
     };
@@ -202,9 +250,9 @@ fn guard(model: &Model) -> Option<(&'static str, StyleRole)> {
 }
 
 /// Says which registry has not answered yet, and for how long, once that takes noticeably long.
-fn awaited(model: &Model, room: usize) -> Option<String> {
+fn awaited(model: &Model) -> Option<String> {
     // What is wrong needs the room of a narrow terminal.
-    let (host, since) = model.cluster().facts.awaited().filter(|_| room >= 100)?;
+    let (host, since) = model.cluster().facts.awaited().filter(|_| !model.frame_layout().lists.is_empty())?;
     let seconds = model.now.since(since).as_secs();
     (seconds > 0).then(|| format!("asking {} {seconds} s", middle(&clean(&host), 24)))
 }
@@ -232,13 +280,4 @@ fn link(model: &Model) -> (String, StyleRole) {
         }
         (ConnectionState::Lost { .. }, None) => (format!("no answer {clock}"), StyleRole::Unknown),
     }
-}
-
-/// Returns the title of the top screen; that of a change says which of several groups it is for.
-fn title(state: &State) -> String {
-    let place = match state.screens.last() {
-        Some(OpenScreen::Change(screen)) => group_queue::place_of(state, screen.cluster, &screen.group),
-        _ => None,
-    };
-    state.top().title() + &place.map(|place| format!(", {place}")).unwrap_or_default()
 }

@@ -29,7 +29,6 @@ pub mod view;
 use std::collections::BTreeMap;
 
 use pinnace_core::finding::Severity;
-use pinnace_core::image::registry::tags::DateReach;
 use pinnace_core::pinning::export::FixFormat;
 use pinnace_core::plan::{Goal, ReplicaTarget};
 use pinnace_core::time::Time;
@@ -43,7 +42,6 @@ use crate::action::{Action, KeyContext, is_motion, is_typing};
 use crate::clipboard::copy_named;
 use crate::config::{Config, Key};
 use crate::dialogs::footer_input::FooterInput;
-use crate::dialogs::image_picker::ImagePicker;
 use crate::dialogs::login::LoginForm;
 use crate::dialogs::node_actions;
 use crate::dialogs::palette::Palette;
@@ -59,8 +57,9 @@ use crate::model::{Focus, Model, permanent_fix};
 use crate::motion::ListState;
 use crate::msg::Effect;
 use crate::prompts::{ActionToConfirm, Confirmation, TextDialog};
+use crate::screens::chooser::ChooserState;
 use crate::screens::commands::ScalableService;
-use crate::screens::fleet::{FleetState, details, hold_cursor, moved_cursor};
+use crate::screens::fleet::{FleetState, hold_cursor, marked_actions, moved_cursor};
 use crate::screens::{ActionOutcome, Intent, Resolution, Screen};
 
 /// The complete state of the console; drawing depends on nothing else.
@@ -87,6 +86,8 @@ pub struct State {
     remembered: RememberedLayout,
     /// The last request to poll services closely, for each cluster, so that an equal one is not sent again.
     pub attended: BTreeMap<ClusterId, Effect>,
+    /// The tasks whose logs are followed for a pane, with their cluster.
+    followed: (ClusterId, Vec<String>),
     /// Set if a signal or the loss of the terminal ends the console, and not the operator.
     pub is_terminated: bool,
     /// The handover that waits for records of the journal.
@@ -116,8 +117,7 @@ pub enum Dialog {
     FooterInput(FooterInput),
     /// A question to confirm.
     Ask(Confirmation),
-    /// The list of images to pin for a service.
-    Images(Box<ImagePicker>),
+
     /// The form for a login to a registry.
     Login(Box<LoginForm>),
 }
@@ -132,7 +132,7 @@ impl Dialog {
     pub fn context(&self) -> KeyContext {
         match self {
             Self::Help(_) | Self::Detail(_) | Self::Values(_) => KeyContext::Help,
-            Self::Palette(_) | Self::Themes(..) | Self::NodeActions(..) | Self::Images(_) => KeyContext::Palette,
+            Self::Palette(_) | Self::Themes(..) | Self::NodeActions(..) => KeyContext::Palette,
             Self::Messages(_) => KeyContext::Messages,
             Self::FooterInput(_) | Self::Login(_) => KeyContext::FooterInput,
             Self::Ask(_) => KeyContext::Ask,
@@ -156,6 +156,7 @@ impl State {
             follow_up: DirtyFlags::default(),
             remembered: RememberedLayout::default(),
             attended: BTreeMap::new(),
+            followed: Default::default(),
             is_terminated: false,
             handover: None,
         };
@@ -262,7 +263,12 @@ fn perform(state: &mut State, intent: Intent, effects: &mut Vec<Effect>) {
         Intent::Local(action) => run_on_screen(state, action, effects),
         Intent::Console(action) => run_on_console(state, action, effects),
         Intent::Open(destination) => stack::open(state, destination, effects),
-        Intent::Plan(goals) => stack::open_plans(state, goals),
+        Intent::Plan(goals) => {
+            if matches!(state.screens[..], [OpenScreen::Chooser(_)]) {
+                marked_actions::warn_of_copies(&mut state.model, &state.fleet);
+            }
+            stack::open_plans(state, goals);
+        }
         Intent::Scale(service, target) => scale(state, service, target),
         Intent::Confirm(what) => confirmation::begin(state, what, effects),
         Intent::Order(order) => confirmation::carry_out(state, ActionToConfirm::OperatorCommand(order), effects),
@@ -277,10 +283,11 @@ fn perform(state: &mut State, intent: Intent, effects: &mut Vec<Effect>) {
             let dialog = VariablesDialog::open(&state.model, cluster, &service, effects);
             state.set_dialog(dialog.map(|dialog| Dialog::Variables(Box::new(dialog))));
         }
-        Intent::PickImage { targets, name } => {
-            let picker = ImagePicker::open(&mut state.model, targets, name);
-            state.set_dialog(picker.map(|picker| Dialog::Images(Box::new(picker))));
+        Intent::ChooseImage(request) => {
+            let chooser = ChooserState::open(&mut state.model, request);
+            state.push(OpenScreen::Chooser(Box::new(chooser)));
         }
+        Intent::SetPin(target, image) => stack::set_pin(state, &target, &image, effects),
         Intent::PickNodeAction(ids) => {
             let nodes: Vec<_> = ids.iter().filter_map(|id| state.model.world().nodes.get(id)).collect();
             let (list, title) = node_actions::list(state.model.world(), &nodes);
@@ -320,16 +327,17 @@ fn run_on_console(state: &mut State, action: Action, effects: &mut Vec<Effect>) 
         Action::Refresh => {
             data_requests::refresh(state, effects);
             (state.follow_up.knowledge, state.follow_up.image) = (true, true);
-            if let Some(Dialog::Images(picker)) = &mut state.modal {
-                picker.list.reach = DateReach::All;
-            }
+
             let (screen, model) = state.top_mut();
             screen.refresh(model);
         }
         Action::Tour => tour::toggle(&mut state.model),
         Action::AskDatabase => data_requests::ask_patroni(state, effects),
         Action::Mouse => state.model.mouse.is_on = !state.model.mouse.is_on,
-        Action::DetailsPane => details::turn(&mut state.model, &mut state.fleet),
+        Action::DetailsPane => {
+            state.model.is_pane_hidden = !state.model.is_pane_hidden;
+            observed::outdate_rows(state);
+        }
         Action::CopyFix => copy_fix(state, effects),
         Action::Report => handover::open(state),
         Action::Back => leave(state, effects),
@@ -382,7 +390,7 @@ fn refuse(state: &mut State, action: Action, reason: &Unavailable) {
     let label = match &state.modal {
         Some(Dialog::Ask(question)) if question.what.is_confirmed_by(action) => question.what.label(),
         Some(Dialog::Variables(dialog)) => dialog.label(action),
-        _ => action.label(),
+        _ => action.label_in(state.context()),
     };
     state.model.say(Severity::Info, format!("{label}: {reason}"), hint);
 }
@@ -428,5 +436,15 @@ fn copy_fix(state: &mut State, effects: &mut Vec<Effect>) {
             }
             copy_named(&mut state.model, &fix.text, &fix.describe(), &hint, effects);
         }
+    }
+}
+
+/// Takes the image that was entered in the chooser before its registry had answered.
+fn follow_early_choice(state: &mut State, effects: &mut Vec<Effect>) {
+    let (Some(OpenScreen::Chooser(chooser)), None) = (state.screens.last_mut(), &state.modal) else { return };
+    match chooser.take_entered(&state.model) {
+        Some(Ok(intent)) => perform(state, intent, effects),
+        Some(Err(why)) => state.model.say(Severity::Warning, format!("nothing to plan: {why}"), ""),
+        None => {}
     }
 }

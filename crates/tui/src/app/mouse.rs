@@ -31,7 +31,7 @@ pub(super) fn take(state: &mut State, input: MouseInput, effects: &mut Vec<Effec
 
 fn click(state: &mut State, column: u16, row: u16, effects: &mut Vec<Effect>) {
     let last = state.model.mouse.last.replace((state.model.now, row));
-    // The places are those of the screen as it was clicked on, with its notice.
+
     if row == state.model.frame_layout().footer.y {
         // The second click of a double click would press whatever key came to this place.
         if last.is_some_and(|(at, _)| state.model.now.since(at) <= DOUBLE) {
@@ -46,9 +46,17 @@ fn click(state: &mut State, column: u16, row: u16, effects: &mut Vec<Effect>) {
     }
     let clicked = match &state.modal {
         Some(Dialog::Palette(palette)) => palette
-            .item_at(state.model.body(), column, row)
+            .item_at(state.model.frame_layout().dialogs(), column, row)
             .map(|clicked| Click::Item { selected: palette.at, clicked }),
         Some(_) => None,
+        None if state.screens.is_empty() && row == state.model.frame_layout().header.y => {
+            // The clusters are at its beginning, and the nodes at its end.
+            Some(Click::Press(if column < state.model.size.width / 2 {
+                Action::PreviousPane
+            } else {
+                Action::NextPane
+            }))
+        }
         None => {
             let (screen, model) = state.top_mut();
             screen.click(model, column, row)

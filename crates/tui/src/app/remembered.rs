@@ -4,7 +4,6 @@ use pinnace_core::finding::Severity;
 use serde::{Deserialize, Serialize};
 
 use crate::app::State;
-use crate::layout::DetailsPlace;
 use crate::model::clusters::ClusterId;
 use crate::msg::Effect;
 use crate::screens::fleet::cluster_pane::jump_to_cluster;
@@ -13,8 +12,9 @@ use crate::screens::fleet::order::{FleetOrder, NodeOrder};
 /// The layout of the fleet, and the cluster that was shown last.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
+#[expect(clippy::struct_excessive_bools, reason = "independent choices")]
 pub struct RememberedLayout {
-    details: DetailsPlace,
+    pane_hidden: bool,
     nodes_hidden: bool,
     services_by: FleetOrder,
     nodes_by: NodeOrder,
@@ -30,8 +30,8 @@ impl RememberedLayout {
     /// Returns the present choices.
     pub(super) fn of(state: &State) -> Self {
         Self {
-            details: state.model.details,
-            nodes_hidden: state.fleet.nodes_hidden,
+            pane_hidden: state.model.is_pane_hidden,
+            nodes_hidden: state.model.are_lists_hidden,
             services_by: state.fleet.order,
             nodes_by: state.fleet.node_order,
             all_clusters: state.model.all_clusters,
@@ -59,8 +59,8 @@ impl RememberedLayout {
     /// Restores the choices. The last cluster is shown only if nobody named another one: neither now (`is_named`) nor by
     /// changing what the console opens on.
     pub fn restore(&self, state: &mut State, is_named: bool) {
-        state.model.details = self.details;
-        state.fleet.nodes_hidden = self.nodes_hidden;
+        state.model.is_pane_hidden = self.pane_hidden;
+        state.model.are_lists_hidden = self.nodes_hidden;
         (state.fleet.order, state.fleet.node_order) = (self.services_by, self.nodes_by);
         state.fleet.flat = self.flat;
         // Who names a cluster wants to see that one.

@@ -12,16 +12,16 @@ use crate::model::clusters::ClusterId;
 use crate::model::nodes::WatchedNode;
 use crate::motion::ListState;
 use crate::msg::Effect;
-use crate::prompts::FooterInputPurpose;
-use crate::screens::candidates::{self, CandidatesState};
+use crate::prompts::{FooterInputPurpose, PinTarget};
 use crate::screens::change::{self, ChangeScreenState};
+use crate::screens::chooser::{self, ChooserState};
 use crate::screens::fleet::cluster_lists::follow_screen;
 use crate::screens::fleet::{ACTIONS, FocusedPane, show_top};
 use crate::screens::history::{self, HistoryState};
 use crate::screens::image_details::{self, ImageState};
 use crate::screens::logs::{self, LogsState};
 use crate::screens::node::{self, NodeScreenState};
-use crate::screens::outdated::{self, OutdatedState};
+use crate::screens::pins::outdated::OutdatedState;
 use crate::screens::pins::{self, PinsState};
 use crate::screens::plan::{self, PlanState};
 use crate::screens::releases::ReleasesState;
@@ -39,7 +39,7 @@ pub enum OpenScreen {
     Pins(Box<PinsState>),
     Plan(Box<PlanState>),
     Change(ChangeScreenState),
-    Candidates(Box<CandidatesState>),
+    Chooser(Box<ChooserState>),
     Releases(ReleasesState),
     Image(Box<ImageState>),
     Outdated(Box<OutdatedState>),
@@ -57,7 +57,7 @@ impl OpenScreen {
             Self::Plan(screen) => &**screen,
             Self::Change(screen) => screen,
             Self::Releases(screen) => screen,
-            Self::Candidates(screen) => &**screen,
+            Self::Chooser(screen) => &**screen,
             Self::Image(screen) => &**screen,
             Self::Outdated(screen) => &**screen,
             Self::Usage(screen) => &**screen,
@@ -74,7 +74,7 @@ impl OpenScreen {
             Self::Plan(screen) => &mut **screen,
             Self::Change(screen) => screen,
             Self::Releases(screen) => screen,
-            Self::Candidates(screen) => &mut **screen,
+            Self::Chooser(screen) => &mut **screen,
             Self::Image(screen) => &mut **screen,
             Self::Outdated(screen) => &mut **screen,
             Self::Usage(screen) => &mut **screen,
@@ -88,13 +88,13 @@ const fn own(context: KeyContext) -> &'static [Action] {
         KeyContext::Fleet => ACTIONS,
         KeyContext::Service => service::ACTIONS,
         KeyContext::Node => node::ACTIONS,
-        KeyContext::PinCell | KeyContext::Pins | KeyContext::Editor | KeyContext::Complete => pins::ACTIONS,
+        KeyContext::Pins | KeyContext::Editor => pins::ACTIONS,
         KeyContext::Plan => plan::ACTIONS,
         KeyContext::Change => change::ACTIONS,
         KeyContext::History => history::ACTIONS,
-        KeyContext::Candidates => candidates::ACTIONS,
+        KeyContext::Candidates | KeyContext::PinCell | KeyContext::Complete => chooser::ACTIONS,
         KeyContext::Usage => usage::ACTIONS,
-        KeyContext::Outdated => outdated::ACTIONS,
+        KeyContext::Outdated => pins::outdated::ACTIONS,
         KeyContext::Logs => logs::ACTIONS,
         KeyContext::Image => image_details::ACTIONS,
         KeyContext::Messages
@@ -141,14 +141,10 @@ pub(super) fn open(state: &mut State, destination: Destination, effects: &mut Ve
             OpenScreen::Pins(Box::new(PinsState::open(cluster, group, service, effects)))
         }
         Destination::Change { cluster, group, id } => OpenScreen::Change(ChangeScreenState::new(cluster, group, id)),
-        Destination::Candidates { cluster, service } => {
-            let one = &model.clusters[cluster];
-            let Some(service) = one.world.services.get(&service) else { return };
-            OpenScreen::Candidates(Box::new(CandidatesState::new(cluster, one, GroupKey::of(service), service)))
-        }
+
         Destination::Releases { cluster, group } => OpenScreen::Releases(ReleasesState::new(cluster, group)),
         Destination::Usage(cluster) => OpenScreen::Usage(Box::new(UsageState::new(model, cluster))),
-        Destination::Outdated(cluster) => OpenScreen::Outdated(Box::new(OutdatedState::new(model, cluster))),
+        Destination::Outdated(cluster) => OpenScreen::Outdated(Box::new(OutdatedState::new(cluster))),
         Destination::Image(image) => {
             let selection = state.selection();
             let (cluster, rules) = (selection.cluster, selection.rules(&state.model.clusters[selection.cluster].world));
@@ -187,6 +183,16 @@ pub(super) fn plan_release(
     match result {
         Ok(proposal) => open_plans(state, vec![(cluster, Goal::Deploy { group, proposal })]),
         Err(why) => state.model.say(Severity::Error, format!("cannot restore the release: {why}"), ""),
+    }
+}
+
+/// Closes the chooser, and hands its image to the pins that it was opened from.
+pub(super) fn set_pin(state: &mut State, target: &PinTarget, image: &str, effects: &mut Vec<Effect>) {
+    leave(state, effects);
+    match state.screens.last_mut() {
+        Some(OpenScreen::Pins(pins)) => pins.set_pin(&state.model, target, image),
+        Some(OpenScreen::Outdated(outdated)) => outdated.table.set_pin(&state.model, target, image),
+        _ => {}
     }
 }
 

@@ -1,4 +1,4 @@
-//! The tour through the demo: the steps that are done, the next step with its key, and the three lines that show them.
+//! The tour through the demo: the steps that are done, the next step with its key, and the line that shows them.
 //!
 //! A step is done when the operator performed it, in whatever way; no step is done by reading.
 
@@ -18,7 +18,7 @@ use crate::screens::fleet::rows::FleetRow;
 use crate::screens::pins::PinsState;
 use crate::screens::pins::text::EditedPins;
 use crate::screens::plan::PlanState;
-use crate::widgets::line_builder::{LineBuilder, ascii, draw};
+use crate::widgets::line_builder::{LineBuilder, draw};
 use crate::wrap::width;
 
 /// The instruction that the tour shows now.
@@ -66,8 +66,8 @@ pub fn instruction(state: &State) -> Option<TourInstruction> {
     let Some(step) = tour.next() else {
         let (action, text) = match (state.model.all_clusters, state.screens.is_empty()) {
             (true, _) => (Action::Tour, "try anything; it all ends with the demo"),
-            (false, true) => (Action::AllClusters, "the other clusters have databases, and more to fix"),
-            (false, false) => (way_out(state), "that was the last step; there is more to fix in the list"),
+            (false, true) => (Action::AllClusters, "the other clusters have databases"),
+            (false, false) => (way_out(state), "there is more to fix in the list"),
         };
         return Some(TourInstruction { key: key(state, action), text: text.to_owned() });
     };
@@ -96,7 +96,7 @@ fn ways(state: &State, step: TourStep) -> &'static [Action] {
     let on_well = || !state.fleet.row().is_some_and(FleetRow::is_trouble);
     let is_stale = |plan: &PlanState| matches!(plan.fresh, Freshness::Stale(_));
 
-    let edited = |pins: &PinsState| pins.text.as_ref().is_some_and(EditedPins::is_edited);
+    let edited = |pins: &PinsState| pins.text().is_some_and(EditedPins::is_edited);
     match (step, state.screens.last()) {
         (_, None) if state.fleet.pane != FocusedPane::Services => &[],
         (TourStep::Logs | TourStep::Plan, None) if on_well() => &[Action::NextTrouble, Action::ClearFilter],
@@ -136,44 +136,22 @@ fn key(state: &State, action: Action) -> Option<(String, &'static str)> {
     Some((keys.to_string(), if leaves { Action::Back.label() } else { action.label() }))
 }
 
-/// Draws the tour, if it has rows.
+/// Draws the tour, if it has a row.
 pub fn view(frame: &mut Frame<'_>, area: Rect, state: &State) {
-    let Some(tour) = &state.model.tour else { return };
+    let (Some(tour), Some(told)) = (&state.model.tour, instruction(state)) else { return };
     let room = usize::from(area.width);
-    let ascii = ascii(&state.model);
-    let rule = if ascii { "-" } else { "─" };
-    let keys = state.model.config.keymap.keys_for(state.context(), Action::Tour);
-    let hides = keys.map(|keys| format!(" {keys} hides it ")).unwrap_or_default();
     let mut pen = LineBuilder::new(state.model.theme(), room);
-    pen.put(StyleRole::Border, &rule.repeat(2)).put(StyleRole::Title, " tour ");
-    let dashes = pen.room().saturating_sub(width(&hides) + 2);
-    pen.put(StyleRole::Border, &rule.repeat(dashes))
-        .put(StyleRole::Dim, &hides)
-        .put(StyleRole::Border, &rule.repeat(2));
-    draw(frame, area, 0, &pen.line());
-
-    let next = tour.next();
-    let mut pen = LineBuilder::new(state.model.theme(), room);
-    pen.gap(1);
-    for step in TourStep::ALL {
-        let (sign, role) = match (tour.done.contains(&step), next == Some(step)) {
-            (true, _) => (if ascii { "+" } else { "✓" }, StyleRole::Ok),
-            (false, true) => (if ascii { ">" } else { "▸" }, StyleRole::Accent),
-            (false, false) => (if ascii { "." } else { "·" }, StyleRole::Dim),
-        };
-        pen.put(role, sign).put(role, " ").put(role, step.title()).gap(2);
-    }
-    draw(frame, area, 1, &pen.line());
-
-    let Some(told) = instruction(state) else { return };
-    let mut pen = LineBuilder::new(state.model.theme(), room);
-    pen.gap(1);
+    let step = tour.next().and_then(|next| TourStep::ALL.iter().position(|step| *step == next));
+    let progress = step.map_or("done".to_owned(), |at| format!("{}/{}", at + 1, TourStep::ALL.len()));
+    pen.gap(1).put(StyleRole::Accent, &format!("Tour {progress}")).gap(2);
     if let Some((key, label)) = &told.key {
-        pen.put(StyleRole::Key, key)
-            .put(StyleRole::KeyLabel, " ")
-            .put(StyleRole::KeyLabel, label)
-            .put(StyleRole::Dim, ": ");
+        pen.put(StyleRole::Key, key).put(StyleRole::KeyLabel, &format!(" {label}: "));
     }
     pen.put(StyleRole::Text, &told.text);
-    draw(frame, area, 2, &pen.line());
+
+    let key = state.model.config.keymap.keys_for(state.context(), Action::Tour);
+    if let Some(hides) = key.map(|key| format!("{key} hides it")).filter(|hides| width(hides) + 3 <= pen.room()) {
+        pen.until(room - width(&hides) - 1).put(StyleRole::Dim, &hides);
+    }
+    draw(frame, area, 0, &pen.line());
 }

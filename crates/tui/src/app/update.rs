@@ -20,9 +20,9 @@ use crate::model::clusters::ClusterId;
 use crate::model::rollback::selected_rollback;
 use crate::model::unavailable::Unavailable;
 use crate::msg::{ArrivedMsg, Effect, Msg};
-use crate::screens::fleet::details::follow_cursor;
+use crate::screens::News;
+use crate::screens::fleet::node_pane::follow_cursor;
 use crate::screens::fleet::{self, cluster_lists};
-use crate::screens::{News, pins};
 
 /// Updates the state by a message and returns the effects to carry out, in order.
 pub fn update(state: &mut State, stamped: ArrivedMsg) -> Vec<Effect> {
@@ -107,13 +107,11 @@ pub fn take_in(state: &mut State, mut stamped: ArrivedMsg) -> Vec<Effect> {
         Msg::QueryAnswered { cluster, learned } => learn(state, cluster, learned),
         Msg::RegistryPinged { cluster, host, down } => pinged(state, cluster, &host, down.as_deref()),
         Msg::QueryFailed { cluster, want, why } => failed(&mut state.model, cluster, want, why),
+        Msg::TaskOutput { task, lines } => {
+            state.model.output.extend(state.followed.1.contains(&task).then_some((task, lines)));
+        }
         // They are for screens alone.
-        Msg::Log { .. }
-        | Msg::TaskLog { .. }
-        | Msg::TaskOutput { .. }
-        | Msg::LogEnded { .. }
-        | Msg::Files { .. }
-        | Msg::Draft { .. } => {}
+        Msg::Log { .. } | Msg::TaskLog { .. } | Msg::LogEnded { .. } | Msg::Files { .. } | Msg::Draft { .. } => {}
         Msg::ChangeStarted { cluster, plan, change } => changes::started(&mut state.model, cluster, &plan, &change),
         Msg::ChangeRefused { cluster, plan, why, hint } => {
             changes::refused(&mut state.model, cluster, &plan, &why, &hint);
@@ -184,10 +182,9 @@ fn catch_up(state: &mut State) -> Vec<Effect> {
         screen.get_mut().follow_up(&mut state.model, news, &mut effects);
     }
     super::confirmation::follow_ended_watch(state, &mut effects);
+    super::follow_early_choice(state, &mut effects);
     state.refocus();
-    if let Some(Dialog::Images(picker)) = &mut state.modal {
-        picker.follow_up(&state.model, due.knowledge);
-    }
+
     follow_cursor(&state.model, &mut state.fleet, due.knowledge);
     fleet::node_pane::follow_spread(&state.model, &mut state.fleet);
     fleet::keep_in_view(&state.model, &mut state.fleet);
@@ -247,10 +244,8 @@ fn press(state: &mut State, key: Key, effects: &mut Vec<Effect>) {
             let alone = state.pending.len() == 1;
             state.pending.clear();
             match key.text() {
-                Some(c) if context.takes_text() => match (&state.modal, state.screens.last_mut()) {
-                    (None, Some(OpenScreen::Pins(screen))) => pins::type_in(&mut state.model, screen, c),
-                    _ => dialog::edit(state, |line| line.insert(c)),
-                },
+                Some(c) if state.modal.is_some() && context.takes_text() => dialog::edit(state, |line| line.insert(c)),
+                Some(c) if state.modal.is_none() && type_in(state, c) => {}
                 // A sequence without a binding is dropped, and its last key is looked up alone.
                 _ if !alone => press(state, key, effects),
                 Some(c) => {
@@ -262,6 +257,11 @@ fn press(state: &mut State, key: Key, effects: &mut Vec<Effect>) {
             }
         }
     }
+}
+
+fn type_in(state: &mut State, c: char) -> bool {
+    let (screen, model) = state.top_mut();
+    screen.type_in(model, c)
 }
 
 /// The rate of [`Msg::Tick`]: how often time alone changes the screen.
@@ -289,7 +289,8 @@ impl TickRate {
 /// Returns the rate at which to send [`Msg::Tick`].
 pub fn pace(state: &State) -> TickRate {
     let typed = |screen: &OpenScreen| match screen {
-        OpenScreen::Pins(pins) => pins.text.as_ref().is_some_and(|text| text.edited.is_some()),
+        OpenScreen::Pins(pins) => pins.text().is_some_and(|text| text.edited.is_some()),
+        OpenScreen::Chooser(chooser) => chooser.typed_at.is_some(),
         _ => false,
     };
     let waits =
@@ -321,9 +322,9 @@ pub(super) fn is_typed(state: &State, msg: &Msg) -> bool {
 
 /// Inserts a pasted text where keys are typed.
 fn paste(state: &mut State, text: &str) {
-    if let (None, Some(OpenScreen::Pins(screen))) = (&state.modal, state.screens.last_mut()) {
-        pins::paste(&mut state.model, screen, text);
-        return;
+    if state.modal.is_none() {
+        let (screen, model) = state.top_mut();
+        return screen.paste(model, text);
     }
     let mut fits = true;
     dialog::edit(state, |line| fits = line.paste(text));

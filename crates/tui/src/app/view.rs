@@ -1,43 +1,45 @@
 //! The view: `view(frame, &State)` draws the state and cannot change it.
 //!
-//! ```text
-//!  header   the place · what needs attention · the age of the data
-//!  banner   a problem that concerns everything, while there is one
-//!  body     the top screen, and an open dialog in a window
-//!  notice   the last notice, until the next key
-//!  tour     in the demo, the operator's progress
-//!  footer   the keys that work here
-//! ```
-//!
-//! Every view is a function of frame, area, state and theme. The layout follows the size in the state; anything
-//! outside of the frame is cut off. Colour is never the only carrier: each status also has a symbol and a word.
+//! The layout follows the size in the state; anything outside of the frame is cut off. Colour is never the only carrier: each
+//! status also has a symbol and a word.
 
 use ratatui::Frame;
 use ratatui::layout::Rect;
 use ratatui::text::Line;
 
 use crate::app::{Dialog, State, dialog, footer, header, tour};
+use crate::ascii;
 use crate::config::{StyleRole, Theme};
 use crate::dialogs::part_values::{self, ShownValues};
 use crate::dialogs::variables;
-use crate::layout::{FrameLayout, LEAST};
+use crate::layout::LEAST;
+use crate::model::Model;
+use crate::screens::fleet;
 use crate::widgets::line_builder;
 use crate::wrap::wrapped;
 
 /// Draws the whole screen.
 pub fn view(frame: &mut Frame<'_>, state: &State) {
-    let all = frame.area();
-    frame.buffer_mut().set_style(all, state.model.theme().style(StyleRole::Screen));
-    if !state.model.size.is_enough() {
-        return too_small(frame, all, state.model.theme());
+    let (all, model) = (frame.area(), &state.model);
+    frame.buffer_mut().set_style(all, model.theme().style(StyleRole::Screen));
+    if !model.size.is_enough() {
+        return too_small(frame, all, model.theme());
     }
-    let FrameLayout { header, banner: _, body, notice, tour, footer } = state.model.frame_layout();
-    header::view(frame, header, state);
-    state.top().draw(frame, body, &state.model);
-    dialog::view(frame, body, state);
-    tour::view(frame, tour, state);
-    footer::notice(frame, notice, &state.model);
-    footer::view(frame, footer, state);
+    let layout = model.frame_layout();
+    header::view(frame, &layout, state);
+    fleet::lists::view(frame, layout.lists, model, &state.fleet);
+    state.top().draw(frame, model);
+    dialog::view(frame, layout.dialogs(), state);
+    footer::notice(frame, layout.notice, model);
+    tour::view(frame, layout.tour, state);
+    footer::view(frame, layout.footer, state);
+    fit_terminal(frame, model);
+}
+
+fn fit_terminal(frame: &mut Frame<'_>, model: &Model) {
+    if model.config.settings.ascii {
+        ascii::restrict(frame.buffer_mut());
+    }
 }
 
 /// Draws the values of variables and parts over the blanks that [`view`] left, if their window is open. Only for a frame that goes
@@ -47,13 +49,14 @@ pub fn reveal(frame: &mut Frame<'_>, state: &State, values: &[ShownValues]) {
     match &state.modal {
         _ if !model.size.is_enough() => {}
         Some(Dialog::Values(dialog)) => {
-            part_values::view(frame, model.frame_layout().body, model, dialog, values);
+            part_values::view(frame, model.frame_layout().dialogs(), model, dialog, values);
         }
         Some(Dialog::Variables(dialog)) => {
-            variables::view::view(frame, model.frame_layout().body, model, dialog, true);
+            variables::view::view(frame, model.frame_layout().dialogs(), model, dialog, true);
         }
-        _ => {}
+        _ => return,
     }
+    fit_terminal(frame, model);
 }
 
 fn too_small(frame: &mut Frame<'_>, all: Rect, theme: &Theme) {

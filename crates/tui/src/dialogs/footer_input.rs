@@ -14,7 +14,7 @@ use crate::widgets::line_input::LineInput;
 use crate::wrap::width;
 
 /// An input line, shown in the footer.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug)]
 pub struct FooterInput {
     pub what: FooterInputPurpose,
     pub line: LineInput,
@@ -42,9 +42,7 @@ pub(crate) fn put(pen: &mut LineBuilder<'_>, input: &FooterInput, model: &Model,
     pen.put(StyleRole::Key, label);
     put_text(pen, input, model.theme());
     let help = &input.help;
-    if let Some(notice) = &model.notice {
-        put_end(pen, StyleRole::Dim, &notice.text, room);
-    } else if let Some(mistake) = &help.mistake {
+    if let Some(mistake) = &help.mistake {
         put_end(pen, StyleRole::Error, &mistake.text, room);
     } else if help.completions.is_empty() || input.line.text().is_empty() {
         put_end(pen, StyleRole::Dim, hint, room);

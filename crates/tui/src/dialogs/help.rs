@@ -22,7 +22,7 @@ const PURPOSES: [(&str, &[Action]); 8] = {
             Action::Variables, Action::MakePermanent, Action::Redeploy, Action::ScaleUp, Action::ScaleDown, Action::SetReplicas, Action::NodeActions,
         ]),
         ("OPTIONS", &[
-            Action::Canary, Action::PullFirst, Action::WholeDeploy, Action::AllAtOnce, Action::StepMode, Action::Via, Action::StopFirst, Action::StartFirst,
+            Action::Options, Action::LeaveOut, Action::Canary, Action::PullFirst, Action::WholeDeploy, Action::AllAtOnce, Action::StepMode, Action::Via, Action::StopFirst, Action::StartFirst,
             Action::Newest, Action::Credentials, Action::MoveUnitDown, Action::MoveUnitUp, Action::Reason,
         ]),
         ("TEXT", &[Action::Complete, Action::SelectTag, Action::LeaveEditor, Action::Undo, Action::Redo, Action::DeleteWordBack, Action::DeleteLine]),
@@ -35,7 +35,7 @@ const PURPOSES: [(&str, &[Action]); 8] = {
             Action::AllClusters, Action::FlatList, Action::ToggleFold,
         ]),
         ("SHARE", &[Action::Report, Action::Copy, Action::CopyFix, Action::SavePlan, Action::SaveLog]),
-        ("MOVE", &[Action::NextPane, Action::Left, Action::Right, Action::Top, Action::Bottom, Action::Back]),
+        ("MOVE", &[Action::NextPane, Action::ToggleNodes, Action::Top, Action::Bottom, Action::Back]),
         ("CONSOLE", &[Action::Palette, Action::Login, Action::ThemePicker, Action::Quit]),
     ]
 };
@@ -62,11 +62,12 @@ pub(crate) struct Help {
 }
 
 impl Help {
-    /// Lists the keys of the screen. `label` gives the words for an action that works now.
-    pub(crate) fn new(model: &Model, label: &dyn Fn(Action) -> Option<String>) -> Self {
+    /// Lists the keys of the screen that work now.
+    pub(crate) fn new(model: &Model, is_possible: &dyn Fn(Action) -> bool) -> Self {
         let (context, keymap) = (model.focus.screen, &model.config.keymap);
         let cell = |action: &Action| {
-            Some(Cell::Key { key: keymap.keys_for(context, *action)?.to_string(), label: label(*action)? })
+            let key = keymap.keys_for(context, *action).filter(|_| is_possible(*action))?;
+            Some(Cell::Key { key: key.to_string(), label: action.label_in(context).to_owned() })
         };
         let groups = PURPOSES.iter().map(|(name, actions)| {
             std::iter::once(Cell::Heading(name)).chain(actions.iter().filter_map(cell)).collect::<Vec<_>>()

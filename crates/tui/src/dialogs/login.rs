@@ -10,11 +10,11 @@ use ratatui::layout::Rect;
 use crate::action::Action;
 use crate::config::StyleRole;
 use crate::model::Model;
-use crate::model::clusters::{ClusterId, ClusterState};
+use crate::model::clusters::ClusterId;
 use crate::model::selection::Selection;
 use crate::motion;
 use crate::msg::Effect;
-use crate::widgets::line_builder::{LineBuilder, ascii, draw, plain_line};
+use crate::widgets::line_builder::{LineBuilder, draw, plain_line};
 use crate::widgets::line_input::LineInput;
 use crate::widgets::popup::window;
 use crate::wrap::wrapped;
@@ -156,11 +156,6 @@ fn host_of(text: &str) -> Option<String> {
     ImageRef::parse(&format!("{host}/image")).ok().filter(|image| is_host && image.host == host).map(|image| image.host)
 }
 
-/// Returns whether a registry refused the credentials, or requires some.
-pub(crate) fn is_needed(cluster: &ClusterState) -> bool {
-    cluster.facts.refused().next().is_some()
-}
-
 /// Makes the form for the cluster and the registry that a login is most likely for: a registry that refused an image on
 /// the screen, else any that refused, else the registry of the first image on the screen, beginning with the
 /// selected one.
@@ -218,7 +213,7 @@ fn line<'t>(form: &LoginForm, field: LoginField, model: &'t Model, room: usize) 
     let is_here = form.field == field;
     let mut pen = LineBuilder::new(model.theme(), room);
     pen.column(if is_here { StyleRole::Accent } else { StyleRole::Dim }, field.label(), LABEL);
-    let star = if ascii(model) { "*" } else { "•" };
+    let star = "•";
     let (before, after) = match field {
         LoginField::Host => parts(form.host.parts()),
         LoginField::User => parts(form.user.parts()),

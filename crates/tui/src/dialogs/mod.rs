@@ -2,7 +2,6 @@
 
 pub(crate) mod footer_input;
 pub(crate) mod help;
-pub(crate) mod image_picker;
 pub mod login;
 pub(crate) mod node_actions;
 pub mod palette;

@@ -14,7 +14,7 @@ use crate::widgets::popup::{PICKS, window, with_margins};
 use crate::wrap::width;
 
 /// A list to pick from, filtered by typed text.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug)]
 pub struct PickerState {
     /// The typed text.
     pub line: LineInput,

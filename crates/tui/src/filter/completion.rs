@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::ops::Range;
 
+use pinnace_core::report::summary::Status;
 use pinnace_core::swarm::{HealthState, Node, member_of};
 use pinnace_core::text::fuzzy::nearest;
 use pinnace_core::text::sanitize::clean;
@@ -212,9 +213,10 @@ fn mistake((worlds, clusters): (&[&World], &[String]), word: &str) -> Option<Str
     match field {
         FilterQualifier::State => {
             let is_known = STATES.iter().any(|state| state_is(*state, &wanted))
+                || Status::OTHER_WORDS.iter().any(|word| word.starts_with(&wanted))
                 || Badge::ALL.iter().any(|badge| badge_is(*badge, &wanted));
             let badges = Badge::ALL.map(|badge| badge.label().replace(' ', "-"));
-            let words = STATES.iter().map(|state| state.label()).chain([TROUBLE]);
+            let words = STATES.iter().map(|state| state.label()).chain([TROUBLE]).chain(Status::OTHER_WORDS);
             let meant = nearest(&wanted, words.chain(badges.iter().map(String::as_str)))
                 .map(|name| format!("; did you mean `{name}`?"))
                 .unwrap_or_default();

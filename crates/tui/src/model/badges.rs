@@ -68,6 +68,11 @@ impl Badge {
         }
     }
 
+    /// Returns whether it needs no action now.
+    pub(crate) fn is_minor(self) -> bool {
+        matches!(self, Self::ByTag | Self::TagMoved | Self::TagRemoved | Self::BaseOld)
+    }
+
     /// Explains a badge about the service's image in one sentence; `None` for the others, which other facts explain.
     pub fn describe(self) -> Option<&'static str> {
         match self {

@@ -5,15 +5,12 @@ use std::time::Duration;
 
 use pinnace_core::change::{ChangeAdvance, ChangeEvent, ChangeState, Progress};
 use pinnace_core::journal::{ChangeEntry, OwnerState, STILL, operator_name};
-use pinnace_core::plan::{Plan, Step, StepState, Values};
-use pinnace_core::reference::short;
+use pinnace_core::plan::{Plan, StepState};
 use pinnace_core::swarm::id::{ChangeId, ServiceId};
 use pinnace_core::swarm::logs::LogEntry;
 use pinnace_core::text::name_list::plural;
 use pinnace_core::text::sanitize::clean;
 use pinnace_core::time::Time;
-
-use crate::wrap::width;
 
 /// A change that this console carries out or carried out.
 #[derive(Clone, Debug)]
@@ -142,16 +139,6 @@ pub enum ChangeKey {
 /// Finds the newest change of this console with this identity.
 pub fn find<'a>(changes: &'a [LocalChange], id: &ChangeKey) -> Option<&'a LocalChange> {
     changes.iter().rev().find(|change| change.is(id))
-}
-
-/// Returns the width for the names of steps, where they share `room` cells with what the steps change.
-pub(crate) fn name_cells<'a>(steps: impl Iterator<Item = &'a Step>, room: usize) -> usize {
-    let (mut names, mut edits) = (8, 0);
-    for step in steps {
-        let Values { from, to } = step.values(short);
-        (names, edits) = (names.max(width(&step.short_name())), edits.max(width(&from) + width(&to) + 3));
-    }
-    names.min(room.saturating_sub(edits).max(room / 3))
 }
 
 /// The choice to pause a change after each step.

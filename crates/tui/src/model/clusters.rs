@@ -10,13 +10,11 @@ use pinnace_core::plan::Plan;
 use pinnace_core::reference::digest_of;
 use pinnace_core::settings::{Settings, WriteProtection};
 use pinnace_core::swarm::id::ServiceId;
-use pinnace_core::swarm::{GroupKey, HealthState, Service};
-use pinnace_core::text::name_list::plural;
+use pinnace_core::swarm::{GroupKey, Service};
 use pinnace_core::time::Time;
 use pinnace_core::world::{ConnectionState, World};
 
 use crate::model::Model;
-use crate::model::badges::Badge;
 use crate::model::changes::{ChangeKey, ChangeStage, FailedTaskLogs, LocalChange};
 use crate::model::returned::ReturnedServices;
 
@@ -203,21 +201,6 @@ impl ClusterState {
         self.world.troubled() + self.returned.ids().filter(|id| !self.world.state(id).is_trouble()).count()
     }
 
-    /// Returns the worst state of the services that need attention, with their number in words: `2 failing`, or `3 issues` if
-    /// their states differ or have a long word. `None` without any.
-    pub(crate) fn trouble(&self) -> Option<(HealthState, String)> {
-        let mut troubled = self.world.states().map(|(state, _)| state).filter(|state| state.is_trouble());
-        let count = self.needing_attention();
-        let Some(worst) = troubled.next() else {
-            // They wait for an operator, as a paused rollout does.
-            return (count > 0).then(|| (HealthState::Paused, format!("{count} {}", Badge::Returned.label())));
-        };
-        let best = troubled.next_back().unwrap_or(worst);
-        let is_short = worst == best && count == self.world.troubled() && worst.label().len() <= SHORT;
-        let word = if is_short { worst.label().to_owned() } else { plural(count, "issue") };
-        Some((worst, format!("{count} {word}")))
-    }
-
     /// Marks the cluster as not connected: it is listed, and connects when the operator opens it.
     #[must_use]
     pub fn closed(mut self) -> Self {
@@ -255,9 +238,6 @@ impl ClusterState {
 
 /// The age from which a list of tags is loaded again when it is opened.
 const OLD_TAGS: Duration = Duration::from_secs(15);
-
-/// The longest word for a state beside the name of a cluster, in cells.
-const SHORT: usize = 8;
 
 /// Drops the facts about an image if they may be out of date.
 pub(crate) fn forget_image(one: &mut ClusterState, image: &str, now: Time) {

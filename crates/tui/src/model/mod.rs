@@ -25,6 +25,7 @@ use pinnace_core::admission::Guard;
 use pinnace_core::finding::Severity;
 use pinnace_core::history::recording::{IN_USE, reads_closely};
 use pinnace_core::swarm::GroupKey;
+use pinnace_core::swarm::postmortem::OutputLine;
 use pinnace_core::text::sanitize::{clean, cut};
 use pinnace_core::time::{Time, age};
 use pinnace_core::world::World;
@@ -35,8 +36,7 @@ use self::rollback::SelectedRollback;
 use self::tour::Tour;
 use crate::action::KeyContext;
 use crate::config::{Config, Theme};
-use crate::layout;
-use crate::layout::{DetailsPlace, FrameLayout, TerminalSize};
+use crate::layout::{FrameLayout, OptionalParts, Panes, TerminalSize};
 
 /// What every screen and dialog may read.
 #[derive(Clone, Debug)]
@@ -58,11 +58,15 @@ pub struct Model {
     /// The time of the last key press; none before the first.
     pub last_key: Option<Time>,
     pub size: TerminalSize,
-    /// The place of the details of the selected row.
-    pub details: DetailsPlace,
+    /// Set if the operator hid the pane about the selected row.
+    pub is_pane_hidden: bool,
+    /// Set if the operator hid the lists of clusters and nodes; the header has them then.
+    pub are_lists_hidden: bool,
+    /// The masked ends of the logs that a pane follows, by the ids of their tasks. An error says why one cannot be read.
+    pub(crate) output: BTreeMap<String, Result<Vec<OutputLine>, String>>,
     /// The mouse; off until the operator turns it on.
     pub mouse: MouseState,
-    /// The notice shown above the footer, until the next key.
+    /// The notice shown in the lower border, until the next key.
     pub notice: Option<Notice>,
     /// The notice of the last copy to the clipboard.
     pub(crate) copy_notice: Option<Notice>,
@@ -87,11 +91,7 @@ pub(crate) struct Focus {
     pub dialog: Option<KeyContext>,
 }
 
-impl Focus {
-    pub(crate) fn context(self) -> KeyContext {
-        self.dialog.unwrap_or(self.screen)
-    }
-}
+impl Focus {}
 
 impl Model {
     pub(crate) fn new(clusters: Vec<ClusterState>, config: Config, size: TerminalSize, now: Time, offset: i32) -> Self {
@@ -116,7 +116,9 @@ impl Model {
             opened: now,
             last_key: None,
             size,
-            details: DetailsPlace::default(),
+            is_pane_hidden: false,
+            are_lists_hidden: false,
+            output: BTreeMap::new(),
             mouse: MouseState { is_on: config.settings.mouse, ..MouseState::default() },
             config,
             notice: None,
@@ -135,21 +137,29 @@ impl Model {
         self.focus.screen == KeyContext::Fleet
     }
 
-    /// Divides the terminal into the parts that every screen has.
+    /// Divides the terminal into the parts that every screen has. A log needs the whole width.
     pub(crate) fn frame_layout(&self) -> FrameLayout {
-        let has_tour = self.tour.as_ref().is_some_and(|tour| !tour.away);
-        layout::frame(self.size, banner::banner(self).is_some(), self.has_notice_line(), has_tour)
+        let shown = OptionalParts {
+            banner: banner::banner(self).is_some(),
+            lists: !self.are_lists_hidden && self.focus.screen != KeyContext::Logs,
+            tour: self.tour.as_ref().is_some_and(|tour| !tour.away),
+        };
+        FrameLayout::new(self.size, shown)
     }
 
-    /// Returns the area of a screen: between header and banner above, notice and footer below.
+    /// Returns the area of a screen, with its borders.
     pub(crate) fn body(&self) -> Rect {
         self.frame_layout().body
     }
 
-    /// Returns whether the last notice has a line of its own. While a text is edited, it takes the place of the keys, so
-    /// that the text does not move.
-    pub(crate) fn has_notice_line(&self) -> bool {
-        self.notice.is_some() && !self.focus.context().takes_text()
+    /// Divides the screen for a table with so many lines of rows, and a pane that would like to have so many lines.
+    pub(crate) fn panes(&self, rows: usize, pane_lines: usize) -> Panes {
+        Panes::new(self.body(), rows, pane_lines)
+    }
+
+    /// Returns the most lines of rows that a table can have above a pane that asks for nothing.
+    pub(crate) fn page(&self) -> usize {
+        self.panes(usize::MAX, 0).page()
     }
 
     /// Returns the time since the last key, or since the start.

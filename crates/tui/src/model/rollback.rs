@@ -9,9 +9,10 @@ use pinnace_core::history::{
     undoes_rollback,
 };
 use pinnace_core::image::registry::FactQuery;
-use pinnace_core::reference::{digest_of, same, short};
+use pinnace_core::reference::{apart, same};
 use pinnace_core::swarm::id::ServiceId;
 use pinnace_core::swarm::{GroupKey, HealthState, Service};
+use pinnace_core::text::name_list::join_names;
 use pinnace_core::text::sanitize::clean;
 use pinnace_core::time::{Time, age};
 
@@ -22,14 +23,12 @@ use crate::model::selection::Selection;
 /// The target of a rollback of the selected service, as the footer shows it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RollbackTargetSummary {
-    /// The image, shortened.
+    /// The image, in the shortest form that tells it from the present one. A question mark says that it may be another tag of the
+    /// same build: a plan looks their digests up.
     pub image: String,
-    /// The digest, shortened; none if the reference has none.
-    pub digest: Option<String>,
     /// Set if a rollback replaced the image: the key takes that rollback back.
     pub undoes_rollback: bool,
-    /// Set if it may be another tag of the build that the service has: a plan looks their digests up.
-    pub may_be_present: bool,
+
     /// When another image replaced it, or when its task ended if only an old task shows it.
     pub note: String,
     /// `None` if only the image goes back.
@@ -43,8 +42,21 @@ pub struct UndoneParts {
     pub names: Vec<String>,
     /// Set if the image goes back too.
     pub with_image: bool,
-    /// The time since they changed: `2m`.
-    pub age: Option<String>,
+}
+
+impl RollbackTargetSummary {
+    /// Says what a rollback would do: `Roll back to 2.8.0 (replaced 4m ago), and undo REDIS_URL.`
+    pub(crate) fn describe(&self) -> String {
+        let verb = if self.undoes_rollback { "Undo the rollback, and return" } else { "Roll back" };
+        let note = if self.note.is_empty() { String::new() } else { format!(" ({})", self.note) };
+        match &self.parts {
+            None => format!("{verb} to {}{note}.", self.image),
+            Some(parts) if parts.with_image => {
+                format!("{verb} to {}{note}, and undo {}.", self.image, join_names(&parts.names, 3))
+            }
+            Some(parts) => format!("Undo the change of {}.", join_names(&parts.names, 3)),
+        }
+    }
 }
 
 /// The rollback of the selected service. It is kept: the footer and the availability of several
@@ -124,27 +136,23 @@ fn summary(now: Time, one: &ClusterState, service: &Service, way: &RollbackTarge
         None => String::new(),
     };
     let note = [ago.as_str(), source].into_iter().filter(|part| !part.is_empty()).collect::<Vec<_>>().join(", ");
+    let (image, _) = apart(&way.places.image, service.image());
+    let doubt = if way.may_be_present_build(world, &one.facts, group, service) { "?" } else { "" };
     RollbackTargetSummary {
-        image: short(&way.places.image),
-        digest: digest_of(&way.places.image).map(|digest| digest.short().to_owned()),
+        image: clean(&format!("{image}{doubt}")),
         undoes_rollback: undoes_rollback(world, group, service, &way.places.image),
-        may_be_present: way.may_be_present_build(world, &one.facts, group, service),
+
         note,
-        parts: undone_parts(now, one, service, way),
+        parts: undone_parts(one, service, way),
     }
 }
 
-fn undone_parts(now: Time, one: &ClusterState, service: &Service, way: &RollbackTarget) -> Option<UndoneParts> {
+fn undone_parts(one: &ClusterState, service: &Service, way: &RollbackTarget) -> Option<UndoneParts> {
     let target = way.revision.as_deref()?;
     let names = revisions(&one.world, &GroupKey::of(service), service).first()?.part_names(target);
     (!names.is_empty()).then(|| UndoneParts {
         names: names.iter().map(|name| clean(name)).collect(),
         with_image: !same(&way.places.image, service.image()),
-        age: target
-            .last
-            .or(way.at)
-            .filter(|_| !matches!(way.source, CandidateSource::Release(_)))
-            .map(|at| age(now.since(at))),
     })
 }
 
@@ -154,11 +162,6 @@ pub(crate) fn selected_rollback<'a>(model: &'a Model, selection: &Selection<'_>)
     let known = model.rollback.as_ref().filter(|known| known.cluster == cluster && known.service == selected.2.id);
     // The selection can move before the message that moved it is done.
     Some(known.map_or_else(|| Cow::Owned(search(model, cluster, selected)), Cow::Borrowed))
-}
-
-/// Returns whether the selected service has only other images to choose from.
-pub(crate) fn is_choice(model: &Model, selection: &Selection<'_>) -> bool {
-    selected_rollback(model, selection).is_some_and(|rollback| rollback.is_choice)
 }
 
 /// Returns the rollback target of the selected service, once it is known.

@@ -12,8 +12,8 @@ use crate::model::selection::Selection;
 
 pub(crate) struct RootOffer {
     pub goal: Goal,
-    /// The label of the key: `roll back redis`.
-    pub label: String,
+    /// The name of the service to blame.
+    pub name: String,
 }
 
 /// Returns the way back of the root of the selected service, or of all that fails in the selected group.
@@ -35,12 +35,12 @@ pub(crate) fn offer(model: &Model, selection: &Selection<'_>) -> Option<RootOffe
     let name = clean(&if its_group == group { member_of(root) } else { root.name.clone() });
     if let RootRemedy::Start(count) = remedy {
         let replicas = [(root.name.clone(), ReplicaTarget::Count(count))].into();
-        return Some(RootOffer { goal: Goal::Scale { group: its_group, replicas }, label: format!("start {name}") });
+        return Some(RootOffer { goal: Goal::Scale { group: its_group, replicas }, name });
     }
     if !matches!(way_back(world, &one.facts, &its_group, root), TargetSearch::Found(_) | TargetSearch::Needs(_)) {
         return None;
     }
     let scope =
         if its_group == group && scope == Scope::Group { scope } else { Scope::Services([root.name.clone()].into()) };
-    Some(RootOffer { goal: Goal::Back { group: its_group, scope, to: None }, label: format!("roll back {name}") })
+    Some(RootOffer { goal: Goal::Back { group: its_group, scope, to: None }, name })
 }

@@ -49,7 +49,7 @@ pub fn settings(world: &World, service: &Service) -> Vec<ServiceSettingLine> {
     lines.push(pair("eligible nodes", fits));
     lines.extend(service.constraints.iter().map(|text| pair("constraint", clean(text))));
     lines.extend([ServiceSettingLine::Title("UPDATES"), pair("order", update_order(service))]);
-    lines.extend(policy_values(service).map(|value| pair(value.name, value.text)));
+    lines.extend(policy_values(service).map(|(name, text)| pair(name, text)));
     lines.extend(dangers(service).into_iter().map(ServiceSettingLine::Danger));
     let names = spec_names(world, service);
     if !names.is_empty() {
@@ -77,32 +77,14 @@ fn update_order(service: &Service) -> String {
     format!("{at_once}, {order}{says}")
 }
 
-struct PolicyValue {
-    name: &'static str,
-    text: String,
-    is_zero: bool,
-}
-
-fn policy_values(service: &Service) -> [PolicyValue; 4] {
+fn policy_values(service: &Service) -> [(&'static str, String); 4] {
     let policy = &service.policy;
-    let percent = policy.max_failure_ratio * 100.0;
     [
-        PolicyValue { name: "delay", text: seconds(policy.delay), is_zero: policy.delay.as_millis() == 0 },
-        PolicyValue { name: "on failure", text: policy.on_failure.to_string(), is_zero: false },
-        PolicyValue { name: "monitor", text: seconds(policy.monitor), is_zero: policy.monitor.as_millis() == 0 },
-        PolicyValue { name: "max failure ratio", text: format!("{percent:.0} %"), is_zero: percent <= 0.5 },
+        ("delay", seconds(policy.delay)),
+        ("on failure", policy.on_failure.to_string()),
+        ("monitor", seconds(policy.monitor)),
+        ("max failure ratio", format!("{:.0} %", policy.max_failure_ratio * 100.0)),
     ]
-}
-
-/// Leaves out what is usual: the engine's defaults, no delay, and no tolerated failures.
-pub(crate) fn policy_summary(service: &Service) -> String {
-    let mut parts = vec![update_order(service)];
-    for value in policy_values(service) {
-        if service.policy.explicit && !value.is_zero {
-            parts.push(format!("{} {}", value.name, value.text));
-        }
-    }
-    parts.join(" · ")
 }
 
 /// Lists the dangers in a service's update policy.

@@ -7,13 +7,7 @@ use pinnace_core::swarm::{Task, TaskState};
 use pinnace_core::text::sanitize::clean;
 use pinnace_core::world::World;
 
-/// Sorts a service's tasks by slot (for a global service by node), the newest task of each slot first.
-pub(crate) fn by_slot<'a>(world: &'a World, service: &ServiceId) -> Vec<&'a Task> {
-    let tasks = world.tasks(service);
-    order(world, service).iter().filter_map(|at| tasks.get(*at)).collect()
-}
-
-/// Returns the places of a service's tasks in the world's list, in the order of [`by_slot`].
+/// Returns the places of a service's tasks in the world's list: by slot, or by node for a global service, and the newest first.
 pub(crate) fn order(world: &World, service: &ServiceId) -> Arc<[usize]> {
     let tasks = world.tasks(service);
     let mut order: Vec<usize> = (0..tasks.len()).collect();
@@ -22,13 +16,6 @@ pub(crate) fn order(world: &World, service: &ServiceId) -> Arc<[usize]> {
         (place(world, task), std::cmp::Reverse((task.created, task.since)))
     });
     order.into()
-}
-
-/// Sorts a service's tasks by time, the newest first.
-pub fn newest_first<'a>(world: &'a World, service: &ServiceId) -> Vec<&'a Task> {
-    let mut tasks: Vec<_> = world.tasks(service).iter().collect();
-    tasks.sort_by_key(|task| std::cmp::Reverse((task.since.max(task.created), task.created)));
-    tasks
 }
 
 /// Returns the sort key of a task: its slot, or the node for a task of a global service.

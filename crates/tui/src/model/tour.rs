@@ -19,22 +19,12 @@ impl TourStep {
     /// All steps, in order.
     pub const ALL: [Self; 4] = [Self::Logs, Self::Plan, Self::Apply, Self::Watch];
 
-    /// Returns the title: one to three words.
-    pub fn title(self) -> &'static str {
-        match self {
-            Self::Logs => "read the log",
-            Self::Plan => "plan the rollback",
-            Self::Apply => "apply",
-            Self::Watch => "watch",
-        }
-    }
-
     pub(crate) fn describe(self) -> &'static str {
         match self {
-            Self::Logs => "see what the failing service wrote before it ended",
+            Self::Logs => "read what the failing service wrote",
             Self::Plan => "what would happen; nothing changes yet",
-            Self::Apply => "this applies the plan, one service after another",
-            Self::Watch => "a service is done once its new tasks have kept running for a while",
+            Self::Apply => "nothing has changed until you press it",
+            Self::Watch => "a service is done once its new tasks keep running",
         }
     }
 }

@@ -2,36 +2,33 @@
 
 use std::collections::BTreeSet;
 
-use pinnace_core::diagnosis::Remedy;
 use pinnace_core::diagnosis::cause::causes;
 use pinnace_core::diagnosis::placement::waits_for_placement;
 use pinnace_core::diagnosis::spread::UnevenSpread;
 use pinnace_core::history::{TargetSearch, TimelineEntry};
 use pinnace_core::journal::ChangeEntry;
 use pinnace_core::pinning::key_for;
-use pinnace_core::pins;
-use pinnace_core::pins::PinScope;
+use pinnace_core::pins::{self, PinScope};
 use pinnace_core::plan::{
     DriftResolution, EndedHold, Goal, RedeployImage, ReplicaTarget, RollbackChoice, Scope, Target,
 };
 use pinnace_core::planner::forbids_scaling;
 use pinnace_core::swarm::databases::{DatabaseQuery, DatabaseReport, Effort};
 use pinnace_core::swarm::id::{NodeId, ServiceId};
-use pinnace_core::swarm::{Availability, GroupKey, GroupKind, Node, NodeState, Service, ServiceMode, member_of};
-use pinnace_core::text::sanitize::clean;
+use pinnace_core::swarm::{
+    Availability, GroupKey, GroupKind, Node, NodeState, Service, ServiceMode, is_postgres, member_of,
+};
 use pinnace_core::world::World;
 
 use crate::action::{Action, KeyContext};
-use crate::model::advised_edit::advised_edit;
 use crate::model::clusters::{ClusterId, open_in};
-use crate::model::rollback::{is_choice, selected_rollback, selected_service, target_summary};
+use crate::model::rollback::{selected_rollback, selected_service};
 use crate::model::selection::{SelectedReplicas, Selection};
 use crate::model::timeline::HistoryScope;
 use crate::model::unavailable::Unavailable;
 use crate::model::{Model, root_cause};
-use crate::prompts::{FooterInputPurpose, PinTarget};
+use crate::prompts::{FooterInputPurpose, ImagePurpose, ImageRequest, PinTarget};
 use crate::screens::{Destination, Intent, LogSubject, Resolution};
-use crate::wrap::middle;
 
 /// Resolves the rollback of a part of a group. Until an unfinished change of the group ends, no plan for it can be applied: the key
 /// opens that change, whose screen has the same key. A hold is ended by the plan itself. If the change is of other
@@ -54,7 +51,7 @@ pub(crate) fn rollback(model: &Model, selection: &Selection<'_>, (group, scope):
         let (one, group, service) = selected_service(model, selection).ok_or(Unavailable::Gone)?;
         let rollback = selected_rollback(model, selection).ok_or(Unavailable::Gone)?;
         match &rollback.search {
-            _ if rollback.is_choice => return open_candidates(selection),
+            _ if rollback.is_choice => return open_candidates(model, selection),
             // The plan names the edit, and how to undo it.
             _ if rollback.has_other_edit || rollback.offers_parts || rollback.ends_hold => {}
             TargetSearch::NoneKnown | TargetSearch::AlreadyRolledBack(_)
@@ -126,14 +123,15 @@ fn whole_group<'a>(selection: &'a Selection<'_>) -> Option<&'a GroupKey> {
     selection.group.as_ref().filter(|group| is_whole && **group != GroupKey::nodes())
 }
 
-pub(crate) fn open_candidates(selection: &Selection<'_>) -> Resolution {
+pub(crate) fn open_candidates(model: &Model, selection: &Selection<'_>) -> Resolution {
     if let Some(group) = whole_group(selection) {
         return Ok(Intent::Open(Destination::Releases { cluster: selection.cluster, group: group.clone() }));
     }
-    Ok(Intent::Open(Destination::Candidates {
-        cluster: selection.cluster,
-        service: selection.service_id()?.to_owned(),
-    }))
+    let (cluster, id) = (selection.cluster, selection.service_id()?);
+    let service = model.clusters[cluster].world.services.get(id).ok_or(Unavailable::Gone)?;
+    let target = PinTarget { cluster, group: GroupKey::of(service), key: PinScope::Service(service.name.clone()) };
+    let purpose = ImagePurpose::Rollback { service: id.clone(), name: service.name.clone() };
+    Ok(Intent::ChooseImage(ImageRequest { target, name: service.name.clone(), purpose }))
 }
 
 pub(crate) fn open_pins(model: &Model, selection: &Selection<'_>) -> Resolution {
@@ -293,7 +291,7 @@ pub(crate) fn pick_image(model: &Model, selection: &Selection<'_>) -> Resolution
     if selection.service.is_none() && group.kind == GroupKind::Database {
         let name = group.name.clone();
         world.history(&group).pins().map_err(|_| Unavailable::Reading)?;
-        return Ok(Intent::PickImage { targets: vec![PinTarget { cluster, group, key: PinScope::Group }], name });
+        return Intent::update(vec![PinTarget { cluster, group, key: PinScope::Group }], name);
     }
     // Of a stack, the members of its Patroni cluster have one image.
     if selection.service.is_none() && world.database_report(&group).is_some() {
@@ -301,11 +299,13 @@ pub(crate) fn pick_image(model: &Model, selection: &Selection<'_>) -> Resolution
         let targets: Vec<_> =
             members.map(|one| pin_of(model, cluster, group.clone(), one)).collect::<Result<_, _>>()?;
         if !targets.is_empty() {
-            return Ok(Intent::PickImage { targets, name: format!("the database of {}", group.name) });
+            return Intent::update(targets, format!("the database of {}", group.name));
         }
     }
     let service = world.services.get(selection.service_id()?).ok_or(Unavailable::Gone)?;
-    Ok(Intent::PickImage { targets: vec![pin_of(model, cluster, group, service)?], name: member_of(service) })
+    let name =
+        if is_postgres(service) { format!("{} {}", group.name, member_of(service)) } else { service.name.clone() };
+    Intent::update(vec![pin_of(model, cluster, group, service)?], name)
 }
 
 /// Returns the active node on which the tasks of the selected service fail.
@@ -331,46 +331,6 @@ pub(crate) fn selected_node<'a>(model: &'a Model, selection: &Selection<'_>) -> 
     nodes
         .find(|node| node.state == NodeState::Ready && node.availability != Availability::Active)
         .ok_or(Unavailable::NoNode)
-}
-
-/// Names the edit that the selected service likely needs, and may get here.
-pub(crate) fn offered_edit(model: &Model, selection: &Selection<'_>) -> Option<&'static str> {
-    let service = model.clusters[selection.cluster].world.services.get(selection.service_id().ok()?)?;
-    Some(match advised_edit(model, selection.cluster, service)? {
-        Remedy::Constrain(..) => "move it back",
-        Remedy::RaiseCpuLimit(_) => "CPU limit",
-        _ => "memory limit",
-    })
-}
-
-/// Returns the labels that the keys have on the row or the screen of a service.
-pub(crate) fn service_label(model: &Model, selection: &Selection<'_>, action: Action) -> Option<String> {
-    match action {
-        Action::Rollback if let Some(offer) = root_cause::offer(model, selection) => Some(offer.label),
-        Action::NodeActions if let Some(node) = suspect_node(model, selection) => {
-            Some(format!("pause, drain {} …", clean(&node.hostname)))
-        }
-        Action::Variables => offered_edit(model, selection).map(str::to_owned),
-        Action::Rollback if is_choice(model, selection) => Some("choose a rollback".to_owned()),
-        Action::Rollback if selected_rollback(model, selection)?.offers_parts => Some("choose what to undo".to_owned()),
-        Action::Rollback if selected_rollback(model, selection)?.has_other_edit => {
-            Some("see what can go back".to_owned())
-        }
-        Action::Candidates if whole_group(selection).is_some() => Some("releases".to_owned()),
-        // It stands behind the key that rolls back to its target, and reads on from there.
-        Action::Candidates => target_summary(model, selection)
-            .map(|target| if target.parts.is_some() { "revisions" } else { "to another" }.to_owned()),
-        Action::NodeActions => Some(format!("activate {} …", clean(&selected_node(model, selection).ok()?.hostname))),
-        _ => None,
-    }
-}
-
-/// Names the change of nodes that the rollback key undoes: `undo drain wrk-3`.
-pub(crate) fn undone_node_change(model: &Model, selection: &Selection<'_>) -> String {
-    let one = &model.clusters[selection.cluster];
-    let newest = one.world.history(&GroupKey::nodes()).newest_ended();
-    let what = newest.map_or("node change".to_owned(), |entry| TimelineEntry::Change(entry).describe());
-    format!("undo {}", middle(&what, if model.size.width < 100 { 14 } else { 30 }))
 }
 
 /// Checks whether a task of the selected service waits for a node.

@@ -3,20 +3,22 @@
 //! A screen sees the [`Model`] and its own state: never the stack of screens, a dialog, or another screen. What two of
 //! them share is in the model, in the widgets, or in [`commands`].
 
-pub(crate) mod candidates;
 pub(crate) mod change;
+pub mod chooser;
 pub mod commands;
 pub mod fleet;
 pub(crate) mod history;
 pub mod image_details;
 pub mod logs;
 pub(crate) mod node;
-pub(crate) mod outdated;
+
 pub mod pins;
 pub mod plan;
 pub(crate) mod releases;
 pub(crate) mod remedy;
 pub mod service;
+pub(crate) mod service_keys;
+pub(crate) mod service_pane;
 pub(crate) mod usage;
 
 use std::collections::BTreeSet;
@@ -28,26 +30,24 @@ use pinnace_core::reference::ImageRef;
 use pinnace_core::swarm::GroupKey;
 use pinnace_core::swarm::id::{NodeId, ServiceId};
 use ratatui::Frame;
-use ratatui::layout::Rect;
 
 use self::commands::ScalableService;
 use crate::action::{Action, KeyContext};
+use crate::layout::{Area as _, Panes, scrolled};
 use crate::model::changes::ChangeKey;
 use crate::model::clusters::ClusterId;
 use crate::model::selection::Selection;
 use crate::model::timeline::HistoryScope;
 use crate::model::unavailable::Unavailable;
 use crate::model::{Model, permanent_fix, shell};
+use crate::motion::ListState;
 use crate::msg::{Effect, Msg};
-use crate::prompts::{ActionToConfirm, FooterInputPurpose, PinTarget, TextDialog};
+use crate::prompts::{ActionToConfirm, FooterInputPurpose, ImagePurpose, ImageRequest, PinTarget, TextDialog};
 
 /// A screen. It sees the model and its own state, and asks for anything else with an [`Intent`] or an [`Effect`].
 pub(crate) trait Screen {
     /// Returns the section of the keymap for the next key.
     fn context(&self) -> KeyContext;
-
-    /// Returns the title, shown after the cluster's name.
-    fn title(&self) -> String;
 
     /// Returns what the cursor is on.
     fn selection<'a>(&'a self, model: &'a Model) -> Selection<'a>;
@@ -62,21 +62,19 @@ pub(crate) trait Screen {
     /// Carries out an action that was resolved to [`Intent::Local`].
     fn run(&mut self, model: &mut Model, action: Action, effects: &mut Vec<Effect>) -> ActionOutcome;
 
-    fn draw(&self, frame: &mut Frame<'_>, area: Rect, model: &Model);
+    fn draw(&self, frame: &mut Frame<'_>, model: &Model);
 
-    /// Returns the label of a key, if it differs from the action's own.
-    fn label(&self, _model: &Model, _selection: &Selection<'_>, _action: Action) -> Option<String> {
-        None
+    /// Lists the actions for the footer, the most useful first. It shows the first few that are possible.
+    fn keys(&self, model: &Model, selection: &Selection<'_>) -> Vec<Action>;
+
+    /// Returns what an action would be applied to, if that is worth saying after its name: `to 2.8.0`.
+    fn object(&self, model: &Model, selection: &Selection<'_>, action: Action) -> Option<String> {
+        service_keys::object(model, selection, action)
     }
 
-    /// Returns the place of a key in the footer.
-    fn footer_place(&self, _model: &Model, _action: Action, _is_possible: bool) -> FooterPlace {
-        FooterPlace::Usual
-    }
-
-    /// Returns whether the footer names the image that the selected service would be rolled back to.
-    fn names_rollback_target(&self, _model: &Model) -> bool {
-        false
+    /// Returns the ids of the tasks whose logs the pane shows.
+    fn followed_tasks(&self, _model: &Model) -> Vec<String> {
+        Vec::new()
     }
 
     /// Takes what a message has for this screen, also while another one is on top. Lines of a log are moved out of the message.
@@ -107,6 +105,13 @@ pub(crate) trait Screen {
     fn images(&self) -> Vec<String> {
         Vec::new()
     }
+
+    /// Takes a character that is no key of the screen; returns whether it has a use for it.
+    fn type_in(&mut self, _model: &mut Model, _c: char) -> bool {
+        false
+    }
+
+    fn paste(&mut self, _model: &mut Model, _text: &str) {}
 
     /// Returns the present text of an input line; `None` if the screen has no such line.
     fn line(&self, _what: FooterInputPurpose) -> Option<&str> {
@@ -175,11 +180,9 @@ pub enum Intent {
         cluster: ClusterId,
         service: ServiceId,
     },
-    /// Lists the images to pin; `name` says what the pins cover.
-    PickImage {
-        targets: Vec<PinTarget>,
-        name: String,
-    },
+    ChooseImage(ImageRequest),
+    /// Closes the chooser, and puts the image into the draft of the pins below it.
+    SetPin(PinTarget, String),
     /// Lists what can be done with these nodes of the active cluster, by their ids.
     PickNodeAction(Vec<NodeId>),
 }
@@ -187,6 +190,12 @@ pub enum Intent {
 impl Intent {
     pub(crate) fn plan(cluster: ClusterId, goal: Goal) -> Self {
         Self::Plan(vec![(cluster, goal)])
+    }
+
+    /// Opens the chooser for an update of these pins; `name` says what they cover.
+    pub(crate) fn update(mut targets: Vec<PinTarget>, name: String) -> Resolution {
+        let target = (!targets.is_empty()).then(|| targets.remove(0)).ok_or(Unavailable::Gone)?;
+        Ok(Self::ChooseImage(ImageRequest { target, name, purpose: ImagePurpose::Update { others: targets } }))
     }
 
     pub(crate) fn history(cluster: ClusterId, scope: HistoryScope) -> Self {
@@ -230,11 +239,7 @@ pub enum Destination {
         group: GroupKey,
         id: ChangeKey,
     },
-    /// The rollback candidates of a service, by its id.
-    Candidates {
-        cluster: ClusterId,
-        service: ServiceId,
-    },
+
     Releases {
         cluster: ClusterId,
         group: GroupKey,
@@ -282,16 +287,6 @@ pub(crate) struct News {
     pub is_on_top: bool,
 }
 
-/// The place of a key in the footer.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum FooterPlace {
-    /// The place that the footer chooses.
-    Usual,
-    Hidden,
-    /// At the front, with these other keys.
-    Leading(&'static [Action]),
-}
-
 /// What a click means.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Click {
@@ -304,8 +299,10 @@ pub(crate) enum Click {
 }
 
 impl Click {
-    fn item((selected, clicked): (usize, usize)) -> Self {
-        Self::Item { selected, clicked }
+    /// Finds the row at a cell of the screen, in a table of `count` rows with one line each.
+    fn on_row(panes: &Panes, scroll: ListState, count: usize, column: u16, row: u16) -> Option<Self> {
+        let clicked = scrolled(scroll.top, (scroll.at, 1), panes.page(), count) + panes.rows().line_at(column, row)?;
+        (clicked < count).then_some(Self::Item { selected: scroll.at, clicked })
     }
 }
 
@@ -336,7 +333,7 @@ pub(crate) fn resolve_common(model: &Model, selection: &Selection<'_>, action: A
         Action::MakePermanent => commands::make_permanent(model, selection),
         Action::Pins => commands::open_pins(model, selection),
         Action::Logs => commands::open_logs(model, selection),
-        Action::Candidates => commands::open_candidates(selection),
+        Action::Candidates => commands::open_candidates(model, selection),
         Action::Inspect => Ok(Intent::Open(Destination::Image(selection.image_ref()?))),
         Action::History => Ok(Intent::history(model.active, HistoryScope::All)),
         Action::Outdated => Ok(Intent::Open(Destination::Outdated(selection.cluster))),

@@ -5,11 +5,11 @@ use pinnace_core::text::sentence::instruction;
 
 use crate::action::Action;
 use crate::config::StyleRole;
+use crate::model::rollback::target_summary;
 use crate::model::selection::Selection;
 use crate::model::{Model, root_cause};
-use crate::screens::{Screen, commands};
-use crate::widgets::detail_lines::StyledText;
-use crate::widgets::diagnosis;
+use crate::screens::{Screen, commands, service_pane};
+use crate::widgets::styled_text::{StyledText, styled};
 
 /// Returns the action that takes this step from the selected row, if one does now.
 fn action(model: &Model, screen: &dyn Screen, selection: &Selection<'_>, next: &NextStep) -> Option<Action> {
@@ -42,7 +42,7 @@ fn action(model: &Model, screen: &dyn Screen, selection: &Selection<'_>, next: &
 pub(crate) fn of_selection(model: &Model, screen: &dyn Screen, selection: &Selection<'_>) -> Option<Action> {
     let one = &model.clusters[selection.cluster];
     let service = one.world.services.get(selection.service_id().ok()?)?;
-    let found = diagnosis::of(one, service);
+    let found = service_pane::diagnosis(one, service);
     // If no key takes the step, the first one still must not be a rollback that the diagnosis does not advise.
     // What helps a task without a node, the footer takes from its placement.
     let may_roll_back =
@@ -56,10 +56,13 @@ pub(crate) fn of_selection(model: &Model, screen: &dyn Screen, selection: &Selec
 
 /// Describes a step with its key, or with its command if the screen has no key for it.
 pub(crate) fn describe(model: &Model, screen: &dyn Screen, next: &NextStep) -> StyledText {
-    let action = action(model, screen, &screen.selection(model), next);
+    let selection = screen.selection(model);
+    let action = action(model, screen, &selection, next);
+    let target = target_summary(model, &selection).filter(|_| action == Some(Action::Rollback));
+    let text = target.map_or_else(|| instruction(&next.text), |target| target.describe());
     match action.and_then(|action| model.config.keymap.keys_for(screen.context(), action)) {
-        Some(key) => vec![(StyleRole::Key, format!("{key}  ")), (StyleRole::Hint, instruction(&next.text))],
-        None if next.command.is_empty() => vec![(StyleRole::Hint, instruction(&next.text))],
-        None => vec![(StyleRole::Hint, next.to_string())],
+        Some(key) => vec![(StyleRole::Key, format!("{key}  ")), (StyleRole::Hint, text)],
+        None if next.command.is_empty() => styled(StyleRole::Hint, text),
+        None => styled(StyleRole::Hint, next.to_string()),
     }
 }

@@ -2,51 +2,38 @@
 
 use pinnace_core::diagnosis::cause::causes;
 use pinnace_core::journal::ChangeEntry;
+use pinnace_core::report::summary::Condition;
 use pinnace_core::swarm::{GroupKey, HealthState, Node, NodeState};
-use pinnace_core::text::name_list::plural;
+use pinnace_core::text::name_list::{counted, plural};
 use pinnace_core::world::ConnectionState;
 
 use crate::config::StyleRole;
 use crate::model::Model;
 use crate::model::changes::runs_elsewhere;
-use crate::model::clusters::ClusterId;
-use crate::wrap::{end, width};
+use crate::model::clusters::{ClusterId, ClusterState};
+use crate::widgets::symbols;
 
 /// The state of the whole cluster in numbers, the most important first.
 pub(crate) struct ClusterCounts {
     parts: Vec<String>,
-    /// The first part in fewer words; empty if it has no shorter form.
-    brief: String,
+
     pub role: StyleRole,
 }
 
 impl ClusterCounts {
     fn new(text: String, role: StyleRole) -> Self {
-        Self { parts: vec![text], brief: String::new(), role }
+        Self { parts: vec![text], role }
     }
 
     /// Returns all parts on one line.
     pub(crate) fn text(&self) -> String {
         self.parts.join(" · ")
     }
-
-    /// Returns whether a text that fits has all parts.
-    pub(crate) fn is_whole(&self, fitting: &str) -> bool {
-        fitting.trim() == self.text()
-    }
-
-    /// Returns as many whole parts as fit into this many cells; trouble stands between blanks of its own colour.
-    pub(crate) fn fitting(&self, room: usize) -> String {
-        let padded = |text: String| if self.role == StyleRole::HeaderTrouble { format!(" {text} ") } else { text };
-        let fewer = (1..=self.parts.len()).rev().map(|count| padded(self.parts[..count].join(" · ")));
-        let brief = (!self.brief.is_empty()).then(|| padded(self.brief.clone()));
-        fewer.chain(brief).find(|text| width(text) <= room).unwrap_or_else(|| end(&padded(self.text()), room))
-    }
 }
 
 /// Counts a cluster's services in trouble, nodes that are down, services that are updating or not known, and unfinished
 /// changes. Only a cluster with none of them is healthy.
-pub(crate) fn counts(model: &Model, cluster: ClusterId, short: bool) -> ClusterCounts {
+pub(crate) fn counts(model: &Model, cluster: ClusterId) -> ClusterCounts {
     let world = &model.clusters[cluster].world;
     if !world.is_painted() {
         return ClusterCounts::new(String::new(), StyleRole::Text);
@@ -56,7 +43,7 @@ pub(crate) fn counts(model: &Model, cluster: ClusterId, short: bool) -> ClusterC
     let all = world.services.len() + of(HealthState::Missing);
     let down = world.nodes.values().filter(|node| node.state == NodeState::Down).count();
     let (elsewhere, unfinished) = unfinished(model, cluster);
-    let services = if short { "" } else { " services" };
+
     let mut parts = Vec::new();
     let mut note = |count: usize, text: String| {
         if count > 0 {
@@ -69,7 +56,7 @@ pub(crate) fn counts(model: &Model, cluster: ClusterId, short: bool) -> ClusterC
         (false, 1) => "needs",
         (false, _) => "need",
     };
-    note(troubled, format!("{troubled} of {all}{services} {verb} attention"));
+    note(troubled, format!("{troubled} of {all} {verb} attention"));
     note(down, format!("{down} {} down", plural(down, "node")));
     let suspect = causes(world).nodes.keys().filter(|id| world.nodes.get(*id).is_some_and(Node::takes_tasks)).count();
     note(suspect, format!("tasks fail on {suspect} {}", plural(suspect, "node")));
@@ -90,8 +77,7 @@ pub(crate) fn counts(model: &Model, cluster: ClusterId, short: bool) -> ClusterC
     let mut counts = match (loud, parts.is_empty()) {
         (true, _) => {
             parts.extend(world.is_checking.then(|| "still checking".to_owned()));
-            let brief = if troubled > 0 { format!("{troubled} {verb} attention") } else { String::new() };
-            ClusterCounts { parts, brief, role: StyleRole::HeaderTrouble }
+            ClusterCounts { parts, role: StyleRole::Failing }
         }
         (false, true) if all == 0 => ClusterCounts::new("no services".to_owned(), StyleRole::Text),
         (false, _) if world.is_checking => {
@@ -108,8 +94,8 @@ pub(crate) fn counts(model: &Model, cluster: ClusterId, short: bool) -> ClusterC
             ClusterCounts::new(text, StyleRole::Text)
         }
         (false, false) if ailing > 0 => {
-            let brief = std::mem::replace(&mut parts[0], format!("{ailing} of {all}{services} with problems"));
-            ClusterCounts { parts, brief, role: StyleRole::Waiting }
+            parts[0] = format!("{ailing} of {all} with problems");
+            ClusterCounts { parts, role: StyleRole::Waiting }
         }
         (false, false) => {
             let text = format!("{} of {all} {}", parts.join(" · "), plural(all, "service"));
@@ -140,4 +126,47 @@ fn unfinished(model: &Model, cluster: ClusterId) -> (usize, usize) {
     let open = open.filter(|entry| entry.slot.group().is_some_and(|group| exists(&group)));
     let (elsewhere, unfinished): (Vec<_>, Vec<_>) = open.partition(|entry| runs_elsewhere(entry));
     (elsewhere.len(), unfinished.len())
+}
+
+/// The state of a cluster beside its name.
+pub(crate) struct ClusterSign {
+    pub condition: Condition,
+    /// The number of services that have that condition; 0 if it is about the cluster as a whole.
+    pub count: usize,
+    /// A word or two; empty if all is well.
+    pub words: String,
+}
+
+impl ClusterSign {
+    pub(crate) fn of(cluster: &ClusterState) -> Self {
+        let world = &cluster.world;
+        let whole = |condition, words: &str| Self { condition, count: 0, words: words.to_owned() };
+        let issues = |condition, count| Self { condition, count, words: counted(count, "issue") };
+        let limit = world.degradation();
+        match (&world.link, limit) {
+            (ConnectionState::Lost { .. }, _) => whole(Condition::Failing, "no answer"),
+            (ConnectionState::Closed, _) => whole(Condition::Stopped, "not open"),
+            (ConnectionState::Connecting, _) => whole(Condition::Unknown, ""),
+            (_, Some(limit)) if limit.blocks_changes() => whole(Condition::Failing, limit.label()),
+            _ if cluster.needing_attention() > 0 => issues(Condition::Failing, cluster.needing_attention()),
+            _ if world.nodes.values().any(|node| node.state != NodeState::Ready) => {
+                whole(Condition::Failing, "node down")
+            }
+            _ if !cluster.ailing.is_empty() => issues(Condition::AtRisk, cluster.ailing.len()),
+            (_, Some(limit)) => whole(Condition::AtRisk, limit.label()),
+            _ if world.is_checking || !world.is_painted() => whole(Condition::Unknown, ""),
+            _ => whole(Condition::Ok, ""),
+        }
+    }
+
+    /// Returns the sign with its words.
+    pub(crate) fn text(&self) -> (StyleRole, String) {
+        (symbols::role(self.condition), format!("{} {}", self.condition.sign(), self.words).trim_end().to_owned())
+    }
+
+    /// Returns the same with a bare number for the services.
+    pub(crate) fn brief(&self) -> (StyleRole, String) {
+        let (role, text) = self.text();
+        (role, if self.count > 0 { format!("{}{}", self.condition.sign(), self.count) } else { text })
+    }
 }

@@ -67,15 +67,6 @@ impl<'a> LineBuilder<'a> {
         self
     }
 
-    /// Appends a dot, unless the line has no text yet.
-    pub(crate) fn separate(&mut self) -> &mut Self {
-        if self.spans.iter().all(|span| span.content.trim().is_empty()) {
-            self
-        } else {
-            self.put(StyleRole::Dim, " · ")
-        }
-    }
-
     /// Appends blanks up to this cell.
     pub fn until(&mut self, cell: usize) -> &mut Self {
         self.gap(cell.saturating_sub(self.used))
@@ -165,7 +156,7 @@ pub fn select(frame: &mut Frame<'_>, area: Rect, row: usize, model: &Model, acti
         let Some(cell) = frame.buffer_mut().cell_mut(position) else { continue };
         if active && position.x == row.x {
             if cell.symbol() == " " {
-                cell.set_symbol(if ascii(model) { ">" } else { "▌" }).set_style(theme.style(StyleRole::Accent));
+                cell.set_symbol("▌").set_style(theme.style(StyleRole::Accent));
             } else {
                 cell.modifier |= Modifier::REVERSED;
             }
@@ -176,16 +167,10 @@ pub fn select(frame: &mut Frame<'_>, area: Rect, row: usize, model: &Model, acti
     }
 }
 
-/// Returns whether symbols are drawn in ASCII.
-pub(crate) fn ascii(model: &Model) -> bool {
-    model.config.settings.ascii
-}
-
 /// Says how many of `total` lines are out of sight if `page` lines from `top` on are shown; `None` if all are in sight.
-pub(crate) fn out_of_sight(model: &Model, (top, page): (usize, usize), total: usize) -> Option<String> {
+pub(crate) fn out_of_sight((top, page): (usize, usize), total: usize) -> Option<String> {
     let below = total.saturating_sub(top + page);
-    let (count, place, sign, plain) = if below > 0 { (below, "below", "▼", "v") } else { (top, "above", "▲", "^") };
-    let sign = if ascii(model) { plain } else { sign };
+    let (count, place, sign) = if below > 0 { (below, "below", "▼") } else { (top, "above", "▲") };
     (count > 0 && total > page).then(|| format!("{sign} {count} more {} {place}", plural(count, "line")))
 }
 

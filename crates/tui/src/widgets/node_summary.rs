@@ -12,28 +12,24 @@ use crate::config::StyleRole;
 use crate::model::Model;
 use crate::model::changes::describe;
 use crate::model::nodes::WatchedNode;
-use crate::widgets::detail_lines::SummaryLine;
-use crate::widgets::line_builder::ascii;
-use crate::widgets::{diagnosis, symbols, usage};
-use crate::wrap::wrapped;
+use crate::widgets::pane::{LabelledText, labelled};
+use crate::widgets::{symbols, usage};
 
 /// The most services that a line names.
 const NAMED: usize = 4;
 
-/// Builds the lines of the summary, with texts of at most `room` cells.
-pub(crate) fn lines(model: &Model, watched: &WatchedNode, room: usize) -> Vec<SummaryLine> {
+/// Builds the lines of the summary.
+pub(crate) fn lines(model: &Model, watched: &WatchedNode) -> Vec<LabelledText> {
     let world = &model.clusters[watched.cluster].world;
     let node = world.nodes.get(&watched.node);
     let (Some(node), Some(report)) = (node, &watched.report) else {
         let text = "This node is gone: the swarm no longer lists it.".to_owned();
-        return vec![SummaryLine { label: "", parts: vec![(StyleRole::Failing, text)] }];
+        return vec![LabelledText { label: "", text: vec![(StyleRole::Failing, text)] }];
     };
-    let mut summary = Summary { room, lines: Vec::new() };
-    summary.lines.push(SummaryLine { label: "state", parts: standing(world, node, ascii(model)) });
-    for (label, text) in diagnose_node(world, &model.clusters[watched.cluster].facts, node).unwrap_or_default().lines()
-    {
-        summary.put(label, diagnosis::role(label), &text);
-    }
+    let mut summary = Summary::default();
+    summary.lines.push(LabelledText { label: "state", text: standing(world, node) });
+    let diagnosis = diagnose_node(world, &model.clusters[watched.cluster].facts, node).unwrap_or_default();
+    summary.lines.extend(labelled(diagnosis.lines()));
     if let Some(used) = world.node_usage(&node.id) {
         for (label, gauge) in [("CPU", used.cpu()), ("memory", used.memory()), ("disk", used.disk())] {
             summary.put(label, usage::role(&gauge), &gauge.text);
@@ -141,22 +137,19 @@ fn put_capacity(summary: &mut Summary, node: &Node, report: &NodeReport) {
 }
 
 /// The summary under construction.
+#[derive(Default)]
 struct Summary {
-    room: usize,
-    lines: Vec<SummaryLine>,
+    lines: Vec<LabelledText>,
 }
 
 impl Summary {
-    /// Adds a text, on as many lines as it needs.
     fn put(&mut self, label: &'static str, role: StyleRole, text: &str) {
-        for (at, part) in wrapped(text, self.room).into_iter().enumerate() {
-            self.lines.push(SummaryLine { label: if at == 0 { label } else { "" }, parts: vec![(role, part)] });
-        }
+        self.lines.push(LabelledText::new(label, role, text));
     }
 }
 
-fn standing(world: &World, node: &Node, ascii: bool) -> Vec<(StyleRole, String)> {
-    let (sign, _, role) = symbols::node(world, node, ascii);
+fn standing(world: &World, node: &Node) -> Vec<(StyleRole, String)> {
+    let (sign, _, role) = symbols::node(world, node);
     let availability = node.availability.label();
     let reach = match (&node.reachability, node.leader) {
         (_, true) => ", leader".to_owned(),

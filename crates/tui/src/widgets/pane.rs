@@ -1,81 +1,115 @@
-//! The edges of panes. The first line of a pane is its title, and the upper edge runs through the gaps in it.
+//! The pane about the selected row: labelled facts, paragraphs and lines of a log, wrapped to its width.
 
-use ratatui::Frame;
-use ratatui::layout::Rect;
-use ratatui::symbols::border;
+use pinnace_core::swarm::postmortem::OutputLine;
+use ratatui::text::Line;
 
-use crate::config::StyleRole;
+use crate::config::{StyleRole, Theme};
+use crate::layout::Panes;
 use crate::model::Model;
-use crate::widgets::line_builder::{ascii, draw, plain_line};
+use crate::prompts::TextDialog;
+use crate::widgets::frame::Title;
+use crate::widgets::line_builder::LineBuilder;
+use crate::widgets::styled_text::{StyledText, plain, styled, text_width, wrapped_parts};
+use crate::wrap::{left, width};
 
-const ASCII: border::Set<'static> = border::Set {
-    top_left: "+",
-    top_right: "+",
-    bottom_left: "+",
-    bottom_right: "+",
-    vertical_left: "|",
-    vertical_right: "|",
-    horizontal_top: "-",
-    horizontal_bottom: "-",
-};
-
-pub(super) fn edges(model: &Model) -> border::Set<'static> {
-    if ascii(model) { ASCII } else { border::ROUNDED }
+/// A fact with its label.
+#[derive(Clone, Debug)]
+pub(crate) struct LabelledText {
+    /// Empty for a line that continues the one above.
+    pub label: &'static str,
+    pub text: StyledText,
 }
 
-/// Draws the edge around the content of a pane, which must be drawn already.
-pub(crate) fn surround(frame: &mut Frame<'_>, inner: Rect, model: &Model, has_focus: bool) {
-    if model.size.has_edges() {
-        outline(frame, inner, model, has_focus);
+impl LabelledText {
+    pub(crate) fn new(label: &'static str, role: StyleRole, text: impl Into<String>) -> Self {
+        Self { label, text: styled(role, text) }
     }
 }
 
-/// Draws it around the list that has the focus, with a title in the free row above that.
-pub(crate) fn around_list(frame: &mut Frame<'_>, list: Rect, title: &str, model: &Model) {
-    if model.size.has_edges() {
-        let inner = Rect { y: list.y.saturating_sub(1), height: list.height + 1, ..list };
-        draw(frame, inner, 0, &plain_line(model.theme(), inner.width.into(), 1, StyleRole::TableHeader, title));
-        outline(frame, inner, model, true);
-    }
+/// A pane under construction.
+pub(crate) struct Pane<'a> {
+    pub title: Title,
+    pub lines: Vec<Line<'static>>,
+    pub theme: &'a Theme,
+    /// The width of a line.
+    pub room: usize,
 }
 
-/// Draws it on a narrow terminal too.
-pub(crate) fn outline(frame: &mut Frame<'_>, inner: Rect, model: &Model, has_focus: bool) {
-    if inner.is_empty() {
-        return;
+impl<'a> Pane<'a> {
+    pub(crate) fn new(model: &'a Model, title: Title) -> Self {
+        Self { title, lines: Vec::new(), theme: model.theme(), room: Panes::without_pane(model.body()).room() }
     }
-    let (set, buffer) = (edges(model), frame.buffer_mut());
-    let (left, right, top, bottom) = (inner.x.saturating_sub(1), inner.right(), inner.y, inner.bottom());
-    let is_blank = |x| buffer.cell((x, top)).is_none_or(|cell| cell.symbol() == " ");
-    let gaps: Vec<u16> = (inner.x..right).filter(|x| (x.saturating_sub(1)..=x + 1).all(is_blank)).collect();
-    let style = model.theme().style(StyleRole::Screen).patch(model.theme().style(if has_focus {
-        StyleRole::Accent
-    } else {
-        StyleRole::Border
-    }));
-    let mut put = |x, y, symbol| {
-        if let Some(cell) = buffer.cell_mut((x, y)) {
-            cell.reset();
-            cell.set_symbol(symbol).set_style(style);
+
+    /// Adds facts. Their texts begin in one column.
+    pub(crate) fn facts(&mut self, facts: &[LabelledText]) {
+        let labels = facts.iter().map(|fact| width(fact.label) + 2).max().unwrap_or(0);
+        for fact in facts {
+            self.hanging(&styled(StyleRole::Dim, left(fact.label, labels)), &fact.text);
         }
-    };
-    for x in gaps {
-        put(x, top, set.horizontal_top);
     }
-    for x in inner.x..right {
-        put(x, bottom, set.horizontal_bottom);
+
+    pub(crate) fn paragraph(&mut self, role: StyleRole, text: impl Into<String>) {
+        self.hanging(&[], &styled(role, text));
     }
-    for y in top + 1..bottom {
-        put(left, y, set.vertical_left);
-        put(right, y, set.vertical_right);
+
+    /// Adds a text whose lines all begin behind its lead, such as a sign.
+    pub(crate) fn hanging(&mut self, lead: &[(StyleRole, String)], text: &[(StyleRole, String)]) {
+        let indent = text_width(lead);
+        let mut pen = LineBuilder::new(self.theme, self.room);
+        pen.put_all(lead);
+        for line in wrapped_parts(text, self.room.saturating_sub(indent)) {
+            self.lines.push(pen.until(indent).put_all(&line).line());
+        }
     }
-    put(left, top, set.top_left);
-    put(right, top, set.top_right);
-    put(left, bottom, set.bottom_left);
-    put(right, bottom, set.bottom_right);
+
+    /// Adds a text behind a sign of this role.
+    pub(crate) fn item(&mut self, role: StyleRole, sign: &str, text: &[(StyleRole, String)]) {
+        self.hanging(&styled(role, format!("{sign} ")), text);
+    }
+
+    /// Adds one line, which is cut if it is too long.
+    pub(crate) fn line(&mut self, text: &[(StyleRole, String)]) {
+        self.lines.push(LineBuilder::new(self.theme, self.room).put_all(text).line());
+    }
+
+    /// Adds lines of a task's output, each with its time unless that repeats.
+    pub(crate) fn output<'l>(&mut self, lines: impl IntoIterator<Item = &'l OutputLine>, offset: i32) {
+        let mut last_time = String::new();
+        for line in lines {
+            let time = line.at.map(|at| at.clock(offset)).unwrap_or_default();
+            let shown = if time == last_time { "" } else { &time };
+            let role = if line.is_error { StyleRole::TintRed } else { StyleRole::Text };
+            self.line(&[(StyleRole::Dim, left(shown, TIME)), (role, line.text.clone())]);
+            last_time = time;
+        }
+    }
 }
 
-/// Returns the room for text in a pane, a cell away from its edges.
-pub(crate) fn padded(inner: Rect) -> Rect {
-    Rect { x: inner.x + 1, width: inner.width.saturating_sub(2), ..inner }
+/// The width of the time before a line of a log.
+pub(crate) const TIME: usize = 10;
+
+/// Gives the labelled lines of a diagnosis their styles.
+pub(crate) fn labelled(lines: impl IntoIterator<Item = (&'static str, String)>) -> Vec<LabelledText> {
+    let mut role = StyleRole::Text;
+    let mut facts = Vec::new();
+    for (label, text) in lines {
+        role = match label {
+            "" => role,
+            "error" | "logging" => StyleRole::Failing,
+            "next" => StyleRole::Hint,
+            "possible" | "log" | "recently" => StyleRole::Dim,
+            _ => StyleRole::Text,
+        };
+        facts.push(LabelledText::new(label, role, text));
+    }
+    facts
+}
+
+impl TextDialog {
+    /// Makes the window with all the facts of a pane.
+    pub(crate) fn of_facts(title: String, facts: Vec<LabelledText>) -> Self {
+        let labels = facts.iter().map(|fact| width(fact.label) + 2).max().unwrap_or(0);
+        let line = |fact: LabelledText| left(fact.label, labels) + &plain(&fact.text);
+        Self::new(title, facts.into_iter().map(line).collect())
+    }
 }

@@ -2,25 +2,23 @@
 
 use ratatui::Frame;
 use ratatui::layout::Rect;
-
 use ratatui::widgets::{Block, Clear, Widget as _};
 
 use crate::config::StyleRole;
-use crate::layout;
+use crate::layout::{self, to_cells};
 use crate::model::Model;
 use crate::widgets::line_builder::{draw, out_of_sight, plain_line};
 use crate::wrap::width;
 
 /// Draws an empty window for content of this size (cells, lines), and returns the area inside.
 pub fn window(frame: &mut Frame<'_>, area: Rect, model: &Model, title: &str, size: (usize, usize)) -> Rect {
-    let cells = |count: usize| u16::try_from(count).unwrap_or(u16::MAX);
-    let outer = layout::popup(area, cells(size.0).saturating_add(4), cells(size.1).saturating_add(2));
+    let outer = layout::popup(area, to_cells(size.0).saturating_add(4), to_cells(size.1).saturating_add(2));
     boxed(frame, outer, model, title)
 }
 
 /// Says on the lower border of a window how many of its lines are out of sight.
 pub(crate) fn note_hidden(frame: &mut Frame<'_>, inner: Rect, model: &Model, (top, total): (usize, usize)) {
-    let Some(text) = out_of_sight(model, (top, usize::from(inner.height)), total) else { return };
+    let Some(text) = out_of_sight((top, usize::from(inner.height)), total) else { return };
     let border = Rect { y: inner.y + inner.height, height: 1, ..inner };
     let text_start = border.width.saturating_sub(u16::try_from(width(&text) + 2).unwrap_or(u16::MAX));
     let place = Rect { x: border.x + text_start, width: border.width - text_start, ..border };
@@ -32,7 +30,7 @@ pub(crate) fn note_hidden(frame: &mut Frame<'_>, inner: Rect, model: &Model, (to
 pub fn boxed(frame: &mut Frame<'_>, outer: Rect, model: &Model, title: &str) -> Rect {
     let theme = model.theme();
     let block = Block::bordered()
-        .border_set(super::pane::edges(model))
+        .border_set(ratatui::symbols::border::ROUNDED)
         .border_style(theme.style(StyleRole::Border))
         .title(format!(" {title} "))
         .title_style(theme.style(StyleRole::Screen).patch(theme.style(StyleRole::Title)))
@@ -46,7 +44,7 @@ pub fn boxed(frame: &mut Frame<'_>, outer: Rect, model: &Model, title: &str) -> 
 
 /// Returns how many lines a window's list has room for.
 pub(crate) fn popup_page(model: &Model) -> usize {
-    usize::from(layout::popup(model.body(), u16::MAX, u16::MAX).height.saturating_sub(2))
+    usize::from(layout::popup(model.frame_layout().dialogs(), u16::MAX, u16::MAX).height.saturating_sub(2))
 }
 
 /// The number of items that a list to pick from shows below the typed text.

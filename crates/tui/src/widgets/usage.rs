@@ -13,11 +13,10 @@ use ratatui::widgets::{Sparkline, Widget as _};
 
 use crate::config::StyleRole;
 use crate::model::{Model, ago_in_words};
-use crate::widgets::detail_lines::{StyledText, SummaryLine};
-use crate::widgets::line_builder::ascii;
+use crate::widgets::pane::LabelledText;
 
 /// The readings that a sparkline shows.
-const BARS: usize = 6;
+const BARS: usize = 8;
 /// From this age on, a reading says how old it is.
 const OLD: Duration = Duration::from_secs(15);
 
@@ -25,41 +24,44 @@ pub(crate) fn role(gauge: &Gauge) -> StyleRole {
     if gauge.is_at_limit { StyleRole::Failing } else { StyleRole::Text }
 }
 
-/// Returns the lines of its busiest tasks, and says what they leave out; none while nothing is being measured.
-pub(crate) fn lines(model: &Model, world: &World, service: &Service) -> Vec<SummaryLine> {
-    let mut lines = Vec::new();
+/// Returns the usage of its busiest tasks, and says what that leaves out; nothing while nothing is being measured.
+pub(crate) fn lines(model: &Model, world: &World, service: &Service) -> Vec<LabelledText> {
     if world.usage_time().is_none() || world.state(&service.id).is_trouble() {
-        return lines;
+        return Vec::new();
     }
     let (series, times): (Vec<&[TaskUsage]>, Vec<_>) =
         world.running_tasks(&service.id).filter_map(|task| world.usage_series(task)).unzip();
-    let cpu = busiest(model, &series, service.cpu_limit, |usage| usage.nano_cpus, TaskUsage::cpu);
-    let memory = busiest(model, &series, service.memory_limit, |usage| usage.memory_bytes, TaskUsage::memory);
-    lines.extend(cpu.map(|parts| SummaryLine { label: "CPUs", parts }));
-    lines.extend(memory.map(|parts| SummaryLine { label: "memory", parts }));
-
-    let note = |label, text: &str| SummaryLine { label, parts: vec![(StyleRole::Dim, clean(text))] };
+    let cpu = busiest(&series, service.cpu_limit, |usage| usage.nano_cpus, TaskUsage::cpu);
+    let memory = busiest(&series, service.memory_limit, |usage| usage.memory_bytes, TaskUsage::memory);
+    let mut text = Vec::new();
+    if let Some((cpu, memory)) = cpu.zip(memory) {
+        text = vec![(StyleRole::Dim, "CPU ".to_owned()), cpu, (StyleRole::Dim, "   memory ".to_owned()), memory];
+    }
     let old = times.into_iter().min().filter(|at| model.now.since(*at) >= OLD);
-    lines.extend(old.map(|at| note("measured", &ago_in_words(model, at))));
+    text.extend(old.map(|at| (StyleRole::Dim, format!(" · {}", ago_in_words(model, at)))));
+
+    let mut lines = Vec::from_iter((!text.is_empty()).then_some(LabelledText { label: "usage", text }));
     if let Some(task) = world.running_tasks(&service.id).find(|task| world.task_usage(task).is_none()) {
-        let why = world.why_unmeasured(task, model.config.settings.node_host.is_some());
-        lines.push(note(if series.is_empty() { "usage" } else { "some tasks" }, &format!("not measured: {why}")));
+        let why = clean(&world.why_unmeasured(task, model.config.settings.node_host.is_some()));
+        lines.push(if lines.is_empty() {
+            LabelledText::new("usage", StyleRole::Dim, format!("not measured: {why}"))
+        } else {
+            LabelledText::new("", StyleRole::Dim, format!("some tasks are not measured: {why}"))
+        });
     }
     lines
 }
 
 fn busiest(
-    model: &Model,
     all: &[&[TaskUsage]],
     limit: Option<u64>,
     amount: fn(&TaskUsage) -> u64,
     gauge: fn(TaskUsage, Option<u64>) -> Gauge,
-) -> Option<StyledText> {
+) -> Option<(StyleRole, String)> {
     let series = all.iter().max_by_key(|series| series.last().map(amount))?;
     let gauge = gauge(*series.last()?, limit);
     let amounts: Vec<u64> = series.iter().skip(series.len().saturating_sub(BARS)).map(amount).collect();
-    let bars = if ascii(model) { String::new() } else { format!("{:BARS$} ", sparkline(&amounts, limit)) };
-    Some(vec![(role(&gauge), bars + &gauge.text)])
+    Some((role(&gauge), format!("{:BARS$} {}", sparkline(&amounts, limit), gauge.text)))
 }
 
 /// A full bar is the limit. Without one, the highest reading gets half a bar.

@@ -230,11 +230,11 @@ pub fn scaling(width: u16, height: u16) -> State {
     state
 }
 
-/// The console with the cursor on the node at this place of the list.
-pub fn on_node(width: u16, height: u16, at: usize) -> State {
+/// The console with the cursor on a node of the list.
+pub fn on_node(width: u16, height: u16, name: &str) -> State {
     let mut state = console(width, height, seen(bad_night(6), six_nodes(), Vec::new()));
     press(&mut state, "tab");
-    for _ in 0..at {
+    for _ in six_nodes().iter().take_while(|node| node.hostname != name) {
         press(&mut state, "j");
     }
     state
@@ -261,7 +261,7 @@ pub fn drained_by_ann(tasks: Vec<Task>) -> Vec<Observation> {
 
 /// The screen of a worker that was drained two hours ago, and has only past tasks.
 fn drained(width: u16, height: u16) -> State {
-    let mut state = on_node(width, height, 1);
+    let mut state = on_node(width, height, "wrk-3");
     press(&mut state, "enter");
     let past = |name: &str, word, seconds, error| {
         let mut tasks = One::new(name, "r.io/app:1", 1).task("wrk-3", word, seconds, error).tasks;
@@ -281,7 +281,7 @@ fn drained(width: u16, height: u16) -> State {
 
 /// The plan that drains a worker with tasks.
 fn drain(width: u16, height: u16) -> State {
-    let mut state = on_node(width, height, 5);
+    let mut state = on_node(width, height, "wrk-1");
     press(&mut state, "o enter");
     answer_plan(&mut state);
     state
@@ -502,7 +502,7 @@ pub fn told(name: &str, width: u16, height: u16) -> Option<State> {
         "scale-stop" => |width, height| scaled(width, height, "storefront-n2-host-3", "-"),
         "scaling" => scaling,
         "node-actions" => |width, height| {
-            let mut state = on_node(width, height, 5);
+            let mut state = on_node(width, height, "wrk-1");
             press(&mut state, "o");
             state
         },

@@ -15,8 +15,11 @@ async fn plan(swarm: &Swarm, service: &str) -> Desk {
 
 async fn held(swarm: &Swarm) -> Desk {
     let mut desk = plan(swarm, "web").await;
-    assert!(desk.lines()[23].contains("f canary first") && !desk.lines()[23].contains("pause"), "{}", desk.text());
-    desk.press("f");
+    desk.press("o");
+    assert!(desk.text().contains("▌[ ] f  canary first") && !desk.text().contains("pause"), "{}", desk.text());
+    desk.press("space");
+    assert!(desk.text().contains("▌[x] f  canary first"), "{}", desk.text());
+    desk.press("esc");
     desk.wait("the canary", 10, |text| text.contains("canary: 1 of 6 tasks first") && text.contains("a apply")).await;
     desk.press("a");
     desk.wait("the hold", 60, |text| text.contains("web is held") && text.contains("stderr lines/min")).await;
@@ -29,7 +32,7 @@ async fn the_footer_leads_to_the_canary_and_out_of_it() {
         let swarm = shop("");
         let before = running(&swarm, "1").await;
         let mut desk = held(&swarm).await;
-        assert!(desk.lines()[23].contains("C update the rest  R take canary back"), "{}", desk.text());
+        assert!(desk.lines()[23].contains("C continue  R roll back the canary"), "{}", desk.text());
         let mut other = Desk::open(&swarm.at("node-2"), (80, 24));
         other.wait("the row", 30, |text| text.contains("held, 1 of 6 new")).await;
         desk.press(key);

@@ -43,7 +43,7 @@ async fn one_key_ends_a_delay_that_came_back() {
     );
     let mut desk = Desk::open(&swarm.at("node-3"), (80, 24));
     desk_at(&mut desk, "shop_web").await;
-    desk.wait("the key", 30, |text| text.contains("R end the hold") && text.contains("endless delay")).await;
+    desk.wait("the key", 30, |text| text.contains("R roll back the hold") && text.contains("endless delay")).await;
     desk.press("R");
     desk.wait("the plan", 30, |text| text.contains("End the leftover hold") && text.contains("a apply")).await;
     desk.press("a");

@@ -26,7 +26,7 @@ async fn a_lack_of_memory_offers_the_limit() {
     injection::Cause::LowerLimit.inject(&mut incident, "shop_files").await;
     pass(30).await;
     let (operator, mut desk) = open(&incident, "ran out of memory").await;
-    wait_for_footer(&mut desk, "e memory limit").await;
+    wait_for_footer(&mut desk, "e env, limits").await;
     desk.press("e");
     desk.wait("the line", 10, |text| text.contains("the new memory limit")).await;
     desk.key_in("512M\n");
@@ -62,13 +62,13 @@ async fn a_victim_and_its_stack_offer_the_way_back_of_the_root() {
         assert_eq!(incident.swarm.tasks(&[REDIS]).await[0].2, incident.swarm.image("redis:1.0.0").1);
         assert_eq!(incident.swarm.specs(&[API, WORKER]).await, clients);
         desk.press("esc");
-        desk.wait("the victim's recovery", 10, |text| text.contains("up again") && !text.contains("crash-loop")).await;
+        desk.wait("the victim's recovery", 10, |text| text.contains("up-again") && !text.contains("crash-loop")).await;
         let lines = desk.lines();
         let mut places = lines
             .iter()
             .zip(0..)
             .skip(1)
-            .filter_map(|(line, y)| Some((line[..line.find("up again")?].chars().count(), y)));
+            .filter_map(|(line, y)| Some((line[..line.find("up-again")?].chars().count(), y)));
         let (x, y) = places.next().unwrap();
         assert_eq!(desk.buffer()[(u16::try_from(x).unwrap(), y)].fg, ratatui::style::Color::Yellow);
     }
@@ -83,7 +83,7 @@ async fn a_victim_shows_its_last_words_and_offers_to_start_a_root_that_was_scale
     filter(&mut desk, API);
     desk.press("G");
     desk.wait("the last words", 10, |text| text.contains("ENOTFOUND")).await;
-    wait_for_footer(&mut desk, "R start redis").await;
+    wait_for_footer(&mut desk, "R roll back redis").await;
     desk.press("R");
     desk.wait("the plan", 10, |text| text.contains("preview")).await;
     desk.press("w a");
@@ -100,7 +100,7 @@ async fn a_suspect_node_can_be_paused_or_drained_from_its_row_and_from_its_victi
             filter(&mut desk, "shop_agent");
         }
         // A node that needs attention is the first of its list.
-        desk.press(if is_on_victim { "G o" } else { "tab g g o" });
+        desk.press(if is_on_victim { "G o" } else { "tab G o" });
         let text = desk.text();
         assert!(text.lines().any(|line| line.contains('╭') && line.contains("node-3")), "{text}");
         assert!(text.contains("pause") && text.contains("drain"), "{text}");
@@ -131,15 +131,15 @@ async fn a_crash_loop_shows_its_key_everywhere_and_never_looks_pending() {
     incident.deploy(WORKER, CRASHING);
     pass(20).await;
     let mut desk = Desk::open(&incident.swarm.at("node-1"), (100, 36));
-    desk.wait("the cause", 10, |text| text.contains("Its own deploy")).await;
+    desk.wait("the cause", 10, |text| text.contains("its own deploy")).await;
     for _ in 0..300 {
         desk.pass(100, |_| ()).await;
-        assert!(!["why pending", "up again"].iter().any(|word| desk.text().contains(word)), "{}", desk.text());
+        assert!(!["why pending", "up-again"].iter().any(|word| desk.text().contains(word)), "{}", desk.text());
     }
     for keys in ["", "enter"] {
         desk.press(keys);
         let text = desk.text();
-        assert!(text.contains("R  Roll it back.") && !text.contains("pinnace rollback"), "{text}");
+        assert!(text.contains("R  Roll back to 1.0.0") && !text.contains("pinnace rollback"), "{text}");
     }
 }
 
@@ -151,7 +151,7 @@ async fn a_bad_deploy_is_blamed_although_a_long_run_ended_just_before_it() {
     pass(10).await;
     incident.deploy(WORKER, CRASHING);
     pass(12).await;
-    open(&incident, "Its own deploy").await;
+    open(&incident, "its own deploy").await;
 }
 
 #[tokio::test(start_paused = true)]
@@ -162,18 +162,18 @@ async fn a_harmless_deploy_is_not_blamed_for_the_one_before_it() {
     pass(12).await;
     incident.edit_container(API, &json!({ "Dir": "/srv" }));
     pass(12).await;
-    let (_operator, mut desk) = open(&incident, "CAUSE").await;
+    let (_operator, mut desk) = open(&incident, "│ cause ").await;
     desk.press("enter");
     // The engine has the earlier failures, and then no longer.
     for seconds in [1, 60] {
         desk.pass(seconds * 1000, |_| ()).await;
         assert!(desk.text().contains("not known. It was failing before its last deploy."), "{}", desk.text());
     }
-    assert!(!desk.text().contains("Roll it back"), "{}", desk.text());
+    assert!(!desk.text().contains("Roll back to"), "{}", desk.text());
     desk.press("B");
-    desk.wait("the revisions", 10, |text| text.contains("REVISION")).await;
+    desk.wait("the revisions", 10, |text| text.contains("Revisions of")).await;
     assert_eq!(
-        desk.lines().iter().filter(|row| row.contains(" rev-") && row.contains(" failed")).count(),
+        desk.lines().iter().filter(|row| row.contains("✖ runs now, failing") || row.contains("✖ failed")).count(),
         2,
         "{}",
         desk.text()
@@ -191,7 +191,7 @@ async fn a_new_service_that_worked_is_not_blamed_once_its_first_task_is_forgotte
         pass(seconds).await;
         incident.set_node_3("crashing");
         pass(8).await;
-        let (_operator, mut desk) = open(&incident, "CAUSE").await;
+        let (_operator, mut desk) = open(&incident, "│ cause ").await;
         desk.pass(60_000, |_| ()).await;
         assert_eq!(desk.text().contains("own spec or image"), is_blamed, "{}", desk.text());
     }

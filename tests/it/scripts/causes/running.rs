@@ -63,7 +63,7 @@ async fn one_key_moves_a_database_back_to_its_data() {
     assert_ne!(host().await, home);
 
     let mut desk = Desk::open(&operator, (120, 40));
-    desk.wait("the offer", 10, |text| text.contains("e move it back")).await;
+    desk.wait("the offer", 10, |text| text.contains("back to its data")).await;
     desk.press("e");
     desk.wait("the line", 10, |text| text.contains("where its tasks may run")).await;
     desk.press("enter");

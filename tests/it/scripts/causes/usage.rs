@@ -31,10 +31,10 @@ async fn samplers(operator: &Operator) -> usize {
 async fn a_task_at_its_limit_leads_to_the_hotfix() {
     let incident = throttled().await;
     let mut desk = Desk::open(&incident.swarm.at("node-3"), (120, 40));
-    desk.wait("the row", 10, |text| text.contains("at limit")).await;
+    desk.wait("the row", 10, |text| text.contains("at-limit")).await;
     desk.key_in("/files\n");
     desk.wait("the sparkline", 30, |text| text.contains("███") && text.contains("0.25 of 0.25")).await;
-    assert!(desk.lines().last().unwrap().trim_start().starts_with("e CPU limit"), "{}", desk.text());
+    assert!(desk.lines().last().unwrap().trim_start().starts_with("e env, limits"), "{}", desk.text());
     desk.press("e");
     desk.wait("the line", 10, |text| text.contains("the new limit in CPUs")).await;
     desk.key_in("1\n");

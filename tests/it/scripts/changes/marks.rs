@@ -18,10 +18,10 @@ async fn pick(operator: &Operator, tag: &str) -> Desk {
     desk.press("/ ctrl-u enter");
     assert!(desk.text().contains("3 marked"), "{}", desk.text());
     desk.press("I");
-    desk.wait("the tags", 10, |text| text.contains("image of 3 services") && text.contains("5 tags")).await;
+    desk.wait("the tags", 10, |text| text.contains("Image of 3 services") && text.contains("5 tags")).await;
     desk.type_in(tag);
     desk.press("enter");
-    desk.wait("the plans", 20, |text| text.contains("2 plans") && text.contains("preview")).await;
+    desk.wait("the plans", 20, |text| text.contains("2 groups") && text.contains("preview")).await;
     desk
 }
 
@@ -30,10 +30,10 @@ async fn one_image_for_services_of_two_groups() {
     let swarm = Swarm::start();
     let operator = swarm.at("node-1");
     let mut desk = pick(&operator, "2").await;
-    assert!(desk.text().contains("3 services in 2 groups"), "{}", desk.text());
+    assert!(desk.text().contains("3 services, 2 groups"), "{}", desk.text());
     desk.press("w a");
-    desk.wait("the first group", 30, |text| text.contains("group 1 of 2")).await;
-    desk.wait("the second group", 120, |text| text.contains("group 2 of 2")).await;
+    desk.wait("the first group", 30, |text| text.contains("▌◐ a ")).await;
+    desk.wait("the second group", 120, |text| text.contains("✓ b ") && text.contains("▌◐ whole")).await;
     desk.wait("the end", 120, |text| text.contains("the changes of all 2 groups succeeded")).await;
     for spec in swarm.specs(&MARKED).await {
         assert!(spec.contains("r.example:5000/app:2@sha256:"), "{spec}");

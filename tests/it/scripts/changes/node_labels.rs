@@ -184,7 +184,7 @@ async fn a_pending_task_offers_the_label_that_it_lacks() {
     desk.wait("the first screen", 10, |text| text.contains("train")).await;
     desk.idle(3).await;
     desk.press("/ t r a i n enter W");
-    desk.wait("the remedy", 10, |text| text.contains("o add the label")).await;
+    desk.wait("the remedy", 10, |text| text.contains("add the label gpu=yes")).await;
     desk.press("o");
     desk.wait("the plan", 10, |text| text.contains("starts here") && text.contains("train (2 tasks)")).await;
 }

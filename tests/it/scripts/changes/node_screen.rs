@@ -12,7 +12,7 @@ async fn the_maintenance_of_a_node_survives_a_closed_console() {
     desk.wait("the first screen", 10, |text| text.contains("storefront")).await;
     desk.press("tab j j enter");
     desk.wait("what the node carries alone", 10, |text| {
-        text.contains("node node-3") && text.contains("bound here") && text.contains("postgres-n")
+        text.contains("Node node-3") && text.contains("bound here") && text.contains("postgres-n")
     })
     .await;
     desk.press("o enter");
@@ -27,8 +27,8 @@ async fn the_maintenance_of_a_node_survives_a_closed_console() {
     tokio::time::sleep(Duration::from_secs(3600)).await;
     let second = swarm.at("node-2");
     let mut desk = Desk::open(&second, (160, 40));
-    desk.wait("the drained node in the list", 10, |text| text.contains("drained 1h")).await;
-    desk.press("tab enter");
+    desk.wait("the drained node in the list", 10, |text| text.contains("drained")).await;
+    desk.press("tab G enter");
     desk.wait("that the machine can be stopped", 10, |text| {
         ["its machine can be stopped", "drained 1h ago by ", "replace disk", "press o to activate it again"]
             .iter()

@@ -48,7 +48,7 @@ async fn apply(desk: &mut Desk, key: &str) {
     desk.idle(1).await;
     desk.press("a");
     desk.wait("a new task's output", 60, |text| {
-        text.split_once("OUTPUT").is_some_and(|(_, pane)| pane.contains("starting"))
+        text.split_once("┤\n│").is_some_and(|(_, pane)| pane.contains("  starting r.example"))
     })
     .await;
     desk.wait("the outcome", 120, |text| text.contains("Done.")).await;
@@ -112,7 +112,7 @@ async fn a_database_shows_which_level_decides() {
         desk.key_in(tag);
         desk.press("enter down");
     }
-    desk.wait("both levels", 10, |text| text.contains("from n1") && !text.contains("checking")).await;
+    desk.wait("both levels", 10, |text| text.contains("from all") && !text.contains("checking")).await;
     insta::assert_snapshot!(desk.text());
 }
 #[tokio::test(start_paused = true)]
@@ -122,11 +122,11 @@ async fn a_wrong_pin_is_corrected_in_place() {
     desk.press("enter 2 . 9 . 1 enter");
     desk.wait("the check", 10, |text| text.contains("no such tag")).await;
     desk.press("enter backspace");
-    desk.wait("the start of a tag", 10, |text| text.contains("not a whole tag yet")).await;
+    desk.wait("the start of a tag", 10, |text| text.contains("> 2.9. ")).await;
     desk.press("0 enter");
-    desk.wait("the check", 10, |text| text.contains("fits all 3 nodes")).await;
+    desk.wait("the check", 10, |text| text.contains("Fits all 3 nodes")).await;
     desk.press("t end [ esc t");
-    desk.wait("the broken text", 10, |text| text.contains("error") && !text.contains('✓')).await;
+    desk.wait("the broken text", 10, |text| text.contains("1 error ╮") && text.contains("│ ✖ Line 5")).await;
 }
 
 #[tokio::test(start_paused = true)]
@@ -163,7 +163,7 @@ async fn the_row_of_a_blocked_step_says_why_it_was_left_out() {
     }
     desk.wait("the outcome", 120, |text| text.contains("Done")).await;
     assert!(
-        desk.lines().iter().any(|line| line.contains("api") && line.contains("an error blocks it")),
+        desk.lines().iter().any(|line| line.contains("api") && line.contains("left out: blocked")),
         "{}",
         desk.text()
     );
@@ -188,7 +188,7 @@ async fn the_newest_version_keeps_the_major_of_a_database_that_only_its_labels_s
     let mut desk = Desk::open(&swarm.at("node-1"), (80, 24));
     desk.wait("the list", 10, |text| text.contains("17.9")).await;
     desk.press("p");
-    desk.wait("the newest version", 10, |text| text.contains("the newest is 17.10")).await;
+    desk.wait("the newest version", 10, |text| text.contains("minor [17.10]  major 18.4")).await;
 }
 
 #[tokio::test(start_paused = true)]
@@ -198,7 +198,7 @@ async fn a_reopened_typo_still_has_its_suggestion() {
     desk.press("enter 2 . 8 . O enter");
     desk.wait("the check", 10, |text| text.contains("no such tag")).await;
     desk.press("enter");
-    assert!(desk.text().contains("Did you mean 2.8.0? tab takes it."), "{}", desk.text());
+    assert!(desk.text().contains("Did you mean 2.8.0?"), "{}", desk.text());
 }
 
 #[tokio::test(start_paused = true)]

@@ -102,7 +102,7 @@ async fn an_earlier_image_is_chosen_from_a_list_by_keys() {
         shop_a(&mut desk).await;
         let asked = operator.calls().len();
         desk.press("B");
-        let whole = |text: &str| text.contains("1.3.0  ") && text.matches("available").count() == 5;
+        let whole = |text: &str| text.contains("1.3.0  ") && text.contains("Exists");
         desk.wait("the whole list", 30, whole).await;
         assert!(operator.calls()[asked..].iter().all(|call| !call.is_write()));
         // The cursor starts at the target of `R`; the running image cannot be selected.
@@ -110,7 +110,7 @@ async fn an_earlier_image_is_chosen_from_a_list_by_keys() {
         desk.wait("why not", 5, |text| text.contains("the service already has this image")).await;
         desk.press("j j enter");
         desk.wait("the plan", 30, |text| text.contains("preview")).await;
-        assert!(desk.text().contains("rollback  "), "{}", desk.text());
+        assert!(desk.text().contains("╭ Roll back"), "{}", desk.text());
         // The change is a rollback, and can be rolled back as well.
         desk.press("a");
         desk.wait("the outcome", 120, |text| text.contains("Done.")).await;
@@ -132,12 +132,12 @@ async fn the_list_asks_registries_only_for_what_is_on_the_screen() {
     let mut desk = Desk::open(&operator, (80, 24));
     shop_a(&mut desk).await;
     desk.press("B");
-    desk.wait("what is on the screen", 30, |text| text.matches("available").count() == 15).await;
+    desk.wait("what is on the screen", 30, |text| text.matches("✓ fits").count() == 11).await;
     desk.pass(2000, |_| {}).await;
     let asked = (10..45).filter(|nth| desk.knows(&format!("{HUB}/app:1.4.{nth}"))).count();
     assert!((10..=16).contains(&asked), "{asked} of 35 tags were asked for");
     desk.press("G");
-    desk.wait("the last ones", 30, |text| text.contains("1.4.10  ") && text.matches("available").count() == 15).await;
+    desk.wait("the last ones", 30, |text| text.contains("1.4.10  ") && text.matches("✓ fits").count() >= 8).await;
 }
 
 /// Moves from the first screen to the row of the shop's first service.

@@ -250,19 +250,19 @@ async fn by_keys_there_and_back() {
         let operator = swarm.at("node-1");
         let before = swarm.spec("web").await;
         let mut desk = Desk::open(&operator, size);
-        desk.wait("the first screen", 10, |text| text.contains("storefront")).await;
+        desk.wait("the first screen", 10, |text| text.contains("need attention")).await;
         desk.press("/");
         desk.type_in("web");
         desk.press("enter");
         desk.wait("the service alone", 10, |text| text.contains("1 shown")).await;
         desk.press("g g + +");
-        desk.wait("the plan", 10, |text| text.contains("3 replicas → 5 replicas") && text.contains("preview")).await;
+        desk.wait("the plan", 10, |text| text.contains("3 replicas  5 replicas") && text.contains("preview")).await;
         desk.press("- a");
         desk.wait("the outcome", 120, |text| text.contains("Done.")).await;
         assert_eq!(replicas(&swarm, "web").await, 4);
         desk.idle(2).await;
         desk.press("R");
-        desk.wait("the plan back", 10, |text| text.contains("4 replicas → 3 replicas") && text.contains("preview"))
+        desk.wait("the plan back", 10, |text| text.contains("4 replicas  3 replicas") && text.contains("preview"))
             .await;
         desk.press("a");
         desk.wait("the outcome", 120, |text| text.contains("Done.")).await;
@@ -274,7 +274,7 @@ async fn by_keys_there_and_back() {
         desk.press("enter");
         desk.wait("the mistake", 10, |text| text.contains("is not a number")).await;
         desk.press("ctrl-u 0 enter");
-        desk.wait("the plan to stop", 10, |text| text.contains("3 replicas → 0 replicas")).await;
+        desk.wait("the plan to stop", 10, |text| text.contains("3 replicas  0 replicas")).await;
         desk.press("esc");
         assert_eq!(swarm.spec("web").await, before);
     }
@@ -308,7 +308,7 @@ async fn killed(nth: usize, at: When, writes: &[String]) {
     let id = change["id"].as_str().unwrap();
     let offer = second.run(&["resume", id]).await.exit(3);
     assert!(
-        offer.out.contains("3 replicas → 5 replicas") && offer.out.contains("to 5 replicas")
+        offer.out.contains("3 replicas  5 replicas") && offer.out.contains("to 5 replicas")
             || offer.out.contains("end the change"),
         "{context}: {}",
         offer.out

@@ -105,12 +105,14 @@ async fn a_deleted_service_counts_in_a_cluster_whose_rows_are_not_on_the_screen(
     let (prod, edge) = (Swarm::of(SHOP), with_a_deleted_service(12).await);
     for key in ["", "c", "f"] {
         let (here, there) = (prod.at("node-1"), edge.at("node-1"));
-        let mut desk = Desk::over(&[("prod", &here.given), ("edge", &there.given)], (120, 24), "");
+        let mut desk = Desk::over(&[("prod", &here.given), ("edge", &there.given)], (120, 30), "");
         desk.wait("the first cluster", 10, |text| text.contains("1 service healthy")).await;
         desk.press(key);
+        desk.idle(2).await;
+        desk.press("home");
         let is_counted = |text: &str| match key {
-            "" => text.contains("edge: 1 missing"),
-            "c" => text.contains("edge cluster  1 of 25 services needs attention"),
+            "" => is_listed(text, "edge", "✖ 1"),
+            "c" => text.contains("edge cluster  1 of 25 needs attention"),
             _ => text.lines().any(|line| line.contains("s21_b") && line.contains("missing")),
         };
         desk.wait("the deleted service", 10, is_counted).await;
@@ -154,11 +156,11 @@ async fn pick(given: &[(&str, &TestContext)], size: (u16, u16), settings: &str) 
     let last = format!("{} cluster  1 service found", given[count - 1].0);
     desk.wait("the services of all clusters", 30, |text| text.contains(&last)).await;
     desk.press("enter * I");
-    let title = format!("image of {count} services");
+    let title = format!("Image of {count} services");
     desk.wait("the tags", 10, |text| text.contains(&title) && text.contains("2 tags")).await;
     desk.type_in("2");
     desk.press("enter");
-    let title = format!("{count} plans");
+    let title = format!("{count} groups");
     desk.wait("the plans", 20, |text| text.contains(&title) && text.contains("preview")).await;
     desk
 }
@@ -170,8 +172,8 @@ async fn one_image_is_replaced_in_all_clusters() {
         let (here, there) = (prod.at("node-1"), edge.at("node-1"));
         let mut desk = pick(&[("prod", &here.given), ("edge", &there.given)], size, "settle_seconds = 0\n").await;
         desk.press("w a");
-        desk.wait("the first cluster", 30, |text| text.contains("prod › shop › change, group 1 of 2")).await;
-        desk.wait("the second cluster", 60, |text| text.contains("edge › shop › change, group 2 of 2")).await;
+        desk.wait("the first cluster", 30, |text| text.contains("[prod]") && text.contains("PROGRESS")).await;
+        desk.wait("the second cluster", 60, |text| text.contains("[edge]") && text.contains("✓ web")).await;
         desk.wait("the end", 60, |text| text.contains("the changes of all 2 groups succeeded")).await;
         for swarm in [&prod, &edge] {
             assert!(swarm.spec("shop_web").await.contains("app:2@sha256:"), "{size:?}");
@@ -194,7 +196,7 @@ async fn a_cluster_that_no_longer_answers_keeps_itself_and_the_next_ones_as_they
     let given = [("prod", &here.given), ("edge", &there.given), ("lab", &last.given)];
     let mut desk = pick(&given, (120, 40), "settle_seconds = 60\n").await;
     desk.press("w a");
-    desk.wait("the first cluster", 30, |text| text.contains("group 1 of 3")).await;
+    desk.wait("the first cluster", 30, |text| text.contains("▌◐ web")).await;
     is_silent.store(true, Ordering::SeqCst);
     let said = "not applied to shop in edge, shop in lab: cluster edge does not answer";
     desk.wait("the reason", 300, |text| text.contains(said)).await;
@@ -264,10 +266,10 @@ async fn the_shown_cluster_is_read_first_but_holds_no_other_up() {
         Act::Pass
     });
     let mut desk = Desk::over(&[("prod", &here.given), ("edge", &there.given)], (120, 40), "");
-    desk.wait("the other cluster", 1, |text| text.contains("edge 2/2")).await;
+    desk.wait("the other cluster", 1, |text| is_listed(text, "edge", "●")).await;
     assert!(was_first.load(Ordering::SeqCst));
     let mut desk = Desk::over(&[("prod", &cluster_of(vec![hanging()])), ("edge", &there.given)], (120, 40), "");
-    desk.wait("the other cluster beside one that hangs", 1, |text| text.contains("edge 2/2")).await;
+    desk.wait("the other cluster beside one that hangs", 1, |text| is_listed(text, "edge", "●")).await;
 }
 
 #[tokio::test(start_paused = true)]
@@ -276,7 +278,7 @@ async fn a_protected_cluster_is_changed_last_and_named_when_it_is_asked_for() {
     let (here, there) = (prod.at("node-1"), edge.at("node-1"));
     let settings = "[[guard]]\ncluster = 'prod'\nprotected = true\n";
     let mut desk = pick(&[("prod", &here.given), ("edge", &there.given)], (80, 24), settings).await;
-    assert!(desk.text().contains("one for each group · edge, then prod"), "{}", desk.text());
+    assert!(desk.text().find("shop in edge").unwrap() < desk.text().find("shop in prod").unwrap(), "{}", desk.text());
     desk.press("w a");
     desk.key_in("new build\n");
     assert!(desk.text().contains("type prod, and press enter"), "{}", desk.text());
@@ -289,7 +291,7 @@ async fn a_narrow_header_still_says_that_other_clusters_are_in_trouble() {
     let (here, down) = (prod.at("node-1"), cluster_of(vec![refusing()]));
     let settings = "[[guard]]\ncluster = 'prod*'\nprotected = true\n";
     let mut desk = Desk::over(&[("prod-eu", &here.given), ("prod-us", &down), ("edge", &down)], (80, 24), settings);
-    desk.wait("both kinds of trouble", 30, |text| text.contains("attention · trouble elsewhere")).await;
+    desk.wait("both kinds of trouble", 30, |text| text.contains("[prod-eu] ✖1   ✖ 2 others")).await;
 }
 
 #[tokio::test(start_paused = true)]
@@ -315,6 +317,15 @@ async fn a_cluster_with_an_outdated_swarm_id_keeps_its_guard_under_another_addre
     named.given.cluster.docker.expect_swarm("w4vz1ka0f3qj8x5tn2ldy7hce");
     let settings = "[[guard]]\ncluster = 'prod'\nread_only = true\n";
     let mut desk = Desk::over(&[("alias", &alias.given), ("prod", &named.given)], (200, 60), settings);
-    desk.wait("the refusal of the other cluster", 10, |text| text.contains("1 service healthy · prod: ")).await;
+    desk.wait("the refusal of the other cluster", 10, |text| {
+        text.contains("1 service healthy") && is_listed(text, "prod", "✖")
+    })
+    .await;
     assert!(desk.lines()[0].to_lowercase().contains("read-only"), "{}", desk.text());
+}
+
+/// Returns whether the list of clusters has one with this sign.
+pub(crate) fn is_listed(text: &str, cluster: &str, sign: &str) -> bool {
+    let mut lists = text.lines().filter_map(|line| line.split('│').nth(1));
+    lists.any(|line| line.starts_with(&format!(" {cluster} ")) && line.contains(sign))
 }

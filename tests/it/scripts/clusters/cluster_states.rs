@@ -349,7 +349,7 @@ async fn a_plan_for_a_cluster_that_does_not_answer_says_so_first() {
     desk.wait("the end of the answers", 90, |text| text.contains("data is")).await;
     desk.press("R");
     desk.idle(30).await;
-    assert!(desk.text().contains("cluster sim does not answer; nothing can be applied now"), "{}", desk.text());
+    assert!(desk.text().contains("Cluster sim does not answer; nothing can be applied now"), "{}", desk.text());
     desk.press("a");
     assert!(desk.text().contains("apply: cluster sim does not answer"), "{}", desk.text());
     swarm.fault(Fault::QuorumBack);

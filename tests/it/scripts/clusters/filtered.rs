@@ -49,7 +49,7 @@ async fn without_configs_the_journal_is_unknown() {
         desk.wait("the banner", 30, unknown).await;
         for (key, wanted) in [
             ("h", "the changes are not known"),
-            ("B", "the changes are not known"),
+            ("B", "changes, pins and drift are not known"),
             ("p", "the pins in force are not known"),
         ] {
             desk.press(key);

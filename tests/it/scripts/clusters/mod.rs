@@ -1,6 +1,6 @@
 //! Clusters that are many, limited or out of reach.
 
-mod all_clusters;
+pub(crate) mod all_clusters;
 mod cluster_states;
 mod engines;
 mod filtered;

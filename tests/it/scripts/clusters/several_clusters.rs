@@ -184,7 +184,7 @@ async fn the_console_finds_the_same_in_all_clusters() {
         );
         // The third image does not name its base.
         let open =
-            text.lines().filter(|line| line.starts_with("│ ? ") || line.contains("eu-3 cluster  1 service not known"));
+            text.lines().filter(|line| line.contains("││? ") || line.contains("eu-3 cluster  1 service not known"));
         assert_eq!(open.count(), if term.starts_with("base:") { 2 } else { 0 }, "{term}:\n{text}");
     }
 }

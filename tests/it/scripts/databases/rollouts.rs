@@ -318,7 +318,9 @@ async fn there_and_back_in_the_console() {
     let mut desk = Desk::open(&swarm.at("node-1"), (80, 24));
     desk.wait("the roles", 30, |text| text.contains("primary")).await;
     desk.press("g g R");
-    desk.wait("the plan", 30, |text| text.contains("switch the primary over from pg-2") && text.contains("a apply"))
+    desk.wait("the plan", 30, |text| text.contains("preview")).await;
+    desk.press("j j");
+    desk.wait("its gate", 30, |text| text.contains("switch the primary over from pg-2") && text.contains("a apply"))
         .await;
     desk.press("a");
     desk.wait("the end", 300, |text| text.contains("done") && tags(&swarm) == ["1"; 3]).await;

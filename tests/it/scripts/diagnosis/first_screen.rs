@@ -4,9 +4,9 @@
 mod svg;
 
 use pinnace_tui::config::{StyleRole, Theme};
-use ratatui::style::{Color, Modifier};
+use ratatui::style::{Color, Modifier, Style};
 
-use super::demo_world::demo;
+use super::demo_world::{cluster, demo};
 use crate::scripts::keys::Desk;
 use crate::scripts::*;
 
@@ -24,30 +24,74 @@ fn place(desk: &Desk, text: &str) -> (u16, u16) {
 }
 
 #[tokio::test(start_paused = true)]
-async fn the_screenshots_of_the_readme_show_the_demo() {
+async fn the_screenshots_of_the_readme_show_an_incident() {
+    const SIZE: (u16, u16) = (100, 26);
     let (_swarm, operator) = demo();
-    let desk = arrive(&operator, (120, 38)).await;
-    assert!(place(&desk, "LIKELY CAUSE").1 < place(&desk, "R  Roll it back.").1);
-    compare_picture("demo", &desk, (120, 38));
+    let mut desk = arrive(&operator, SIZE).await;
+    assert!(place(&desk, "likely: its own deploy").1 < place(&desk, "R  Roll back to 2.8.0").1);
+    compare_picture("demo", &desk);
 
-    let mut desk = arrive(&operator, (120, 26)).await;
-    desk.press("p");
-    desk.wait("the table", 10, |text| text.contains("NEWEST")).await;
-    desk.idle(2).await;
-    desk.press("home u end u k enter 1 . 3");
-    desk.idle(3).await;
-    compare_picture("demo-pins", &desk, (120, 26));
+    let mut frames = vec![(desk.buffer(), 4)];
+    desk.press("R");
+    desk.wait("the plan", 10, |text| text.contains("preview")).await;
+    frames.push((desk.buffer(), 3));
+    desk.press("a");
+    for (stage, seconds) in [("starting on", 1), ("watching", 1), ("Done.", 2)] {
+        desk.wait(stage, 60, |text| text.contains(stage)).await;
+        frames.push((desk.buffer(), seconds));
+    }
+    desk.press("esc");
+    desk.wait("the healthy service", 30, |text| text.contains("● ok ┤") && text.contains("ready to serve")).await;
+    frames.push((desk.buffer(), 4));
+    let terminal = Style::new().fg(Color::Rgb(0xdd, 0xdd, 0xdd)).bg(Color::Rgb(0x16, 0x18, 0x1d));
+    compare_file("demo-incident", &svg::animation(&frames, terminal));
 }
 
-fn compare_picture(name: &str, desk: &Desk, size: (u16, u16)) {
+#[tokio::test(start_paused = true)]
+async fn the_screenshots_of_the_readme_show_a_pin_with_a_manifest_warning() {
+    let (_swarm, operator) = cluster(2, "mgr-1");
+    let mut desk = Desk::over(&[("data", &operator.given)], (100, 20), "");
+    desk.wait("the database", 10, |text| text.contains("storefront")).await;
+    desk.idle(3).await;
+    desk.press("down p");
+    desk.wait("the table", 10, |text| text.contains("enter edit")).await;
+    desk.press("home down");
+    desk.press("enter");
+    desk.key_in("17.10-spock5.0.10-debug-1");
+    desk.wait("its checks", 10, |text| text.contains("Exists")).await;
+    desk.press("enter");
+    desk.idle(3).await;
+    place(&desk, "! Not the manifest image for 17.10_5");
+    compare_picture("demo-pins", &desk);
+}
+
+fn compare_picture(name: &str, desk: &Desk) {
+    let state = desk.state();
     for (shade, theme) in [("dark", "night"), ("light", "day")] {
         let (theme, _) = Theme::load(theme, &[]);
-        let picture = svg::svg(&crate::drawing::draw_at(&desk.state(), size, &theme), theme.style(StyleRole::Screen));
-        let file = Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("screenshots/{name}-{shade}.svg"));
-        if std::env::var_os("UPDATE").is_some() {
-            std::fs::write(&file, &picture).unwrap();
-        }
-        assert!(std::fs::read_to_string(&file).unwrap() == picture, "{} is old; UPDATE=1 writes it", file.display());
+        let buffer = crate::drawing::draw_at(&state, (state.model.size.width, state.model.size.height), &theme);
+        compare_file(&format!("{name}-{shade}"), &svg::svg(&buffer, theme.style(StyleRole::Screen)));
+    }
+}
+
+fn compare_file(name: &str, picture: &str) {
+    let file = Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("screenshots/{name}.svg"));
+    if std::env::var_os("UPDATE").is_some() {
+        std::fs::write(&file, picture).unwrap();
+    }
+    assert!(std::fs::read_to_string(&file).unwrap() == picture, "{} is old; UPDATE=1 writes it", file.display());
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_list_of_images_never_starts_on_what_is_crashing() {
+    let (_swarm, operator) = demo();
+    let mut desk = arrive(&operator, (80, 24)).await;
+    for key in ["I", "B"] {
+        desk.press(key);
+        desk.wait("the list", 10, |text| text.contains("2.7.9")).await;
+        assert_eq!(place(&desk, "│ 2.8.1").1, place(&desk, "✖ runs now, failing").1);
+        place(&desk, "▌2.8.0");
+        desk.press("esc");
     }
 }
 
@@ -63,23 +107,21 @@ async fn the_selection_keeps_its_colours_and_names_align() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn the_room_below_has_the_last_output_or_the_changes_and_errors_are_red() {
+async fn the_pane_has_the_last_output_or_the_live_log_and_errors_are_red() {
     let (_swarm, operator) = demo();
     let mut desk = arrive(&operator, (120, 40)).await;
-    assert!(place(&desk, "╭ LAST OUTPUT").1 < place(&desk, "Node.js v").1);
+    assert!(place(&desk, "├ shop_api").1 < place(&desk, "Node.js v").1);
     let footer = desk.lines().pop().unwrap();
-    assert!(
-        footer.starts_with(" R roll back to 2.8.0, undo REDIS_URL")
-            && !footer.contains("pins")
-            && !footer.contains("outdated"),
-        "{footer}"
-    );
+    assert!(footer.starts_with(" R roll back to 2.8.0  I image  p pins"), "{footer}");
     desk.press("l");
     desk.wait("the log", 10, |text| text.contains("Error: getaddrinfo")).await;
     let colours = ["Error: getaddrinfo", "starting registry"].map(|text| desk.buffer()[place(&desk, text)].fg);
     assert_eq!(colours, [Color::Red, Color::Reset]);
     desk.press("esc j");
-    assert_eq!((place(&desk, "╭ LAST CHANGES").0, desk.text().matches("LAST ").count()), (0, 1));
+    desk.wait("the log of the next service", 10, |text| {
+        text.contains("├ shop_agent") && text.contains("ready to serve")
+    })
+    .await;
 }
 
 #[tokio::test(start_paused = true)]
@@ -150,6 +192,7 @@ async fn a_shell_goes_by_the_setting_and_read_only_mode_has_none() {
         let mut desk = Desk::configured(&operator.given, (200, 60), settings);
         desk.wait("the list", 10, |text| text.contains("shop")).await;
         desk.key_in("/shop_mail\n");
+        desk.press("enter");
         desk.wait("its task", 10, |text| text.contains("● running")).await;
         assert_eq!(desk.text().contains("s shell"), is_offered, "{}", desk.text());
         match resolve(&desk.state(), Action::Shell) {

@@ -47,24 +47,21 @@ async fn a_lost_node_is_one_entry_and_its_return_offers_a_redeploy() {
     assert!(desk.text().contains("found active again"), "a filter hides nothing: {}", desk.text());
     desk.press("esc");
     let folded = desk.text();
-    assert!(
-        folded.contains("found down; 3 services lacked tasks, all recovered") && !folded.contains("● healthy"),
-        "{folded}"
-    );
+    assert!(folded.contains("found down; 3 services lacked tasks") && !folded.contains("● healthy"), "{folded}");
     desk.press("g g enter");
     assert_eq!(desk.text().matches("no longer needs attention").count(), 3, "{}", desk.text());
     desk.press("h");
-    assert!(desk.text().contains("[changes]"), "{}", desk.text());
+    assert!(desk.text().contains("╭ History"), "{}", desk.text());
 
     desk.press("esc");
     desk.wait("the offer", 10, |text| text.contains("too few on node-4") || text.contains("unevenly")).await;
-    assert!(desk.text().contains("d spread 1 service"), "{}", desk.text());
+    assert!(desk.text().contains("d redeploy 1 service"), "{}", desk.text());
     desk.press("d");
     desk.wait("the plan", 30, |text| text.contains("Redeploy shop_web") && text.contains("a apply")).await;
     desk.press("a");
     desk.wait("the end", 200, |text| text.contains("Done")).await;
     desk.press("esc");
-    desk.wait("the even spread", 10, |text| text.contains("NODES") && !text.contains("uneven")).await;
+    desk.wait("the even spread", 10, |text| text.contains("╭ Nodes") && !text.contains("uneven")).await;
 }
 
 #[tokio::test(start_paused = true)]
@@ -136,10 +133,11 @@ async fn the_end_of_an_activation_offers_to_spread_the_tasks() {
     operator.run(&["node", "drain", "node-4", "--ack"]).await.exit(0);
     let mut desk = Desk::open(&operator, (80, 24));
     desk.wait("the fleet", 10, |text| text.contains("node-4 drained")).await;
-    desk.press("tab g g o enter");
+    desk.press("tab G o enter");
     desk.wait("the plan", 30, |text| text.contains("Activate node-4") && text.contains("a apply")).await;
     desk.press("a");
-    desk.wait("the offer", 60, |text| text.contains("unevenly spread") && text.contains("d spread 1 service")).await;
+    desk.wait("the offer", 60, |text| text.contains("unevenly spread") && text.contains("d redeploy to spread tasks"))
+        .await;
     desk.press("d");
     desk.wait("its plan", 30, |text| text.contains("Redeploy shop_web")).await;
 }
@@ -156,7 +154,7 @@ async fn a_plan_waits_for_the_change_of_another_service() {
     desk.press("enter G d");
     desk.wait("the plan", 30, |text| text.contains("a apply")).await;
     desk.press("a");
-    desk.wait("the rollout", 30, |text| text.contains("◐ starting")).await;
+    desk.wait("the rollout", 30, |text| text.contains("▌◐ web")).await;
     desk.press("esc esc /");
     desk.type_in("shop_one");
     desk.press("enter G");
@@ -183,7 +181,7 @@ async fn a_start_first_service_is_spread_and_keeps_its_policy() {
     let mut desk = Desk::open(&operator, (120, 40));
     desk.wait("the fleet", 10, |text| text.contains("shop")).await;
     desk.press("tab");
-    desk.wait("the offer", 30, |text| text.contains("d spread 1 service")).await;
+    desk.wait("the offer", 30, |text| text.contains("d redeploy 1 service")).await;
     desk.press("d");
     desk.wait("the plan", 30, |text| text.contains("stop first this time") && text.contains("a apply")).await;
     desk.press("F");

@@ -162,7 +162,7 @@ async fn a_console_that_was_open_before_a_registry_outage_names_it_in_the_plan()
             desk.press("R");
         }
         desk.wait("the outage in the plan", 30, |text| {
-            text.contains(&format!("{HUB} cannot be")) && text.contains("press ! to accept")
+            text.contains(&format!("{HUB} cannot be")) && text.contains("! use unverified")
         })
         .await;
     }

@@ -156,7 +156,7 @@ impl Set {
         desk.press("/");
         desk.type_in(case.group);
         desk.press("enter g g p t");
-        desk.wait("the pins, read", 10, |text| text.contains("pins · ") && text.contains("in force")).await;
+        desk.wait("the pins, read", 10, |text| text.contains("╭ Pins of") && text.contains("typing ╮")).await;
         if !case.pins.is_empty() {
             let pins = self.filled(case.pins);
             desk.press("ctrl-home");
@@ -165,7 +165,11 @@ impl Set {
         }
         match case.at {
             At::Text => {}
-            At::Images => desk.press("esc tab"),
+            At::Images => {
+                desk.press("esc t");
+                desk.idle(3).await;
+                desk.press("D");
+            }
             At::Plan => desk.press("esc P"),
             At::Back => desk.press("esc R"),
         }

@@ -24,7 +24,7 @@ async fn trouble_the_change_that_ended_it_and_its_end_stand_in_order() {
     desk.press("/");
     desk.type_in("healthy loops");
     desk.press("enter enter");
-    desk.wait("the service", 5, |text| text.lines().next().unwrap().contains("loops")).await;
+    desk.wait("the service", 5, |text| text.contains("╭ loops ")).await;
 
     let said = operator.run(&["events", "loops", "--since", "1h"]).await.exit(0).out;
     let at = |word: &str| said.lines().position(|line| line.contains(word)).unwrap_or_else(|| panic!("{word}: {said}"));
@@ -65,7 +65,7 @@ async fn times_that_nobody_watched_are_gaps() {
     desk.idle(20).await;
     desk.press("v");
     let text = desk.text();
-    assert_eq!(text.matches("no console ran on this machine").count(), 2, "{text}");
+    assert_eq!(text.matches("┆ unwatched").count(), 2, "{text}");
     assert!(gaps().await[1]["until"].as_str() < Some(&operator.given.cluster.docker.clock().now().to_string()));
 }
 

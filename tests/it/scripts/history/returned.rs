@@ -207,7 +207,7 @@ async fn the_row_needs_attention_until_a_key_accepts_it() {
         desk.wait("the plan", 30, |text| text.contains("preview")).await;
         assert!(desk.text().contains("accepts that 1.1.0 is back"), "{}", desk.text());
         desk.press("a");
-        desk.wait("the outcome", 60, |text| text.contains("Done.") && text.contains("4 services healthy")).await;
+        desk.wait("the outcome", 60, |text| text.contains("Done.") && !text.contains('✖')).await;
         other
             .wait("the other console", 30, |text| text.contains("4 services healthy") && !text.contains("is back"))
             .await;
@@ -219,7 +219,7 @@ async fn it_is_seen_from_another_cluster_and_found_by_the_filter() {
     let ((_well, first), (swarm, second)) = (shop(), rolled_back().await);
     deploy(&swarm, "1.1.0", &["A=1"]).await;
     let mut desk = Desk::over(&[("eu", &first.given), ("us", &second.given)], (120, 40), "");
-    desk.wait("the other cluster", 10, |text| text.contains("us: 1 returned")).await;
+    desk.wait("the other cluster", 10, |text| crate::scripts::clusters::all_clusters::is_listed(text, "us", "1")).await;
     desk.run_action(Action::FlatList);
     desk.wait("its row", 10, |text| text.contains("1.1.0 is back after ") && !text.contains("shop_web")).await;
     let mut desk = Desk::open(&second, (80, 24));
@@ -232,14 +232,11 @@ async fn the_list_of_tags_marks_what_was_rolled_back_in_that_service() {
     for size in [(80, 24), (120, 40)] {
         let (_swarm, operator) = rolled_back().await;
         let marked = |text: &str| -> Vec<String> {
-            text.lines()
-                .filter(|line| line.contains("rolled back") && line.contains("versioned"))
-                .map(str::to_owned)
-                .collect()
+            text.lines().filter(|line| line.contains("! rolled back")).map(str::to_owned).collect()
         };
         let mut desk = Desk::open(&operator, size);
         desk_at(&mut desk, "shop_api").await;
-        desk.wait("the journal", 10, |text| text.contains("R choose a rollback")).await;
+        desk.wait("the journal", 10, |text| text.contains("before  1.1.0") && text.contains("R roll back  I")).await;
         desk.press("I");
         desk.wait("the mark", 10, |text| matches!(&marked(text)[..], [line] if line.contains("1.1.0"))).await;
         desk.type_in("1.1.0");
@@ -260,7 +257,7 @@ async fn the_permanent_fix_keeps_a_rollback_without_pins() {
     assert_eq!(fix().await, wanted);
     let mut desk = Desk::open(&operator, (80, 24));
     desk_at(&mut desk, "shop_api").await;
-    desk.wait("the journal", 10, |text| text.contains("R choose a rollback")).await;
+    desk.wait("the journal", 10, |text| text.contains("before  1.1.0") && text.contains("R roll back  I")).await;
     desk.press("Y");
     desk.wait("the copy", 5, |text| text.contains("the permanent fix for the stack file: api")).await;
 
@@ -305,8 +302,7 @@ async fn a_failing_row_says_what_changed_with_it() {
     assert!(text.contains(&format!("{words}, 1m ago")) && !text.contains("exit:1"), "{text}");
     for size in [(80, 24), (120, 40)] {
         let mut desk = Desk::open(&operator, size);
-        desk.wait("the difference", 10, |text| text.contains(&format!("changed {words}, ")) && text.contains("m ago"))
-            .await;
+        desk.wait("the difference", 10, |text| text.contains("2m ago: image, SIM_BEH")).await;
     }
     roll_back(&operator).await;
     assert_eq!(status(&swarm).await.1.get("changed"), None);

@@ -65,12 +65,12 @@ async fn an_image_that_crashed_is_never_the_way_back() {
     desk.press("enter g g j");
     desk.wait("the target in the footer", 30, |text| text.contains("roll back to 1 ")).await;
     desk.press("B");
-    desk.wait("the list", 30, |text| text.contains("that it had before") && text.contains("failed")).await;
+    desk.wait("the list", 30, |text| text.contains("✖ failed") && text.contains("Exists")).await;
     desk.press("enter");
     desk.wait("the plan to what ran", 30, |text| text.contains("preview")).await;
     let text = desk.text();
-    let unit = text.lines().find(|line| line.contains("1  rollback ")).unwrap_or_default();
-    assert!(unit.contains("→ 1 ") && !unit.contains("bad"), "{text}");
+    let unit = text.lines().find(|line| line.contains("▌! a ")).unwrap_or_default();
+    assert!(unit.contains("  1  ") && !unit.contains("bad"), "{text}");
 }
 
 /// Version 2 has a second tag.
@@ -128,7 +128,7 @@ async fn a_registry_that_answers_again_is_asked_about_the_running_tag() {
     desk.idle(8).await;
     desk.press("R");
     desk.wait("the plan", 30, |text| text.contains("preview")).await;
-    assert!(desk.text().contains("latest → 1 "), "{}", desk.text());
+    assert!(desk.text().contains("latest  1 "), "{}", desk.text());
 }
 
 #[tokio::test(start_paused = true)]
@@ -155,8 +155,8 @@ async fn what_is_not_known_to_have_run_is_offered_only_with_a_warning() {
     desk.press("B");
     desk.wait("the list", 30, |text| text.contains("not known")).await;
     desk.press("enter");
-    assert!(desk.text().contains("already has this image"), "the cursor is on what runs: {}", desk.text());
-    desk.press("down enter");
+    assert!(desk.text().contains("move to a row"), "no row is chosen: {}", desk.text());
+    desk.press("down down enter");
     desk.wait("the plan", 30, |text| {
         text.contains("preview") && text.contains("! 1 is not known to have run well here")
     })

@@ -1,6 +1,7 @@
 //! What each verb shows in a terminal of 80 columns, on a swarm with commit tags, `latest` and long names.
 
 mod builds;
+mod console;
 mod deploys;
 mod notes;
 mod reading;

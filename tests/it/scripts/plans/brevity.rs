@@ -33,7 +33,7 @@ async fn a_harmless_plan_fits_and_has_no_warning() {
         let mut desk = plan(&swarm, keys).await;
         let text = desk.text();
         assert!(desk.lines()[1].contains(title) && desk.lines()[1].contains("about "), "{text}");
-        assert!(!ROUTINE.iter().chain(&["  ! ", "more line"]).any(|noise| text.contains(noise)), "{text}");
+        assert!(!ROUTINE.iter().chain(&["│ ! ", " more; "]).any(|noise| text.contains(noise)), "{text}");
         desk.press("D");
         assert!(desk.text().contains("edits    /") && desk.text().contains("effect   "), "{}", desk.text());
     }
@@ -55,9 +55,10 @@ async fn each_warning_of_a_drain_is_on_the_first_screen_once_with_its_hint() {
             planned["findings"].as_array().unwrap().iter().filter(|one| one["severity"] == "warning").count();
         let desk = plan(&swarm, "tab g g o enter").await;
         let text = desk.text();
-        assert!(desk.lines()[..10].iter().any(|line| line.starts_with("  ! ")), "{text}");
-        assert_eq!(text.matches("\n  ! ").count(), warnings, "{text}");
-        let words = text.split_whitespace().collect::<Vec<_>>().join(" ");
+        assert!(desk.lines()[..10].iter().any(|line| line.starts_with("│ ! ")), "{text}");
+        assert_eq!(text.matches("\n│ ! ").count(), warnings, "{text}");
+        let words = text.replace('│', "");
+        let words = words.split_whitespace().collect::<Vec<_>>().join(" ");
         assert_eq!(words.matches("or another one accepts it").count(), warnings, "{text}");
     }
 }
@@ -68,7 +69,7 @@ async fn a_running_task_has_a_command_for_a_shell() {
     let mut desk = plan(&swarm, "d").await;
     desk.press("esc enter");
     desk.wait("the tasks", 10, |text| text.contains("● running")).await;
-    desk.press("D");
+    desk.press("enter");
     assert!(
         ["│ container ", "exec -it ", "y copy the command"].iter().all(|it| desk.text().contains(it)),
         "{}",

@@ -119,7 +119,9 @@ async fn a_narrow_pin_table_shows_a_long_tag_by_its_commit() {
         console(&Swarm::of(&(nodes_and_registry(1) + &images + &service("api", &tag(1)))).at("node-1")).await;
     desk.press("p");
     desk.wait("both builds", 30, |text| {
-        text.contains(&format!(" {}  5d", short(1))) && text.contains(&format!(" {}  4d", short(2)))
+        [(1, "(built 5d"), (2, "(built 4d")]
+            .iter()
+            .all(|(build, age)| text.lines().any(|line| line.contains(&short(*build)) && line.contains(age)))
     })
     .await;
 }
@@ -147,7 +149,7 @@ async fn the_picker_takes_a_commit_and_nothing_that_resembles_it() {
     desk.wait("the list", 30, |text| text.contains(&short(30))).await;
     desk.key_in(&scattered);
     desk.press("enter");
-    desk.wait("the refusal", 30, |text| text.contains("nothing to apply") && text.contains(&scattered)).await;
+    desk.wait("the refusal", 30, |text| text.contains("Nothing to apply") && text.contains(&scattered)).await;
 
     desk.go_back_to(&start);
     // Keys that are typed ahead come before the list.
@@ -198,10 +200,10 @@ async fn dates_are_read_up_to_a_limit_and_the_rest_on_request() {
 
     let mut desk = console(&operator).await;
     desk.press("I");
-    desk.wait("the way to the other dates", 60, |text| text.contains("newest of 2") && text.contains("ctrl-r reads"))
+    desk.wait("the way to the other dates", 60, |text| text.contains("of 260 commits have no date yet: ctrl-r reads"))
         .await;
     desk.press("ctrl-r");
-    desk.wait("all dates", 60, |text| !text.contains("newest of") && text.contains(&short(260))).await;
+    desk.wait("all dates", 60, |text| !text.contains("no date yet") && text.contains(&short(260))).await;
     desk.press("esc");
     requests.take();
     desk.press("I");
@@ -282,8 +284,6 @@ async fn an_update_skips_what_is_named_and_what_fits_no_node() {
     let mut desk = Desk::open(&operator, (80, 24));
     desk.wait("the list", 10, |text| text.contains("1/1")).await;
     desk.press("G p");
-    desk.wait("the tag that fits", 30, |text| {
-        text.contains("the newest is 1.0.1") && text.contains("1.0.2 is not built")
-    })
-    .await;
+    desk.wait("the tag that fits", 30, |text| text.contains("patch 1.0.1") && text.contains("1.0.2 is not built"))
+        .await;
 }

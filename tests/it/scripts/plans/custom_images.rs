@@ -128,7 +128,7 @@ impl Script {
         desk.press("/");
         desk.type_in("postgres-storefront-n1");
         desk.press("enter g g p t");
-        desk.wait("the pins", 10, |text| text.contains("pins · database storefront ")).await;
+        desk.wait("the pins", 10, |text| text.contains("Pins of storefront") && text.contains("typing ╮")).await;
         desk
     }
 
@@ -177,7 +177,8 @@ async fn no_image_is_the_manifests() {
     assert!(!desk.text().contains("acknowledge") && !desk.text().contains("error"), "{}", desk.text());
     desk.press("ctrl-home ctrl-k ctrl-k ctrl-k ctrl-k ctrl-k ctrl-k");
     desk.type_in("image = \"manifest\"\n");
-    desk.wait("the manifest's image for each", 10, |text| text.matches("manifest 17.9_5").count() >= 3).await;
+    desk.press("esc t");
+    desk.wait("the manifest's image", 10, |text| text.contains("17.9_5")).await;
     assert!(!desk.text().contains("acknowledge") && !desk.text().contains("error"), "{}", desk.text());
     script.end().await;
 }
@@ -201,7 +202,7 @@ async fn an_image_that_is_not_there_is_refused_with_one_finding() {
         format!(
             "image \"{image}\" could not be verified: ghcr.io has no `my-custom-image` of `pgedge/pgedge-postgres`"
         ),
-        format!("image \"{image}\" is not the manifest image for version 17.9_5 (manifest image: {MANIFEST})"),
+        "not the manifest image for 17.9_5, which is 17.9-spock5.0.6-standard-2".to_owned(),
     ] {
         assert_eq!(messages.iter().filter(|message| **message == told).count(), 1, "{told}: {messages:#?}");
     }
@@ -214,10 +215,10 @@ async fn an_image_that_is_not_there_is_refused_with_one_finding() {
     let mut desk = script.pins((120, 40)).await;
     desk.press("ctrl-home");
     desk.type_in(&body(Some(&image), None));
-    desk.wait("the error under its line", 10, |text| text.contains("draft, not applied · 1 error")).await;
+    desk.wait("the error under its line", 10, |text| text.contains("not applied · 1 error")).await;
     assert_eq!(desk.text().matches("error: image").count(), 1);
     desk.press("esc P");
-    desk.wait("the blocked plan", 10, |text| text.contains("nothing to apply: errors block 3 services")).await;
+    desk.wait("the blocked plan", 10, |text| text.contains("Nothing to apply: errors block 3 services")).await;
     desk.press("a");
     assert!(desk.text().contains("apply: errors block every step"), "{}", desk.text());
     assert!(script.operator.calls().iter().all(|call| !call.is_write()), "nothing is posted");
@@ -245,7 +246,7 @@ async fn an_image_that_is_not_there_and_was_deployed_is_told_and_undone() {
     desk.type_in(OURS[0]);
     desk.press("enter g g R");
     desk.wait("the plan back", 10, |text| text.contains("preview")).await;
-    assert!(desk.text().contains(" 1 task to start"), "{}", desk.text());
+    assert!(desk.text().contains("1 task restarts"), "{}", desk.text());
     let back = script.json(&["rollback", "storefront"], 0).await;
     assert_eq!((&back["outcome"], &back["units"]), (&json!("done"), &json!(["done"])));
     assert_eq!(script.listed().await, vec![(MANIFEST.to_owned(), "1/1".to_owned()); 3]);
@@ -304,9 +305,9 @@ async fn the_db_nodes_image_wins_and_only_that_is_looked_up() {
         assert_eq!((&service["image"], &service["from"]), (&json!(node), &json!("pin n1")));
         assert_eq!(service["shadowed"], json!([{ "key": "the group's pin", "image": db }]));
     }
-    let desk = script.pins((140, 40)).await;
-    let text = desk.text();
-    assert_eq!(text.matches("shadowed, database pin").count(), 3, "{text}");
+    let mut desk = script.pins((140, 40)).await;
+    desk.press("esc t home down");
+    assert!(desk.text().contains("overrides  db-level-image"), "{}", desk.text());
     // The other way round, an error names only the image that counts.
     let file = script.file(&body(Some(&node), Some(&db)));
     let found = script.found(&["storefront", "--pins", &file], 1).await;
@@ -364,9 +365,9 @@ async fn dropping_a_failing_image_falls_back_to_the_manifests() {
         desk.press("ctrl-home");
         desk.press(&"ctrl-k ".repeat(10));
         desk.type_in(versions);
-        let falls = |text: &str| text.matches("no pin: falls back to manifest 17.9_5").count() == 3;
-        desk.wait("what they fall back to", 10, falls).await;
-        desk.press(&"ctrl-z ".repeat(20));
+        desk.press("esc t");
+        desk.wait("what they fall back to", 10, |text| text.contains("falls back to") && text.contains("17.9_5")).await;
+        desk.press("r");
         // A file that lacks the pin does not name it.
         let ack: &[&str] = if versions.is_empty() { &[] } else { &["--ack"] };
         let done = script.json(&[&["apply", "storefront"], edit, ack, &["--settle", "0"]].concat(), 0).await;

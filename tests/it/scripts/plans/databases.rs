@@ -134,7 +134,7 @@ async fn a_change_to_fewer_replicas_is_said_to_stop_tasks() {
 
 #[tokio::test(start_paused = true)]
 async fn a_task_that_is_slow_to_stop_is_shown_until_it_has_ended() {
-    let is_stopping = |text: &str| text.contains("stopping");
+    let is_stopping = |text: &str| text.contains("stopping") || text.contains("has not stopped");
     for (keys, replicas) in [("", 0), ("enter", 0), ("", 1), ("d a", 1)] {
         let swarm = slow_to_stop(50);
         let mut desk = Desk::open(&swarm.at("node-1"), (120, 40));
@@ -178,8 +178,8 @@ async fn stop_first_holds_on_every_way_back() {
 #[tokio::test(start_paused = true)]
 async fn the_console_offers_stop_first_and_the_override() {
     for (key, chosen, order_after, reason) in [
-        ("U", "· stop-first", "stop-first", ""),
-        ("O", "overrides an error", "start-first", "allowed database-start-first"),
+        ("U", "Options: set stop-first", "stop-first", ""),
+        ("O", "Options: override", "start-first", "allowed database-start-first"),
     ] {
         let swarm = swarm(&database("data", "start-first"));
         let operator = swarm.at("node-1");
@@ -271,7 +271,7 @@ async fn the_console_pauses_after_each_member() {
     let mut desk = Desk::open(&operator, (120, 40));
     desk.wait("the first screen", 10, |text| text.contains("stack")).await;
     desk.press("g g d");
-    let is_ready = |text: &str| text.contains("pauses after each step") && text.contains("1 warning to acknowledge");
+    let is_ready = |text: &str| text.contains("Options: pause after each") && text.contains("1 warning to acknowledge");
     desk.wait("the plan", 10, is_ready).await;
     desk.press("w a");
     desk.wait("the pause", 60, |text| text.contains("1 of 4 services is done. Continue with the next?")).await;

@@ -5,7 +5,7 @@ use crate::scripts::*;
 
 async fn apply(desk: &mut Desk) {
     desk.wait("the shorter plan", 10, |text| text.contains("left out") && text.contains("preview")).await;
-    if desk.text().contains("pauses after each") {
+    if desk.text().contains("pause after each") {
         desk.press("s");
     }
     desk.press("w a");

@@ -76,7 +76,7 @@ async fn the_plan_says_first_what_else_changed() {
     desk.press("d");
     desk.wait("the warning", 10, |text| text.contains("warnings to acknowledge")).await;
     let text = desk.text();
-    assert!(text.find("environment (SIM_BEHAVIOUR)").unwrap() < text.find("1  redeploy").unwrap(), "{text}");
+    assert!(text.find("environment (SIM_BEHAVIOUR)").unwrap() < text.find("│ image ").unwrap(), "{text}");
     desk.press("a");
     pass(30).await;
     assert!(swarm.tasks(&["web"]).await.contains(&healthy[0]));

@@ -96,11 +96,11 @@ async fn it_costs_a_list_for_each_repository_and_a_head_for_each_tag() {
 async fn marked_rows_become_one_plan() {
     let swarm = shop();
     let mut desk = Desk::open(&swarm.at("node-1"), (120, 40));
-    desk.wait("the footer", 10, |text| text.contains("u outdated")).await;
+    desk.wait("the footer", 10, |text| text.contains("u updates")).await;
     desk.press("u");
     desk.wait("the rows", 30, |text| text.contains("4 of 4 services can be updated") && text.contains("built 20"))
         .await;
-    assert!(desk.text().contains("[1.6.2]") && desk.text().contains("[moved 1d]"), "{}", desk.text());
+    assert!(desk.text().contains("[1.6.2]") && desk.text().contains("new build"), "{}", desk.text());
     desk.press("right");
     desk.wait("the stray tag's age", 30, |text| text.contains("[1.7.0]")).await;
     desk.press("space space enter");

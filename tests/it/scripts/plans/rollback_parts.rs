@@ -129,9 +129,9 @@ async fn the_list_plans_the_revision_under_the_cursor() {
         let (_swarm, operator) = broken("1.0.0").await;
         let mut desk = desk_on(&operator, size, "site_web").await;
         desk.press("B");
-        row(&mut desk, "failed available environment MODE").await;
+        row(&mut desk, "failing environment MODE").await;
         desk.press("enter");
-        row(&mut desk, "[x] environment SIM_BEHAVIOUR restored").await;
+        row(&mut desk, "[x] environment SIM_BEHAVIOUR undone").await;
     }
 }
 
@@ -140,18 +140,18 @@ async fn the_footer_names_the_parts_and_space_leaves_one_out() {
     for size in SIZES {
         let (swarm, operator) = broken("1.0.0").await;
         let mut desk = desk_on(&operator, size, "site_web").await;
-        desk.wait("the target", 10, |text| text.contains("R undo MODE") && text.contains("s ago)")).await;
+        desk.wait("the target", 10, |text| text.contains("R roll back MODE")).await;
         println!("{}", desk.text());
         desk.press("R");
         row(&mut desk, "preview").await;
-        assert!(has_row(&desk.text(), "s · preview") && has_row(&desk.text(), "[x] environment MODE restored"));
+        assert!(has_row(&desk.text(), "preview · about") && has_row(&desk.text(), "[x] environment MODE undone"));
         desk.press("down");
-        row(&mut desk, "space leave out").await;
+        row(&mut desk, "space toggle").await;
         desk.press("space space space");
         row(&mut desk, "[ ] environment MODE stays").await;
         desk.press("w a");
         row(&mut desk, "Done.").await;
-        assert!(has_row(&desk.text(), "earlier environment SIM_BEHAVIOUR") && !desk.text().contains("redeploy"));
+        assert!(has_row(&desk.text(), "[x] environment SIM_BEHAVIOUR undone") && !desk.text().contains("redeploy"));
         let spec = swarm.spec("site_web").await;
         assert!(spec.contains("second-value") && !spec.contains(BROKEN), "{spec}");
     }
@@ -160,9 +160,7 @@ async fn the_footer_names_the_parts_and_space_leaves_one_out() {
 #[tokio::test(start_paused = true)]
 async fn the_footer_names_the_image_too() {
     let (_swarm, operator) = broken("1.1.0").await;
-    for (size, label) in
-        [(SIZES[0], "R roll back to 1.0.0, undo MODE +1"), ((200, 40), "1.0.0, undo MODE, SIM_BEHAVIOUR (")]
-    {
+    for (size, label) in [(SIZES[0], "R roll back to 1.0.0"), ((200, 40), "ago), and undo MODE, SIM_BEHAVIOUR.")] {
         row(&mut desk_on(&operator, size, "site_web").await, label).await;
     }
 }
@@ -172,9 +170,9 @@ async fn a_healthy_service_is_offered_its_last_deploy_by_parts() {
     let (swarm, operator) = site();
     deploy(&swarm, "site_web", "1.0.0", &["MODE=second-value"], 400).await;
     let mut desk = desk_on(&operator, SIZES[0], "site_web").await;
-    row(&mut desk, "R undo MODE").await;
+    row(&mut desk, "R roll back MODE").await;
     desk.press("R");
-    row(&mut desk, "[x] environment MODE restored").await;
+    row(&mut desk, "[x] environment MODE undone").await;
     desk.press("j space");
     row(&mut desk, "[ ] environment MODE stays").await;
     desk.press("v");
@@ -183,11 +181,11 @@ async fn a_healthy_service_is_offered_its_last_deploy_by_parts() {
     desk.press("esc");
     row(&mut desk, "* restore all").await;
     desk.press("*");
-    row(&mut desk, "[x] environment MODE restored").await;
+    row(&mut desk, "[x] environment MODE undone").await;
     desk.press("space");
     row(&mut desk, "[ ] environment MODE stays").await;
     desk.press("space");
-    row(&mut desk, "[x] environment MODE restored").await;
+    row(&mut desk, "[x] environment MODE undone").await;
     row(&mut desk, "preview").await;
     desk.press("a");
     row(&mut desk, "Done.").await;
@@ -220,7 +218,7 @@ async fn one_key_adds_the_rest_of_the_deploy_and_one_replaces_all_at_once() {
     desk.press("esc R");
     row(&mut desk, "A whole deploy").await;
     desk.press("A F");
-    row(&mut desk, "watched together · all at once").await;
+    row(&mut desk, "Options: all at once, whole deploy").await;
     desk.press("a");
     row(&mut desk, "Done.").await;
     assert!(swarm.specs(&["site_web", "site_api"]).await.iter().all(|spec| spec.contains("first-value")));
@@ -266,7 +264,7 @@ async fn a_step_of_an_unknown_kind_is_shown_and_never_taken_over() {
         assert!(said.code != Some(0) && !said.out.contains("--continue"), "{said:?}");
     }
     let mut desk = desk_on(&operator, SIZES[0], "site_web").await;
-    row(&mut desk, "open the change").await;
+    row(&mut desk, "unfinished, owner").await;
     desk.press("R");
     row(&mut desk, "A newer pinnace made it").await;
     for key in ["C", "R", "K"] {
@@ -286,7 +284,6 @@ async fn the_phases_of_a_step_that_is_taken_back_fit_80_columns() {
     desk.press("w a");
     row(&mut desk, "◐ starting").await;
     desk.press("R");
-    let is_whole =
-        |line: &str| line.contains("rolling back:") && line.contains("◐ watching 00:0") && !line.contains('…');
+    let is_whole = |line: &str| line.contains("▌◐ api") && line.contains("rolling back") && !line.contains('…');
     desk.wait("the last phase", 90, |text| text.lines().any(is_whole)).await;
 }

@@ -20,7 +20,7 @@ async fn a_console_restores_the_revision_that_it_offered() {
         let (swarm, good) = two_deploys().await;
         let operator = swarm.at("node-1");
         let mut desk = Desk::open(&operator, (120, 40));
-        desk.wait("the offer", 10, |text| text.contains("R undo")).await;
+        desk.wait("the offer", 10, |text| text.contains("R roll back A")).await;
         desk.press(before);
         desk.pass(90_000, |_| ()).await;
         desk.press(after);

@@ -328,7 +328,7 @@ async fn one_shots_and_global_services() {
 
 /// Moves to the fleet screen with the cursor on a service.
 pub(super) async fn desk_at(desk: &mut Desk, service: &str) {
-    desk.wait("the first screen", 10, |text| text.contains("SERVICES")).await;
+    desk.wait("the first screen", 10, |text| text.contains("╭ Services")).await;
     desk.press("/");
     desk.type_in(service);
     desk.press("enter");

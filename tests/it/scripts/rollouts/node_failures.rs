@@ -106,7 +106,7 @@ async fn desk_plans(desk: &mut Desk, tag: &str) {
     desk.wait("the pins", 10, |text| text.contains("[service.a]")).await;
     desk.press("ctrl-u");
     desk.type_in(&format!("image = \"{HUB}/app:{tag}\""));
-    desk.wait("the registry's answer", 10, |text| text.contains("● a on")).await;
+    desk.wait("the registry's answer", 10, |text| text.contains("✓ exists")).await;
     desk.press("esc P");
     desk.wait("the plan", 10, |text| text.contains("preview")).await;
 }

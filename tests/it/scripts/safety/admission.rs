@@ -131,7 +131,7 @@ async fn the_console_admits_by_the_table() {
         let key = opened(&mut desk, *attempt).await;
         if *attempt == Attempt::Overtaken {
             swarm.deploy("shop_a", "app:2");
-            desk.wait("that it is stale", 30, |text| text.contains("stale: ")).await;
+            desk.wait("that it is stale", 30, |text| text.contains("Stale: ")).await;
         }
         for (answer, key) in [(Answer::Ack, "w"), (Answer::Unverified, "!")] {
             if answers.contains(&answer) {
@@ -141,8 +141,8 @@ async fn the_console_admits_by_the_table() {
         desk.press(key);
         for (answer, question, text) in [
             (Some(Answer::Reason), "a change needs a reason", "CVE\n"),
-            (Some(Answer::Name), "protected: type", "given\n"),
-            (Some(Answer::WrongName), "protected: type", "give\n"),
+            (Some(Answer::Name), "protected: type given", "given\n"),
+            (Some(Answer::WrongName), "protected: type given", "give\n"),
             (None, "esc to cancel │", "\n"),
         ] {
             let is_asked = desk.text().split_whitespace().collect::<Vec<_>>().join(" ").contains(question);

@@ -107,9 +107,9 @@ async fn undoing_a_rollback_needs_the_name_of_a_protected_cluster_in_verb_and_co
     desk.key_in("shop_a\n");
     desk.wait("the service", 10, |text| text.contains("1 shown")).await;
     desk.press("g g j B");
-    desk.wait("both images", 30, |text| text.matches("available").count() >= 2).await;
+    desk.wait("both images", 30, |text| text.contains("rolled back") && text.contains("runs now")).await;
     desk.press("g g j enter");
-    desk.wait("the plan", 20, |text| text.contains("undo rollback") && text.contains("preview")).await;
+    desk.wait("the plan", 20, |text| text.contains("Undo the rollback") && text.contains("preview")).await;
     desk.press("a");
     assert!(desk.text().contains("is protected: a change needs a reason"), "{}", desk.text());
     assert_eq!(operator.writes().len(), writes);

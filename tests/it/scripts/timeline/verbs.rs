@@ -118,7 +118,7 @@ async fn no_frame_calls_a_crash_loop_healthy() {
     let operator = swarm.at("node-1");
     let mut desk = Desk::open(&operator, (80, 24));
     let frames = desk.frames().await;
-    let headers: Vec<&str> = frames.iter().filter_map(|frame| frame.lines().next()).collect();
+    let headers: Vec<&str> = frames.iter().filter_map(|frame| frame.lines().nth(1)).collect();
     assert!(headers.iter().all(|line| !line.contains("healthy")), "{headers:#?}");
     assert!(headers.iter().any(|line| line.contains("checking 31 services")), "{headers:#?}");
     for frame in frames.iter().filter(|frame| frame.contains("checking")) {
@@ -158,7 +158,7 @@ async fn the_console_calls_no_step_done_while_it_is_too_early() {
     desk.press("R");
     desk.wait("the plan", 10, |text| text.contains("a apply")).await;
     desk.press("a");
-    let is_step = |line: &str| line.contains("?  1  api") && line.trim_end().ends_with("too early");
+    let is_step = |line: &str| line.contains("? api") && line.contains("too early");
     desk.wait("the end of the watch", 150, |text| text.lines().any(is_step)).await;
 }
 

@@ -104,7 +104,7 @@ impl Circumstances {
         labelled("facts", self.hosts.clone()).chain(labelled("recently", events)).collect()
     }
 
-    pub fn describe_reach(&self, now: Time) -> Option<String> {
+    pub(crate) fn describe_reach(&self, now: Time) -> Option<String> {
         Some(format!("changes more than {} ago are not known", age(now.since(self.known_since?))))
     }
 }
@@ -179,10 +179,10 @@ fn places(trouble: &Trouble<'_>) -> Option<String> {
     let mut working = trouble.survivors();
     working.retain(|task| task.node.as_ref().is_some_and(|node| !failing.contains(node)));
     let fails = if trouble.is_over() { "failed" } else { "fails" };
-    let always = if failing.len() == 1 && trouble.failures.len() > 1 { " always" } else { "" };
+
     let works =
         if working.is_empty() { String::new() } else { format!(", and works on {}", world.host_names(&working)) };
-    (!failing.is_empty()).then(|| format!("it{always} {fails} on {}{works}", world.host_names(&trouble.failures)))
+    (!failing.is_empty()).then(|| format!("it {fails} on {}{works}", world.host_names(&trouble.failures)))
 }
 
 fn constraints(trouble: &Trouble<'_>) -> Option<String> {

@@ -43,7 +43,11 @@ pub enum BaseStatus {
 ///
 /// The base is the one that the image names, or else `base_name`. Different layers do not show whether the
 /// base was rebuilt, or was never the base of this image: both give [`BaseStatus::Outdated`].
-pub fn base_verdict(about: &ImageInfo, base_name: Option<&str>, facts: &Facts) -> (BaseStatus, BTreeSet<FactQuery>) {
+pub(crate) fn base_verdict(
+    about: &ImageInfo,
+    base_name: Option<&str>,
+    facts: &Facts,
+) -> (BaseStatus, BTreeSet<FactQuery>) {
     match stands(about, base_name, facts) {
         Ok(base) => (base, BTreeSet::new()),
         Err(Undecided::Why(why)) => (BaseStatus::Unknown { why }, BTreeSet::new()),

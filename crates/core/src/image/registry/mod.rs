@@ -12,8 +12,9 @@ pub mod signature;
 pub mod tags;
 mod version_manifest;
 
+pub use base_image::BaseStatus;
+pub(crate) use base_image::base_verdict;
 pub(crate) use base_image::{BASE_DIGEST, BASE_NAME, Undecided, is_layered_on, named_base, names_base};
-pub use base_image::{BaseStatus, base_verdict};
 pub use build::{Build, LocalImage};
 pub use fact_query::FactQuery;
 pub use facts::{FactUpdate, Facts};

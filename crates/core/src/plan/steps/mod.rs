@@ -3,6 +3,7 @@
 pub mod expectation;
 pub mod gate;
 pub mod image;
+pub mod impact;
 pub mod node;
 pub mod note;
 pub mod object;

@@ -167,7 +167,7 @@ impl<'a> Comparison<'a> {
     }
 
     /// Returns the queries for the descriptions of both images.
-    pub fn descriptions(&self) -> impl Iterator<Item = FactQuery> {
+    pub(crate) fn descriptions(&self) -> impl Iterator<Item = FactQuery> {
         let image = self.case.image;
         // If only the engine could reach the registry, further queries by pinnace would fail too.
         let ours = match self.case.facts.image(&image.text) {

@@ -211,12 +211,8 @@ fn beside_the_manifest(case: &ImageCheckInput<'_>, doc: &PinDoc, service: &Servi
     if let Some(said) = newer_build(entry, case.image) {
         return Some(said);
     }
-    let message = format!(
-        "image \"{}\" is not the manifest image for version {} (manifest image: {})",
-        case.image.without_digest(),
-        entry.label(),
-        entry.image
-    );
+    let theirs = if of_entry.same_repository(case.image) { of_entry.tag_or_latest() } else { &entry.image };
+    let message = format!("not the manifest image for {}, which is {theirs}", entry.label());
     let hint = "nothing to do if this is intended";
     Some(FindingWithoutSubject::new(Severity::Info, Code::DiffersFromManifest, message, hint))
 }

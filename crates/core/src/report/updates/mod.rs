@@ -388,6 +388,15 @@ pub fn describe_build(commit: Option<&str>, built: Option<Time>, now: Time) -> S
 
 /// Counts the services by what is known of them.
 pub fn summary(rows: &[Outdated]) -> String {
+    counts(rows, true)
+}
+
+/// Counts the services like [`summary`], without those that are up to date.
+pub fn news(rows: &[Outdated]) -> String {
+    counts(rows, false)
+}
+
+fn counts(rows: &[Outdated], has_current: bool) -> String {
     let (updatable, others): (Vec<&Outdated>, Vec<&Outdated>) = rows.iter().partition(|row| !row.offers.is_empty());
     let pending = others.iter().filter(|row| row.is_pending).count();
     let unchecked = others
@@ -402,7 +411,7 @@ pub fn summary(rows: &[Outdated]) -> String {
     if unchecked > 0 {
         parts.push(format!("{unchecked} could not be checked"));
     }
-    if let current @ 1.. = others.len() - pending - unchecked {
+    if has_current && let current @ 1.. = others.len() - pending - unchecked {
         parts.push(format!("{current} {} up to date", if current == 1 { "is" } else { "are" }));
     }
     if pending > 0 {

@@ -45,6 +45,7 @@ impl Timeline<'_> {
             crashes: if is_loud || restarted.is_some() { CrashSeries::of(self).map(Box::new) } else { None },
             engine_rolled_back: service.is_rolled_back_by_engine(),
             gave_up: view.given_up().and_then(|task| Some(task.restart_limit.as_ref()?.attempts)),
+            is_crashing: view.is_crashing(),
             recovery: match state {
                 HealthState::Ok if self.is_too_early() => Recovery::Begun,
                 HealthState::Ok if recent.count() >= 2 && view.open().next().is_none() => Recovery::Complete,
@@ -169,6 +170,16 @@ impl<'t> Assessment<'t> {
             && self.timeline.slots().any(|slot| slot[0].is_displaced() && self.timeline.is_in_use(slot));
         states.extend(is_abandoned.then_some(HealthState::Failing));
         states.into_iter().min_by_key(|state| (!state.is_loop(), *state))
+    }
+
+    /// Returns whether a slot has crashed more than once lately, and nothing keeps its next task from starting.
+    fn is_crashing(&self) -> bool {
+        let repeats = |incident: &Incident<'_>| {
+            incident.crashes().count() >= 2
+                && self.timeline.setting.is_within(RECENT, incident.failures[0].task.since)
+                && !waits::is_held_up(self.timeline, incident.slot[0].task)
+        };
+        self.open().any(repeats) && self.given_up().is_none()
     }
 
     /// Returns whether a server ended with exit code 0, which its restart condition takes for a success.

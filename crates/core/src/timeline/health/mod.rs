@@ -74,6 +74,8 @@ pub struct Health {
     pub engine_rolled_back: bool,
     /// The most restarts that its policy allows, if a missing task has used them up and is not replaced.
     pub gave_up: Option<u64>,
+    /// Set while tasks crash and are started again. Between two of them, the state can be `Failing`.
+    pub(crate) is_crashing: bool,
     pub(crate) recovery: Recovery,
 }
 
@@ -106,9 +108,13 @@ impl Health {
         self.state == HealthState::Restarting && self.workload == Workload::Job
     }
 
-    /// Returns the word for its state on a screen.
+    /// Returns the word for its state. A crash loop keeps its word between two crashes.
     pub fn label(&self) -> &'static str {
-        if self.is_up_again() { "up again" } else { self.state.label() }
+        match self.state {
+            _ if self.is_up_again() => "up-again",
+            HealthState::Failing if self.is_crashing => HealthState::CrashLoop.label(),
+            state => state.label(),
+        }
     }
 }
 

@@ -34,7 +34,7 @@ pub(crate) fn list_area(body: Rect) -> Rect {
 const MOST: usize = 100;
 
 /// The palette. Its entries are those of the moment it was opened; it searches them only when the typed text changes.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, Default)]
 pub struct Palette {
     /// The typed text.
     pub line: LineInput,
@@ -323,7 +323,7 @@ mod tests {
         palette.edit(|line| line.insert('w'));
         assert_eq!((palette.listed().len(), palette.left_out()), (100, 150));
         palette.at = 7;
-        palette.edit(LineInput::left);
+        palette.edit(|line| line.run(crate::action::Action::CursorLeft));
         assert_eq!(palette.at, 7, "the text is the same");
     }
 }

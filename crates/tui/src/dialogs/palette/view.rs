@@ -1,7 +1,8 @@
 //! The view of the palette: for each entry its name with the matched letters, its kind, and what is known of it now.
 
 use pinnace_core::reference::short;
-use pinnace_core::text::name_list::plural;
+use pinnace_core::report::summary::Status;
+use pinnace_core::text::name_list::{counted, plural};
 use pinnace_core::text::sanitize::clean;
 use pinnace_core::world::{ConnectionState, World};
 use ratatui::Frame;
@@ -13,10 +14,11 @@ use crate::dialogs::palette::{Palette, PaletteEntry, PaletteTarget, WIDEST};
 use crate::model::clusters::unchecked;
 use crate::model::unavailable::Unavailable;
 use crate::model::{Model, ago_in_words};
-use crate::widgets::line_builder::{LineBuilder, ascii, draw, select};
+use crate::widgets::line_builder::{LineBuilder, draw, select};
 use crate::widgets::line_input::typed;
 use crate::widgets::popup::{PICKS, window, with_margins};
-use crate::widgets::symbols;
+use crate::widgets::styled_text::plain;
+use crate::widgets::symbols::{self, ShownStatus};
 use crate::wrap::width;
 
 /// The width of the column of kinds, in cells.
@@ -148,25 +150,17 @@ fn known(model: &Model, world: &World, target: &PaletteTarget) -> (StyleRole, St
     match target {
         PaletteTarget::Action(_) | PaletteTarget::Elsewhere(..) => (StyleRole::Dim, String::new()),
         PaletteTarget::Group(group) => {
-            let (count, worst) = (world.members(group).count(), world.worst(group));
-            if count == 0 {
-                return gone;
-            }
-            let text = format!(
-                "{} {}  {count} {}",
-                symbols::state(worst, ascii(model)),
-                worst.label(),
-                plural(count, "service")
-            );
-            (symbols::state_role(worst), text)
+            let statuses = world.members(group).map(|service| Status::of(world, service));
+            let Some(worst) = statuses.min_by_key(|status| status.condition) else { return gone };
+            let worst = ShownStatus::of(world, worst);
+            (worst.role, format!("{}  {}", plain(&worst.text()), counted(world.member_ids(group).len(), "service")))
         }
         PaletteTarget::Service(id) => world.services.get(id).map_or(gone, |service| {
-            let health = world.state(id);
-            let sign = symbols::state(health, ascii(model));
-            (symbols::state_role(health), format!("{sign} {}  {}", health.label(), clean(&short(service.image()))))
+            let status = ShownStatus::of(world, Status::of(world, service));
+            (status.role, format!("{}  {}", plain(&status.text()), clean(&short(service.image()))))
         }),
         PaletteTarget::Node(id) => world.nodes.get(id).map_or(gone, |node| {
-            let (sign, word, role) = symbols::node(world, node, ascii(model));
+            let (sign, word, role) = symbols::node(world, node);
             let word = if word.is_empty() { node.availability.as_str() } else { word };
             (role, format!("{sign} {word}  {}", if node.leader { "leader" } else { node.role.as_str() }))
         }),
@@ -183,8 +177,6 @@ fn known(model: &Model, world: &World, target: &PaletteTarget) -> (StyleRole, St
         PaletteTarget::Change(group, id) => world.history(group).find(id).map_or(gone, |entry| {
             (StyleRole::Dim, entry.slot.labels.at.map(|at| ago_in_words(model, at)).unwrap_or_default())
         }),
-        PaletteTarget::Finding(finding) => {
-            (symbols::severity(finding.severity, ascii(model)).1, finding.severity.to_string())
-        }
+        PaletteTarget::Finding(finding) => (symbols::severity(finding.severity).1, finding.severity.to_string()),
     }
 }

@@ -19,7 +19,7 @@ use crate::model::clusters::ClusterId;
 use crate::model::unavailable::Unavailable;
 use crate::motion;
 use crate::msg::Effect;
-use crate::widgets::line_input::{LineInput, editing};
+use crate::widgets::line_input::{LineInput, edits_line};
 use crate::widgets::popup::PICKS;
 
 #[derive(Clone, Debug)]
@@ -205,7 +205,7 @@ impl VariablesDialog {
                 Ok(hotfix) => self.propose(hotfix, effects),
                 Err(why) => self.fail(&why),
             },
-            (Some(_), _) if let Some(change) = editing(action) => self.edit(change),
+            (Some(_), _) if edits_line(action) => self.edit(|line| line.run(action)),
             (Some(_), _) => {}
             (None, Action::Open) => self.open_editor(),
             (None, Action::AddVariable) => self.editor = Some(Editor::of(None)),

@@ -1,14 +1,14 @@
 //! The screen of a change: running, unfinished or finished.
 
-mod output;
 mod view;
 
 use std::borrow::Cow;
 use std::collections::BTreeSet;
+use std::sync::Arc;
 
 use pinnace_core::admission::{Consent, Request, admit};
 use pinnace_core::change::{
-    ChangeState, ExecutionPolicy, OperatorCommand, Progress, Question, TaskLine, default_policy,
+    ChangeState, ExecutionPolicy, OperatorCommand, Progress, Question, StepProgress, TaskLine, default_policy,
 };
 use pinnace_core::diagnosis::cause;
 use pinnace_core::diagnosis::spread::UnevenSpread;
@@ -23,10 +23,9 @@ use pinnace_core::swarm::id::ServiceId;
 use pinnace_core::swarm::{GroupKey, GroupKind, Task};
 use pinnace_core::text::problem::Problem;
 use pinnace_core::text::sanitize::clean;
+use pinnace_core::time::age;
 use ratatui::Frame;
-use ratatui::layout::Rect;
 
-use self::view::item_at;
 use crate::action::{Action, KeyContext};
 use crate::clipboard::copy;
 use crate::model::Model;
@@ -38,8 +37,8 @@ use crate::motion;
 use crate::msg::{Effect, Msg};
 use crate::prompts::{ActionToConfirm, Confirmation, FooterInputPurpose, TextDialog};
 use crate::screens::commands::{self, NO_RETURN};
-use crate::screens::{ActionOutcome, Click, FooterPlace, Intent, News, Resolution, Screen, local_if, resolve_common};
-use crate::widgets::hint;
+use crate::screens::{ActionOutcome, Click, Intent, News, Resolution, Screen, local_if, resolve_common};
+use crate::widgets::{hint, step_table};
 
 /// The state of the change screen: which change it shows, and the chosen step.
 #[derive(Clone, Debug)]
@@ -56,22 +55,14 @@ pub struct ChangeScreenState {
     pub why: String,
     /// The name that the operator typed for the cluster.
     pub(crate) named: Option<String>,
-    output: output::NewOutput,
+    /// The plans of all groups that were applied together with this one, in their order; empty if it is alone.
+    pub(crate) batch: Arc<[(ClusterId, Plan)]>,
 }
 
 impl ChangeScreenState {
     /// Makes the screen of a change, which follows the step that needs attention.
     pub(crate) fn new(cluster: ClusterId, group: GroupKey, id: ChangeKey) -> Self {
-        Self {
-            cluster,
-            group,
-            id,
-            unit: None,
-            failed: None,
-            why: String::new(),
-            named: None,
-            output: output::NewOutput::default(),
-        }
+        Self { cluster, group, id, unit: None, failed: None, why: String::new(), named: None, batch: Arc::default() }
     }
 
     /// Returns the newest task of the step in view that has a container, while that step runs here.
@@ -172,6 +163,18 @@ impl ShownChange<'_> {
             .or_else(|| at(&|state| matches!(state, StepState::Failed | StepState::Superseded)))
             .or_else(|| self.progress.steps.iter().position(|unit| !unit.phases.is_empty() && unit.ended.is_none()))
             .or_else(|| self.plan.and_then(|plan| plan.active().next().map(|(at, _)| at)))
+    }
+
+    /// Names the state of a step if its own word would mislead, such as `updating` for one that no client watches.
+    fn unusual_state(&self, step: &StepProgress) -> Option<&'static str> {
+        match step.state {
+            StepState::Updating if step.hold.stands() && (self.progress.asking.is_some() || self.is_left_open()) => {
+                Some(HELD)
+            }
+            StepState::Updating | StepState::RollingBack if self.is_left_open() => Some("unknown"),
+            StepState::Updating | StepState::RollingBack if self.has_ended() => Some("not followed to its end"),
+            _ => step.is_too_early().then_some("too early"),
+        }
     }
 
     /// Returns the step whose tasks the engine replaces now, whatever the change is told.
@@ -303,10 +306,6 @@ impl Screen for ChangeScreenState {
         KeyContext::Change
     }
 
-    fn title(&self) -> String {
-        format!("{} › change", clean(&self.group.name))
-    }
-
     fn selection<'a>(&'a self, model: &'a Model) -> Selection<'a> {
         let shown = shown(model, self);
         let one = &model.clusters[self.cluster];
@@ -376,7 +375,7 @@ impl Screen for ChangeScreenState {
                 self.unit = (1..=steps).map(|step| (focus + step) % steps).find(failed).or(self.unit);
             }
             _ => {
-                let page = usize::from(model.body().height) / 3;
+                let page = model.page();
                 let Some(at) = motion::moved(action, focus, steps, page) else { return ActionOutcome::NotMine };
                 self.unit = Some(at);
             }
@@ -384,60 +383,43 @@ impl Screen for ChangeScreenState {
         ActionOutcome::Handled
     }
 
-    fn draw(&self, frame: &mut Frame<'_>, area: Rect, model: &Model) {
-        view::view(frame, area, model, self);
+    fn draw(&self, frame: &mut Frame<'_>, model: &Model) {
+        view::view(frame, model, self);
     }
 
-    fn label(&self, model: &Model, _: &Selection<'_>, action: Action) -> Option<String> {
-        if action == Action::Redeploy {
-            return Some(self.uneven(model)?.offer());
-        }
-        let stage = || shown(model, self).and_then(|seen| seen.stage);
-        let is_held = || shown(model, self).is_some_and(|seen| seen.progress.held().is_some());
-        let label = match action {
-            Action::Stop if matches!(stage(), Some(ChangeStage::Running { stop: StopRequest::AfterUnit, .. })) => {
-                "detach now"
+    fn keys(&self, model: &Model, _: &Selection<'_>) -> Vec<Action> {
+        let keys = [
+            (Action::Redeploy, self.uneven(model).is_some()),
+            (Action::Stop, shown(model, self).is_some_and(|seen| seen.has_brake())),
+            (Action::ContinuePastFailure, self.offers(model, OperatorCommand::Continue)),
+            (Action::Rollback, self.offers(model, OperatorCommand::RollBack)),
+            (Action::ResumeKeep, self.offers(model, OperatorCommand::KeepAsIs)),
+            (Action::MakePermanent, true),
+            (Action::Logs, true),
+            (Action::Details, true),
+            (Action::History, true),
+        ];
+        keys.into_iter().filter(|(_, is_wanted)| *is_wanted).map(|(action, _)| action).collect()
+    }
+
+    fn object(&self, model: &Model, _: &Selection<'_>, action: Action) -> Option<String> {
+        let seen = shown(model, self)?;
+        let object = match action {
+            Action::Redeploy => "to spread tasks",
+            Action::Stop if matches!(seen.stage, Some(ChangeStage::Running { stop: StopRequest::AfterUnit, .. })) => {
+                "(detach now)"
             }
-            Action::Stop if shown(model, self).is_some_and(|seen| !seen.has_brake()) => "twice: detach",
-            Action::ContinuePastFailure if is_held() => "update the rest",
-            Action::Rollback
-                if is_held() && shown(model, self).is_some_and(|seen| seen.progress.carries_beside_hold()) =>
-            {
-                "roll back all"
-            }
-            Action::Rollback if is_held() => "take canary back",
-            Action::Rollback if shown(model, self).is_some_and(|seen| seen.returns()) => "undo rollback",
-            Action::Rollback if check_order(model, self, OperatorCommand::Stop).is_ok() => "roll back now",
-            Action::Copy => "copy id",
-            Action::NextTrouble => "next failed",
+            Action::Rollback if seen.progress.carries_beside_hold() && seen.progress.held().is_some() => "all",
+            Action::Rollback if seen.progress.held().is_some() => "the canary",
+            Action::Rollback if seen.returns() => "(undo it)",
             _ => return None,
         };
-        Some(label.to_owned())
+        Some(object.to_owned())
     }
 
-    fn footer_place(&self, model: &Model, action: Action, is_possible: bool) -> FooterPlace {
-        if action == Action::Redeploy {
-            return if self.uneven(model).is_some() { FooterPlace::Leading(&[]) } else { FooterPlace::Hidden };
-        }
-        let plan = || shown(model, self).and_then(|seen| seen.plan);
-        let is_shown = match action {
-            // No file describes nodes.
-            Action::CopyFix => is_possible || plan().is_none_or(|plan| plan.group.kind != GroupKind::Nodes),
-            Action::Rollback => {
-                (is_possible || !plan().is_some_and(Plan::is_irreversible))
-                    && self.offers(model, OperatorCommand::RollBack)
-            }
-            // A change that is over takes no orders.
-            Action::ResumeRollBack => is_possible && self.offers(model, OperatorCommand::RollBack),
-            Action::ContinuePastFailure | Action::ResumeContinue => {
-                is_possible && self.offers(model, OperatorCommand::Continue)
-            }
-            Action::ResumeKeep => is_possible && self.offers(model, OperatorCommand::KeepAsIs),
-            Action::Stop => is_possible && shown(model, self).is_some_and(|seen| seen.has_brake()),
-            Action::NextTrouble => is_possible,
-            _ => true,
-        };
-        if is_shown { FooterPlace::Usual } else { FooterPlace::Hidden }
+    fn followed_tasks(&self, model: &Model) -> Vec<String> {
+        let seen = shown(model, self);
+        seen.as_ref().and_then(|seen| self.new_task(seen)).map(|task| task.id.clone()).into_iter().collect()
     }
 
     fn receive(&mut self, model: &mut Model, msg: &mut Msg) {
@@ -447,7 +429,7 @@ impl Screen for ChangeScreenState {
             {
                 self.id = ChangeKey::Change(change.clone());
             }
-            Msg::TaskOutput { task, lines } => self.output.take(task, lines, model.now),
+
             Msg::TaskLog { task, lines }
                 if let Some(failed) = self.failed.as_mut().filter(|failed| failed.task == *task) =>
             {
@@ -465,12 +447,7 @@ impl Screen for ChangeScreenState {
             return;
         }
         let Some(seen) = shown(model, self) else { return };
-        if let Some(task) = self.new_task(&seen)
-            && view::output_rows(model, self, &seen) > 0
-            && self.output.follow(task, model.now)
-        {
-            effects.push(Effect::ReadTaskOutput { cluster: self.cluster, task: task.id.clone() });
-        }
+
         // The log of the first failed task is requested once there is one, unless it was read before.
         let Some(step) = self.unit.or(seen.focus()) else { return };
         let state = seen.progress.steps.get(step).map(|progress| progress.state);
@@ -518,13 +495,16 @@ impl Screen for ChangeScreenState {
         text.clone_into(&mut self.why);
     }
 
-    fn click(&mut self, model: &mut Model, _: u16, row: u16) -> Option<Click> {
-        item_at(model, self, model.body(), row).map(Click::item)
+    fn click(&mut self, model: &mut Model, column: u16, row: u16) -> Option<Click> {
+        view::click(model, self, column, row)
     }
 }
 
 /// The reason why a change with a step of an unknown kind takes no order.
 const NEWER: &str = "a newer pinnace made this change; update this one first";
+
+/// The word for a step whose canary waits for a decision.
+const HELD: &str = "held";
 
 /// The reason why a rollback would change nothing.
 const REPLACED: &str = "nothing is left to roll back: no service has this change's values";
@@ -726,13 +706,21 @@ pub(crate) fn unit_text(model: &Model, screen: &ChangeScreenState) -> Option<Tex
             lines.push(format!("{name:<8} {}", clean(text)));
         }
     }
+    for (phase, began, took) in step.steps() {
+        let took = took.map(|took| format!(", {}", age(took))).unwrap_or_default();
+        lines.push(format!(
+            "phase    {} at {}{took}",
+            phase.label_in(planned, step.direction),
+            began.clock(model.offset)
+        ));
+    }
     for task in &step.tasks {
         lines.push(format!("task     {} {} {} {}", clean(&task.id), clean(&task.node), task.state, clean(&task.error)));
     }
     lines.push(format!("by       {}", clean(&seen.progress.by)));
     if let Some(step) = planned {
         lines.extend([String::new(), "As it was planned:".to_owned()]);
-        lines.extend(crate::widgets::unit_details::effects(step, model.now));
+        lines.extend(step_table::effects(step, model.now));
     }
     let title = planned.map_or_else(|| format!("step {}", at + 1), |step| clean(&step.name));
     Some(TextDialog::new(title, lines))

@@ -76,7 +76,7 @@ const LEAST: usize = 4;
 impl ListRoom {
     /// Divides the page among the clusters in trouble; the others need only their heading.
     fn of(model: &Model, fleet: &FleetState) -> Self {
-        let page = page(model, fleet);
+        let page = page(model);
         if !model.all_clusters {
             return Self { page, fits_all: true };
         }
@@ -85,10 +85,9 @@ impl ListRoom {
             let troubled: usize = all().map(ClusterState::needing_attention).sum();
             return Self { page: page.saturating_sub(model.clusters.count()) / troubled.max(1), fits_all: false };
         }
-        // A service in trouble has up to two lines below it.
-        let lines = |one: &ClusterState| {
-            1 + one.world.groups().count() + one.world.services.len() + 2 * one.needing_attention()
-        };
+        // A service in trouble has a line below it.
+        let lines =
+            |one: &ClusterState| 1 + one.world.groups().count() + one.world.services.len() + one.needing_attention();
         let lines: usize = all().map(lines).sum();
         if lines <= page {
             return Self { page, fits_all: true };
@@ -459,7 +458,7 @@ pub(crate) fn outdate_all(fleet: &mut FleetState) {
 /// Returns the groups of a cluster that have a row on the screen.
 pub(crate) fn groups_in_view(model: &Model, fleet: &FleetState, cluster: ClusterId) -> HashSet<GroupKey> {
     let top = fleet.top;
-    let shown = rows_on(model, fleet, top..top + page(model, fleet));
+    let shown = rows_on(model, fleet, top..top + page(model));
     shown.into_iter().filter(|row| row.cluster == cluster).filter_map(|row| row.row.group().cloned()).collect()
 }
 
@@ -570,4 +569,23 @@ pub(crate) struct GoneRow {
 /// Returns the name of a row's service or group; no other row can be changed.
 pub(crate) fn name_of(row: &FleetRow) -> Option<String> {
     row.service().map(|row| row.name.clone()).or_else(|| row.group().map(|group| group.name.clone()))
+}
+
+/// Returns whether a row is that of a service which only may match the filter, as nobody knows what is in its image.
+pub(crate) fn is_undecided(model: &Model, fleet: &FleetState, cluster: ClusterId, row: &FleetRow) -> bool {
+    let filter = &fleet.filter;
+    let facts = &model.clusters[cluster].facts;
+    filter.searches_images() && row.service().is_some_and(|row| filter.open_queries(&row.image, facts).1)
+}
+
+/// Counts the rows that only may match the filter. Most filters have none, and then no row is looked at.
+pub(crate) fn count_undecided<'a>(
+    model: &Model,
+    fleet: &FleetState,
+    rows: impl Iterator<Item = (ClusterId, &'a FleetRow)>,
+) -> usize {
+    if !fleet.filter.searches_images() {
+        return 0;
+    }
+    rows.filter(|(cluster, row)| is_undecided(model, fleet, *cluster, row)).count()
 }

@@ -1,9 +1,9 @@
 //! The pane of the clusters, and jumps from elsewhere: to a group, and to another cluster.
 
 use pinnace_core::finding::Severity;
+use pinnace_core::report::summary::Condition;
+use pinnace_core::swarm::GroupKey;
 use pinnace_core::swarm::id::ServiceId;
-use pinnace_core::swarm::{GroupKey, NodeState};
-use pinnace_core::world::ConnectionState;
 
 use crate::action::Action;
 use crate::filter::FleetFilter;
@@ -14,16 +14,11 @@ use crate::screens::ActionOutcome;
 use crate::screens::fleet::cluster_lists::{activate, rebuild, rebuild_active};
 use crate::screens::fleet::rows::{FleetRowId, Fold};
 use crate::screens::fleet::{FleetState, FocusedPane, set_filter};
+use crate::widgets::counts::ClusterSign;
 
 /// Returns for each cluster, in the order of the pane, whether something is wrong in it or with its connection.
 pub(super) fn troubled(model: &Model) -> Vec<bool> {
-    let is_troubled = |one: &ClusterState| {
-        matches!(one.world.link, ConnectionState::Lost { .. })
-            || one.trouble().is_some()
-            || one.world.degradation().is_some()
-            || one.world.nodes.values().any(|node| node.state != NodeState::Ready)
-    };
-    model.clusters.iter().map(|(_, one)| is_troubled(one)).collect()
+    model.clusters.iter().map(|(_, one)| ClusterSign::of(one).condition <= Condition::AtRisk).collect()
 }
 
 /// Runs an action of this pane.

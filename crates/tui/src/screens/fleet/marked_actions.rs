@@ -48,18 +48,10 @@ pub(crate) fn has_marks(model: &Model, fleet: &FleetState) -> bool {
     is_on_rows && marks::marked_services(model, fleet) > 0
 }
 
-/// Returns the label of an action that is meant for the marked services.
-pub(crate) fn label(model: &Model, fleet: &FleetState, action: Action) -> String {
+/// Counts the marked services, for the keys that are meant for them.
+pub(crate) fn object(model: &Model, fleet: &FleetState) -> String {
     let existing = marks::services(model, fleet).count();
-    let count = if existing == 0 { marks::marked_services(model, fleet) } else { existing };
-    // The title names the marks already.
-    let services = if model.size.width < 100 { count.to_string() } else { describe(count, "service") };
-    match action {
-        Action::PickImage => format!("change image of {services}"),
-        Action::ToPin => format!("{services} to pin"),
-        Action::ScaleUp | Action::ScaleDown | Action::SetReplicas => format!("scale {services}"),
-        _ => format!("{} {services}", action.label()),
-    }
+    format!("({})", if existing == 0 { marks::marked_services(model, fleet) } else { existing })
 }
 
 /// Checks whether an action on the marked services is possible. The footer asks for each frame, so no goal is made here.
@@ -218,9 +210,6 @@ fn scaled(
     Ok(goals)
 }
 
-/// The actions that the marks are mostly for; the footer shows these first.
-pub(super) const MAIN: &[Action] = &[Action::Rollback, Action::Redeploy, Action::PickImage];
-
 /// Works out the plans of an action on the marked services, or what they need first.
 pub(super) fn run(model: &mut Model, fleet: &FleetState, action: Action) -> Resolution {
     let goals = match action {
@@ -241,12 +230,12 @@ fn pick_image(model: &Model, fleet: &FleetState) -> Resolution {
         }
     }
     let name = describe(targets.len(), "service");
-    Ok(Intent::PickImage { targets, name })
+    Intent::update(targets, name)
 }
 
 /// Names the clusters that the plans for the marked services leave out.
 pub(crate) fn warn_of_copies(model: &mut Model, fleet: &FleetState) {
-    let repeated = if has_marks(model, fleet) { marks::repeated(model, fleet) } else { BTreeMap::new() };
+    let repeated = if fleet.pane == FocusedPane::Services { marks::repeated(model, fleet) } else { BTreeMap::new() };
     if repeated.is_empty() {
         return;
     }

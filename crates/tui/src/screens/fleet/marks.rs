@@ -7,12 +7,14 @@ use pinnace_core::swarm::{GroupKey, Node, Service};
 use pinnace_core::text::name_list::plural;
 
 use crate::action::Action;
+use crate::config::StyleRole;
 use crate::model::Model;
 use crate::model::clusters::ClusterId;
 use crate::model::unavailable::Unavailable;
 use crate::screens::fleet::cluster_lists::{ClusterList, Marks, lists, place, rows, select};
 use crate::screens::fleet::rows::FleetRow;
 use crate::screens::fleet::{FleetState, FocusedPane, nodes};
+use crate::widgets::symbols;
 
 /// The share of a row's services that is marked.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -25,13 +27,15 @@ pub(crate) enum MarkedShare {
     All,
 }
 
-/// The number of marks, in words.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct MarkCount {
-    /// The number, and what must be known of some of them: `3 marked, 1 deleted`.
-    pub text: String,
-    /// Only the most important part, where the text has no room.
-    pub brief: String,
+impl MarkedShare {
+    /// Returns the sign in the margin of a row.
+    pub(crate) fn sign(self) -> Option<(StyleRole, &'static str)> {
+        match self {
+            Self::None => None,
+            Self::Some => Some((StyleRole::Dim, symbols::MARK)),
+            Self::All => Some((StyleRole::Accent, symbols::MARK)),
+        }
+    }
 }
 
 /// The marked services of each group, by their ids.
@@ -174,7 +178,7 @@ pub(crate) fn share(model: &Model, fleet: &FleetState, cluster: ClusterId, row: 
 
 /// Describes the marks of the services, for the title: `3 marked`, how many of them were deleted, and how many others are not
 /// shown: the filter hides them, or a flat list leaves them out because they are healthy now.
-pub(crate) fn count(model: &Model, fleet: &FleetState) -> Option<MarkCount> {
+pub(crate) fn count(model: &Model, fleet: &FleetState) -> Option<String> {
     let (mut all, mut deleted, mut hidden) = (0, 0, 0);
     for (cluster, list) in marked_lists(model, fleet).filter(|(_, list)| !list.marks.services.is_empty()) {
         let listed: Option<BTreeSet<&ServiceId>> = fleet.is_flat(model).then(|| {
@@ -195,12 +199,9 @@ pub(crate) fn count(model: &Model, fleet: &FleetState) -> Option<MarkCount> {
     (all > 0).then(|| describe_marks(all, &[(deleted, "deleted"), (hidden, "not shown")]))
 }
 
-fn describe_marks(all: usize, notes: &[(usize, &str)]) -> MarkCount {
-    let marked = format!("{all} marked");
-    let notes = notes.iter().filter(|(count, _)| *count > 0).map(|(count, note)| format!("{count} {note}"));
-    let notes: Vec<String> = notes.collect();
-    let brief = notes.first().unwrap_or(&marked).clone();
-    MarkCount { text: [&[marked][..], &notes].concat().join(", "), brief }
+fn describe_marks(all: usize, notes: &[(usize, &str)]) -> String {
+    let notes = notes.iter().filter(|(count, _)| *count > 0).map(|(count, note)| format!(", {count} {note}"));
+    format!("{all} marked{}", notes.collect::<String>())
 }
 
 pub(crate) fn share_of_node(fleet: &FleetState, node: &Node) -> MarkedShare {
@@ -208,7 +209,7 @@ pub(crate) fn share_of_node(fleet: &FleetState, node: &Node) -> MarkedShare {
 }
 
 /// Describes the marks of the nodes, for the title: `2 marked`.
-pub(crate) fn count_of_nodes(model: &Model, fleet: &FleetState) -> Option<MarkCount> {
+pub(crate) fn count_of_nodes(model: &Model, fleet: &FleetState) -> Option<String> {
     let marks = &fleet.list.marks.nodes;
     let removed = marks.iter().filter(|id| !model.world().nodes.contains_key(*id)).count();
     (!marks.is_empty()).then(|| describe_marks(marks.len(), &[(removed, "removed")]))

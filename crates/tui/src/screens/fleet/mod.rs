@@ -1,43 +1,39 @@
 //! The fleet screen: clusters, nodes and services.
 
+mod cluster_heading;
 pub(crate) mod cluster_lists;
 pub(crate) mod cluster_pane;
-mod clusters_and_nodes_view;
-pub(crate) mod details;
+pub(crate) mod lists;
 pub(crate) mod marked_actions;
 pub(crate) mod marks;
-mod marks_view;
+
 mod mouse;
 pub(crate) mod moved_cursor;
 pub(crate) mod node_pane;
 pub mod order;
+mod pane_view;
 mod row_motion;
-pub(crate) mod row_view;
+mod row_view;
 pub mod rows;
 mod view;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use pinnace_core::diagnosis::cause::diagnose;
 use pinnace_core::diagnosis::spread::UnevenSpread;
 use pinnace_core::finding::Severity;
-use pinnace_core::history::{changed_since_good, condition_queries, drift, returned};
+use pinnace_core::history::condition_queries;
 use pinnace_core::image::registry::FactQuery;
 use pinnace_core::plan::Scope;
+use pinnace_core::report::summary::Condition;
 use pinnace_core::swarm::id::{NodeId, ServiceId};
-use pinnace_core::swarm::{Availability, GroupKey, HealthState, Node};
-use pinnace_core::text::sanitize::clean;
+use pinnace_core::swarm::{GroupKey, Node};
 use pinnace_core::time::Time;
 use pinnace_core::world::ConnectionState;
 use ratatui::Frame;
-use ratatui::layout::Rect;
 
 use self::cluster_lists::{ClusterList, GoneRow, ListPart, ListRoom, rebuild, rebuild_active, rows_on, totals_from};
 use self::cluster_pane::run_on_clusters;
-use self::details::are_beside;
-use self::marked_actions::MAIN;
-use self::mouse::{in_fleet, order_at, pane_at};
 use self::node_pane::{filter_by_node, run_on_nodes};
 use self::order::{FleetOrder, NodeOrder, nodes_in_order};
 use self::row_motion::{has_trouble, moved_by_lines, next_trouble};
@@ -45,12 +41,10 @@ use self::rows::{FleetRow, FleetRowId, Fold, ServiceRow};
 use crate::action::{Action, KeyContext};
 use crate::clipboard::copy;
 use crate::filter::FleetFilter;
-use crate::layout;
-use crate::layout::{FleetLayout, scrolled};
-use crate::model::clusters::{ClusterId, ClusterState};
+use crate::layout::{Panes, scrolled};
+use crate::model::clusters::{ClusterId, ClusterState, open_in};
 use crate::model::nodes::WatchedNode;
 use crate::model::selection::{PinDocRevision, SelectedImage, SelectedService, Selection};
-use crate::model::service_settings::network_queries;
 use crate::model::timeline::HistoryScope;
 use crate::model::unavailable::Unavailable;
 use crate::model::{Model, Notice, banner};
@@ -58,7 +52,8 @@ use crate::motion::neighbour;
 use crate::msg::Effect;
 use crate::prompts::{FooterInputPurpose, TextDialog};
 use crate::screens::{
-    ActionOutcome, Click, Destination, FooterPlace, Intent, Resolution, Screen, commands, local_if, resolve_common,
+    ActionOutcome, Click, Destination, Intent, Resolution, Screen, commands, local_if, resolve_common, service_keys,
+    service_pane,
 };
 
 /// A pane of the fleet screen.
@@ -107,15 +102,14 @@ pub struct FleetState {
     pub order: FleetOrder,
     /// The column by which the nodes are sorted.
     pub node_order: NodeOrder,
-    /// True if the operator hid the nodes.
-    pub nodes_hidden: bool,
+
     /// The cluster under the cursor of the clusters pane.
     pub cluster: ClusterId,
     /// The index of the node under the cursor, in display order.
     pub node: usize,
     /// The id of that node: the cursor stays on it when the order changes.
     pub node_id: Option<NodeId>,
-    /// The node whose details stand beside the list, with the report on it.
+    /// The node that the pane shows, with the report on it.
     pub node_details: Option<WatchedNode>,
     /// What is unevenly spread over the nodes, as of the last look at it.
     pub(crate) uneven: Option<UnevenSpread>,
@@ -129,8 +123,7 @@ pub(crate) fn first_choice<'a>(rows: &(impl Iterator<Item = &'a FleetRow> + Clon
     let failing = |row: &FleetRow| row.service().is_some_and(|row| row.state.is_trouble());
     let first = || rows.clone().position(failing).or_else(|| rows.clone().position(FleetRow::is_trouble));
     let ailing = || {
-        rows.clone()
-            .position(|row| row.service().is_some_and(|row| row.state == HealthState::Ok && row.wrong.is_some()))
+        rows.clone().position(|row| row.service().is_some_and(|row| row.summary.status.condition == Condition::AtRisk))
     };
     // An operator who filters looks for a service, not for its group.
     first()
@@ -250,10 +243,6 @@ impl Screen for FleetState {
         KeyContext::Fleet
     }
 
-    fn title(&self) -> String {
-        String::new()
-    }
-
     fn selection<'a>(&'a self, model: &'a Model) -> Selection<'a> {
         let (active, one) = (model.active, model.cluster());
         match self.pane {
@@ -301,9 +290,9 @@ impl Screen for FleetState {
                 Err(Unavailable::Obstacle("this console has one cluster".to_owned()))
             }
             Action::ToggleFold => local_if(self.can_fold(), action, Unavailable::NothingToFold),
+            Action::Details if self.pane == FocusedPane::Nodes => self.resolve_open(model, selection),
             Action::Details => {
-                let has_any =
-                    matches!(self.row(), Some(FleetRow::Service(_))) || banner::problem(model, model.active).is_some();
+                let has_any = selection.service.is_some() || banner::problem(model, model.active).is_some();
                 local_if(has_any, action, Unavailable::NothingWrong)
             }
             Action::DetailsPane => Ok(Intent::Console(action)),
@@ -327,7 +316,7 @@ impl Screen for FleetState {
             Action::ToggleNodes => {
                 let is_left = self.pane == FocusedPane::Nodes || model.world().nodes.is_empty();
                 self.pane = if is_left { FocusedPane::Services } else { FocusedPane::Nodes };
-                self.nodes_hidden = is_left;
+                model.are_lists_hidden = is_left;
                 hold_node(model, self);
                 rebuild(model, self);
             }
@@ -358,70 +347,56 @@ impl Screen for FleetState {
         ActionOutcome::Handled
     }
 
-    fn draw(&self, frame: &mut Frame<'_>, _: Rect, model: &Model) {
+    fn draw(&self, frame: &mut Frame<'_>, model: &Model) {
         view::view(frame, model, self);
     }
 
-    fn label(&self, model: &Model, selection: &Selection<'_>, action: Action) -> Option<String> {
-        let (is_on_nodes, has_marks) = (self.pane == FocusedPane::Nodes, marked_actions::has_marks(model, self));
-        let is_on_rows = self.pane == FocusedPane::Services;
-        let label = match action {
-            Action::Redeploy if is_on_nodes => return Some(self.uneven.as_ref()?.offer()),
-            Action::Left if self.pane == FocusedPane::Services => "fold",
-            Action::Right if self.pane == FocusedPane::Services => "unfold",
-            Action::NextPane if self.pane == FocusedPane::Services => "nodes",
-            _ if has_marks && marked_actions::changes_services(action) => {
-                return Some(marked_actions::label(model, self, action));
+    fn keys(&self, model: &Model, selection: &Selection<'_>) -> Vec<Action> {
+        use Action as A;
+        let is_narrowed = !self.filter.is_empty() || marks::any(model, self);
+        let (mut keys, others): (Vec<Action>, &[Action]) = match (self.pane, self.row()) {
+            (FocusedPane::Clusters, _) => (vec![A::Open, A::AllClusters, A::FlatList, A::Timeline], &[A::NextPane]),
+            (FocusedPane::Nodes, _) => {
+                let open_change = open_in(model.cluster(), &GroupKey::nodes()).map(|_| A::History);
+                (
+                    Vec::from_iter(open_change),
+                    &[A::NodeActions, A::Redeploy, A::Rollback, A::Open, A::NextPane, A::Mark],
+                )
             }
-            Action::Candidates if has_marks => return None,
-            Action::Rollback if is_on_nodes => return Some(commands::undone_node_change(model, selection)),
-            Action::NodeActions if is_on_nodes => match self.marked_nodes(model).len() {
-                0 if commands::selected_node(model, selection).ok()?.availability == Availability::Active => {
-                    return None;
-                }
-                0 => "activate …",
-                count => return Some(format!("drain, pause … {}", marks::describe(count, "node"))),
-            },
-            Action::ClearFilter if marks::any(model, self) => "clear marks",
-            Action::ClearFilter if self.pane != FocusedPane::Services => "services",
-            Action::AllClusters if model.all_clusters => "one cluster",
-            Action::FlatList if self.is_flat(model) => "by cluster",
-            Action::Open if is_on_nodes => "open node",
-            Action::Filter if is_on_nodes => "its services",
-            Action::Open
-                if self.pane == FocusedPane::Services
-                    && matches!(self.row(), Some(FleetRow::Group(row)) if row.open) =>
-            {
-                "fold"
+            _ if marked_actions::has_marks(model, self) => {
+                (vec![A::Rollback, A::Redeploy, A::PickImage, A::SetReplicas, A::Mark], &[])
             }
-            Action::History => "changes",
-            Action::Rollback
-                if let Some(FleetRow::Group(row)) = self.row()
-                    && is_on_rows =>
-            {
-                let own = if row.troubled > 0 { "roll back what fails" } else { "undo its last deploy" };
-                return commands::service_label(model, selection, action).or_else(|| Some(own.to_owned()));
+            (_, Some(FleetRow::Service(_))) => {
+                (service_keys::of(model, self, selection), &[A::Open, A::Filter, A::Outdated])
             }
-            _ => return commands::service_label(model, selection, action),
+            _ => (
+                service_keys::urgent(model, self, selection),
+                &[A::Rollback, A::PickImage, A::Pins, A::Logs, A::Outdated, A::Filter, A::Open, A::NextPane],
+            ),
         };
-        Some(label.to_owned())
+        keys.extend(is_narrowed.then_some(A::ClearFilter));
+        keys.extend(others);
+        keys
     }
 
-    fn footer_place(&self, model: &Model, action: Action, is_possible: bool) -> FooterPlace {
-        let is_on_rows = self.pane == FocusedPane::Services;
+    fn object(&self, model: &Model, selection: &Selection<'_>, action: Action) -> Option<String> {
+        let is_on_nodes = self.pane == FocusedPane::Nodes;
         match action {
-            _ if !is_possible && !is_on_rows && model.focus.dialog.is_none() => FooterPlace::Hidden,
-            Action::Redeploy if self.pane == FocusedPane::Nodes => FooterPlace::Leading(&[Action::NodeActions]),
-            _ if MAIN.contains(&action) && marked_actions::has_marks(model, self) => FooterPlace::Leading(MAIN),
-            Action::AllClusters | Action::FlatList if !is_possible || !is_on_rows => FooterPlace::Hidden,
-            Action::FlatList if !model.all_clusters => FooterPlace::Hidden,
-            _ => FooterPlace::Usual,
+            _ if marked_actions::changes_services(action) && marked_actions::has_marks(model, self) => {
+                Some(marked_actions::object(model, self))
+            }
+            Action::Redeploy if is_on_nodes => Some(self.uneven.as_ref()?.counted()),
+            Action::Rollback if is_on_nodes => service_keys::undone_node_change(model, selection),
+            Action::NodeActions if is_on_nodes => {
+                Some(self.marked_nodes(model).len()).filter(|count| *count > 0).map(|count| format!("({count})"))
+            }
+            _ => service_keys::object(model, selection, action),
         }
     }
 
-    fn names_rollback_target(&self, model: &Model) -> bool {
-        // Marked services each have their own.
-        !marked_actions::has_marks(model, self)
+    fn followed_tasks(&self, model: &Model) -> Vec<String> {
+        let service = self.selection(model).service.and_then(|service| service.id).filter(|_| !model.is_pane_hidden);
+        service.map(|id| service_pane::followed_tasks(model, model.active, &id)).unwrap_or_default()
     }
 
     fn shown_clusters(&self, _: &Model) -> Vec<ClusterId> {
@@ -456,15 +431,7 @@ impl Screen for FleetState {
     }
 
     fn click(&mut self, model: &mut Model, column: u16, row: u16) -> Option<Click> {
-        if let Some(order) = order_at(model, self, column, row) {
-            // A second click puts trouble first again.
-            let order = if self.order == order { FleetOrder::Trouble } else { order };
-            sort_services(model, self, order);
-            return None;
-        }
-        pane_at(model, self, column, row)
-            .map(Click::Press)
-            .or_else(|| in_fleet(model, self, column, row).map(Click::item))
+        mouse::click(model, self, column, row)
     }
 }
 
@@ -491,19 +458,24 @@ pub(crate) fn settle_cursor(model: &Model, fleet: &mut FleetState) {
     }
 }
 
-/// Returns the height of the list in lines.
-pub(crate) fn page(model: &Model, fleet: &FleetState) -> usize {
-    usize::from(parts(model, fleet).list.height)
+/// Returns the most lines that the list can have.
+pub(crate) fn page(model: &Model) -> usize {
+    if model.is_pane_hidden { Panes::without_pane(model.body()).page() } else { model.page() }
 }
 
-/// Returns the parts of the screen.
-pub(crate) fn parts(model: &Model, fleet: &FleetState) -> FleetLayout {
-    layout::fleet(model.size, model.body(), !fleet.nodes_hidden, model.details)
+fn panes(model: &Model, fleet: &FleetState) -> Panes {
+    let rows = match fleet.pane {
+        _ if model.is_pane_hidden => return Panes::without_pane(model.body()),
+        FocusedPane::Services => totals_from(model, fleet, 0).lines,
+        FocusedPane::Nodes => model.world().nodes.len(),
+        FocusedPane::Clusters => model.clusters.count(),
+    };
+    model.panes(rows, 0)
 }
 
 /// Scrolls so that the cursor's row is on the screen.
 pub(crate) fn keep_in_view(model: &Model, fleet: &mut FleetState) {
-    let (page, place) = (page(model, fleet), cluster_lists::place(model, fleet));
+    let (page, place) = (page(model), cluster_lists::place(model, fleet));
     let (all, below) = (totals_from(model, fleet, 0).lines, totals_from(model, fleet, place).lines);
     let line = all - below;
     let lines = below - totals_from(model, fleet, place + 1).lines;
@@ -520,7 +492,7 @@ pub(crate) fn keep_in_view(model: &Model, fleet: &mut FleetState) {
 /// Scrolls to the top, where the trouble is, if the cursor's row is on the screen then too.
 pub(crate) fn show_top(model: &Model, fleet: &mut FleetState) {
     let below = totals_from(model, fleet, cluster_lists::place(model, fleet) + 1).lines;
-    if totals_from(model, fleet, 0).lines - below <= page(model, fleet) {
+    if totals_from(model, fleet, 0).lines - below <= page(model) {
         fleet.top = 0;
     }
 }
@@ -553,8 +525,8 @@ fn next_pane(model: &mut Model, fleet: &mut FleetState, forward: bool) {
     }
     fleet.pane = neighbour(&panes, fleet.pane, forward);
     fleet.cluster = model.active;
-    if fleet.pane != FocusedPane::Services && fleet.nodes_hidden {
-        fleet.nodes_hidden = false;
+    if fleet.pane != FocusedPane::Services && model.are_lists_hidden {
+        model.are_lists_hidden = false;
         rebuild(model, fleet);
     }
     hold_node(model, fleet);
@@ -664,51 +636,14 @@ pub fn nodes<'a>(model: &'a Model, fleet: &'a FleetState) -> Vec<&'a Node> {
 
 /// Builds the text with all details of the row under the cursor.
 fn details(model: &Model, fleet: &FleetState) -> TextDialog {
-    let mut lines = Vec::new();
-    let mut title = String::new();
-    let id = fleet.selection(model).service_id().cloned();
-    if let (Some(row), Ok(id)) = (fleet.row().and_then(FleetRow::service), id) {
-        title.clone_from(&row.name);
-        lines.push(format!("image    {}", row.image));
-        if let Some(error) = model.world().health(&id).and_then(|health| health.error.as_ref()) {
-            lines.push(format!("error    {}", clean(&error.text)));
-            if clean(&error.image) != row.image {
-                lines.push(format!("on image {}", clean(&error.image)));
-            }
-        }
-        let service = model.world().services.get(&id);
-        if let Some(drift) = service.and_then(|service| drift::here(model.world(), &row.group, service)) {
-            lines.push(format!("pinned   {}, {}", clean(&drift.due), clean(&drift.key.to_string())));
-            lines.push(format!("drift    {}", clean(&drift.describe())));
-        }
-        let when = |at: Time| format!("{} {}", at.date(model.offset), at.clock(model.offset));
-        if let Some(back) = service.and_then(|service| returned::of(model.world(), &row.group, service)) {
-            lines.push(format!("returned {}", back.describe(|at| format!("on {}", when(at)))));
-            lines.push(format!("rollback {}", clean(&back.decision.change)));
-        }
-        let changed = service.and_then(|service| changed_since_good(model.world(), &row.group, service));
-        lines.extend(changed.filter(|one| one.has_parts).map(|one| format!("changed  {}", clean(&one.words))));
-        let wrong = row.wrong.as_ref();
-        lines.extend(wrong.filter(|wrong| wrong.waits).map(|wrong| format!("pending  {}", wrong.text)));
-        let crashes = model.world().health(&id).and_then(|health| health.crashes.as_ref());
-        lines.extend(crashes.map(|crashes| format!("crashes  {}", clean(&crashes.describe_all()))));
-        let diagnosis = service.and_then(|service| diagnose(model.world(), &model.cluster().facts, service));
-        lines.extend(
-            diagnosis.unwrap_or_default().lines().into_iter().map(|(label, text)| format!("{label:<7}  {text}")),
-        );
-        if let Some(changed) = model.world().health(&id).and_then(|health| health.changed.as_ref()) {
-            let at = changed.at.map_or(String::new(), |at| format!("   replaced {}", when(at)));
-            lines.push(format!("before   {}{at}", clean(&changed.from)));
-        }
-    } else if let Some(row) = fleet.row().and_then(FleetRow::service) {
-        title.clone_from(&row.name);
-        lines.push(format!("last ran {}", row.image));
-        lines.push("The service is gone: the newest change contains it, but the swarm no longer has it.".to_owned());
+    let Some(row) = fleet.row().and_then(FleetRow::service) else {
+        return TextDialog::new("current problem".to_owned(), Vec::new());
+    };
+    if let Some(service) = row.service.as_ref().and_then(|id| model.world().services.get(id)) {
+        return service_pane::details(model, fleet, service);
     }
-    if title.is_empty() {
-        "current problem".clone_into(&mut title);
-    }
-    TextDialog::new(title, lines)
+    let gone = "The service is gone: the newest change contains it, but the swarm no longer has it.";
+    TextDialog::new(row.name.clone(), vec![format!("last ran {}", row.image), gone.to_owned()])
 }
 
 /// Returns the service rows of a cluster on the screen.
@@ -718,13 +653,13 @@ pub(crate) fn visible<'a>(
     of: ClusterId,
 ) -> impl Iterator<Item = &'a ServiceRow> {
     let top = fleet.top;
-    let shown = rows_on(model, fleet, top..top + page(model, fleet));
+    let shown = rows_on(model, fleet, top..top + page(model));
     shown.into_iter().filter(move |row| row.cluster == of).filter_map(|row| row.row.service())
 }
 
 /// Iterates over the groups of the active cluster that have a row on the screen.
 pub(crate) fn visible_groups<'a>(model: &'a Model, fleet: &'a FleetState) -> impl Iterator<Item = &'a GroupKey> {
-    let shown = rows_on(model, fleet, fleet.top..fleet.top + page(model, fleet));
+    let shown = rows_on(model, fleet, fleet.top..fleet.top + page(model));
     shown.into_iter().filter(|row| row.cluster == model.active).filter_map(|row| row.row.group())
 }
 
@@ -736,23 +671,15 @@ pub(crate) fn needed(model: &Model, fleet: &FleetState, cluster: ClusterId) -> B
     let mut wants: BTreeSet<FactQuery> = world.unread_records().cloned().map(FactQuery::Record).collect();
     wants.extend(model.clusters[cluster].returned.queries());
     if cluster == model.active {
-        wants.extend(condition_queries(world).into_iter().chain(of_details(model, fleet)));
+        wants.extend(condition_queries(world).into_iter().chain(of_pane(model, fleet)));
     }
     wants
 }
 
-/// The most change records that the details of a row need.
-const RECORDS: usize = 3;
-
-/// Returns the queries for the details of the selected row: its last changes, and the names of its networks.
-fn of_details(model: &Model, fleet: &FleetState) -> BTreeSet<FactQuery> {
-    let Some(group) = fleet.row().and_then(FleetRow::group).filter(|_| are_beside(model, fleet)) else {
-        return BTreeSet::new();
-    };
-    let world = model.world();
-    let newest = world.history(group).newest_first().take(RECORDS).filter(|entry| entry.record.is_none());
-    let mut wants: BTreeSet<_> = newest.map(|entry| FactQuery::Record(entry.slot.change.clone())).collect();
-    let service = fleet.row().and_then(FleetRow::service).and_then(|row| world.services.get(row.service.as_ref()?));
-    wants.extend(service.map(|service| network_queries(world, service)).unwrap_or_default());
-    wants
+/// Returns the queries for the last changes that the pane of a group lists.
+fn of_pane(model: &Model, fleet: &FleetState) -> Vec<FactQuery> {
+    const RECORDS: usize = 3;
+    let Some(FleetRow::Group(row)) = fleet.row() else { return Vec::new() };
+    let newest = model.world().history(&row.group).newest_first().take(RECORDS);
+    newest.filter(|entry| entry.record.is_none()).map(|entry| FactQuery::Record(entry.slot.change.clone())).collect()
 }

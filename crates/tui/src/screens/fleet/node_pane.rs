@@ -1,12 +1,14 @@
 //! The pane of the nodes: its cursor, and its keys.
 
+use pinnace_core::diagnosis::spread::UnevenSpread;
+
 use crate::action::{Action, KeyContext};
 use crate::model::Model;
+use crate::model::nodes::WatchedNode;
 use crate::motion::{moved, next_marked};
 use crate::screens::ActionOutcome;
 use crate::screens::fleet::order::is_well;
 use crate::screens::fleet::{FleetState, FocusedPane, nodes, set_filter};
-use pinnace_core::diagnosis::spread::UnevenSpread;
 
 /// Returns for each node, in the order of the pane, whether it is in trouble or takes no tasks.
 pub(super) fn troubled(model: &Model, fleet: &FleetState) -> Vec<bool> {
@@ -65,4 +67,17 @@ pub(super) fn spread_note(model: &Model, fleet: &FleetState) -> Option<String> {
         model.config.keymap.keys_for(KeyContext::Fleet, Action::Redeploy).filter(|_| fleet.pane == FocusedPane::Nodes);
     let offer = key.map(|key| format!("; {key} redeploys {}", uneven.counted())).unwrap_or_default();
     Some(uneven.describe() + &offer)
+}
+
+/// Makes the report on the node under the cursor while the pane shows it; `knowledge` means that something was observed.
+pub(crate) fn follow_cursor(model: &Model, fleet: &mut FleetState, knowledge: bool) {
+    let known = fleet.node_details.take();
+    let is_shown = model.is_at_home() && fleet.pane == FocusedPane::Nodes && !model.is_pane_hidden;
+    let here = if is_shown { nodes(model, fleet).get(fleet.node).copied() } else { None };
+    fleet.node_details = here.map(|node| {
+        let known = known.filter(|known| known.node == node.id);
+        let mut shown = known.unwrap_or_else(|| WatchedNode::new(model.active, node, model.now));
+        shown.follow_up(model, knowledge);
+        shown
+    });
 }

@@ -20,7 +20,7 @@ named! {
         Name, "name", "by name";
         Tasks, "tasks", "by tasks, most first";
         Image, "image", "by image";
-        Since, "since", "by age, the newest state first";
+        Since, "since", "by their last change, the newest first";
     }
 }
 
@@ -29,9 +29,9 @@ named! {
     #[derive(Default)]
     pub enum NodeOrder {
         #[default]
+        Role, "role", "managers first, then by name";
         Trouble, "trouble", "trouble first, then managers";
         Name, "name", "by name";
-        Role, "role", "managers first, the leader before the others";
         Tasks, "tasks", "by running tasks, most first";
         Engine, "engine", "by engine version, the oldest first";
     }
@@ -116,7 +116,7 @@ pub(crate) fn nodes_in_order(world: &World, order: NodeOrder) -> Vec<&Node> {
         NodeOrder::Trouble => {
             vec![u64::from(node.state == NodeState::Ready), u64::from(is_well(world, node)), is_worker(node)]
         }
-        NodeOrder::Role => vec![u64::from(!node.leader), is_worker(node)],
+        NodeOrder::Role => vec![is_worker(node)],
         NodeOrder::Tasks => vec![u64::MAX - counts.get(node.id.as_str()).copied().unwrap_or(0)],
         NodeOrder::Engine => version(&node.engine),
     };

@@ -13,7 +13,7 @@ use crate::screens::fleet::{FleetState, FocusedPane, cluster_pane, marks, node_p
 /// Returns the place to which a movement leads; `None` for other actions. Rows take several lines, so pages are counted in
 /// lines and steps in rows.
 pub(super) fn moved_by_lines(model: &Model, fleet: &FleetState, action: Action) -> Option<usize> {
-    let (page, place) = (page(model, fleet), place(model, fleet));
+    let (page, place) = (page(model), place(model, fleet));
     let all = totals_from(model, fleet, 0);
     if !matches!(action, Action::PageDown | Action::PageUp) {
         return moved(action, place, all.rows, page);

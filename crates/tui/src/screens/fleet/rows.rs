@@ -11,16 +11,15 @@ use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use pinnace_core::diagnosis::cause::Symptom;
 use pinnace_core::history::returned::Returned;
 use pinnace_core::image::registry::Facts;
+use pinnace_core::report::summary::{LastChange, Status, Summary};
 use pinnace_core::swarm::id::ServiceId;
 use pinnace_core::swarm::{GroupKey, GroupKind, HealthState};
 use pinnace_core::time::Time;
 use pinnace_core::world::{Membership, World};
 
 use self::group::{Density, GroupMember, ListedGroup, RowCache, Urgency, gather};
-use crate::config::StyleRole;
 use crate::filter::FleetFilter;
 use crate::model::badges::Badge;
 use crate::model::clusters::ClusterId;
@@ -177,7 +176,7 @@ pub struct GroupRow {
     /// True if the group's services are listed below.
     pub open: bool,
     /// The worst state of the group's services.
-    pub state: HealthState,
+    pub status: Status,
     /// The number of running tasks.
     pub running: u64,
     /// The number of tasks that should run.
@@ -186,6 +185,8 @@ pub struct GroupRow {
     pub services: usize,
     /// The number of those services that need an operator.
     pub troubled: usize,
+    /// The time of the last change of any of them.
+    pub changed: Option<Time>,
     /// The distinct images of the services, as in their specs; for a database only those of its Postgres services.
     pub images: Vec<String>,
     /// The number of services that do not run the image of their pin.
@@ -218,37 +219,22 @@ pub struct ServiceRow {
     /// True if the row is indented below the heading of a group.
     pub nested: bool,
     pub state: HealthState,
-    pub state_label: &'static str,
-    pub state_role: StyleRole,
+    pub summary: Summary,
     /// What its users lose by its trouble.
     pub loss: ServiceLoss,
-    /// The number of running tasks.
-    pub running: u64,
-    /// The number of tasks that should run.
-    pub desired: u64,
+    /// True if other services fail because of it.
+    pub is_root: bool,
     /// The image in the spec; for a missing service, the image on which its last change left it.
     pub image: String,
     /// The ports that it publishes, as text.
     pub ports: String,
-    /// The key of the pin in force that covers the service.
-    pub pin: Option<String>,
     /// The badges beside the image.
     pub marks: Vec<Badge>,
     /// True if the cluster does not answer, so that all this is as it was last known.
     pub is_old: bool,
-    /// The start of the current state, as far as it is known.
-    pub since: Option<Time>,
-    /// True if the state may have begun before.
-    pub since_is_least: bool,
-    /// The last change, while it explains the state or is still news.
-    pub changed: Option<RecentServiceChange>,
-    /// The current problem.
-    pub wrong: Option<Symptom>,
-    /// Why its image cannot be pulled; it follows the problem on its line.
-    pub pull_cause: Option<String>,
-    /// Its role in a database; the line for the problem has it while there is no other.
-    pub membership: Option<Box<Membership>>,
-    /// The number of detail lines below the row, for `changed` and `wrong`; fewer if the page has no room.
+    pub last_change: LastChange,
+    pub note: Option<RowNote>,
+    /// 1 if it has a line below it, and the page has room for that.
     pub lines: usize,
     /// The title of the cluster, in a flat list.
     pub cluster: Option<String>,
@@ -257,56 +243,26 @@ pub struct ServiceRow {
 impl ServiceRow {
     /// Returns whether it needs an operator whatever its state: others fail for it, its change is unfinished, or it has what was rolled back.
     fn waits_for_operator(&self) -> bool {
-        matches!(self.changed, Some(RecentServiceChange::Unfinished(_) | RecentServiceChange::Returned(_)))
-            || self.is_root()
+        self.is_root || matches!(self.note, Some(RowNote::Unfinished(_) | RowNote::Returned(_)))
     }
 
-    fn is_root(&self) -> bool {
-        matches!(self.changed, Some(RecentServiceChange::Root(_)))
-    }
-
-    /// Returns the number of detail lines that the row has if there is room for all.
+    /// Returns the number of lines below the row if there is room.
     pub(crate) fn all_lines(&self) -> usize {
-        usize::from(self.changed.is_some()) + usize::from(self.wrong.is_some() || self.membership.is_some())
+        usize::from(self.note.is_some() || self.summary.old_version.is_some() || self.summary.explanation.is_some())
     }
 }
 
-/// A change of a service, as shown below its row.
+/// What the line below a service says in place of its summary.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum RecentServiceChange {
-    Image {
-        /// The image before.
-        from: String,
-        /// The time of the change, if known.
-        at: Option<Time>,
-    },
-    /// A change of more than the image, since the last revision that worked.
-    Revision {
-        /// The difference, such as `environment DB_URL`.
-        words: String,
-        at: Option<Time>,
-    },
-    /// A better suspect than its own last change.
-    Cause(String),
-    /// Other services fail because of it.
-    Root(String),
+pub enum RowNote {
+    /// An unfinished change of a service without a group; a group shows it in its heading.
+    Unfinished(String),
     /// A deploy of what was rolled back.
     Returned(Box<Returned>),
-    /// An automatic rollback by the engine.
-    EngineRolledBack {
-        /// The engine's message.
-        message: String,
-        /// The time at which the rollback completed, or else started, if known.
-        at: Option<Time>,
-    },
-    /// An unfinished change of a service without a group, described in one line; a group shows it in its heading.
-    Unfinished(String),
-    /// The removal of a service, which happened after this change named it.
-    Gone {
-        /// The summary of the change, in one line.
-        summary: String,
-        at: Option<Time>,
-    },
+    /// The service was removed after the change with this summary.
+    Gone(String),
+    /// Its role in a database, while there is nothing to explain.
+    Role(Box<Membership>),
 }
 
 /// The operator's choice for a fold; without a choice, the layout decides.
@@ -400,7 +356,7 @@ fn sorted<'a>(view: &FleetRowsInput<'a>, groups: &[ListedGroup<'a>]) -> Vec<Flee
             return view.order.value(&group.key.name, tasks, "", None);
         }
         let of = |GroupMember { service, .. }: &GroupMember<'a>| {
-            view.order.value("", 0, service.image(), view.world.health(&service.id).and_then(|health| health.since))
+            view.order.value("", 0, service.image(), LastChange::of(service).at)
         };
         group.members(view).services.iter().map(of).min().unwrap_or((i64::MAX, String::new()))
     };
@@ -417,7 +373,7 @@ fn sorted<'a>(view: &FleetRowsInput<'a>, groups: &[ListedGroup<'a>]) -> Vec<Flee
 /// others follow if the operator unfolded the cluster.
 fn flat<'a>(view: &FleetRowsInput<'a>, groups: &[ListedGroup<'a>]) -> Vec<FleetRow> {
     let is_filtered = !view.filter.is_empty();
-    let lines = if is_filtered { 2 } else { view.page.saturating_sub(1).min(2) };
+    let lines = usize::from(is_filtered || view.page > 1);
     let has_all = is_filtered || view.folds.cluster == Some(Fold::Open);
     let mut rows = Vec::new();
     for group in groups {
@@ -444,7 +400,7 @@ fn fitting<'a>(view: &FleetRowsInput<'a>, groups: &[ListedGroup<'a>]) -> Density
     let loud: Vec<_> = groups.iter().filter(|group| !group.is_healthy()).collect();
     // If the first lines alone do not fit, no level does: nothing is laid out to find that out.
     if loud.iter().map(|group| group.summary.troubled).sum::<usize>() > view.page {
-        return Density::ALL[4];
+        return Density::LEAST;
     }
     let siblings_fit = loud.iter().map(|group| group.summary.count).sum::<usize>() <= view.page;
     // A list far longer than the page cannot fit with all groups open, so it is not laid out that way.
@@ -461,7 +417,7 @@ fn fitting<'a>(view: &FleetRowsInput<'a>, groups: &[ListedGroup<'a>]) -> Density
             return density;
         }
     }
-    Density::ALL[4]
+    Density::LEAST
 }
 
 /// Adds the healthy groups: as many as the page has room for, then one line for the rest.
@@ -492,10 +448,10 @@ impl FleetOrder {
     pub(crate) fn in_flat_list(self, row: &FleetRow) -> (SortValue, bool, ServiceLoss, HealthState, String) {
         match row {
             FleetRow::Service(row) => {
-                let value = self.value(&row.label, row.desired, &row.image, row.since);
+                let value = self.value(&row.label, row.summary.desired, &row.image, row.last_change.at);
                 // An unfinished change of a healthy service is as urgent as one of a group.
                 let state = if row.waits_for_operator() { row.state.min(HealthState::Updating) } else { row.state };
-                let state = if row.is_root() { HealthState::Failing } else { state };
+                let state = if row.is_root { HealthState::Failing } else { state };
                 (value, row.is_old, row.loss, state, row.label.to_lowercase())
             }
             FleetRow::Group(row) => {
@@ -593,7 +549,7 @@ mod tests {
         let world = world(&[("b_web", "up"), ("b_api", BAD), ("a_web", "up"), ("lone", "up")]);
         assert_eq!(
             words(&rows(&world, &Folds::default(), "", 20)),
-            ["v b", "failing api +2", "ok web", "v a", "ok web", "ok lone"]
+            ["v b", "failing api +1", "ok web", "v a", "ok web", "ok lone"]
         );
     }
 
@@ -653,10 +609,9 @@ mod tests {
         services.extend([("a_1", "up"), ("b_1", "up"), ("c_1", "up"), ("d_1", "up"), ("e_1", "up")]);
         let world = world(&services);
         for (page, expected) in [
-            (30, &["v m", "failing bad +2", "ok w1", "ok w2", "ok w3", "v z", "failing bad +2", "v a", "ok 1"][..]),
-            (16, &["v m", "failing bad +2", "ok w1", "ok w2", "ok w3", "v z", "failing bad +2", "> a", "> b"]),
-            (13, &["v m", "failing bad +2", "ok w1", "ok w2", "ok w3", "v z", "failing bad +2", "> a", "rest 4 in 4"]),
-            (10, &["v m", "failing bad +2", "more 3", "v z", "failing bad +2", "rest 5 in 5"]),
+            (30, &["v m", "failing bad +1", "ok w1", "ok w2", "ok w3", "v z", "failing bad +1", "v a", "ok 1"][..]),
+            (14, &["v m", "failing bad +1", "ok w1", "ok w2", "ok w3", "v z", "failing bad +1", "> a", "> b"]),
+            (11, &["v m", "failing bad +1", "ok w1", "ok w2", "ok w3", "v z", "failing bad +1", "> a", "rest 4 in 4"]),
             (8, &["v m", "failing bad +1", "more 3", "v z", "failing bad +1", "rest 5 in 5"]),
             (6, &["v m", "failing bad", "more 3", "v z", "failing bad", "rest 5 in 5"]),
         ] {
@@ -695,7 +650,7 @@ mod tests {
     fn a_filter_shows_all_that_passes() {
         let world = world(&[("b_api", BAD), ("b_web", "up"), ("a_web", "up")]);
         assert_eq!(words(&rows(&world, &Folds::default(), "web", 3)), ["v a", "ok web", "v b", "ok web"]);
-        assert_eq!(words(&rows(&world, &Folds::default(), "state:failing", 3)), ["v b", "failing api +2"]);
+        assert_eq!(words(&rows(&world, &Folds::default(), "state:failing", 3)), ["v b", "failing api +1"]);
     }
 
     #[test]
@@ -707,14 +662,13 @@ mod tests {
             rows.into_iter().find_map(|row| row.service().cloned()).unwrap()
         };
         let row = told(&facts);
-        let Some(RecentServiceChange::Image { from, at }) = row.changed else { panic!("{:?}", row.changed) };
-        assert_eq!((from.as_str(), at), ("reg/app:1.6", row.since));
-        let wrong = row.wrong.unwrap();
-        assert_eq!((wrong.text.as_str(), row.pull_cause), ("No such image", None));
+        assert_eq!(row.last_change.parts, "image");
+        let brief = |facts: &Facts| told(facts).summary.explanation.unwrap().brief;
+        assert_eq!(brief(&facts), "No such image");
         facts.learn("reg/app:1.7", Fact::Failed { why: LookupError::NotFound, at: NOW });
-        assert!(told(&facts).pull_cause.unwrap().ends_with("has no such image, so no node can pull it"));
+        assert!(brief(&facts).ends_with("has no such image, so no node can pull it"));
         facts.learn("reg/app:1.7", Fact::Failed { why: LookupError::Denied, at: NOW });
-        assert!(told(&facts).pull_cause.unwrap().ends_with("refuses the credentials used here"));
+        assert!(brief(&facts).ends_with("refuses the credentials used here"));
     }
 
     #[test]
@@ -757,12 +711,12 @@ mod tests {
         let sorted = |order| words(&rows_with(&world, &Facts::default(), &Folds::default(), "", order, 3));
         assert_eq!(
             sorted(FleetOrder::Name),
-            ["v a", "ok db", "ok web", "v b", "failing api +2", "ok web", "ok lone"],
+            ["v a", "ok db", "ok web", "v b", "failing api +1", "ok web", "ok lone"],
             "by name"
         );
         assert_eq!(
             sorted(FleetOrder::Tasks),
-            ["v b", "failing api +2", "ok web", "v a", "ok db", "ok web", "ok lone"],
+            ["v b", "failing api +1", "ok web", "v a", "ok db", "ok web", "ok lone"],
             "the most tasks first; equal groups keep trouble first"
         );
     }

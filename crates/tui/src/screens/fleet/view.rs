@@ -1,188 +1,172 @@
-//! The view of the fleet: services by group, trouble first.
-//!
-//! ```text
-//! ╭ CLUSTERS ─╮╭ SERVICES ────────────── TASKS  IMAGE ─ SINCE ╮╭ shop_api ───╮
-//! │           ││ ▾ shop stack              3/4                ││ the details │
-//! │ NODES     ││▌  ✖ api    crash-loop     0/1  2.8.1      4m ││             │
-//! │           │╰──────────────────────────────────────────────╯╰─────────────╯
-//! │           │╭ LAST OUTPUT ────────────────────────────────────────────────╮
-//! ```
+//! The view of the first screen: the services, the nodes or the clusters, whichever have the focus.
 
+use pinnace_core::history::{ConditionOrigin, node_conditions};
+use pinnace_core::swarm::{Node, NodeState};
 use pinnace_core::text::sanitize::clean;
-use pinnace_core::text::sentence::instruction;
 use pinnace_core::world::ConnectionState;
 use ratatui::Frame;
-use ratatui::layout::Rect;
 
+use super::cluster_lists::{self, count_undecided, rows_on, totals_from};
+use super::order::NodeOrder;
+use super::{FleetState, FocusedPane, lists, marks, nodes, page, pane_view, panes, row_view};
 use crate::action::{Action, KeyContext};
-use crate::config::{StyleRole, Theme};
-use crate::model::Model;
-use crate::model::clusters::unchecked;
-use crate::screens::fleet::cluster_lists::{self, PlacedRow, rows_on, totals_from};
-use crate::screens::fleet::details::{self, recent, strip};
-use crate::screens::fleet::order::FleetOrder;
-use crate::screens::fleet::row_view::{self, FleetColumns, count_undecided, is_undecided};
-use crate::screens::fleet::rows::list_rows::RowTotals;
-use crate::screens::fleet::{FleetState, FocusedPane, clusters_and_nodes_view, marks, marks_view, parts};
-use crate::widgets::line_builder::{LineBuilder, ascii, draw, plain_line, select};
-use crate::widgets::pane::surround;
-use crate::wrap;
-use crate::wrap::wrapped;
+use crate::config::StyleRole;
+use crate::layout::Panes;
+use crate::model::clusters::{ClusterState, unchecked};
+use crate::model::nodes::tasks_on;
+use crate::model::{Model, ago};
+use crate::motion::ListState;
+use crate::widgets::counts::{ClusterSign, counts};
+use crate::widgets::frame::{self, Title};
+use crate::widgets::styled_text::{dotted, styled};
+use crate::widgets::symbols;
+use crate::widgets::table::{Column, Fit, Row, Table};
 
-/// Draws the fleet screen.
-pub fn view(frame: &mut Frame<'_>, model: &Model, fleet: &FleetState) {
-    let parts = parts(model, fleet);
-    let main = parts.heading.union(parts.list);
-    let is_on_left = parts.left.width > 0 && fleet.pane != FocusedPane::Services;
-    if parts.left.width > 0 {
-        clusters_and_nodes_view::pane(frame, parts.left, model, fleet);
-    }
-    if is_on_left || fleet.pane == FocusedPane::Services {
-        heading(frame, parts.heading, model, fleet);
-        rows(frame, parts.list, model, fleet);
-        details::cause::view(frame, model, fleet);
-        if parts.nodes.height > 0 {
-            clusters_and_nodes_view::line(frame, parts.nodes, model, fleet);
-        }
-    } else {
-        clusters_and_nodes_view::full(frame, main, model, fleet);
-    }
-    details::view(frame, parts.details, model, fleet);
-    strip::strip(frame, parts.strip, model, fleet);
-    recent::view(frame, parts.recent, model, fleet);
-    for (pane, has_focus) in [
-        (parts.left, is_on_left),
-        (main, !is_on_left),
-        (parts.details, false),
-        (parts.strip, false),
-        (parts.recent, false),
-    ] {
-        surround(frame, pane, model, has_focus);
-    }
-}
-
-fn heading(frame: &mut Frame<'_>, area: Rect, model: &Model, fleet: &FleetState) {
-    let columns = FleetColumns::of(model, fleet, usize::from(area.width));
-    let mut line = columns.heading(model.theme());
-    if !fleet.filter.is_empty() {
-        let mut pen = LineBuilder::new(model.theme(), usize::from(area.width));
-        let shown = cluster_lists::rows(model, fleet).filter(|(_, row)| row.service().is_some()).count();
-        pen.gap(1).put(StyleRole::Match, &format!("filter: {}", fleet.filter.typed()));
-        pen.put(StyleRole::Dim, &format!("   {shown} shown"));
-        let open = count_undecided(model, fleet, cluster_lists::rows(model, fleet));
-        if open > 0 {
-            pen.put(StyleRole::Unknown, &format!(", {open} of them not known (?)"));
-        }
-        let unchecked = if fleet.filter.asks_registries() { unchecked(model) } else { 0 };
-        if unchecked > 0 {
-            pen.put(StyleRole::Unknown, &format!(", {unchecked} not checked yet"));
-        }
-        pen.put(
-            StyleRole::Accent,
-            &marks::count(model, fleet).map(|count| format!(" · {}", count.text)).unwrap_or_default(),
-        );
-        if fleet.order != FleetOrder::Trouble {
-            // The headings of the columns are not shown.
-            pen.put(StyleRole::Dim, &format!(", {}", fleet.order.help()));
-        }
-        line = pen.line();
-    }
-    draw(frame, area, 0, &line);
-    if fleet.filter.is_empty() {
-        marks_view::count(frame, area, marks::count(model, fleet), model.theme(), columns.services());
-    }
-}
-
-fn rows(frame: &mut Frame<'_>, area: Rect, model: &Model, fleet: &FleetState) {
-    if fleet.list.rows.is_empty() {
-        return empty(frame, area, model);
-    }
-    let columns = FleetColumns::of(model, fleet, usize::from(area.width));
-    let cursor = cluster_lists::place(model, fleet);
-    let bottom = fleet.top + usize::from(area.height);
-    let shown = rows_on(model, fleet, fleet.top..bottom);
-    for PlacedRow { place, line, cluster, row: one } in shown.iter().copied() {
-        for (below, text) in row_view::lines(one, cluster, model, fleet, &columns).iter().enumerate() {
-            if let Some(at) = (line + below).checked_sub(fleet.top) {
-                draw(frame, area, at, text);
-            }
-        }
-        let Some(at) = line.checked_sub(fleet.top) else { continue };
-        if is_undecided(model, fleet, cluster, one) {
-            let line = plain_line(model.theme(), 2, 1, StyleRole::Unknown, "?");
-            draw(frame, Rect { width: area.width.min(2), ..area }, at, &line);
-        }
-        marks_view::row(frame, area, at, marks::share(model, fleet, cluster, one), model);
-        // Only the first line is highlighted, so that cursor movement does not redraw the detail lines.
-        if place == cursor {
-            let width = u16::try_from(columns.width()).unwrap_or(area.width).min(area.width);
-            select(frame, Rect { width, ..area }, at, model, fleet.pane == FocusedPane::Services);
-        }
-    }
-    let next = shown.last().map_or(0, |row| row.place + 1);
-    more_below(frame, area, model, totals_from(model, fleet, next));
-}
-
-/// Draws the number of rows below the page into the bottom right corner.
-fn more_below(frame: &mut Frame<'_>, area: Rect, model: &Model, below: RowTotals) {
-    let RowTotals { rows: count, troubled: trouble, .. } = below;
-    if count == 0 {
-        return;
-    }
-    let sign = if ascii(model) { "v" } else { "▼" };
-    let unhealthy = if trouble > 0 { format!(", {trouble} of them unhealthy") } else { String::new() };
-    let text = format!(" {sign} {count} below{unhealthy} ");
-    let role = if trouble > 0 { StyleRole::HeaderTrouble } else { StyleRole::Dim };
-    let width = u16::try_from(wrap::width(&text)).unwrap_or(0).min(area.width);
-    let corner = Rect { x: area.x + area.width - width, width, ..area };
-    let mut pen = LineBuilder::new(model.theme(), usize::from(width));
-    pen.put(role, &text);
-    // A word that would be cut is left out.
-    let (last, cells) = (area.y + area.height.saturating_sub(1), frame.buffer_mut());
-    for x in (area.x..=corner.x).rev().take_while(|x| cells[(*x, last)].symbol() != " ").collect::<Vec<_>>() {
-        cells[(x, last)].set_symbol(" ");
-    }
-    draw(frame, corner, usize::from(area.height.saturating_sub(1)), &pen.line());
-}
-
-fn empty(frame: &mut Frame<'_>, area: Rect, model: &Model) {
-    let world = model.world();
-    if let (false, ConnectionState::Lost { why, hint }) = (world.is_painted(), &world.link) {
-        return never_answered(frame, area, [why, hint], model.theme());
-    }
-    let clear = model.key(KeyContext::Fleet, Action::ClearFilter);
-    let text = if !world.is_painted() {
-        "reading nodes and services …"
-    } else if world.services.is_empty() {
-        "this swarm has no services; deploy some, for example by `docker stack deploy -c FILE NAME`"
-    } else if model.clusters.count() > 1 && !model.all_clusters {
-        let key = model.config.keymap.keys_for(KeyContext::Fleet, Action::AllClusters);
-        let wider = key.map(|key| format!(", {key} to search all clusters")).unwrap_or_default();
-        &format!(
-            "no service of {} matches the filter; press {clear} to show all{wider}",
-            clean(model.cluster().title())
-        )
-    } else {
-        &format!("no service matches the filter; press {clear} to show all")
+pub(super) fn view(frame: &mut Frame<'_>, model: &Model, fleet: &FleetState) {
+    let panes = panes(model, fleet);
+    let (title, table) = match fleet.pane {
+        FocusedPane::Nodes => (nodes_title(model, fleet), nodes_table(model, fleet, &panes)),
+        FocusedPane::Clusters => (Title::new("Clusters"), clusters_table(model, fleet, &panes)),
+        FocusedPane::Services if fleet.list.rows.is_empty() => (title(model, fleet), why_empty(model)),
+        FocusedPane::Services => (title(model, fleet), row_view::table(model, fleet, &panes)),
     };
-    draw(frame, area, 1, &plain_line(model.theme(), usize::from(area.width), 3, StyleRole::Dim, text));
+    frame::view(frame, model, &panes, &title, &table, &pane_view::pane(model, fleet, panes.pane_lines()));
 }
 
-/// Says why nothing is known of the swarm, what to do, and that pinnace keeps trying.
-fn never_answered(frame: &mut Frame<'_>, area: Rect, [why, hint]: [&str; 2], theme: &Theme) {
-    let room = usize::from(area.width).saturating_sub(4).min(100);
-    let parts = [
-        (StyleRole::Failing, "This swarm has not answered yet."),
-        (StyleRole::Text, &clean(why)),
-        (StyleRole::Hint, &instruction(&clean(hint))),
-        (StyleRole::Dim, "pinnace tries again automatically, at least every 10 seconds."),
-    ];
-    let mut at = 1;
-    for (role, text) in parts {
-        for line in wrapped(text, room) {
-            draw(frame, area, at, &plain_line(theme, usize::from(area.width), 3, role, &line));
-            at += 1;
-        }
-        at += 1;
+fn title(model: &Model, fleet: &FleetState) -> Title {
+    let mut title = Title::new(if model.all_clusters { "Services of all clusters" } else { "Services" });
+    let mut note = Vec::from_iter(marks::count(model, fleet).map(|count| (StyleRole::Accent, count)));
+    let shown = rows_on(model, fleet, fleet.top..fleet.top + page(model));
+    let below = totals_from(model, fleet, shown.last().map_or(0, |row| row.place + 1)).troubled;
+    if !fleet.filter.is_empty() {
+        title.name.push((StyleRole::Match, format!(" / {}", fleet.filter.typed())));
+        note.extend(found(model, fleet));
+    } else if !model.all_clusters {
+        let counts = counts(model, model.active);
+        note.push((counts.role, counts.text()));
     }
+    note.extend((below > 0).then(|| (StyleRole::Failing, format!("▼ {below} unhealthy below"))));
+    let drifted = model.cluster().drifted.len();
+    note.extend((drifted > 0 && !model.all_clusters).then(|| (StyleRole::Dim, format!("{drifted} drifted"))));
+    title.with_note(dotted(note))
+}
+
+/// Counts the services that pass the filter, and those of which that is not known.
+fn found(model: &Model, fleet: &FleetState) -> [(StyleRole, String); 3] {
+    let shown = cluster_lists::rows(model, fleet).filter(|(_, row)| row.service().is_some()).count();
+    let undecided = count_undecided(model, fleet, cluster_lists::rows(model, fleet));
+    let unchecked = if fleet.filter.asks_registries() { unchecked(model) } else { 0 };
+    let unless_none = |count: usize, what: &str| if count > 0 { format!("{count} {what}") } else { String::new() };
+    [
+        (StyleRole::Text, format!("{shown} shown")),
+        (StyleRole::Unknown, unless_none(undecided, "of them not known (?)")),
+        (StyleRole::Unknown, unless_none(unchecked, "not checked yet")),
+    ]
+}
+
+fn why_empty(model: &Model) -> Table {
+    let world = model.world();
+    let key = |action| model.key(KeyContext::Fleet, action);
+    let text = match &world.link {
+        ConnectionState::Lost { .. } if !world.is_painted() => {
+            return Table::empty(StyleRole::Failing, "This swarm has not answered yet.");
+        }
+        _ if !world.is_painted() => "reading nodes and services …".to_owned(),
+        _ if world.services.is_empty() => {
+            "This swarm has no services. `docker stack deploy -c FILE NAME` adds some.".to_owned()
+        }
+        _ if model.clusters.count() > 1 && !model.all_clusters => {
+            format!(
+                "No service matches. {} shows all, and {} searches all clusters.",
+                key(Action::ClearFilter),
+                key(Action::AllClusters)
+            )
+        }
+        _ => format!("No service matches. {} shows all.", key(Action::ClearFilter)),
+    };
+    Table::empty(StyleRole::Dim, text)
+}
+
+fn nodes_title(model: &Model, fleet: &FleetState) -> Title {
+    let marked = marks::count_of_nodes(model, fleet).map(|count| (StyleRole::Accent, count));
+    Title::new("Nodes").with_note(dotted(marked.into_iter().chain(lists::node_note(model, fleet))))
+}
+
+fn nodes_table(model: &Model, fleet: &FleetState, panes: &Panes) -> Table {
+    let sorted = |heading: &str, order: NodeOrder, fit| {
+        let is_sorted = fleet.node_order == order && order != NodeOrder::default();
+        Column::new(format!("{heading}{}", if is_sorted { symbols::order(order != NodeOrder::Tasks) } else { "" }), fit)
+    };
+    let columns = [
+        sorted("  NODE", NodeOrder::Name, Fit::Name),
+        Column::new("ROLE", Fit::Whole),
+        Column::new("STATE", Fit::Name),
+        sorted("TASKS", NodeOrder::Tasks, Fit::Whole).right(),
+        sorted("ENGINE", NodeOrder::Engine, Fit::Whole),
+        Column::new("PLATFORM", Fit::Optional),
+        Column::new("ADDRESS", Fit::Optional),
+        Column::new("", Fit::Rest),
+    ];
+    let nodes = nodes(model, fleet);
+    Table::paged(columns, panes, ListState { at: fleet.node, top: 0 }, nodes.len(), |at| Row {
+        mark: marks::share_of_node(fleet, nodes[at]).sign(),
+        ..node_row(model, nodes[at])
+    })
+}
+
+fn node_row(model: &Model, node: &Node) -> Row {
+    let (sign, word, role) = symbols::node(model.world(), node);
+    let word = if word.is_empty() { node.availability.as_str() } else { word };
+    // Nobody knows what still runs on a node that does not respond.
+    let tasks = match node.state {
+        NodeState::Ready if !model.world().knows_running() => "…".to_owned(),
+        NodeState::Ready => tasks_on(model, node).to_string(),
+        _ => "?".to_owned(),
+    };
+    // The engine writes `heartbeat failure for node in "unknown" state`.
+    let message = node.state_message.split(" for node in ").next().unwrap_or_default();
+    Row::new([
+        vec![(role, format!("{sign} ")), (StyleRole::Text, clean(&node.hostname))],
+        styled(StyleRole::Text, if node.leader { "leader" } else { node.role.as_str() }),
+        styled(role, condition(node, model).unwrap_or_else(|| word.to_owned())),
+        styled(StyleRole::Text, tasks),
+        styled(StyleRole::Dim, clean(&node.engine)),
+        styled(StyleRole::Dim, node.platform.to_string()),
+        styled(StyleRole::Dim, clean(&node.address)),
+        styled(role, clean(message)),
+    ])
+}
+
+/// Describes the condition of a node that takes no tasks: `drained 2h · ann`. If the node was found so, the age is the least:
+/// `drained 2h+`. `None` if no age is known.
+fn condition(node: &Node, model: &Model) -> Option<String> {
+    let condition = node_conditions(model.world(), node).into_iter().next()?;
+    let at = condition.since()?;
+    let since = match condition.origin {
+        ConditionOrigin::Found(_) if model.now.since(at).as_secs() < 60 => condition.label.clone(),
+        ConditionOrigin::Found(_) => format!("{} {}+", condition.label, ago(model, at)),
+        _ => format!("{} {}", condition.label, ago(model, at)),
+    };
+    Some(if condition.by().is_empty() { since } else { format!("{since} · {}", condition.by()) })
+}
+
+fn clusters_table(model: &Model, fleet: &FleetState, panes: &Panes) -> Table {
+    let columns = [
+        Column::new("CLUSTER", Fit::Name),
+        Column::new("STATE", Fit::Whole),
+        Column::new("NODES", Fit::Whole),
+        Column::new("ENDPOINT", Fit::Rest),
+    ];
+    let clusters: Vec<&ClusterState> = model.clusters.iter().map(|(_, cluster)| cluster).collect();
+    let scroll = ListState { at: model.clusters.place(fleet.cluster), top: 0 };
+    Table::paged(columns, panes, scroll, clusters.len(), |at| {
+        let nodes = &clusters[at].world.nodes;
+        let ready = nodes.values().filter(|node| node.state == NodeState::Ready).count();
+        Row::new([
+            styled(StyleRole::Text, clean(clusters[at].title())),
+            vec![ClusterSign::of(clusters[at]).text()],
+            styled(StyleRole::Text, if nodes.is_empty() { String::new() } else { format!("{ready}/{}", nodes.len()) }),
+            styled(StyleRole::Dim, clean(&clusters[at].endpoint)),
+        ])
+    })
 }

@@ -14,29 +14,23 @@ use pinnace_core::text::sanitize::clean;
 use pinnace_core::wire::without_spec_hashes;
 use pinnace_core::world::World;
 use ratatui::Frame;
-use ratatui::layout::Rect;
 
 use crate::action::{Action, KeyContext};
 use crate::clipboard::{copy, copy_named};
 use crate::filter::TextFilter;
-use crate::layout::{Area as _, at_line};
+use crate::layout::{self, Area as _, at_line};
 use crate::model::Model;
 use crate::model::changes::ChangeKey;
 use crate::model::clusters::{ClusterId, ClusterState};
 use crate::model::selection::{PinDocRevision, SelectedImage, SelectedService, Selection};
 use crate::model::timeline::{HistoryScope, entries};
 use crate::model::unavailable::Unavailable;
-use crate::motion::ListState;
+use crate::motion::{self, ListState};
 use crate::msg::Effect;
 use crate::prompts::{FooterInputPurpose, TextDialog};
 use crate::screens::{
-    ActionOutcome, Click, Closed, Destination, FooterPlace, Intent, News, Resolution, Screen, commands, local_if,
-    resolve_common,
+    ActionOutcome, Click, Closed, Destination, Intent, News, Resolution, Screen, commands, local_if, resolve_common,
 };
-use crate::{layout, motion};
-
-/// The number of lines above the list of changes.
-pub(crate) const HISTORY_SUMMARY: u16 = 2;
 
 /// One entry of the list.
 #[derive(Clone, Debug)]
@@ -256,15 +250,6 @@ impl Screen for HistoryState {
         KeyContext::History
     }
 
-    fn title(&self) -> String {
-        match &self.span {
-            HistoryScope::All => "changes".to_owned(),
-            HistoryScope::Everything => "timeline".to_owned(),
-            HistoryScope::Group(group) => format!("{} › changes", clean(&group.name)),
-            HistoryScope::Service(_, name) => format!("{} › changes", clean(name)),
-        }
-    }
-
     fn selection<'a>(&'a self, model: &'a Model) -> Selection<'a> {
         let one = &model.clusters[self.cluster];
         let item = chosen(model, self);
@@ -323,7 +308,7 @@ impl Screen for HistoryState {
     }
 
     fn run(&mut self, model: &mut Model, action: Action, effects: &mut Vec<Effect>) -> ActionOutcome {
-        let page = page(model);
+        let page = model.page();
         let list = items(model, self);
         let here = self.at(&list);
         let unfolds =
@@ -351,33 +336,17 @@ impl Screen for HistoryState {
         ActionOutcome::Handled
     }
 
-    fn draw(&self, frame: &mut Frame<'_>, area: Rect, model: &Model) {
-        view::view(frame, area, model, self);
+    fn draw(&self, frame: &mut Frame<'_>, model: &Model) {
+        view::view(frame, model, self);
     }
 
-    fn label(&self, model: &Model, selection: &Selection<'_>, action: Action) -> Option<String> {
-        let label = match action {
-            Action::Rollback if selection.change.is_some() => "undo this change",
-            Action::Copy => "copy record",
-            Action::History => "changes",
-            Action::Open if self.has_parts(model) => "fold/unfold",
-            Action::Open => match self.destination(model, selection) {
-                Some(Destination::Node { .. }) => "open node",
-                Some(Destination::Change { .. }) => "open the change",
-                Some(_) => "open service",
-                None if self.has_only_details(model) => "details",
-                None => "fold/unfold",
-            },
-            _ => return None,
-        };
-        Some(label.to_owned())
+    fn keys(&self, _: &Model, _: &Selection<'_>) -> Vec<Action> {
+        let other = if self.span == HistoryScope::Everything { Action::History } else { Action::Timeline };
+        vec![Action::Open, Action::Rollback, other, Action::Filter, Action::Details, Action::Copy]
     }
 
-    fn footer_place(&self, model: &Model, action: Action, _: bool) -> FooterPlace {
-        // Another key shows them as well.
-        let is_repeated = action == Action::Details && self.has_only_details(model) && !self.has_parts(model);
-        // The line above the list names the keys of its two filters.
-        if is_repeated || action == Action::History { FooterPlace::Hidden } else { FooterPlace::Usual }
+    fn object(&self, _: &Model, selection: &Selection<'_>, action: Action) -> Option<String> {
+        (action == Action::Rollback && selection.change.is_some()).then(|| "this change".to_owned())
     }
 
     fn follow_up(&mut self, model: &mut Model, news: News, _: &mut Vec<Effect>) {
@@ -386,7 +355,7 @@ impl Screen for HistoryState {
         }
         // The cursor stays on its entry, whatever arrives above it, and the entry in view.
         let list = items(model, self);
-        let ListState { at, top } = self.scroll(&list, page(model));
+        let ListState { at, top } = self.scroll(&list, model.page());
         if let Some(chosen) = list.get(at).map(HistoryRow::id) {
             (self.chosen, self.top) = (Some(chosen), top);
         }
@@ -415,7 +384,7 @@ impl Screen for HistoryState {
     }
 
     fn click(&mut self, model: &mut Model, column: u16, row: u16) -> Option<Click> {
-        let line = self.top + layout::titled(model.body(), HISTORY_SUMMARY).list.line_at(column, row)?;
+        let line = self.top + model.panes(usize::MAX, 0).rows().line_at(column, row)?;
         let all = items(model, self);
         Some(Click::Item { selected: self.at(&all), clicked: at_line(all.iter().map(HistoryRow::lines), line)? })
     }
@@ -432,10 +401,6 @@ impl Screen for HistoryState {
 pub(crate) fn set_filter(screen: &mut HistoryState, text: &str) {
     screen.filter = TextFilter::read(text);
     (screen.chosen, screen.top) = (None, 0);
-}
-
-fn page(model: &Model) -> usize {
-    usize::from(layout::titled(model.body(), HISTORY_SUMMARY).list.height)
 }
 
 /// Copies the record of the chosen change as JSON; its id, while the record is not read or no longer exists. An event is

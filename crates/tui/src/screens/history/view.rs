@@ -4,23 +4,19 @@ use pinnace_core::history::TimelineEntry;
 use pinnace_core::journal::ChangeEntry;
 use pinnace_core::plan::{Step, Values};
 use pinnace_core::reference::{apart, short};
-use pinnace_core::swarm::GroupKind;
 use pinnace_core::text::name_list::plural;
 use pinnace_core::text::sanitize::clean;
 use ratatui::Frame;
-use ratatui::layout::Rect;
-use ratatui::text::Line;
 
-use crate::action::{Action, KeyContext};
-use crate::config::{StyleRole, Theme};
-use crate::layout;
-use crate::model::Model;
+use crate::config::StyleRole;
 use crate::model::timeline::HistoryScope;
-use crate::screens::history::{HISTORY_SUMMARY, HistoryRow, HistoryState, items};
-use crate::widgets::line_builder::{LineBuilder, ascii, draw, draw_lines, plain_line, select};
-use crate::widgets::symbols;
-use crate::widgets::timeline_table::{TimelineRow, table, why_empty};
-use crate::wrap::{middle, width};
+use crate::model::{Model, ago_in_words};
+use crate::screens::history::{HistoryRow, HistoryState, items};
+use crate::widgets::frame::{self, Title};
+use crate::widgets::pane::{Pane, labelled};
+use crate::widgets::styled_text::{StyledText, dotted, styled};
+use crate::widgets::table::{Row, Table};
+use crate::widgets::{symbols, timeline_table};
 
 /// Counts the changes and the events of a list, in words.
 fn count(list: &[HistoryRow<'_>], span: &HistoryScope) -> String {
@@ -37,93 +33,85 @@ fn count(list: &[HistoryRow<'_>], span: &HistoryScope) -> String {
     }
 }
 
-/// Draws the history screen.
-pub fn view(frame: &mut Frame<'_>, area: Rect, model: &Model, screen: &HistoryState) {
-    let theme = model.theme();
-    let parts = layout::titled(area, HISTORY_SUMMARY);
-    let room = usize::from(area.width).saturating_sub(1);
+pub(super) fn view(frame: &mut Frame<'_>, model: &Model, screen: &HistoryState) {
     let list = items(model, screen);
-    let longest = list.iter().map(|item| width(&item.entry.group_name())).max().unwrap_or(0);
-    let table = table(model, room, Some(longest));
-    let top = parts.summary;
-    let mut pen = LineBuilder::new(theme, room);
-    pen.gap(1);
-    for (action, span, name) in
-        [(Action::History, HistoryScope::All, "changes"), (Action::Timeline, HistoryScope::Everything, "all events")]
-    {
-        let key = model.config.keymap.keys_for(KeyContext::History, action).map(ToString::to_string);
-        pen.put(StyleRole::Key, &key.unwrap_or_default()).gap(1);
-        if screen.span == span {
-            pen.put(StyleRole::Title, &format!("[{name}]"))
-        } else {
-            pen.put(StyleRole::Text, name)
-        };
-        pen.gap(2);
+    let total = list.iter().map(HistoryRow::lines).sum();
+    let panes = model.panes(total, 0);
+    let scroll = screen.scroll(&list, panes.page());
+    let mut table = Table { columns: timeline_table::columns().to_vec(), top: scroll.top, total, ..Table::default() };
+    let mut line = 0;
+    // A history can have thousands of entries: only those in view are laid out.
+    for (at, item) in list.iter().enumerate() {
+        if line + item.lines() > scroll.top && line < scroll.top + panes.page() {
+            table.cut_lines += scroll.top.saturating_sub(line);
+            table.selected = table.selected.or((at == scroll.at).then_some(table.rows.len()));
+            table.rows.push(row(model, item));
+        }
+        line += item.lines();
     }
-    pen.gap(1);
+
     let world = &model.clusters[screen.cluster].world;
-    match list.len() {
-        0 if screen.filter.is_empty() || !world.knows_journal() => {
-            let (role, text) = why_empty(world, &screen.span);
-            pen.put(role, text)
-        }
-        0 => pen.put(StyleRole::Dim, "nothing matches the filter"),
-        _ => {
-            let scope = match &screen.span {
-                HistoryScope::All | HistoryScope::Everything => "",
-                HistoryScope::Group(group) if group.kind == GroupKind::Nodes => " of the nodes",
-                HistoryScope::Group(_) => " of this group",
-                HistoryScope::Service(..) => " of this service",
-            };
-            pen.put(StyleRole::Dim, &format!("{}{scope}", count(&list, &screen.span)))
-        }
+    if list.is_empty() && (screen.filter.is_empty() || !world.knows_journal()) {
+        let (role, why) = timeline_table::why_empty(world, &screen.span);
+        table = Table::empty(role, why);
+    } else if list.is_empty() {
+        table = Table::empty(StyleRole::Dim, "nothing matches the filter");
+    }
+    let pane = list.get(scroll.at).map_or_else(|| Pane::new(model, Title::default()), |item| pane(model, &item.entry));
+    frame::view(frame, model, &panes, &title(screen, &list), &table, &pane);
+}
+
+fn title(screen: &HistoryState, list: &[HistoryRow<'_>]) -> Title {
+    let mut title = Title::new(match &screen.span {
+        HistoryScope::All => "History".to_owned(),
+        HistoryScope::Everything => "All events".to_owned(),
+        HistoryScope::Group(group) => format!("History of {}", clean(&group.name)),
+        HistoryScope::Service(_, name) => format!("History of {}", clean(name)),
+    });
+    title.name.extend((!screen.filter.is_empty()).then(|| (StyleRole::Match, format!(" / {}", screen.filter.typed()))));
+    title.with_note(styled(StyleRole::Dim, if list.is_empty() { String::new() } else { count(list, &screen.span) }))
+}
+
+fn row(model: &Model, item: &HistoryRow<'_>) -> Row {
+    let sign = match (item.is_part, item.summary.is_empty()) {
+        (true, _) => "↳",
+        (false, false) => symbols::fold(item.open),
+        (false, true) => "",
     };
-    if !screen.filter.is_empty() {
-        pen.gap(3).put(StyleRole::Match, &format!("filter: {}", screen.filter.typed()));
+    let mut row = timeline_table::row(model, &item.entry, true, sign, &item.summary);
+    if let Some(change) = item.entry.change().filter(|_| item.open) {
+        row.below =
+            unfolded(model, change).into_iter().map(|text| [styled(StyleRole::Text, "    "), text].concat()).collect();
     }
-    draw(frame, top, 0, &pen.line());
-    draw(frame, top, 1, &table.heading(theme));
-    let inner = parts.list;
-    let page = usize::from(parts.list.height);
-    let scroll = screen.scroll(&list, page);
-    let mut end = 0_usize;
-    for (index, item) in list.iter().enumerate() {
-        let from = end;
-        end += item.lines();
-        // A history can have thousands of entries: only those in view are laid out.
-        if end <= scroll.top || from >= scroll.top + page {
-            continue;
-        }
-        let sign = match (item.is_part, item.summary.is_empty()) {
-            (true, _) => symbols::below(ascii(model)),
-            (false, false) => symbols::fold(item.open, ascii(model)),
-            (false, true) => "",
-        };
-        let row = TimelineRow { entry: item.entry, sign, summary: item.summary.clone() };
-        let mut lines = vec![table.line(&row, theme)];
-        if item.open
-            && let Some(change) = item.entry.change()
-        {
-            match &change.record {
-                Some(record) if !record.plan.steps.is_empty() => {
-                    let steps = record.plan.steps.iter().enumerate();
-                    lines.extend(steps.map(|(at, step)| unit_line(change, at, step, model, room)));
-                }
-                Some(_) => lines.push(note("no services in this change", theme, room)),
-                None => lines.push(note(&unread(change, model), theme, room)),
-            }
-            for one in change.slot.labels.orders() {
-                let text = format!("{} {} by {}", &one.at.clock(model.offset)[..5], clean(&one.order), clean(&one.by));
-                lines.push(note(&text, theme, room));
-            }
-        }
-        draw_lines(frame, inner, from.saturating_sub(scroll.top), lines.iter().skip(scroll.top.saturating_sub(from)));
-        if index == scroll.at
-            && let Some(row) = from.checked_sub(scroll.top)
-        {
-            select(frame, inner, row, model, true);
-        }
+    row
+}
+
+/// Lists the steps of a change, and the orders that it got.
+fn unfolded(model: &Model, change: &ChangeEntry) -> Vec<StyledText> {
+    let mut lines = match &change.record {
+        Some(record) if record.plan.steps.is_empty() => vec![styled(StyleRole::Dim, "no services in this change")],
+        Some(record) => record.plan.steps.iter().enumerate().map(|(at, step)| step_line(change, at, step)).collect(),
+        None => vec![styled(StyleRole::Dim, unread(change, model))],
+    };
+    for order in change.slot.labels.orders() {
+        let text = format!("{} {} by {}", &order.at.clock(model.offset)[..5], order.order, order.by);
+        lines.push(styled(StyleRole::Dim, clean(&text)));
     }
+    lines
+}
+
+/// Shows an entry in full, which its row may have cut.
+fn pane<'a>(model: &'a Model, entry: &TimelineEntry<'_>) -> Pane<'a> {
+    let when = entry.at().map(|at| ago_in_words(model, at)).unwrap_or_default();
+    let note = dotted([(StyleRole::Dim, when), (StyleRole::Dim, entry.by())]);
+    let mut pane = Pane::new(model, Title::new(entry.group_name()).with_note(note));
+    pane.paragraph(StyleRole::Text, entry.describe_at(model.offset));
+    let Some(change) = entry.change() else { return pane };
+    let labels = &change.slot.labels;
+    let reason = Some(clean(&labels.why)).filter(|why| !why.is_empty());
+    let cause = labels.cause().map(|cause| ("cause", cause));
+    pane.facts(&labelled(reason.map(|why| ("reason", why)).into_iter().chain(cause)));
+    pane
 }
 
 /// Explains why a change shows no steps.
@@ -135,37 +123,22 @@ fn unread(entry: &ChangeEntry, model: &Model) -> String {
     }
 }
 
-fn note(text: &str, theme: &Theme, room: usize) -> Line<'static> {
-    plain_line(theme, room, 18, StyleRole::Dim, text)
-}
-
-fn unit_line(entry: &ChangeEntry, at: usize, step: &Step, model: &Model, room: usize) -> Line<'static> {
-    let step_state = entry.step_state(at);
-    let (sign, role) = symbols::unit(step_state, ascii(model));
-    let mut pen = LineBuilder::new(model.theme(), room);
-    pen.gap(18).put(role, sign).gap(1).column(role, step_state.word(entry.slot.labels.is_refused(at)), 13);
-    pen.column(StyleRole::Text, &middle(&step.short_name(), 21), 22);
-    let images = (pen.room().saturating_sub(3) / 2).min(40);
-    let Some(image) = step.image() else {
-        let Values { from, to } = step.values(|image| clean(&short(image)));
-        pen.put(StyleRole::Dim, &from).gap(1).put(StyleRole::Dim, symbols::arrow(ascii(model))).gap(1);
-        pen.put(StyleRole::Text, &to);
-        return pen.line();
+fn step_line(entry: &ChangeEntry, at: usize, step: &Step) -> StyledText {
+    let state = entry.step_state(at);
+    let (sign, role) = symbols::unit(state);
+    let what = match step.image() {
+        None => {
+            let Values { from, to } = step.values(short);
+            format!("{from} → {to}")
+        }
+        Some(image) if image.rewrite.is_some() => step.change_lines().join(" · "),
+        Some(_) if let Some(parts) = step.parts_alone() => format!("the earlier {parts}"),
+        Some(image) if image.keeps_image() => format!("redeploy {}", short(&image.to.image)),
+        Some(image) => {
+            let (from, to) = apart(&image.from.image, &image.to.image);
+            format!("{from} → {to}")
+        }
     };
-    if image.rewrite.is_some() {
-        pen.put(StyleRole::Text, &step.change_lines().join(" · ").replace('→', symbols::arrow(ascii(model))));
-        return pen.line();
-    }
-    if let Some(parts) = step.parts_alone() {
-        pen.put(StyleRole::Text, &format!("the earlier {}", clean(&parts)));
-        return pen.line();
-    }
-    if image.keeps_image() {
-        pen.put(StyleRole::Text, &format!("redeploy {}", middle(&clean(&short(&image.to.image)), images)));
-        return pen.line();
-    }
-    let (from, to) = apart(&image.from.image, &image.to.image);
-    pen.put(StyleRole::Dim, &middle(&clean(&from), images));
-    pen.gap(1).put(StyleRole::Dim, symbols::arrow(ascii(model))).gap(1);
-    pen.put(StyleRole::Text, &middle(&clean(&to), images)).line()
+    let word = state.word(entry.slot.labels.is_refused(at));
+    vec![(role, format!("{sign} {word:<13}")), (StyleRole::Text, clean(&format!("{}  {what}", step.short_name())))]
 }

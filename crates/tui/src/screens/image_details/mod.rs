@@ -12,24 +12,20 @@ use pinnace_core::pins::PinOptions;
 use pinnace_core::reference::{Digest, ImageRef};
 use pinnace_core::report::inspect::{InspectionInput, LabelledLine, LineTone, Section};
 use pinnace_core::text::problem::Problem;
-use pinnace_core::text::sanitize::clean;
 use ratatui::Frame;
-use ratatui::layout::Rect;
 
 use crate::action::{Action, KeyContext};
 use crate::clipboard::copy;
+use crate::layout::Panes;
 use crate::model::Model;
 use crate::model::clusters::{ClusterId, ClusterState, forget_image};
 use crate::model::selection::{PinDocRevision, SelectedImage, Selection};
 use crate::model::unavailable::Unavailable;
+use crate::motion;
 use crate::msg::{Effect, Msg};
 use crate::screens::{ActionOutcome, Closed, News, Resolution, Screen, local_if, resolve_common};
 use crate::widgets::hint;
-use crate::wrap::{MARGIN, width, wrapped};
-use crate::{layout, motion};
-
-/// The number of lines above the content of the image screen.
-pub(crate) const IMAGE_SUMMARY: u16 = 1;
+use crate::wrap::{width, wrapped};
 
 /// The state of the image screen.
 #[derive(Clone, Debug)]
@@ -169,10 +165,6 @@ impl Screen for ImageState {
         KeyContext::Image
     }
 
-    fn title(&self) -> String {
-        format!("{} › image", clean(&self.image.short(true)))
-    }
-
     fn selection<'a>(&'a self, _: &'a Model) -> Selection<'a> {
         let image = SelectedImage { text: self.image.text.clone(), service: None, pins: PinDocRevision::None };
         Selection { image: Some(image), ..Selection::new(self.cluster, Unavailable::NotHere) }
@@ -189,8 +181,8 @@ impl Screen for ImageState {
     }
 
     fn run(&mut self, model: &mut Model, action: Action, effects: &mut Vec<Effect>) -> ActionOutcome {
-        let area = layout::titled(model.body(), IMAGE_SUMMARY).list;
-        let (page, cells) = (usize::from(area.height), usize::from(area.width).saturating_sub(MARGIN));
+        let panes = Panes::without_pane(model.body());
+        let (page, cells) = (usize::from(panes.table.height), view::cells(&panes));
         let one = &model.clusters[self.cluster];
         match action {
             Action::Copy => {
@@ -207,8 +199,12 @@ impl Screen for ImageState {
         ActionOutcome::Handled
     }
 
-    fn draw(&self, frame: &mut Frame<'_>, area: Rect, model: &Model) {
-        view::view(frame, area, model, self);
+    fn draw(&self, frame: &mut Frame<'_>, model: &Model) {
+        view::view(frame, model, self);
+    }
+
+    fn keys(&self, _: &Model, _: &Selection<'_>) -> Vec<Action> {
+        vec![Action::Files, Action::Copy, Action::Login]
     }
 
     fn receive(&mut self, _: &mut Model, msg: &mut Msg) {

@@ -1,32 +1,32 @@
 //! The view of an image: its sections, with its files below.
 
 use pinnace_core::report::inspect::{LineTone, file};
+use pinnace_core::text::sanitize::clean;
 use ratatui::Frame;
-use ratatui::layout::Rect;
 
 use crate::config::StyleRole;
-use crate::layout;
+use crate::layout::Panes;
 use crate::model::Model;
-use crate::screens::image_details::{IMAGE_SUMMARY, ImageDetailRow, ImageState};
+use crate::screens::image_details::{ImageDetailRow, ImageState};
+use crate::widgets::frame::{self, Title};
 use crate::widgets::line_builder::{LineBuilder, draw};
-use crate::wrap::{MARGIN, left_middle, middle, width};
+use crate::widgets::styled_text::styled;
+use crate::wrap::{left_middle, middle};
 
 /// Draws the details of an image, with its files below.
-pub fn view(frame: &mut Frame<'_>, area: Rect, model: &Model, screen: &ImageState) {
-    let parts = layout::titled(area, IMAGE_SUMMARY);
-    let room = usize::from(area.width).saturating_sub(1);
-    let page = usize::from(parts.list.height);
-    let rows = screen.rows(usize::from(area.width).saturating_sub(MARGIN));
+pub(super) fn view(frame: &mut Frame<'_>, model: &Model, screen: &ImageState) {
+    let panes = Panes::without_pane(model.body());
+    let (list, room) = (panes.table, panes.room() + 1);
+    let page = usize::from(list.height);
+    let rows = screen.rows(cells(&panes));
     let files = screen.listed(&model.clusters[screen.cluster]);
     let all = rows.len() + files.len();
     let top = screen.top.min(all.saturating_sub(page));
-    let mut pen = LineBuilder::new(model.theme(), room);
+
     let place = if all > page { format!("{}–{} of {all}", top + 1, (top + page).min(all)) } else { String::new() };
-    let most = pen.room().saturating_sub(width(&place) + 3);
-    pen.gap(1).put(StyleRole::Code, &middle(&screen.image.text, most));
-    pen.until(room.saturating_sub(width(&place))).put(StyleRole::Dim, &place);
-    draw(frame, parts.summary, 0, &pen.line());
-    let list = parts.list;
+    let title = Title::new(clean(&screen.image.text)).with_note(styled(StyleRole::Dim, place));
+    frame::borders(frame, model, &panes, &title, &Title::default());
+    frame::scrollbar(frame, model, list, top, all);
     for at in top..all.min(top + page) {
         let mut pen = LineBuilder::new(model.theme(), room);
         pen.gap(1);
@@ -59,4 +59,9 @@ fn role(tone: LineTone) -> StyleRole {
         LineTone::Warn => StyleRole::Warning,
         LineTone::Bad => StyleRole::Error,
     }
+}
+
+/// Returns the width of a line below the title of its section.
+pub(super) fn cells(panes: &Panes) -> usize {
+    panes.room().saturating_sub(1)
 }

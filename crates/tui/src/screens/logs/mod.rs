@@ -24,7 +24,7 @@ use self::buffer::{LineNumber, LogBuffer};
 use self::scroll::{LogPage, LogPosition};
 use crate::action::{Action, KeyContext};
 use crate::clipboard::copy;
-use crate::layout;
+use crate::layout::{Area as _, Panes};
 use crate::model::Model;
 use crate::model::clusters::ClusterId;
 use crate::model::selection::Selection;
@@ -208,10 +208,6 @@ impl Screen for LogsState {
         KeyContext::Logs
     }
 
-    fn title(&self) -> String {
-        format!("{} › logs", clean(&self.subject.name))
-    }
-
     fn selection<'a>(&'a self, model: &'a Model) -> Selection<'a> {
         let one = &model.clusters[self.cluster];
         let LogSubject { group, services, name, is_group } = &self.subject;
@@ -270,23 +266,13 @@ impl Screen for LogsState {
         ActionOutcome::Handled
     }
 
-    fn draw(&self, frame: &mut Frame<'_>, area: Rect, model: &Model) {
-        view::view(frame, area, model, self);
+    fn draw(&self, frame: &mut Frame<'_>, model: &Model) {
+        view::view(frame, model, self);
     }
 
-    fn label(&self, model: &Model, _: &Selection<'_>, action: Action) -> Option<String> {
-        let world = &model.clusters[self.cluster].world;
-        let label = match action {
-            Action::EarlierTask if self.lines.task().is_none() => "task that ended",
-            Action::LaterTask if lives::later(world, self).is_none() => "all tasks",
-            Action::Follow if self.top.is_none() => "pause",
-            _ => return None,
-        };
-        Some(label.to_owned())
-    }
-
-    fn names_rollback_target(&self, _: &Model) -> bool {
-        true
+    fn keys(&self, _: &Model, _: &Selection<'_>) -> Vec<Action> {
+        use Action as A;
+        vec![A::NextMatch, A::Search, A::LaterTask, A::EarlierTask, A::Follow, A::Filter, A::Wrap]
     }
 
     fn receive(&mut self, model: &mut Model, msg: &mut Msg) {
@@ -418,9 +404,15 @@ pub(crate) fn take(model: &Model, logs: &mut LogsState, news: LogNews) {
 
 /// Returns the place for the lines.
 fn page(model: &Model, logs: &LogsState) -> LogPage {
-    let body = model.size.inside(model.body());
-    let rows = usize::from(layout::titled(body, 1 + u16::from(logs.has_notes())).list.height);
-    logs.page(rows, usize::from(body.width).saturating_sub(1), logs.time_cells(model.now, model.offset))
+    let area = lines_area(model, logs);
+    logs.page(area.height.into(), usize::from(area.width).saturating_sub(1), logs.time_cells(model.now, model.offset))
+}
+
+/// Returns the area of the lines, below the task that is shown alone and the note on what is missing.
+fn lines_area(model: &Model, logs: &LogsState) -> Rect {
+    let mut area = Panes::without_pane(model.body()).table;
+    let _ = area.take_top(u16::from(logs.lines.task().is_some()) + u16::from(logs.has_notes()));
+    area
 }
 
 /// Checks whether an action is possible on a log.

@@ -4,23 +4,23 @@ use std::ops::Range;
 
 use pinnace_core::diagnosis::last_words::{is_error, timestamp_length};
 use pinnace_core::swarm::logs::{LogOrigin, StyledText, TextStyle, Tint, find};
-use pinnace_core::text::name_list::plural;
+use pinnace_core::text::name_list::{counted, plural};
 use pinnace_core::text::sanitize::clean;
 use pinnace_core::time::Time;
 use pinnace_core::world::ConnectionState;
 use ratatui::Frame;
-use ratatui::layout::Rect;
 use ratatui::style::{Modifier, Style};
 
 use crate::action::{Action, KeyContext};
 use crate::config::StyleRole;
-use crate::layout;
+use crate::layout::Panes;
 use crate::model::Model;
 use crate::screens::logs::buffer::BufferedLine;
 use crate::screens::logs::scroll::LogRow;
-use crate::screens::logs::{LogsState, lives};
-use crate::widgets::line_builder::{LineBuilder, draw, plain_line, select};
-use crate::widgets::pane::surround;
+use crate::screens::logs::{LogsState, lines_area, lives};
+use crate::widgets::frame::{self, Title};
+use crate::widgets::line_builder::{LineBuilder, draw, draw_lines, plain_line, select};
+use crate::widgets::styled_text::{dotted, styled};
 use crate::wrap::{front, middle};
 
 /// The most bytes of one cell: a character with its accents.
@@ -31,23 +31,23 @@ const TASKS: [StyleRole; 5] =
     [StyleRole::TintBlue, StyleRole::TintGreen, StyleRole::TintViolet, StyleRole::TintCyan, StyleRole::TintAmber];
 
 /// Draws the screen of logs.
-pub fn view(frame: &mut Frame<'_>, area: Rect, model: &Model, screen: &LogsState) {
-    let area = model.size.inside(area);
-    let parts = layout::titled(area, 1 + u16::from(screen.has_notes()));
+pub(super) fn view(frame: &mut Frame<'_>, model: &Model, screen: &LogsState) {
+    let (panes, list) = (Panes::without_pane(model.body()), lines_area(model, screen));
     let time_cells = screen.time_cells(model.now, model.offset);
-    let view = LogView { model, screen, room: usize::from(area.width).saturating_sub(1), time_cells };
-    let (summary, list) = (parts.summary, parts.list);
+    let view = LogView { model, screen, room: usize::from(list.width).saturating_sub(1), time_cells };
+
     let rows = screen.page(usize::from(list.height), view.room, time_cells).rows(&screen.lines, screen.top);
-    let mut title = view.title(rows.last());
+    let mut note = view.note(rows.last());
     let mut in_sight = rows.iter().filter_map(|row| screen.lines.line(screen.lines.nth_shown(row.0)?));
     if in_sight.any(|line| line.text(false).as_str().len() != line.text(true).as_str().len()) {
         let other = if screen.is_raw { "messages" } else { "raw JSON" };
-        title.put(StyleRole::Dim, &format!(" · {} shows {other}", model.key(KeyContext::Logs, Action::RawLines)));
+        note.push((StyleRole::Dim, format!("{} shows {other}", model.key(KeyContext::Logs, Action::RawLines))));
     }
-    draw(frame, summary, 0, &title.line());
-    if screen.has_notes() {
-        draw(frame, summary, 1, &plain_line(model.theme(), view.room, 1, StyleRole::Waiting, &view.notes()));
-    }
+    let title = Title::new(format!("Log of {}", clean(&screen.subject.name))).with_note(dotted(note));
+    frame::borders(frame, model, &panes, &title, &Title::default());
+    let above = view.task().map(|task| (StyleRole::Title, task)).into_iter();
+    let above = above.chain(screen.has_notes().then(|| (StyleRole::Waiting, view.notes())));
+    draw_lines(frame, panes.table, 0, above.map(|(role, text)| plain_line(model.theme(), view.room, 1, role, &text)));
     let mut shown = None;
     for (at, row) in rows.into_iter().enumerate() {
         let Some(number) = screen.lines.nth_shown(row.0) else { continue };
@@ -61,7 +61,6 @@ pub fn view(frame: &mut Frame<'_>, area: Rect, model: &Model, screen: &LogsState
     if shown.is_none() {
         draw(frame, list, 0, &plain_line(model.theme(), view.room, 1, StyleRole::Dim, &view.why_empty()));
     }
-    surround(frame, area, model, true);
 }
 
 struct LogView<'a> {
@@ -72,50 +71,42 @@ struct LogView<'a> {
 }
 
 impl<'a> LogView<'a> {
-    /// Builds the line above the log: whether it follows, and how much of it is shown.
-    fn title(&self, last: Option<&LogRow>) -> LineBuilder<'a> {
-        let (screen, mut pen) = (self.screen, LineBuilder::new(self.model.theme(), self.room));
+    /// Says whether the log follows, and how much of it is shown.
+    fn note(&self, last: Option<&LogRow>) -> Vec<(StyleRole, String)> {
+        let screen = self.screen;
         let world = &self.model.clusters[screen.cluster].world;
-        let is_cut_off = matches!(world.link, ConnectionState::Lost { .. });
         let (shown, all) = (screen.lines.count_shown(), screen.lines.len());
-        pen.gap(1);
-        match screen.top {
-            _ if screen.ended.is_some() && all == 0 => pen.put(StyleRole::Waiting, "not read"),
-            _ if screen.ended.is_some() => pen.put(StyleRole::Waiting, "ended"),
-            None if screen.lines.task().is_some()
-                && lives::shown_task(world, screen).is_none_or(|task| task.state.is_over()) =>
-            {
-                pen.put(StyleRole::Dim, "until it ended")
+        let has_task_ended =
+            screen.lines.task().is_some() && lives::shown_task(world, screen).is_none_or(|task| task.state.is_over());
+        let below = shown.saturating_sub(last.map_or(0, |(nth, _)| nth + 1));
+        let (role, state) = match screen.top {
+            _ if screen.ended.is_some() && all == 0 => (StyleRole::Waiting, "not read"),
+            _ if screen.ended.is_some() => (StyleRole::Waiting, "ended"),
+            None if has_task_ended => (StyleRole::Dim, "until it ended"),
+            None if !screen.is_complete => (StyleRole::Updating, "reading …"),
+            None if matches!(world.link, ConnectionState::Lost { .. }) => {
+                (StyleRole::Waiting, "no connection to the swarm")
             }
-            None if !screen.is_complete => pen.put(StyleRole::Updating, "reading …"),
-            None if is_cut_off => pen.put(StyleRole::Waiting, "no connection to the swarm"),
-            None => pen.put(StyleRole::Ok, "following"),
-            Some(_) => {
-                let below = shown.saturating_sub(last.map_or(0, |(nth, _)| nth + 1));
-                let text = format!("paused, {below} {} below", plural(below, "line"));
-                pen.put(StyleRole::Waiting, if below == 0 { "paused" } else { &text })
-            }
+            None => (StyleRole::Ok, "following"),
+            Some(_) if below == 0 => (StyleRole::Accent, "paused"),
+            Some(_) => (StyleRole::Accent, &*format!("paused, {} below", counted(below, "line"))),
         };
-        if let Some(task) = self.task() {
-            pen.put(StyleRole::Dim, " · ").put(StyleRole::Title, &task);
-        }
+        let mut parts = styled(role, state);
+
         // The other lines that were read are those of other tasks.
         let is_whole = shown == all || (screen.lines.task().is_some() && screen.lines.filter().is_empty());
-        let count = if is_whole { shown.to_string() } else { format!("{shown} of {all}") };
-        pen.put(StyleRole::Dim, &format!(" · {count} {}", plural(if is_whole { shown } else { all }, "line")));
-        if let Some((_, since)) = &screen.since {
-            pen.put(StyleRole::Dim, &format!(" since {since}"));
-        }
+        let count = if is_whole { counted(shown, "line") } else { format!("{shown} of {}", counted(all, "line")) };
+        let since = screen.since.as_ref().map(|(_, since)| format!(" since {since}")).unwrap_or_default();
+        parts.push((StyleRole::Dim, count + &since));
         if !screen.lines.filter().is_empty() {
-            pen.put(StyleRole::Dim, " · ").put(StyleRole::Match, &format!("only: {}", screen.lines.filter().typed()));
+            parts.push((StyleRole::Match, format!("only: {}", screen.lines.filter().typed())));
         }
         if !screen.lines.search().is_empty() {
             let matches = screen.lines.matches();
             let nth = screen.current.map_or(0, |current| matches.partition_point(|number| *number <= current));
-            let text = format!("{}: {nth} of {}", screen.lines.search().typed(), matches.len());
-            pen.put(StyleRole::Dim, " · ").put(StyleRole::Match, &text);
+            parts.push((StyleRole::Match, format!("{}: {nth} of {}", screen.lines.search().typed(), matches.len())));
         }
-        pen
+        parts
     }
 
     /// Formats a time of day, with the date if wanted.

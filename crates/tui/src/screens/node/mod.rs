@@ -10,24 +10,23 @@ use pinnace_core::report::node_report::node_report_queries;
 use pinnace_core::swarm::GroupKey;
 use pinnace_core::text::sanitize::clean;
 use ratatui::Frame;
-use ratatui::layout::Rect;
 
 use crate::action::{Action, KeyContext};
-use crate::layout::Area as _;
 use crate::model::Model;
-use crate::model::clusters::ClusterId;
+use crate::model::clusters::{ClusterId, open_in};
 use crate::model::nodes::{self, WatchedNode};
 use crate::model::selection::Selection;
 use crate::model::tasks::is_bad;
 use crate::model::timeline::HistoryScope;
 use crate::model::unavailable::Unavailable;
-use crate::motion::{ListState, to_next};
+use crate::motion::{self, ListState, to_next};
 use crate::msg::Effect;
+use crate::prompts::TextDialog;
 use crate::screens::{
-    ActionOutcome, Click, Closed, FooterPlace, Intent, News, Resolution, Screen, commands, local_if, resolve_common,
+    ActionOutcome, Click, Closed, Intent, News, Resolution, Screen, commands, local_if, resolve_common, service_keys,
 };
-use crate::widgets::tasks::task_dialog;
-use crate::{layout, motion};
+use crate::widgets::node_summary;
+use crate::widgets::task_table::task_dialog;
 
 /// One node, and the cursor in its tasks.
 #[derive(Clone, Debug)]
@@ -43,10 +42,6 @@ pub(crate) const ACTIONS: &[Action] =
 impl Screen for NodeScreenState {
     fn context(&self) -> KeyContext {
         KeyContext::Node
-    }
-
-    fn title(&self) -> String {
-        format!("node {}", clean(&self.watched.name))
     }
 
     fn selection<'a>(&'a self, model: &'a Model) -> Selection<'a> {
@@ -70,7 +65,7 @@ impl Screen for NodeScreenState {
             Action::History => Ok(commands::open_change(model, cluster, &nodes)
                 .unwrap_or_else(|| Intent::history(model.active, HistoryScope::Group(nodes)))),
             Action::Open => commands::open_service(selection),
-            Action::Details => local_if(selection.task.is_some(), action, Unavailable::NoRow),
+
             Action::NextTrouble | Action::PreviousTrouble => {
                 let tasks = nodes::watched_tasks(&model.clusters[cluster].world, &self.watched);
                 local_if(tasks.into_iter().any(is_bad), action, Unavailable::NothingWrong)
@@ -80,14 +75,18 @@ impl Screen for NodeScreenState {
     }
 
     fn run(&mut self, model: &mut Model, action: Action, _: &mut Vec<Effect>) -> ActionOutcome {
-        let (page, world) = (page(model, self), &model.clusters[self.watched.cluster].world);
+        let (page, world) = (view::panes(model, self).page(), &model.clusters[self.watched.cluster].world);
         let listed = nodes::watched_tasks(world, &self.watched);
         match action {
             Action::Details => {
-                let task = listed.get(self.scroll.at);
-                ActionOutcome::show(
-                    task.map(|task| task_dialog(model, self.watched.cluster, task, world.service_name(task))),
-                )
+                let mut details =
+                    TextDialog::of_facts(clean(&self.watched.name), node_summary::lines(model, &self.watched));
+                if let Some(task) = listed.get(self.scroll.at) {
+                    let of_task = task_dialog(model, self.watched.cluster, task, world.service_name(task));
+                    details.lines.extend([String::new(), of_task.title].into_iter().chain(of_task.lines));
+                    details.copy = of_task.copy;
+                }
+                ActionOutcome::show(Some(details))
             }
             Action::NextTrouble | Action::PreviousTrouble => {
                 let bad: Vec<bool> = listed.into_iter().map(is_bad).collect();
@@ -98,22 +97,20 @@ impl Screen for NodeScreenState {
         }
     }
 
-    fn draw(&self, frame: &mut Frame<'_>, area: Rect, model: &Model) {
-        view::view(frame, area, model, self);
+    fn draw(&self, frame: &mut Frame<'_>, model: &Model) {
+        view::view(frame, model, self);
     }
 
-    fn label(&self, model: &Model, selection: &Selection<'_>, action: Action) -> Option<String> {
-        match action {
-            Action::Rollback => Some(commands::undone_node_change(model, selection)),
-            Action::Open => Some("service".to_owned()),
-            Action::NodeActions => Some("actions".to_owned()),
-            Action::Logs if model.size.width >= 100 => Some("service logs".to_owned()),
-            _ => None,
-        }
+    fn keys(&self, model: &Model, _: &Selection<'_>) -> Vec<Action> {
+        let open_change = open_in(&model.clusters[self.watched.cluster], &GroupKey::nodes()).map(|_| Action::History);
+        open_change
+            .into_iter()
+            .chain([Action::NodeActions, Action::Rollback, Action::Open, Action::Logs, Action::Shell])
+            .collect()
     }
 
-    fn footer_place(&self, _: &Model, action: Action, is_possible: bool) -> FooterPlace {
-        if action == Action::Rollback && !is_possible { FooterPlace::Hidden } else { FooterPlace::Usual }
+    fn object(&self, model: &Model, selection: &Selection<'_>, action: Action) -> Option<String> {
+        service_keys::undone_node_change(model, selection).filter(|_| action == Action::Rollback)
     }
 
     fn follow_up(&mut self, model: &mut Model, news: News, _: &mut Vec<Effect>) {
@@ -125,21 +122,11 @@ impl Screen for NodeScreenState {
     }
 
     fn click(&mut self, model: &mut Model, column: u16, row: u16) -> Option<Click> {
-        let body = model.body();
-        let mut list = layout::titled(body, view::summary_rows(model, &self.watched, body)).list;
-        // The headings of the columns.
-        let _ = list.take_top(1);
-        Some(Click::Item { selected: self.scroll.at, clicked: self.scroll.top + list.line_at(column, row)? })
+        let count = nodes::watched_tasks(&model.clusters[self.watched.cluster].world, &self.watched).len();
+        Click::on_row(&view::panes(model, self), self.scroll, count, column, row)
     }
 
     fn close(&mut self, _: &mut Model, _: &mut Vec<Effect>) -> Closed {
         Closed::ForNow
     }
-}
-
-/// Returns the height of the list of tasks in lines.
-fn page(model: &Model, screen: &NodeScreenState) -> usize {
-    let rows = view::summary_rows(model, &screen.watched, model.body());
-    // One line is taken by the column headings.
-    usize::from(layout::titled(model.body(), rows).list.height.saturating_sub(1))
 }

@@ -7,7 +7,8 @@
 //!       │ hint: …
 //! ```
 
-use pinnace_core::finding::Finding;
+use pinnace_core::finding::{Finding, Severity};
+use pinnace_core::image::registry::Fact;
 use pinnace_core::text::sanitize::clean;
 use ratatui::Frame;
 use ratatui::layout::Rect;
@@ -16,37 +17,31 @@ use unicode_width::UnicodeWidthChar as _;
 
 use crate::action::KeyContext;
 use crate::config::StyleRole;
+use crate::layout::Panes;
 use crate::model::Model;
 use crate::model::clusters::ClusterState;
 use crate::screens::pins::text::EditedPins;
-use crate::screens::pins::{PinsMode, PinsState, completion};
-use crate::widgets::line_builder::{LineBuilder, ascii, draw_lines, window};
-use crate::widgets::tag_list::view::CompletionLines;
+use crate::screens::pins::{PinsMode, PinsState};
+use crate::widgets::line_builder::{LineBuilder, draw_lines, window};
 use crate::widgets::{hint, symbols};
 use crate::wrap::{width, wrapped};
 
 /// The width in cells of the part before the text: sign, line number, blanks.
 const GUTTER: usize = 7;
 
+pub(super) fn area(model: &Model) -> Rect {
+    Panes::without_pane(model.body()).table
+}
+
 /// Draws the text, scrolled so that the cursor and the findings of its line are visible.
-pub fn view(frame: &mut Frame<'_>, area: Rect, model: &Model, screen: &PinsState, text: &EditedPins) {
-    let cluster = &model.clusters[screen.cluster];
-    let room = usize::from(area.width).saturating_sub(1);
-    let view = EditorRenderer { model, screen, text, cluster, room };
-    let list = view.completions(area);
-    let EditorRows { rows, cursor, top } = view.rows(usize::from(area.height), list.as_ref());
-    draw_lines(frame, area, 0, rows.iter().skip(top).map(|(_, line)| line));
-    if let Some(list) = list {
-        list.view(frame, area, cursor - top, model);
-    }
+pub(super) fn view(frame: &mut Frame<'_>, model: &Model, screen: &PinsState, text: &EditedPins) {
+    let EditorRows { rows, top } = EditorRenderer::new(model, screen, text).rows();
+    draw_lines(frame, area(model), 0, rows.iter().skip(top).map(|(_, line)| line));
 }
 
 /// Returns the line of the text that is in a row of its area.
-pub(crate) fn line_at(model: &Model, screen: &PinsState, area: Rect, row: usize) -> Option<usize> {
-    let (text, cluster) = (screen.text.as_ref()?, &model.clusters[screen.cluster]);
-    let room = usize::from(area.width).saturating_sub(1);
-    let view = EditorRenderer { model, screen, text, cluster, room };
-    let all = view.rows(usize::from(area.height), view.completions(area).as_ref());
+pub(super) fn line_at(model: &Model, screen: &PinsState, row: usize) -> Option<usize> {
+    let all = EditorRenderer::new(model, screen, screen.text()?).rows();
     all.rows.get(all.top + row).map(|(line, _)| *line)
 }
 
@@ -54,8 +49,7 @@ pub(crate) fn line_at(model: &Model, screen: &PinsState, area: Rect, row: usize)
 struct EditorRows {
     /// The rows, each with the number of its line.
     rows: Vec<(usize, Line<'static>)>,
-    /// The row of the cursor's line.
-    cursor: usize,
+
     /// The first row shown.
     top: usize,
 }
@@ -68,16 +62,15 @@ struct EditorRenderer<'a> {
     room: usize,
 }
 
-impl EditorRenderer<'_> {
-    /// Returns the open list of completions.
-    fn completions(&self, area: Rect) -> Option<CompletionLines> {
-        let is_typing = self.screen.mode == PinsMode::Editing && self.model.focus.dialog.is_none();
-        let list = self.screen.complete.as_ref().filter(|_| is_typing)?;
-        Some(CompletionLines::new(list, self.cluster, self.model, (area.width, completion::rows(self.model))))
+impl<'a> EditorRenderer<'a> {
+    fn new(model: &'a Model, screen: &'a PinsState, text: &'a EditedPins) -> Self {
+        let room = usize::from(area(model).width).saturating_sub(1);
+        Self { model, screen, text, cluster: &model.clusters[screen.cluster], room }
     }
 
     /// Lays out the lines that may be in view: a page before the cursor's line, and a page behind it.
-    fn rows(&self, page: usize, list: Option<&CompletionLines>) -> EditorRows {
+    fn rows(&self) -> EditorRows {
+        let page = usize::from(area(self.model).height);
         let (at, _) = self.text.editor.cursor();
         let laid_out = |line: usize| {
             let mut lines = vec![self.line(line)];
@@ -100,17 +93,14 @@ impl EditorRenderer<'_> {
             }
             rows.extend(laid_out(line));
         }
-        // The text scrolls only if the list has no room below the line; the text under the list reappears on closing.
-        let needed = list.map_or(0, |list| (cursor.start + 1 + list.height()).saturating_sub(page));
-        let top = window(&cursor, page, rows.len()).max(needed.min(cursor.start));
-        EditorRows { rows, cursor: from, top }
+        EditorRows { top: window(&cursor, page, rows.len()), rows }
     }
 
     /// Builds a line of the text with its gutter; the cursor's line scrolls sideways with the cursor.
     fn line(&self, at: usize) -> Line<'static> {
         let text = self.text.editor.lines().get(at).map_or("", String::as_str);
         let worst = self.text.under(at).iter().map(|placed| placed.finding.severity).min();
-        let (sign, role) = worst.map_or((" ", StyleRole::Text), |worst| symbols::severity(worst, ascii(self.model)));
+        let (sign, role) = worst.map_or((" ", StyleRole::Text), symbols::severity);
         let (row, column) = self.text.editor.cursor();
         let cursor = (row == at).then_some(column);
         let number = if cursor.is_some() { StyleRole::Accent } else { StyleRole::LineNumber };
@@ -160,8 +150,18 @@ impl EditorRenderer<'_> {
         for placed in self.text.under(at).iter().take(page) {
             self.finding(&placed.finding, placed.key.is_some(), lines);
         }
-        if let Some(image) = self.text.asking(at, self.cluster) {
-            self.wrapped(StyleRole::Dim, &format!("asking {} …", clean(&image.host)), lines);
+        match self.text.lookup(at, self.cluster) {
+            Some((image, Fact::Pending)) => {
+                self.wrapped(StyleRole::Dim, &format!("asking {} …", clean(&image.host)), lines);
+            }
+            Some((_, Fact::Known { value, .. }))
+                if self.text.under(at).iter().all(|placed| placed.finding.severity == Severity::Info) =>
+            {
+                let platforms: Vec<String> = value.platforms.iter().flatten().map(ToString::to_string).collect();
+                let text = if platforms.is_empty() { String::new() } else { format!(", for {}", platforms.join(", ")) };
+                self.wrapped(StyleRole::Ok, &clean(&format!("✓ exists{text}")), lines);
+            }
+            _ => {}
         }
         let line = self.text.editor.lines().get(at).map_or("", String::as_str);
         if self.text.editor.cursor().0 == at && self.screen.mode == PinsMode::Editing && line.starts_with("# image") {
@@ -170,7 +170,7 @@ impl EditorRenderer<'_> {
     }
 
     fn finding(&self, finding: &Finding, of_image: bool, lines: &mut Vec<Line<'static>>) {
-        let role = symbols::severity(finding.severity, false).1;
+        let role = symbols::severity(finding.severity).1;
         let head = format!("{}: ", finding.severity);
         let first = lines.len();
         self.wrapped(role, &format!("{head}{}", clean(&finding.message)), lines);
@@ -197,7 +197,7 @@ impl EditorRenderer<'_> {
     }
 
     fn wrapped(&self, role: StyleRole, text: &str, lines: &mut Vec<Line<'static>>) {
-        let bar = if ascii(self.model) { "| " } else { "│ " };
+        let bar = "│ ";
         for piece in wrapped(text, self.room.saturating_sub(GUTTER + width(bar))) {
             let mut pen = LineBuilder::new(self.model.theme(), self.room);
             pen.gap(GUTTER).put(StyleRole::Border, bar).put(role, &piece);

@@ -1,53 +1,53 @@
 //! The pins screen of a group: one draft, shown as a table or as text.
 
-pub(crate) mod completion;
-pub mod editor;
 mod editor_view;
-mod registry_facts;
-mod table;
+mod image_value;
+pub mod outdated;
+pub mod table;
 pub mod text;
-mod view;
 
 use std::collections::BTreeSet;
-use std::time::Duration;
 
 use pinnace_core::finding::Severity;
+use pinnace_core::history::RolledBack;
 use pinnace_core::image::registry::FactQuery;
 use pinnace_core::image::registry::tags::DateReach;
-use pinnace_core::pins::{MANIFEST, PinScope};
-use pinnace_core::plan::{Goal, Scope};
+use pinnace_core::pinning;
+use pinnace_core::pins::{self, MANIFEST, PinScope};
+use pinnace_core::plan::Scope;
+use pinnace_core::reference::without_digest;
+use pinnace_core::report::updates::Level;
 use pinnace_core::swarm::id::ServiceId;
 use pinnace_core::swarm::{GroupKey, Service};
 use pinnace_core::text::name_list::plural;
 use pinnace_core::text::sanitize::clean;
 use pinnace_core::text::size::size;
 use pinnace_core::time::Time;
-use pinnace_core::{pinning, pins};
+use pinnace_core::world::World;
 use ratatui::Frame;
-use ratatui::layout::Rect;
 
-use self::completion::{on_cursor_line, select_tag, under_cursor};
-use self::editor::Editor;
+use self::image_value::{key_of, on_cursor_line, select_tag};
 use self::table::PinTable;
+use self::table::rows::PinRow;
 use self::text::EditedPins;
-use self::view::images_length;
-use crate::action::{Action, KeyContext};
+use crate::action::{Action, KeyContext, is_motion};
 use crate::clipboard::copy;
-use crate::layout::Area as _;
+use crate::config::StyleRole;
+use crate::layout::{Area as _, Panes};
 use crate::model::Model;
 use crate::model::clusters::{ClusterId, ClusterState};
 use crate::model::selection::{FixSource, PinDocRevision, SelectedImage, Selection};
 use crate::model::timeline::HistoryScope;
 use crate::model::unavailable::Unavailable;
 use crate::msg::{Effect, Msg};
-use crate::prompts::TextDialog;
-use crate::screens::{ActionOutcome, Click, FooterPlace, Intent, News, Resolution, Screen, local_if, resolve_common};
+use crate::prompts::{ImagePurpose, ImageRequest, PinTarget, TYPING_PAUSE, TextDialog};
+use crate::screens::{ActionOutcome, Click, Intent, News, Resolution, Screen, local_if, resolve_common};
+use crate::widgets::editor::Editor;
+use crate::widgets::frame::{self, Title};
 use crate::widgets::hint;
-use crate::widgets::tag_list::CompletionState;
-use crate::{layout, motion};
-
-/// The pause after the last edit before images are looked up and the draft is saved.
-pub(crate) const QUIET: Duration = Duration::from_millis(300);
+use crate::widgets::pane::Pane;
+use crate::widgets::styled_text::dotted;
+use crate::widgets::table::Table;
 
 /// The state of the pins screen.
 #[derive(Clone, Debug)]
@@ -57,19 +57,14 @@ pub struct PinsState {
     pub group: GroupKey,
     /// The name of the service for which the screen was opened; the cursor starts at its pin.
     pub service: Option<String>,
-    /// The edited text; `None` until the pins in force and the draft are known.
-    pub text: Option<EditedPins>,
+
     /// The draft saved on disk, once it was looked up.
     pub draft: SavedDraft,
     /// The input mode.
     pub mode: PinsMode,
-    /// The pane that movements scroll; the only one shown if there is no room for both.
-    pub pane: PinsPane,
-    /// The first line shown of the effective images.
-    pub top: usize,
-    /// The completion list under the cursor's line, while it is open.
-    pub complete: Option<CompletionState>,
     table: PinTable,
+    /// Set if what is known has changed since the rows were made.
+    has_news: bool,
 }
 
 /// The draft on disk, as far as it is known.
@@ -93,15 +88,6 @@ pub enum PinsMode {
     Reading,
 }
 
-/// A pane of the pins screen.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum PinsPane {
-    /// The text with its findings.
-    Text,
-    /// The effective image of each service.
-    Images,
-}
-
 /// The actions that only this screen has, without cursor movement.
 pub(crate) const ACTIONS: &[Action] = &[
     Action::Plan,
@@ -122,7 +108,6 @@ pub(crate) const ACTIONS: &[Action] = &[
     Action::PreviousTrouble,
     Action::Copy,
     Action::Details,
-    Action::Open,
 ];
 
 impl PinsState {
@@ -135,47 +120,138 @@ impl PinsState {
     ) -> Self {
         effects.push(Effect::LoadDraft { cluster, group: group.clone() });
         Self {
-            table: PinTable::new(cluster, group.clone()),
+            table: PinTable::new(cluster, Level::Commit),
             cluster,
             group,
             service,
-            text: None,
+
             draft: SavedDraft::Asked,
             mode: PinsMode::Table,
-            pane: PinsPane::Text,
-            top: 0,
-            complete: None,
+            has_news: true,
+        }
+    }
+
+    /// Returns the edited text; `None` until the pins in force and the draft are known.
+    pub fn text(&self) -> Option<&EditedPins> {
+        self.table.drafts.get(&self.group)
+    }
+
+    fn text_mut(&mut self) -> Option<&mut EditedPins> {
+        self.table.drafts.get_mut(&self.group)
+    }
+
+    /// Puts a chosen image into the table's row, or into the line of the text.
+    pub(crate) fn set_pin(&mut self, model: &Model, target: &PinTarget, image: &str) {
+        if self.mode == PinsMode::Table {
+            return self.table.set_pin(model, target, image);
+        }
+        if let Some(text) = self.text_mut() {
+            image_value::insert(text, image);
+            text.edited = Some(model.now);
+        }
+    }
+
+    /// Opens the chooser for the cursor's line. An image that is being typed goes with it.
+    fn choose_for_line(&self, text: &EditedPins, model: &Model) -> Resolution {
+        let (_, value) = on_cursor_line(text).ok_or(Unavailable::NoImage)?;
+        let key = key_of(text, text.editor.cursor().0).ok_or(Unavailable::NoImage)?;
+        let cluster = &model.clusters[self.cluster];
+        let is_whole = [MANIFEST, "…"].contains(&value.text())
+            || cluster.facts.image(value.text()).known().is_some()
+            || cluster
+                .world
+                .members(&self.group)
+                .any(|service| without_digest(service.image()) == without_digest(value.text()));
+        let typed = if is_whole { "" } else { value.text() }.to_owned();
+        let name =
+            if let PinScope::Member(name) | PinScope::Service(name) = &key { name } else { &self.group.name }.clone();
+        let purpose = ImagePurpose::Pin { draft: text.editor.text(), typed, context: KeyContext::Complete };
+        let target = PinTarget { cluster: self.cluster, group: self.group.clone(), key };
+        Ok(Intent::ChooseImage(ImageRequest { target, name, purpose }))
+    }
+
+    /// Brings the rows up to date. At first, the cursor goes to the row of the service that the screen was opened for.
+    fn follow_rows(&mut self, model: &Model) {
+        let ClusterState { world, facts, .. } = &model.clusters[self.cluster];
+        if std::mem::take(&mut self.has_news) {
+            let is_first = self.table.rows.is_empty();
+            self.table.set_rows(PinRow::list(world, &self.group));
+            self.table.newer.clear();
+            if is_first {
+                let is_meant =
+                    |row: &PinRow| row.members(world).any(|member| Some(&member.name) == self.service.as_ref());
+                self.table.scroll.at = self.table.rows.iter().rposition(is_meant).unwrap_or(0);
+            }
+        }
+        let shown: Vec<&Service> = self.table.shown(model).iter().filter_map(|row| row.members(world).next()).collect();
+        for service in shown {
+            self.table.newer.entry(service.id.clone()).or_insert_with(|| self.table.survey.of(service, world, facts));
+        }
+    }
+
+    /// Opens the text once its data is complete. Later, follows changes of the pins in force; edited pins stay.
+    fn follow_pins_in_force(&mut self, world: &World) {
+        let Some(in_force) = world.knows_journal().then(|| world.history(&self.group).pins().ok()).flatten() else {
+            return;
+        };
+        let service = self.service.as_ref().and_then(|name| world.service_named(name));
+        let unedited = || match (in_force, service) {
+            (None, _) => pinning::template(world, &self.group),
+            (Some(text), Some(service)) => pins::with_place_for(text, &self.group, service),
+            (Some(text), None) => text.to_owned(),
+        };
+        match self.table.drafts.get_mut(&self.group) {
+            None if self.draft != SavedDraft::Asked => {
+                let mut text = EditedPins::open(in_force, &unedited(), &self.draft);
+                text.go_to(&service.map(|service| pins::keys_of(&self.group, service)).unwrap_or_default());
+                self.table.drafts.insert(self.group.clone(), text);
+            }
+            Some(text) => {
+                let (is_edited, cursor) = (text.is_edited(), text.editor.cursor());
+                if text.follow(in_force) {
+                    let fresh = EditedPins::open(in_force, &unedited(), &SavedDraft::None);
+                    if is_edited {
+                        // A draft that is discarded gives way to the pins in force by then.
+                        text.start = fresh.start;
+                    } else {
+                        *text = fresh;
+                        text.editor.jump(cursor.0, cursor.1);
+                    }
+                }
+            }
+            None => {}
         }
     }
 
     /// Returns the text while keys type into it.
     fn typed_text(&self) -> Option<&EditedPins> {
-        self.text.as_ref().filter(|_| self.mode == PinsMode::Editing)
+        self.text().filter(|_| self.mode == PinsMode::Editing)
     }
 
     /// Shows the table, or the text with the cursor on the pin that was selected.
     fn switch_view(&mut self, model: &Model) {
         self.mode = if self.mode == PinsMode::Table { PinsMode::Editing } else { PinsMode::Table };
-        self.pane = PinsPane::Text;
-        self.complete = None;
-        let Some((text, row)) = self.text.as_mut().zip(self.table.row()) else { return };
-        if let Some(service) = row.members(&model.clusters[self.cluster].world).next() {
-            let keys = pins::keys_of(&self.group, service);
-            let level = keys.iter().position(|key| *key == row.key && !matches!(key, PinScope::Service(_)));
-            text.go_to(&keys[level.unwrap_or(0)..]);
+        let Some(row) = self.table.row() else { return };
+        let Some(service) = row.members(&model.clusters[self.cluster].world).next() else { return };
+        let keys = pins::keys_of(&self.group, service);
+        let level = keys.iter().position(|key| *key == row.key && !matches!(key, PinScope::Service(_)));
+        let is_alone = row.services.len() == 1;
+        if let Some(text) = self.text_mut() {
+            let has_own = is_alone && keys.first().is_some_and(|key| text.doc.pins.contains_key(key));
+            text.go_to(&keys[level.filter(|_| !has_own).unwrap_or(0)..]);
         }
     }
 
     /// Checks the text if that waits for a pause: an action may need the result.
     pub(crate) fn check_now(&mut self, model: &Model) {
-        if let Some(text) = &mut self.text {
+        if let Some(text) = self.table.drafts.get_mut(&self.group) {
             text.check(&self.group, &model.clusters[self.cluster]);
         }
     }
 
     /// Saves what was typed since the last pause.
     pub(crate) fn save_draft(&mut self, effects: &mut Vec<Effect>) {
-        if self.text.as_ref().is_some_and(|text| text.edited.is_some()) {
+        if self.text().is_some_and(|text| text.edited.is_some()) {
             flush(self, effects);
         }
     }
@@ -202,25 +278,16 @@ const LARGEST: usize = 400_000;
 
 impl Screen for PinsState {
     fn context(&self) -> KeyContext {
-        match (self.mode, &self.complete) {
-            (PinsMode::Editing, Some(_)) => KeyContext::Complete,
-            (PinsMode::Editing, None) => KeyContext::Editor,
-            (PinsMode::Table, _) if self.table.is_typing() => KeyContext::PinCell,
-            (PinsMode::Table | PinsMode::Reading, _) => KeyContext::Pins,
-        }
-    }
-
-    fn title(&self) -> String {
-        format!("{} › pins", clean(&self.group.name))
+        if self.mode == PinsMode::Editing { KeyContext::Editor } else { KeyContext::Pins }
     }
 
     fn selection<'a>(&'a self, model: &'a Model) -> Selection<'a> {
         let one = &model.clusters[self.cluster];
-        let missing = if self.text.is_none() { Unavailable::Reading } else { Unavailable::NoService };
+        let missing = if self.text().is_none() { Unavailable::Reading } else { Unavailable::NoService };
         let selection = Selection::new(self.cluster, missing).with_group(&self.group).with_scope(Scope::Group);
-        let fix = self.text.as_ref().map(|text| FixSource::Edited { doc: &text.doc, in_force: &text.in_force });
+        let fix = self.text().map(|text| FixSource::Edited { doc: &text.doc, in_force: &text.in_force });
         let selection = Selection { fix: fix.ok_or(Unavailable::Reading), ..selection };
-        let Some(text) = &self.text else { return selection };
+        let Some(text) = self.text() else { return selection };
         let row = self.table.row().filter(|_| self.mode == PinsMode::Table);
         let key = row.map_or_else(|| text.pin_at(text.editor.cursor().0), |row| Some(&row.key));
         let covers = |service: &&Service| key.is_some_and(|key| pins::covers(key, &self.group, service));
@@ -254,140 +321,129 @@ impl Screen for PinsState {
     fn resolve(&self, model: &Model, selection: &Selection<'_>, action: Action) -> Resolution {
         match action {
             Action::Pins => return Err(Unavailable::NotHere),
-            Action::PinView => return local_if(!self.table.is_typing(), action, Unavailable::NotHere),
-            _ if WITHOUT_TEXT.contains(&action) => return resolve_common(model, selection, action),
+            Action::PinView => return Ok(Intent::Local(action)),
+            _ if WITHOUT_TEXT.contains(&action) || is_motion(action) && self.text().is_none() => {
+                return resolve_common(model, selection, action);
+            }
             _ => {}
         }
-        let text = self.text.as_ref().ok_or(Unavailable::Reading)?;
-        let row = self
-            .table
-            .row()
-            .filter(|_| self.mode == PinsMode::Table && !self.table.is_typing())
-            .ok_or(Unavailable::NotHere);
+        let text = self.text().ok_or(Unavailable::Reading)?;
+        let is_table = self.mode == PinsMode::Table;
+        let row = self.table.row().filter(|_| is_table).ok_or(Unavailable::NotHere);
         match action {
-            Action::Back | Action::Complete if self.table.is_typing() => Ok(Intent::Local(action)),
-            Action::PinNewest => local_if(self.table.newest(row?).is_some(), action, Unavailable::NothingNewer),
+            Action::Edit if is_table => self.table.choose(model),
+            Action::PinNewest => local_if(self.table.offer(row?).is_some(), action, Unavailable::NothingNewer),
             Action::Unpin => local_if(row?.own_pin(&text.doc).is_some(), action, Unavailable::NoOwnPin),
             Action::PinSameTag => {
                 row?;
-                local_if(self.table.same_tag_edits(model, text).nth(1).is_some(), action, Unavailable::NoSameRepository)
+                local_if(self.table.same_tag_edits(model).len() > 1, action, Unavailable::NoSameRepository)
             }
-            Action::NextPane | Action::PreviousPane | Action::Undo | Action::Redo | Action::LeaveEditor
-                if self.mode == PinsMode::Table =>
-            {
-                Err(Unavailable::NotHere)
-            }
+            Action::Undo | Action::Redo | Action::LeaveEditor if is_table => Err(Unavailable::NotHere),
             Action::Revert if !text.is_edited() && text.refreshed.is_empty() => Err(Unavailable::NotEdited),
             Action::Complete | Action::SelectTag if self.mode != PinsMode::Editing => Err(Unavailable::NotHere),
-            Action::Complete if under_cursor(text).is_none() && on_cursor_line(text).is_none() => {
-                Err(Unavailable::NoImage)
-            }
+            Action::Complete => self.choose_for_line(text, model),
             Action::SelectTag if on_cursor_line(text).is_none() => Err(Unavailable::NoImage),
+            Action::Details if is_table => row.map(|_| Intent::Local(action)),
             Action::NextTrouble | Action::PreviousTrouble | Action::Details if text.placed.is_empty() => {
                 Err(Unavailable::NothingWrong)
             }
-            Action::Back if self.complete.is_some() => Ok(Intent::Local(action)),
             Action::History => Ok(Intent::history(model.active, HistoryScope::Group(self.group.clone()))),
             _ => resolve_common(model, selection, action),
         }
     }
 
     fn run(&mut self, model: &mut Model, action: Action, effects: &mut Vec<Effect>) -> ActionOutcome {
-        let of_table = self.text.as_mut().filter(|_| self.mode == PinsMode::Table);
-        if of_table.is_some_and(|text| self.table.run(model, text, action)) || completion::run(model, self, action) {
+        let is_table = self.mode == PinsMode::Table;
+        let page = usize::from(editor_view::area(model).height);
+        let mut is_done = is_table && self.table.run(model, action);
+        edit(model, self, |editor| is_done = editor.run(action, page));
+        if is_done {
             return ActionOutcome::Handled;
         }
-        let parts = layout::pins(model.size, model.body());
-        let page = usize::from(parts.text.height);
-        let mut typed = false;
-        edit(model, self, |editor| typed = editor.run(action, page));
-        if typed {
-            return ActionOutcome::Handled;
-        }
+
         match action {
             Action::Plan => {
                 self.save_draft(effects);
-                if let Some(text) = &self.text {
-                    let world = &model.clusters[self.cluster].world;
-                    let set = text.refreshed.iter().flat_map(|key| pinning::synonyms(world, &self.group, key));
-                    let set = set.filter(|key| text.doc.pins.contains_key(key)).collect();
-                    let goal = Goal::Pins { group: self.group.clone(), text: text.editor.text(), set };
-                    return ActionOutcome::Then(Intent::plan(self.cluster, goal));
-                }
+                let world = &model.clusters[self.cluster].world;
+                // The table names each pin that it edits, as `--pin` does. The text replaces all, as `--pins` does.
+                let of_text = || Some(self.text()?.goal(world, &self.group, std::iter::empty()));
+                let goal = if is_table { self.table.goal(world, &self.group) } else { of_text() };
+                return goal
+                    .map_or(ActionOutcome::Handled, |goal| ActionOutcome::Then(Intent::plan(self.cluster, goal)));
             }
             Action::Revert => revert(model, self, effects),
-            Action::PinView => self.switch_view(model),
-            Action::Complete => {
-                if let Some(text) = self.text.as_mut().filter(|text| under_cursor(text).is_none()) {
-                    select_tag(text);
-                }
-                completion::open(model, self);
-            }
-            Action::SelectTag => {
-                self.complete = None;
-                if let Some(text) = &mut self.text {
-                    select_tag(text);
-                }
-            }
+            Action::PinView | Action::NextPane | Action::PreviousPane => self.switch_view(model),
+            Action::SelectTag => self.text_mut().into_iter().for_each(select_tag),
             Action::LeaveEditor => {
                 self.mode = PinsMode::Reading;
                 flush(self, effects);
             }
-            Action::Edit => (self.mode, self.pane) = (PinsMode::Editing, PinsPane::Text),
-            Action::NextPane | Action::PreviousPane => {
-                self.pane = if self.pane == PinsPane::Text { PinsPane::Images } else { PinsPane::Text };
-            }
+            Action::Edit => self.mode = PinsMode::Editing,
             Action::NextTrouble | Action::PreviousTrouble => next_trouble(self, action == Action::NextTrouble),
-            Action::Copy => {
-                if let Some(text) = self.text.as_ref().map(|text| text.editor.text()) {
-                    copy(model, &text, effects);
-                }
-            }
+            Action::Copy => copy(model, &self.text().map(|text| text.editor.text()).unwrap_or_default(), effects),
+            Action::Details if is_table => return ActionOutcome::show(table::view::details(model, &self.table)),
             Action::Details => return ActionOutcome::show(details(model, self)),
-            _ if self.mode == PinsMode::Table => return ActionOutcome::NotMine,
-            _ if self.pane == PinsPane::Images => {
-                let area = if parts.is_both() { parts.images } else { parts.text };
-                let len = images_length(model, self, area);
-                let below_heading = usize::from(area.height.saturating_sub(1));
-                return ActionOutcome::handled(motion::slide(&mut self.top, action, len, below_heading));
-            }
-            _ => {
-                let text = self.text.as_mut();
-                return ActionOutcome::handled(text.is_some_and(|text| text.editor.run(action, page)));
-            }
+            _ if is_table => return ActionOutcome::NotMine,
+            _ => return ActionOutcome::handled(self.text_mut().is_some_and(|text| text.editor.run(action, page))),
         }
         ActionOutcome::Handled
     }
 
-    fn draw(&self, frame: &mut Frame<'_>, area: Rect, model: &Model) {
-        match &self.text {
-            Some(text) if self.mode == PinsMode::Table => table::view::view(frame, model, &self.table, text),
-            _ => view::view(frame, area, model, self),
+    fn type_in(&mut self, model: &mut Model, c: char) -> bool {
+        if has_room(model, self, c.len_utf8()) {
+            edit(model, self, |editor| editor.insert(c));
         }
+        self.mode == PinsMode::Editing
+    }
+
+    fn paste(&mut self, model: &mut Model, text: &str) {
+        paste(model, self, text);
+    }
+
+    fn draw(&self, frame: &mut Frame<'_>, model: &Model) {
+        let mut note = table::view::counts(&self.table);
+        let title = Title::new(format!("Pins of {}", clean(&self.group.name)));
+        let Some(text) = self.text() else {
+            let table = match model.clusters[self.cluster].world.journal_fault() {
+                Some(_) => {
+                    Table::empty(StyleRole::Failing, "the pins in force are not known: the journal cannot be read")
+                }
+                None => Table::empty(StyleRole::Dim, "reading the pins in force …"),
+            };
+            let panes = Panes::without_pane(model.body());
+            return frame::view(frame, model, &panes, &title, &table, &Pane::new(model, Title::default()));
+        };
+        if self.mode == PinsMode::Table {
+            return table::view::view(frame, model, &self.table, &title.with_note(dotted(note)));
+        }
+        note.extend(text.is_unchecked().then(|| (StyleRole::Dim, "not checked yet".to_owned())));
+        note.extend((self.mode == PinsMode::Editing).then(|| (StyleRole::Accent, "typing".to_owned())));
+        frame::borders(
+            frame,
+            model,
+            &Panes::without_pane(model.body()),
+            &title.with_note(dotted(note)),
+            &Title::default(),
+        );
+        editor_view::view(frame, model, self, text);
+    }
+
+    fn keys(&self, model: &Model, _: &Selection<'_>) -> Vec<Action> {
+        use Action as A;
+        let login = model.clusters[self.cluster].facts.refused().next().map(|_| A::Login);
+        let keys: &[Action] = match self.mode {
+            PinsMode::Table if self.text().is_some_and(EditedPins::is_edited) => {
+                &[A::Plan, A::Edit, A::PinNewest, A::Unpin, A::Revert, A::PinSameTag]
+            }
+            PinsMode::Table => &[A::Edit, A::PinNewest, A::Unpin, A::Plan, A::PinView, A::PinSameTag],
+            PinsMode::Editing => &[A::LeaveEditor, A::Complete, A::SelectTag, A::Undo],
+            PinsMode::Reading => &[A::Plan, A::Edit, A::PinView, A::Revert, A::NextTrouble],
+        };
+        login.into_iter().chain(keys.iter().copied()).collect()
     }
 
     fn refresh(&mut self, _: &Model) {
-        self.table.read_all_dates();
-        self.complete.iter_mut().for_each(|list| list.reach = DateReach::All);
-    }
-
-    fn footer_place(&self, _: &Model, action: Action, is_possible: bool) -> FooterPlace {
-        let is_of_table = matches!(action, Action::PinNewest | Action::Unpin | Action::PinSameTag);
-        if !is_possible && (is_of_table || self.mode == PinsMode::Table) {
-            FooterPlace::Hidden
-        } else {
-            FooterPlace::Usual
-        }
-    }
-
-    fn label(&self, _: &Model, _: &Selection<'_>, action: Action) -> Option<String> {
-        match (self.context(), action) {
-            (KeyContext::PinCell, Action::Open) => Some("keep".to_owned()),
-            (_, Action::PinView) => Some(if self.mode == PinsMode::Table { "text" } else { "table" }.to_owned()),
-            (KeyContext::Complete, Action::Open) => Some("insert".to_owned()),
-            (KeyContext::Editor, Action::LeaveEditor) => Some("leave text (then P: plan)".to_owned()),
-            _ => None,
-        }
+        self.table.survey.reach = DateReach::All;
     }
 
     fn receive(&mut self, _: &mut Model, msg: &mut Msg) {
@@ -400,33 +456,24 @@ impl Screen for PinsState {
     }
 
     fn follow_up(&mut self, model: &mut Model, news: News, effects: &mut Vec<Effect>) {
-        if let Some(text) = &mut self.text {
+        self.has_news |= news.knowledge;
+        if let Some(text) = self.text_mut() {
             text.has_news |= news.knowledge;
-            if text.edited.is_some_and(|at| model.now.since(at) >= QUIET) {
+            if text.edited.is_some_and(|at| model.now.since(at) >= TYPING_PAUSE) {
                 flush(self, effects);
             }
         }
-        self.table.has_news |= news.knowledge;
         // Below another screen, the text is parsed and checked when it is on top again.
         if !news.is_on_top {
             return;
         }
-        // A cell goes back to the draft from before it, so new pins in force are merged in afterwards.
-        if !self.table.is_typing() {
-            follow(self, &model.clusters[self.cluster]);
-        }
-        // The list of images is that of the text as it is.
-        if self.mode == PinsMode::Table
-            || self.complete.is_some()
-            || self.text.as_ref().is_some_and(|text| !text.can_wait())
-        {
+        self.follow_pins_in_force(&model.clusters[self.cluster].world);
+        if self.mode == PinsMode::Table || self.text().is_some_and(|text| !text.can_wait()) {
             self.check_now(model);
         }
-
-        if let Some(text) = self.text.as_mut().filter(|_| self.mode == PinsMode::Table) {
-            self.table.follow_up(model, text, self.service.as_deref());
+        if self.mode == PinsMode::Table {
+            self.follow_rows(model);
         }
-        self.complete = self.complete.take().and_then(|list| completion::renewed(model, self, list, news.knowledge));
     }
 
     fn in_view(&self, model: &Model, cluster: ClusterId) -> Vec<ServiceId> {
@@ -434,72 +481,43 @@ impl Screen for PinsState {
     }
 
     fn wanted_facts(&self, model: &Model, _: ClusterId) -> BTreeSet<FactQuery> {
-        let mut wants = needed(model, self);
-        wants.extend(completion::queries(model, self));
-        if let Some(text) = self.text.as_ref().filter(|_| self.mode == PinsMode::Table) {
-            wants.extend(self.table.queries(model, text));
+        let world = &model.clusters[self.cluster].world;
+        if !world.knows_journal() {
+            return BTreeSet::from([FactQuery::Journal]);
+        }
+        let Some(text) = self.text() else {
+            let unread = world.history(&self.group).pins().err();
+            return unread.map(|change| FactQuery::Record(change.to_owned())).into_iter().collect();
+        };
+        // Nothing is looked up for the text during the pause after an edit.
+        let judged = text.judged.as_ref().filter(|_| text.edited.is_none());
+        let mut wants = judged.and_then(|judged| judged.queries.clone()).unwrap_or_default();
+        if self.mode == PinsMode::Table {
+            wants.extend(RolledBack::queries(world, &self.group));
+            wants.extend(self.table.queries(model));
         }
         wants
     }
 
     fn images(&self) -> Vec<String> {
-        self.text.iter().flat_map(|text| text.doc.pins.values()).cloned().collect()
+        self.text().into_iter().flat_map(|text| text.doc.pins.values()).cloned().collect()
     }
 
     fn click(&mut self, model: &mut Model, column: u16, row: u16) -> Option<Click> {
         if self.mode == PinsMode::Table {
-            return Some(Click::Item {
-                selected: self.table.scroll.at,
-                clicked: table::view::row_at(model, &self.table, column, row)?,
-            });
+            return self.table.click(model, column, row);
         }
-        let area = layout::pins(model.size, model.body()).text;
-        let line = area.line_at(column, row).filter(|_| self.pane == PinsPane::Text)?;
+        let line = editor_view::area(model).line_at(column, row)?;
         Some(Click::Item {
-            selected: self.text.as_ref()?.editor.cursor().0,
-            clicked: editor_view::line_at(model, self, area, line)?,
+            selected: self.text()?.editor.cursor().0,
+            clicked: editor_view::line_at(model, self, line)?,
         })
-    }
-}
-
-/// Opens the text once its data is complete. Later, follows changes of the pins in force; edited pins stay.
-fn follow(screen: &mut PinsState, cluster: &ClusterState) {
-    let world = &cluster.world;
-    let Some(in_force) = world.knows_journal().then(|| world.history(&screen.group).pins().ok()).flatten() else {
-        return;
-    };
-    let service = screen.service.as_ref().and_then(|name| world.service_named(name));
-    let unedited = || match (in_force, service) {
-        (None, _) => pinning::template(world, &screen.group),
-        (Some(text), Some(service)) => pins::with_place_for(text, &screen.group, service),
-        (Some(text), None) => text.to_owned(),
-    };
-    match &mut screen.text {
-        None if screen.draft != SavedDraft::Asked => {
-            let mut text = EditedPins::open(in_force, &unedited(), &screen.draft);
-            text.go_to(&service.map(|service| pins::keys_of(&screen.group, service)).unwrap_or_default());
-            screen.text = Some(text);
-        }
-        Some(text) => {
-            let (is_edited, cursor) = (text.is_edited(), text.editor.cursor());
-            if text.follow(in_force) {
-                let fresh = EditedPins::open(in_force, &unedited(), &SavedDraft::None);
-                if is_edited {
-                    // A draft that is discarded gives way to the pins in force by then.
-                    text.start = fresh.start;
-                } else {
-                    *text = fresh;
-                    text.editor.jump(cursor.0, cursor.1);
-                }
-            }
-        }
-        None => {}
     }
 }
 
 /// Saves the draft, or deletes it if the text is unchanged; ends the pause, so that images are looked up.
 fn flush(screen: &mut PinsState, effects: &mut Vec<Effect>) {
-    let Some(text) = &mut screen.text else { return };
+    let Some(text) = screen.table.drafts.get_mut(&screen.group) else { return };
     text.edited = None;
     let (cluster, group) = (screen.cluster, screen.group.clone());
     if !text.is_edited() {
@@ -513,21 +531,14 @@ fn flush(screen: &mut PinsState, effects: &mut Vec<Effect>) {
 }
 
 /// Changes the text, if it takes typed input.
-pub(crate) fn edit(model: &Model, screen: &mut PinsState, change: impl FnOnce(&mut Editor)) {
-    let Some(text) = screen.text.as_mut().filter(|_| screen.mode == PinsMode::Editing) else { return };
+fn edit(model: &Model, screen: &mut PinsState, change: impl FnOnce(&mut Editor)) {
+    let Some(text) = screen.table.drafts.get_mut(&screen.group).filter(|_| screen.mode == PinsMode::Editing) else {
+        return;
+    };
     let before = text.editor.edits();
     change(&mut text.editor);
     if text.editor.edits() != before {
         text.edited = Some(model.now);
-    }
-}
-
-/// Inserts a typed character, if a text takes input and has room.
-pub(crate) fn type_in(model: &mut Model, screen: &mut PinsState, c: char) {
-    if let Some(text) = screen.text.as_mut().filter(|_| screen.table.is_typing()) {
-        screen.table.type_in(model, text, |line| line.insert(c));
-    } else if has_room(model, screen, c.len_utf8()) {
-        edit(model, screen, |editor| editor.insert(c));
     }
 }
 
@@ -546,24 +557,14 @@ fn has_room(model: &mut Model, screen: &PinsState, more: usize) -> bool {
 ///
 /// A database spec from pgEdge's API is converted to a pin document. Other JSON is rejected: it is no pin
 /// document, and it may contain passwords, which a draft would store on disk.
-pub(crate) fn paste(model: &mut Model, screen: &mut PinsState, pasted: &str) {
-    if screen.mode == PinsMode::Table {
-        if pinning::is_json(pasted) || pasted.trim().contains('\n') {
-            // A whole document belongs in the text.
-            if !screen.table.is_typing() {
-                screen.switch_view(model);
-            }
-        } else if let Some(text) = &mut screen.text {
-            screen.table.run(model, text, Action::Edit);
-            let mut fits = true;
-            screen.table.type_in(model, text, |line| fits = line.paste(pasted.trim()));
-            if fits {
-                return;
-            }
-        }
+fn paste(model: &mut Model, screen: &mut PinsState, pasted: &str) {
+    if screen.mode == PinsMode::Table && !pinning::is_json(pasted) && !pasted.trim().contains('\n') {
+        let hint = format!("press {} first, and paste it there", model.key(KeyContext::Pins, Action::Edit));
+        return model.say(Severity::Info, "not pasted: no pin is being edited", hint);
     }
+    // A whole document belongs in the text.
     if screen.mode == PinsMode::Table {
-        return model.say(Severity::Warning, "not pasted: this takes one tag or image", "");
+        screen.switch_view(model);
     }
     if screen.typed_text().is_none() {
         return;
@@ -606,7 +607,7 @@ pub(crate) fn paste(model: &mut Model, screen: &mut PinsState, pasted: &str) {
 }
 
 fn next_trouble(screen: &mut PinsState, forward: bool) {
-    let Some(text) = &mut screen.text else { return };
+    let Some(text) = screen.table.drafts.get_mut(&screen.group) else { return };
     let mut lines: Vec<usize> = text.placed.iter().map(|placed| text.line_of(placed.at.start)).collect();
     lines.dedup();
     let here = text.editor.cursor().0;
@@ -622,10 +623,10 @@ fn next_trouble(screen: &mut PinsState, forward: bool) {
 
 /// Builds the text with the findings of the cursor's line, or with all findings if the line has none.
 fn details(model: &Model, screen: &PinsState) -> Option<TextDialog> {
-    let text = screen.text.as_ref()?;
+    let text = screen.text()?;
     let line = text.editor.cursor().0;
     let all = |here: bool| text.placed.iter().filter(move |placed| !here || text.line_of(placed.at.start) == line);
-    let here = screen.mode != PinsMode::Table && all(true).next().is_some();
+    let here = all(true).next().is_some();
     let mut lines = Vec::new();
     for placed in all(here) {
         let finding = &placed.finding;
@@ -642,30 +643,12 @@ fn details(model: &Model, screen: &PinsState) -> Option<TextDialog> {
 
 /// Restores the pins in force, or the template; undo takes this back like an edit.
 fn revert(model: &mut Model, screen: &mut PinsState, effects: &mut Vec<Effect>) {
-    let Some(text) = &mut screen.text else { return };
+    let Some(text) = screen.table.drafts.get_mut(&screen.group) else { return };
     let cursor = text.editor.cursor();
     text.editor.replace(&text.start.clone());
     text.editor.jump(cursor.0, cursor.1);
     text.from_draft = None;
     text.refreshed.clear();
     flush(screen, effects);
-    model.say(Severity::Info, "draft deleted; the text is the pins in force again", "");
-}
-
-/// Returns the queries for what must be known to open or check the pins; none during the pause after an edit.
-pub(crate) fn needed(model: &Model, screen: &PinsState) -> BTreeSet<FactQuery> {
-    let cluster = &model.clusters[screen.cluster];
-    if !cluster.world.knows_journal() {
-        return BTreeSet::from([FactQuery::Journal]);
-    }
-    match &screen.text {
-        None => {
-            let unread = cluster.world.history(&screen.group).pins().err();
-            unread.map(|change| FactQuery::Record(change.to_owned())).into_iter().collect()
-        }
-        Some(text) if text.edited.is_none() => {
-            text.judged.as_ref().and_then(|judged| judged.queries.clone()).unwrap_or_default()
-        }
-        Some(_) => BTreeSet::new(),
-    }
+    model.say(Severity::Info, "your edits are discarded", "");
 }

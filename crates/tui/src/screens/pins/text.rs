@@ -8,20 +8,19 @@ use std::ops::Range;
 
 use pinnace_core::finding::{Finding, Severity, gathered};
 use pinnace_core::image::registry::{Fact, FactQuery, ResolvedImage};
-use pinnace_core::pinning::ImageOrigin;
-use pinnace_core::pins::{PinDoc, PinScope};
-use pinnace_core::planner::check;
-use pinnace_core::planner::check::SpannedFinding;
+use pinnace_core::pinning;
+use pinnace_core::pins::{self, PinDoc, PinScope};
+use pinnace_core::plan::Goal;
+use pinnace_core::planner::check::{self, SpannedFinding};
 use pinnace_core::reference::ImageRef;
+use pinnace_core::swarm::GroupKey;
 use pinnace_core::swarm::id::ServiceId;
-use pinnace_core::swarm::{GroupKey, GroupKind, member_of};
-use pinnace_core::text::sanitize::clean;
 use pinnace_core::time::Time;
-use pinnace_core::{pinning, pins};
+use pinnace_core::world::World;
 
 use crate::model::clusters::ClusterState;
 use crate::screens::pins::SavedDraft;
-use crate::screens::pins::editor::Editor;
+use crate::widgets::editor::Editor;
 
 /// The number of lines from which on a text is long.
 const LONG: usize = 300;
@@ -45,8 +44,6 @@ impl ParsedText {
 /// What the pins screen shows beside the text, derived from the parsed text and what is known of swarm and images.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct PinsPreview {
-    /// The effective image of each service.
-    pub images: Vec<EffectiveImageRow>,
     /// The id of the first service that each pin covers: each typed key asks for it, and a stack can have a thousand.
     pub first_covered: BTreeMap<PinScope, ServiceId>,
     /// The findings about the images that run now.
@@ -71,7 +68,7 @@ pub struct EditedPins {
     pub from_draft: Option<Option<Time>>,
     /// The text last saved as a draft; `None` if no draft is saved.
     pub saved: Option<String>,
-    /// The time of the last edit; `None` once [`super::QUIET`] has passed since.
+    /// The time of the last edit; `None` once the typing has paused.
     pub edited: Option<Time>,
     /// The text, parsed.
     pub doc: PinDoc,
@@ -87,6 +84,8 @@ pub struct EditedPins {
     pub(crate) checks: usize,
     /// The pins that are to take the new build of their tag, which their text does not show.
     pub(crate) refreshed: BTreeSet<PinScope>,
+    /// Set if the images that run now are not looked up.
+    pub(crate) spares_running_images: bool,
 }
 
 impl EditedPins {
@@ -134,6 +133,13 @@ impl EditedPins {
     /// Returns whether the text differs from the document in force or the template.
     pub(crate) fn is_edited(&self) -> bool {
         !self.editor.is(&self.start)
+    }
+
+    /// Returns the goal that applies the text. `named` are the pins that the operator set or cleared one by one, as with `--pin`.
+    pub(super) fn goal(&self, world: &World, group: &GroupKey, named: impl Iterator<Item = PinScope>) -> Goal {
+        let named = named.chain(self.refreshed.iter().cloned()).flat_map(|key| pinning::synonyms(world, group, &key));
+        let set = named.filter(|key| self.doc.pins.contains_key(key) || self.in_force.pins.contains_key(key));
+        Goal::Pins { group: group.clone(), text: self.editor.text(), set: set.collect() }
     }
 
     /// Counts the findings of a severity.
@@ -213,17 +219,14 @@ impl EditedPins {
                     first_covered.entry(key.clone()).or_insert_with(|| service.id.clone());
                 }
             }
-            self.judged = Some(PinsPreview {
-                first_covered,
-                images: effective(cluster, group, self),
-                running: gathered(running),
-                queries: None,
-            });
+            self.judged = Some(PinsPreview { first_covered, running: gathered(running), queries: None });
         }
         if let (None, Some(judged)) = (self.edited, &mut self.judged) {
             judged.queries.get_or_insert_with(|| {
                 let mut wants = check::queries(group, &self.doc, &cluster.world, &cluster.facts);
-                wants.extend(check::running_image_checks::queries(group, &cluster.world, &cluster.facts));
+                if !self.spares_running_images {
+                    wants.extend(check::running_image_checks::queries(group, &cluster.world, &cluster.facts));
+                }
                 wants
             });
         }
@@ -257,115 +260,13 @@ impl EditedPins {
         self.parsed.pins.get(next).filter(|(start, _)| bytes.contains(start)).map(|(_, key)| key)
     }
 
-    /// Returns the image of the pin in a line while its look-up is pending.
-    pub fn asking(&self, line: usize, cluster: &ClusterState) -> Option<ImageRef> {
+    /// Returns the image of the pin in a line, with what its registry says.
+    pub fn lookup<'a>(&self, line: usize, cluster: &'a ClusterState) -> Option<(ImageRef, &'a Fact<ResolvedImage>)> {
         if self.is_unchecked_line(line) {
             return None;
         }
         let image = ImageRef::parse(self.doc.pins.get(self.pin_at(line)?)?).ok()?;
-        matches!(cluster.facts.image(&image.text), Fact::Pending).then_some(image)
-    }
-}
-
-/// The effective image of a service, and the pin that sets it.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct EffectiveImageRow {
-    /// The member of the group: a db node, or the service itself.
-    pub name: String,
-    /// The host names of the nodes that run the service, separated by commas.
-    pub host: String,
-    /// The image in the service's spec now.
-    pub now: String,
-    /// The image set by a pin or the version manifest; `None` without one: the service keeps its image.
-    pub pinned: Option<String>,
-    /// The origin of the image, in words.
-    pub origin: String,
-    /// The pins that a more specific pin overrides: the origin and image of each.
-    pub shadowed: Vec<(String, String)>,
-    /// True if the edited pin differs from the one in force.
-    pub edited: bool,
-    /// The check result of the image.
-    pub verdict: PinnedImageStatus,
-}
-
-/// The check result of an image, shown as a sign.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum PinnedImageStatus {
-    /// An image without a pin, which is not checked.
-    Unpinned,
-    /// A check whose look-up is pending.
-    Asked,
-    /// The image that runs already.
-    Running,
-    /// Another image, without an error.
-    Usable,
-    /// An image with an error.
-    Failed,
-}
-
-/// Returns the effective image of each service of the group.
-fn effective(cluster: &ClusterState, group: &GroupKey, text: &EditedPins) -> Vec<EffectiveImageRow> {
-    let world = &cluster.world;
-    let errors = text.placed.iter().filter(|placed| placed.finding.severity == Severity::Error);
-    let failed: BTreeSet<&str> = errors.flat_map(|placed| &placed.finding.services).map(String::as_str).collect();
-    let one = |service: &pinnace_core::swarm::Service| {
-        let covering = text.doc.covering(group, service);
-        let wished = pinning::effective(group, &text.doc, &text.in_force, service, world, &cluster.facts);
-        let before = text.in_force.effective(group, service).map(|(_, image)| image);
-        let told = |key: &PinScope| origin(key, group);
-        let bad = failed.contains(service.name.as_str());
-        let image = wished.image.clone().filter(|_| wished.origin != ImageOrigin::Runs);
-        let fact = image.as_deref().and_then(|text| ImageRef::parse(text).ok());
-        let fact = fact.map(|image| cluster.facts.image(&image.text));
-        EffectiveImageRow {
-            name: clean(&member_of(service)),
-            host: clean(&world.hosts(service).join(", ")),
-            now: clean(service.image()),
-            pinned: image.as_deref().map(clean),
-            origin: match &wished.origin {
-                ImageOrigin::Pin(key) => told(key),
-                ImageOrigin::Manifest(key) => format!("{}: manifest {}", told(key), version(&wished)),
-                ImageOrigin::FallBack => format!("no pin: falls back to manifest {}", version(&wished)),
-                ImageOrigin::Runs => "no pin".to_owned(),
-            },
-            shadowed: covering.iter().skip(1).map(|(key, image)| (told(key), clean(image))).collect(),
-            edited: covering.first().map(|(_, image)| *image) != before,
-            verdict: match fact {
-                _ if bad => PinnedImageStatus::Failed,
-                _ if wished.asking => PinnedImageStatus::Asked,
-                None => PinnedImageStatus::Unpinned,
-                Some(Fact::Unknown | Fact::Pending) => PinnedImageStatus::Asked,
-                Some(fact) if image.is_some_and(|image| is_same(&image, service.image(), fact)) => {
-                    PinnedImageStatus::Running
-                }
-                Some(_) => PinnedImageStatus::Usable,
-            },
-        }
-    };
-    world.members(group).map(one).collect()
-}
-
-/// Returns the version of a manifest's image for the column; else the problem, or that it is being asked for.
-fn version(wished: &pinnace_core::pinning::EffectiveImage) -> String {
-    let version = wished.version.as_deref().or(wished.problem.as_deref()).unwrap_or("not known yet");
-    clean(version)
-}
-
-/// Returns whether a pin names the running image: by the same text, or by the same digest.
-fn is_same(pinned: &str, now: &str, fact: &Fact<ResolvedImage>) -> bool {
-    let Ok(image) = ImageRef::parse(pinned) else { return false };
-    let digest = image.digest.clone().or_else(|| fact.known().map(|fact| fact.digest.clone()));
-    image.text == now || digest.is_some_and(|digest| image.pinned(&digest) == now)
-}
-
-/// Describes the place of a pin in the document, in a few words.
-fn origin(key: &PinScope, group: &GroupKey) -> String {
-    match (key, group.kind) {
-        (PinScope::Group, GroupKind::Database) => "database pin".to_owned(),
-        (PinScope::Group, GroupKind::Stack) => "stack pin".to_owned(),
-        (PinScope::Group, GroupKind::Service | GroupKind::Nodes) | (PinScope::Service(_), _) => {
-            "service pin".to_owned()
-        }
-        (PinScope::Member(name), _) => format!("pin {}", clean(name)),
+        let fact = cluster.facts.image(&image.text);
+        Some((image, fact))
     }
 }

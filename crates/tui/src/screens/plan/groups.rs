@@ -11,6 +11,7 @@ use crate::model::clusters::ClusterId;
 use crate::motion;
 use crate::screens::plan::PlanState;
 use crate::screens::plan::readiness::is_blocked;
+use crate::widgets::step_table::StepPlace;
 
 /// The plans of the other groups: those before the one under the cursor, and those after it.
 #[derive(Clone, Debug, Default)]
@@ -57,6 +58,11 @@ impl PlanState {
     pub(crate) fn turn_to(&mut self, cluster: ClusterId) {
         while self.turn(false) {}
         while self.cluster != cluster && self.turn(true) {}
+    }
+
+    pub(super) fn go_to_place(&mut self, place: StepPlace) {
+        while self.others.before.len() != place.plan && self.turn(self.others.before.len() < place.plan) {}
+        (self.at, self.part) = (place.step, place.part);
     }
 
     /// Moves the cursor to the plan of the next or the previous group; returns false if there is none.

@@ -2,8 +2,11 @@
 
 mod groups;
 mod left_out;
+mod options;
+mod pane;
 mod parts;
 pub(crate) mod readiness;
+mod title;
 mod view;
 mod waiting;
 
@@ -14,8 +17,7 @@ use pinnace_core::admission::{Consent, Freshness, Request};
 use pinnace_core::finding::{Code, Finding, Guess, Severity};
 use pinnace_core::image::registry::{Fact, FactQuery};
 use pinnace_core::plan::{
-    CredentialOrigin, CredentialPolicy, Goal, PlanOptions, RedeployImage, ReplicaTarget, RollbackOptions, SavedPlan,
-    Scope, Step, StepAction, StepKind, UpdateOrderOption, Values, Via, identity,
+    Goal, PlanOptions, ReplicaTarget, SavedPlan, Scope, Step, StepAction, StepKind, Values, Via, identity,
 };
 use pinnace_core::planner::{PlanDraft, check, plan};
 use pinnace_core::settings::WriteProtection;
@@ -25,11 +27,10 @@ use pinnace_core::text::name_list::plural;
 use pinnace_core::text::sanitize::clean;
 use pinnace_core::time::Time;
 use ratatui::Frame;
-use ratatui::layout::Rect;
 
 use self::groups::OtherGroups;
-use self::readiness::{check_action, is_blocked};
-use self::view::{item_at, read_warnings};
+use self::readiness::check_action;
+use self::view::read_warnings;
 use crate::action::{Action, KeyContext};
 use crate::clipboard::copy;
 use crate::model::Model;
@@ -37,12 +38,12 @@ use crate::model::changes::PauseMode;
 use crate::model::clusters::{ClusterId, ClusterState, forget_image};
 use crate::model::selection::{FixSource, SelectedReplicas, Selection};
 use crate::model::unavailable::Unavailable;
+use crate::motion;
 use crate::msg::Effect;
 use crate::prompts::{ActionToConfirm, Confirmation, FooterInputPurpose, TextDialog};
-use crate::screens::{ActionOutcome, Click, FooterPlace, Intent, News, Resolution, Screen, commands, resolve_common};
+use crate::screens::{ActionOutcome, Click, Intent, News, Resolution, Screen, commands, resolve_common};
 use crate::widgets::hint;
-use crate::widgets::unit_details::effects;
-use crate::wrap::middle;
+use crate::widgets::step_table::effects;
 
 /// A plan under review, with the operator's choices.
 #[derive(Clone, Debug)]
@@ -73,6 +74,8 @@ pub struct PlanState {
     pub at: usize,
     /// The index of the chosen part of that step; `None` on the step itself.
     part: Option<usize>,
+    /// The index of the chosen option, while the pane shows the checklist.
+    chosen_option: Option<usize>,
     /// The indices of the steps that the operator unfolded.
     pub unfolded: BTreeSet<usize>,
     /// The queries that the staleness check of a complete plan still needs.
@@ -121,6 +124,7 @@ impl PlanState {
             named: None,
             at: 0,
             part: None,
+            chosen_option: None,
             unfolded: BTreeSet::new(),
             second: BTreeSet::new(),
             others: OtherGroups::default(),
@@ -340,6 +344,7 @@ pub(crate) const ACTIONS: &[Action] = &[
     Action::Acknowledge,
     Action::AcceptUnverified,
     Action::LeaveOut,
+    Action::Options,
     Action::StepMode,
     Action::Reason,
     Action::Credentials,
@@ -363,30 +368,9 @@ pub(crate) const ACTIONS: &[Action] = &[
     Action::PreviousTrouble,
 ];
 
-/// The keys that lead out of a plan that changes nothing.
-const WAYS_OUT: &[Action] = &[Action::EndWatch, Action::Rollback, Action::Candidates, Action::PickImage];
-
-/// The keys that stay in front of the one that chooses a part.
-const DECISIONS: &[Action] = &[Action::Apply, Action::Acknowledge];
-
-fn replaces_several(screen: &PlanState) -> bool {
-    screen.shown.plan.active().any(|(_, step)| step.effect.restarts > 1)
-}
-
 impl Screen for PlanState {
     fn context(&self) -> KeyContext {
         KeyContext::Plan
-    }
-
-    fn title(&self) -> String {
-        let (group, all) = (clean(&self.goal.group().name), self.each().count());
-        if self.clusters().len() > 1 {
-            format!("{group} › plan {} of {all}", self.others.before.len() + 1)
-        } else if self.has_others() {
-            format!("{all} groups › plan")
-        } else {
-            format!("{group} › plan")
-        }
     }
 
     fn selection<'a>(&'a self, model: &'a Model) -> Selection<'a> {
@@ -417,6 +401,7 @@ impl Screen for PlanState {
     fn resolve(&self, model: &Model, selection: &Selection<'_>, action: Action) -> Resolution {
         check_action(model, self, action)?;
         match action {
+            Action::Back if self.chosen_option.is_some() => Ok(Intent::Local(action)),
             Action::Apply => Ok(Intent::Confirm(ActionToConfirm::Apply)),
             // An unfinished change blocks the plan.
             Action::History => Ok(commands::open_change(model, self.cluster, self.goal.group())
@@ -426,10 +411,30 @@ impl Screen for PlanState {
     }
 
     fn run(&mut self, model: &mut Model, action: Action, effects: &mut Vec<Effect>) -> ActionOutcome {
-        let page = usize::from(model.body().height);
-        let (read, _) = read_warnings(model, self, model.body());
-        self.each_mut(|plan| plan.read_warnings = read);
+        if let Some(at) = self.chosen_option {
+            let offered = options::offered(model, self);
+            if let Some(to) = motion::moved(action, at, offered.len(), offered.len()) {
+                self.chosen_option = Some(to);
+                return ActionOutcome::Handled;
+            }
+            match action {
+                Action::ToggleFold => {
+                    let option = offered.get(at).filter(|option| check_action(model, self, **option).is_ok());
+                    return option.map_or(ActionOutcome::Handled, |option| self.run(model, *option, effects));
+                }
+                _ if options::OPTIONS.contains(&action) => {}
+                // Any other key is about the plan, which is shown again.
+                _ => self.chosen_option = None,
+            }
+            if matches!(action, Action::Options | Action::Back) {
+                return ActionOutcome::Handled;
+            }
+        } else {
+            let (read, _) = read_warnings(model, self);
+            self.each_mut(|plan| plan.read_warnings = read);
+        }
         match action {
+            Action::Options => self.chosen_option = Some(0),
             Action::Copy => {
                 let is_one = self.clusters().len() == 1;
                 let lines = self.each().map(|plan| {
@@ -463,7 +468,7 @@ impl Screen for PlanState {
             | Action::Canary
             | Action::PullFirst
             | Action::WholeDeploy
-            | Action::AllAtOnce => choose(model, self, action),
+            | Action::AllAtOnce => options::choose(model, self, action),
             Action::Values => {
                 let Some(step) = self.step_with_values() else { return ActionOutcome::NotMine };
                 return ActionOutcome::Then(Intent::ShowValues { cluster: self.cluster, step: Box::new(step.clone()) });
@@ -484,75 +489,55 @@ impl Screen for PlanState {
                 }
             }
             Action::NextTrouble | Action::PreviousTrouble => self.next_finding(action == Action::NextTrouble),
-            _ => return ActionOutcome::handled(self.scroll(action, page / 3)),
+            _ => return ActionOutcome::handled(self.scroll(action, model.page())),
         }
         ActionOutcome::Handled
     }
 
-    fn draw(&self, frame: &mut Frame<'_>, area: Rect, model: &Model) {
-        view::view(frame, area, model, self);
+    fn draw(&self, frame: &mut Frame<'_>, model: &Model) {
+        view::view(frame, model, self);
     }
 
-    fn label(&self, _: &Model, _: &Selection<'_>, action: Action) -> Option<String> {
-        let label = match action {
-            Action::Copy => "copy commands",
-            Action::ToggleFold if self.chosen_part()?.1.is_taken => "leave out",
-            Action::ToggleFold => "restore",
-            Action::MarkAll => "restore all",
-            Action::AcceptUnverified if self.unchecked == AcknowledgementState::Given => "verified only",
-            Action::LeaveOut if self.has_left_out(self.chosen_step()?) => "take it in",
-            Action::LeaveOut => return Some(format!("leave out {}", middle(&clean(&self.chosen_step()?.member), 16))),
-            Action::WholeDeploy if self.options.rollback.whole_deploy => "failing only",
-            Action::AllAtOnce if self.options.rollback.all_at_once => "own pace",
-            Action::Via if self.is_delegated() => "direct",
-            Action::Canary if self.options.care.canary.is_some() => "no canary",
-            Action::PullFirst if self.pulls_first() => "no pull first",
-            Action::StepMode if self.stepping == PauseMode::On => "no pauses",
-            Action::Acknowledge if self.warnings == AcknowledgementState::Given => "withdraw acknowledgement",
-            Action::StartFirst if self.options.replacing == UpdateOrderOption::StartFirst => "own order",
-            Action::StopFirst if self.options.replacing == UpdateOrderOption::StopFirst => "own order",
-            Action::Override if self.next_guess().is_none() => "withdraw override",
-            Action::Newest if matches!(self.goal, Goal::Redeploy { by: RedeployImage::Tag, .. }) => "same images",
-            _ => return None,
-        };
-        Some(label.to_owned())
+    fn keys(&self, _: &Model, _: &Selection<'_>) -> Vec<Action> {
+        if self.chosen_option.is_some() {
+            return vec![Action::ToggleFold, Action::Apply];
+        }
+        let is_idle = self.each().all(PlanState::is_left_out);
+        let is_scale = matches!(self.goal, Goal::Scale { .. });
+        // No image helps a plan that waits for its turn, or sets the number of replicas.
+        let needs_other_image = is_idle && !is_scale && !self.shown.plan.waits_for_change();
+        let has_finding =
+            |code| self.each().any(|plan| plan.shown.plan.findings.iter().any(|finding| finding.is(code)));
+        let keys = [
+            (Action::EndWatch, true),
+            (Action::Refresh, self.each().any(|plan| matches!(plan.fresh, Freshness::Stale(_)))),
+            (Action::Apply, !is_idle && self.each().all(|plan| plan.fresh != Freshness::Incomplete)),
+            (Action::Acknowledge, !is_idle && self.warnings == AcknowledgementState::Missing),
+            (Action::AcceptUnverified, self.unchecked == AcknowledgementState::Missing),
+            (Action::ToggleFold, self.chosen_part().is_some()),
+            (Action::MarkAll, true),
+            (Action::WholeDeploy, has_finding(Code::SameDeploy) && !self.options.rollback.whole_deploy),
+            (Action::StopFirst, is_idle),
+            (Action::Override, is_idle),
+            (Action::ScaleUp, is_scale),
+            (Action::ScaleDown, is_scale),
+            (Action::Rollback, needs_other_image && !self.shown.plan.is_rollback()),
+            (Action::Candidates, needs_other_image),
+            (Action::History, self.shown.plan.waits_for_change()),
+            (Action::LeaveOut, true),
+            (Action::Options, true),
+            (Action::Details, true),
+            (Action::Reason, true),
+            (Action::Copy, true),
+        ];
+        keys.into_iter().filter(|(_, is_wanted)| *is_wanted).map(|(action, _)| action).collect()
     }
 
-    fn footer_place(&self, _: &Model, action: Action, is_possible: bool) -> FooterPlace {
-        // Errors block every step, or there is nothing to do.
-        let is_idle = || self.each().all(|one| is_blocked(&one.shown.plan) || one.is_left_out());
-        match (action, is_possible) {
-            (Action::Apply | Action::Acknowledge, false) if is_idle() => FooterPlace::Hidden,
-            (Action::ToggleFold, true) if self.chosen_part().is_some() => FooterPlace::Leading(DECISIONS),
-            (Action::MarkAll, true) => FooterPlace::Leading(&[Action::Apply, Action::Acknowledge, Action::ToggleFold]),
-            (Action::EndWatch, true) => FooterPlace::Leading(&[]),
-            (Action::SavePlan | Action::Copy, false) if self.shown.plan.deploy.is_some() => FooterPlace::Hidden,
-            (Action::MarkAll, false) => FooterPlace::Hidden,
-            // With one task to replace, it changes nothing.
-            (Action::AllAtOnce, true) if !self.options.rollback.all_at_once && !self.each().any(replaces_several) => {
-                FooterPlace::Hidden
-            }
-            // The choice of a part is the way out.
-            _ if WAYS_OUT.contains(&action) && self.chosen_part().is_some() => FooterPlace::Usual,
-            // No image helps a plan that sets the number of replicas.
-            (_, true) if WAYS_OUT.contains(&action) && is_idle() && !matches!(self.goal, Goal::Scale { .. }) => {
-                FooterPlace::Leading(WAYS_OUT)
-            }
-            (
-                Action::Via
-                | Action::Canary
-                | Action::PullFirst
-                | Action::StepMode
-                | Action::Credentials
-                | Action::StartFirst
-                | Action::Newest
-                | Action::MoveUnitDown
-                | Action::MoveUnitUp,
-                false,
-            ) => FooterPlace::Hidden,
-            // No file describes nodes.
-            (Action::CopyFix, false) if self.goal.group().kind == GroupKind::Nodes => FooterPlace::Hidden,
-            _ => FooterPlace::Usual,
+    fn object(&self, _: &Model, _: &Selection<'_>, action: Action) -> Option<String> {
+        match action {
+            Action::Copy => Some("commands".to_owned()),
+            Action::LeaveOut if self.has_left_out(self.chosen_step()?) => Some("(undo)".to_owned()),
+            _ => None,
         }
     }
 
@@ -599,62 +584,22 @@ impl Screen for PlanState {
     }
 
     fn click(&mut self, model: &mut Model, column: u16, row: u16) -> Option<Click> {
-        item_at(model, self, model.body(), (column, row)).map(Click::item)
+        let place = view::place_at(model, self, column, row)?;
+        self.go_to_place(place);
+        None
     }
 }
 
 /// Acknowledges the warnings of all groups, or takes that back. Those that were not on the screen yet are shown first.
 fn acknowledge(model: &mut Model, plan: &mut PlanState) {
-    let body = model.body();
-    let is_given = plan.warnings == AcknowledgementState::Given;
-    let next = read_warnings(model, plan, body).1.filter(|_| !is_given);
-    let Some(steps) = next else {
-        if is_given {
-            model.say(Severity::Warning, "acknowledgement withdrawn", "press the same key to acknowledge again");
-        }
-        let said = plan.warnings.turned();
-        return plan.each_mut(|plan| plan.warnings = said);
-    };
-    let motion = if steps < 0 { Action::Up } else { Action::Down };
-    for _ in 0..steps.unsigned_abs() {
-        plan.scroll(motion, 1);
+    if plan.warnings == AcknowledgementState::Given {
+        model.say(Severity::Warning, "acknowledgement withdrawn", "press the same key to acknowledge again");
+    } else if let (_, Some(unread)) = read_warnings(model, plan) {
+        plan.go_to_place(unread);
+        return model.say(Severity::Info, "these warnings were not on the screen yet", "read them, then acknowledge");
     }
-    model.say(Severity::Info, "these warnings were not on the screen yet", "read them, then acknowledge");
-}
-
-/// Toggles an option of the plan, and plans again.
-fn choose(model: &mut Model, plan: &mut PlanState, action: Action) {
-    let now = model.now;
-    let sends = plan.shown.plan.image_updates().any(|placed| placed.image.credentials == CredentialOrigin::Operator);
-    let sending = if sends { CredentialPolicy::Stored } else { CredentialPolicy::Operator };
-    let order = if action == Action::StopFirst { UpdateOrderOption::StopFirst } else { UpdateOrderOption::StartFirst };
-    let replacing = if plan.options.replacing == order { UpdateOrderOption::AsItIs } else { order };
-    let (pulls, canary) = (plan.pulls_first(), plan.options.care.canary.xor(Some(1)));
-    let guess = plan.next_guess().map(str::to_owned);
-    let RollbackOptions { whole_deploy, all_at_once, .. } = plan.options.rollback;
-    let is_same = matches!(plan.goal, Goal::Redeploy { by: RedeployImage::Same, .. });
-    plan.each_mut(|plan| {
-        let one = &mut model.clusters[plan.cluster];
-        match (action, &mut plan.goal) {
-            (Action::Credentials, _) => plan.options.sending = sending,
-            (Action::StartFirst | Action::StopFirst, _) => plan.options.replacing = replacing,
-            (Action::Via, _) => {
-                plan.options.via = Some(if plan.is_delegated() { Via::Direct } else { Via::ControlPlane });
-            }
-            (Action::Canary, _) => plan.options.care.canary = canary,
-            (Action::PullFirst, _) => plan.options.care.pull_first = Some(!pulls),
-            (Action::WholeDeploy, _) => plan.options.rollback.whole_deploy = !whole_deploy,
-            (Action::AllAtOnce, _) => plan.options.rollback.all_at_once = !all_at_once,
-            (Action::Override, _) if guess.is_none() => plan.options.allow.clear(),
-            (Action::Override, _) => plan.options.allow.extend(guess.clone()),
-            (_, Goal::Redeploy { by, .. }) => {
-                *by = if is_same { RedeployImage::Tag } else { RedeployImage::Same };
-                forget_old(&plan.goal, one, now);
-            }
-            _ => {}
-        }
-        plan.choose(one, now);
-    });
+    let said = plan.warnings.turned();
+    plan.each_mut(|plan| plan.warnings = said);
 }
 
 /// Builds the text with all details of the chosen finding, or of the chosen step with the findings about it.
@@ -689,7 +634,7 @@ fn details(model: &Model, screen: &PlanState) -> Option<TextDialog> {
                 .then(|| format!("         {}", hint::text(&finding.hint, &model.config.keymap, KeyContext::Plan))),
         );
     }
-    lines.extend(view::pin_changes(plan));
+    lines.extend(pane::pin_changes(plan));
     lines.push(format!("plan     {}", plan.id));
     Some(TextDialog::new(clean(&step.name), lines))
 }

@@ -11,6 +11,7 @@ use pinnace_core::swarm::GroupKind;
 use pinnace_core::text::sanitize::clean;
 use pinnace_core::world::ConnectionState;
 
+use super::options;
 use crate::action::Action;
 use crate::model::Model;
 use crate::model::unavailable::Unavailable;
@@ -97,7 +98,7 @@ pub(crate) fn check_action(model: &Model, screen: &PlanState, action: Action) ->
     match action {
         Action::Apply => obstacle(model, screen).map_or(Ok(()), |why| Err(Unavailable::Obstacle(why))),
         Action::Acknowledge if screen.each().all(|one| is_blocked(&one.shown.plan)) => {
-            Err(Unavailable::Obstacle("errors block every step".to_owned()))
+            Err(Unavailable::Obstacle("this plan is blocked by an error".to_owned()))
         }
         Action::Acknowledge if screen.each().all(|one| one.shown.plan.warnings() == 0) => Err(Unavailable::NoWarnings),
         Action::AcceptUnverified if screen.each().all(|one| one.shown.plan.unchecked().next().is_none()) => {
@@ -108,9 +109,14 @@ pub(crate) fn check_action(model: &Model, screen: &PlanState, action: Action) ->
         {
             Err(Unavailable::NothingWrong)
         }
+        Action::ToggleFold if screen.chosen_option.is_some() => Ok(()),
         Action::WholeDeploy | Action::AllAtOnce | Action::Values | Action::ToggleFold | Action::MarkAll => {
             parts::check(model, screen, action)
         }
+        Action::Options if options::offered(model, screen).is_empty() => {
+            Err(Unavailable::Obstacle("this plan has no options".to_owned()))
+        }
+
         Action::EndWatch => screen.watched_change(model).map(drop),
         Action::SavePlan | Action::Copy if plan.deploy.is_some() => Err(Unavailable::Obstacle(
             "a hotfix or restore cannot be saved or copied: its plan has no values".to_owned(),

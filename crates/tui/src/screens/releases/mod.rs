@@ -10,22 +10,18 @@ use pinnace_core::plan::{ReleaseChoice, Scope};
 use pinnace_core::swarm::GroupKey;
 use pinnace_core::text::sanitize::{clean, quoted};
 use ratatui::Frame;
-use ratatui::layout::Rect;
 
 use crate::action::{Action, KeyContext};
 use crate::clipboard::copy;
-use crate::layout::Area as _;
+use crate::layout;
 use crate::model::Model;
 use crate::model::clusters::ClusterId;
 use crate::model::selection::Selection;
 use crate::model::unavailable::Unavailable;
-use crate::motion::ListState;
+use crate::motion::{self, ListState};
 use crate::msg::{Effect, Msg};
 use crate::prompts::TextDialog;
-use crate::screens::{
-    ActionOutcome, Click, Closed, FooterPlace, Resolution, Screen, commands, local_if, resolve_common,
-};
-use crate::{layout, motion};
+use crate::screens::{ActionOutcome, Click, Closed, Resolution, Screen, commands, local_if, resolve_common};
 
 #[derive(Clone, Debug)]
 pub struct ReleasesState {
@@ -54,21 +50,13 @@ impl ReleasesState {
         let start =
             releases.kept.iter().find(|release| !releases.is_present(release)).and_then(|last| find(last.number));
         let at = self.chosen.and_then(find).or(start).unwrap_or(0);
-        ListState { at, top: layout::scrolled(self.top, (at, 1), page(model), rows.len()) }
+        ListState { at, top: layout::scrolled(self.top, (at, 1), model.page(), rows.len()) }
     }
-}
-
-fn page(model: &Model) -> usize {
-    usize::from(layout::earlier(model.body()).list.height)
 }
 
 impl Screen for ReleasesState {
     fn context(&self) -> KeyContext {
         KeyContext::Candidates
-    }
-
-    fn title(&self) -> String {
-        format!("{} › releases", clean(&self.group.name))
     }
 
     fn selection<'a>(&'a self, _: &'a Model) -> Selection<'a> {
@@ -81,7 +69,7 @@ impl Screen for ReleasesState {
                 let releases = model.clusters[self.cluster].world.releases(&self.group);
                 local_if(!releases.kept.is_empty(), action, Unavailable::NoRow)
             }
-            Action::Candidates => Err(Unavailable::NotHere),
+            Action::Candidates | Action::Complete | Action::Filter => Err(Unavailable::NotHere),
             Action::History => Ok(commands::open_history(model, selection)),
             _ => resolve_common(model, selection, action),
         }
@@ -112,7 +100,7 @@ impl Screen for ReleasesState {
                 return ActionOutcome::show(Some(TextDialog::new(format!("release {number}"), lines)));
             }
             _ => {
-                let Some(at) = motion::moved(action, at, rows.len(), page(model)) else {
+                let Some(at) = motion::moved(action, at, rows.len(), model.page()) else {
                     return ActionOutcome::NotMine;
                 };
                 self.chosen = rows.get(at).map(|row| row.release.number);
@@ -122,16 +110,12 @@ impl Screen for ReleasesState {
         ActionOutcome::Handled
     }
 
-    fn draw(&self, frame: &mut Frame<'_>, area: Rect, model: &Model) {
-        view::view(frame, area, model, self);
+    fn draw(&self, frame: &mut Frame<'_>, model: &Model) {
+        view::view(frame, model, self);
     }
 
-    fn label(&self, _: &Model, _: &Selection<'_>, action: Action) -> Option<String> {
-        matches!(action, Action::Open | Action::Rollback).then(|| "plan the rollback".to_owned())
-    }
-
-    fn footer_place(&self, _: &Model, action: Action, is_possible: bool) -> FooterPlace {
-        if action == Action::Rollback || !is_possible { FooterPlace::Hidden } else { FooterPlace::Usual }
+    fn keys(&self, _: &Model, _: &Selection<'_>) -> Vec<Action> {
+        vec![Action::Open, Action::Details, Action::Copy, Action::History]
     }
 
     fn receive(&mut self, _: &mut Model, msg: &mut Msg) {
@@ -149,8 +133,6 @@ impl Screen for ReleasesState {
 
     fn click(&mut self, model: &mut Model, column: u16, row: u16) -> Option<Click> {
         let rows = self.rows(model);
-        let scroll = self.scroll(model, &rows);
-        let clicked = scroll.top + layout::earlier(model.body()).list.line_at(column, row)?;
-        (clicked < rows.len()).then_some(Click::Item { selected: scroll.at, clicked })
+        Click::on_row(&model.panes(rows.len(), 0), self.scroll(model, &rows), rows.len(), column, row)
     }
 }

@@ -1,47 +1,58 @@
 //! The list of a group's releases, with all changes of the chosen one below it.
 
-use pinnace_core::history::releases::ReleaseRow;
 use pinnace_core::journal::ReleaseLoss;
-use pinnace_core::text::name_list::counted;
 use pinnace_core::text::sanitize::clean;
 use pinnace_core::time::age;
 use ratatui::Frame;
-use ratatui::layout::Rect;
 
 use super::ReleasesState;
 use crate::config::StyleRole;
-use crate::layout;
 use crate::model::Model;
-use crate::widgets::line_builder::{draw, plain_line, select};
-use crate::widgets::table::{Column, TableColumns};
-use crate::wrap::{width, wrapped};
+use crate::widgets::frame::{self, Title};
+use crate::widgets::pane::Pane;
+use crate::widgets::styled_text::styled;
+use crate::widgets::table::{Column, Fit, Row, Table};
 
-pub fn view(frame: &mut Frame<'_>, area: Rect, model: &Model, screen: &ReleasesState) {
-    let parts = layout::earlier(area);
-    let room = usize::from(area.width).saturating_sub(1);
-    let (role, text) = summary(model, screen);
-    draw(frame, parts.summary, 0, &plain_line(model.theme(), room, 1, role, &text));
+pub(super) fn view(frame: &mut Frame<'_>, model: &Model, screen: &ReleasesState) {
     let rows = screen.rows(model);
-    let scroll = screen.scroll(model, &rows);
-    let Some(chosen) = rows.get(scroll.at) else { return };
-    let table = TableColumns::new(room, columns(model, &rows));
-    draw(frame, parts.summary, 1, &table.heading(model.theme()));
-    for (line, row) in rows.iter().skip(scroll.top).take(usize::from(parts.list.height)).enumerate() {
-        draw(frame, parts.list, line, &table.line(row, model.theme()));
+    let (panes, scroll) = (model.panes(rows.len(), 0), screen.scroll(model, &rows));
+    let columns = [
+        Column::new("RELEASE", Fit::Whole),
+        Column::new("AGE", Fit::Whole).right(),
+        Column::new("BY", Fit::Name),
+        Column::new("WHAT CHANGED", Fit::Rest).at_least(36),
+    ];
+    let mut table = Table::paged(columns, &panes, scroll, rows.len(), |at| {
+        let release = rows[at].release;
+        Row::new([
+            styled(StyleRole::Text, format!("{}{}", release.number, if rows[at].runs_now { " runs now" } else { "" })),
+            styled(StyleRole::Dim, release.stored.map(|at| age(model.now.since(at))).unwrap_or_default()),
+            styled(StyleRole::Dim, &release.by),
+            styled(StyleRole::Text, rows[at].changes().join("; ")),
+        ])
+    });
+
+    let mut pane = Pane::new(model, Title::default());
+    if let Some((role, problem)) = problem(model, screen) {
+        pane.paragraph(role, problem);
     }
-    select(frame, parts.list, scroll.at - scroll.top, model, true);
-    let when = chosen.release.stored.map(|at| format!(", {} {}", at.date(model.offset), at.clock(model.offset)));
-    let text =
-        format!("release {}{}: {}", chosen.release.number, when.unwrap_or_default(), chosen.changes().join("; "));
-    for (line, text) in wrapped(&text, room.saturating_sub(2)).iter().enumerate() {
-        draw(frame, parts.strip, line + 1, &plain_line(model.theme(), room, 1, StyleRole::Text, text));
+    if let Some(chosen) = rows.get(scroll.at) {
+        let when = chosen.release.stored.map(|at| format!("{} {}", at.date(model.offset), at.clock(model.offset)));
+        let note = styled(StyleRole::Dim, when.unwrap_or_default());
+        pane.title = Title::new(format!("Release {}", chosen.release.number)).with_note(note);
+        chosen.changes().into_iter().for_each(|change| pane.paragraph(StyleRole::Text, change));
+    } else {
+        table = Table::empty(StyleRole::Dim, "no releases");
     }
+    let title = Title::new(format!("Releases of {}", clean(&screen.group.name)));
+    frame::view(frame, model, &panes, &title, &table, &pane);
 }
 
-fn summary(model: &Model, screen: &ReleasesState) -> (StyleRole, String) {
+/// Says why releases are missing, if some may be.
+fn problem(model: &Model, screen: &ReleasesState) -> Option<(StyleRole, String)> {
     let world = &model.clusters[screen.cluster].world;
     let releases = world.releases(&screen.group);
-    if let Some(loss @ ReleaseLoss::Key) = world.release_loss() {
+    Some(if let Some(loss @ ReleaseLoss::Key) = world.release_loss() {
         (StyleRole::Warning, loss.describe())
     } else if !world.keeps_releases() {
         (StyleRole::Text, "This swarm keeps no releases. To start, run `pinnace releases enable`.".to_owned())
@@ -54,24 +65,6 @@ fn summary(model: &Model, screen: &ReleasesState) -> (StyleRole, String) {
     } else if releases.kept.is_empty() {
         (StyleRole::Text, "No release yet. One is stored once the services work.".to_owned())
     } else {
-        (StyleRole::Dim, counted(releases.kept.len(), "release"))
-    }
-}
-
-fn columns<'a>(model: &'a Model, rows: &[ReleaseRow<'a>]) -> Vec<Column<'a, ReleaseRow<'a>>> {
-    let number = Column::left("RELEASE", 13, |pen, row: &ReleaseRow<'_>, cells| {
-        let mark = if row.runs_now { " runs now" } else { "" };
-        pen.column(StyleRole::Text, &format!("{}{mark}", row.release.number), cells);
-    });
-    let when = Column::right("AGE", 4, |row: &ReleaseRow<'_>| {
-        (StyleRole::Dim, row.release.stored.map(|at| age(model.now.since(at))).unwrap_or_default())
-    });
-    let longest = rows.iter().map(|row| width(&row.release.by)).max().unwrap_or(0);
-    let by = Column::left("BY", longest.clamp(2, 14) + 1, |pen, row: &ReleaseRow<'_>, cells| {
-        pen.column(StyleRole::Dim, &row.release.by, cells);
-    });
-    let changes = Column::rest("WHAT CHANGED", |pen, row: &ReleaseRow<'_>| {
-        pen.put(StyleRole::Text, &row.changes().join("; "));
-    });
-    vec![number.after(2), when, by.after(2), changes.after(1)]
+        return None;
+    })
 }

@@ -12,33 +12,29 @@ use pinnace_core::diagnosis::placement::{PlacementDiagnosis, RemedyAction, diagn
 use pinnace_core::image::registry::FactQuery;
 use pinnace_core::plan::Scope;
 use pinnace_core::swarm::id::ServiceId;
-use pinnace_core::swarm::{GroupKey, Service, Task};
+use pinnace_core::swarm::{GroupKey, Task};
 use pinnace_core::text::sanitize::{clean, command_line};
 use pinnace_core::world::World;
 use ratatui::Frame;
-use ratatui::layout::Rect;
 
 use self::placement::PlacementLine;
 use crate::action::{Action, KeyContext};
 use crate::clipboard::{copy, copy_named};
-use crate::layout::Area as _;
+use crate::layout::Panes;
 use crate::model::clusters::ClusterId;
 use crate::model::selection::Selection;
 use crate::model::service_settings::{self, network_queries};
 use crate::model::timeline::{self, HistoryScope, entries};
 use crate::model::unavailable::Unavailable;
 use crate::model::{Model, shell, tasks};
-use crate::motion::{ListState, to_next};
+use crate::motion::{self, ListState, to_next};
 use crate::msg::{Effect, Msg};
 use crate::prompts::TextDialog;
 use crate::screens::{
-    ActionOutcome, Click, Closed, FooterPlace, Intent, News, Resolution, Screen, commands, local_if, remedy,
-    resolve_common,
+    ActionOutcome, Click, Closed, Intent, News, Resolution, Screen, commands, local_if, resolve_common, service_keys,
+    service_pane,
 };
-use crate::widgets::detail_lines::{StyledText, SummaryLine, wrapped_parts};
-use crate::widgets::tasks::task_dialog;
-use crate::widgets::{diagnosis, service_facts, usage};
-use crate::{layout, motion};
+use crate::widgets::task_table::task_dialog;
 
 /// A tab of the service screen.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -58,13 +54,12 @@ impl ServiceTab {
     /// All tabs in display order.
     pub const ALL: [Self; 4] = [Self::Tasks, Self::Settings, Self::Changes, Self::Placement];
 
-    /// Returns the tab's title in capitals.
     pub fn title(self) -> &'static str {
         match self {
-            Self::Tasks => "TASKS",
-            Self::Settings => "SETTINGS",
-            Self::Changes => "CHANGES",
-            Self::Placement => "PLACEMENT",
+            Self::Tasks => "tasks",
+            Self::Settings => "settings",
+            Self::Changes => "changes",
+            Self::Placement => "placement",
         }
     }
 }
@@ -100,14 +95,6 @@ impl ServiceState {
     /// Returns the places of the tasks in the world's list, in the order of the table.
     pub(crate) fn task_order(&self, world: &World) -> Arc<[usize]> {
         self.order.clone().unwrap_or_else(|| tasks::order(world, &self.service))
-    }
-
-    fn summary(&self, model: &Model, service: &Service) -> Vec<SummaryLine> {
-        let cluster = &model.clusters[self.cluster];
-        let mut lines = service_facts::beside_diagnosis(cluster, service, &self.group, model);
-        lines.extend(usage::lines(model, &cluster.world, service));
-        lines.splice(1..1, diagnosis::lines(cluster, service, model.now, |next| remedy::describe(model, self, next)));
-        lines
     }
 
     /// Returns the task under the cursor.
@@ -152,10 +139,6 @@ impl Screen for ServiceState {
         KeyContext::Service
     }
 
-    fn title(&self) -> String {
-        clean(&self.name)
-    }
-
     fn selection<'a>(&'a self, model: &'a Model) -> Selection<'a> {
         let one = &model.clusters[self.cluster];
         let world = &one.world;
@@ -192,9 +175,7 @@ impl Screen for ServiceState {
                 Err(Unavailable::Obstacle("it is shown already".to_owned()))
             }
             Action::Why => commands::check_pending(model, selection).map(|()| Intent::Local(action)),
-            Action::Details => {
-                local_if(matches!(self.tab, ServiceTab::Tasks | ServiceTab::Placement), action, Unavailable::NoRow)
-            }
+            Action::Details => selection.service_id().map(|_| Intent::Local(action)),
             Action::NextTrouble | Action::PreviousTrouble => {
                 let tasks = model.clusters[self.cluster].world.tasks(&self.service);
                 local_if(tasks.iter().any(tasks::is_bad), action, Unavailable::NothingWrong)
@@ -204,7 +185,7 @@ impl Screen for ServiceState {
     }
 
     fn run(&mut self, model: &mut Model, action: Action, effects: &mut Vec<Effect>) -> ActionOutcome {
-        let page = page(model, self);
+        let page = panes(model, self).page();
         match action {
             Action::NextPane | Action::Right => show(self, motion::neighbour(&ServiceTab::ALL, self.tab, true)),
             Action::PreviousPane | Action::Left => show(self, motion::neighbour(&ServiceTab::ALL, self.tab, false)),
@@ -219,7 +200,11 @@ impl Screen for ServiceState {
                 let (title, lines) = (format!("placement of {}", clean(&self.name)), placement::details(model, self));
                 return ActionOutcome::Then(Intent::Show(TextDialog::new(title, lines)));
             }
-            Action::Open | Action::Details => return ActionOutcome::show(details(model, self)),
+            Action::Open => return ActionOutcome::show(details(model, self)),
+            Action::Details => {
+                let service = model.clusters[self.cluster].world.services.get(&self.service);
+                return ActionOutcome::show(service.map(|service| service_pane::details(model, self, service)));
+            }
             Action::Copy => {
                 let image = || self.selection(model).image.map_or(self.name.clone(), |image| clean(&image.text));
                 match placement::command(model, self).or_else(|| self.shell_command(model)) {
@@ -239,26 +224,34 @@ impl Screen for ServiceState {
         ActionOutcome::Handled
     }
 
-    fn draw(&self, frame: &mut Frame<'_>, area: Rect, model: &Model) {
-        view::view(frame, area, model, self);
+    fn draw(&self, frame: &mut Frame<'_>, model: &Model) {
+        view::view(frame, model, self);
     }
 
-    fn label(&self, model: &Model, selection: &Selection<'_>, action: Action) -> Option<String> {
+    fn keys(&self, model: &Model, selection: &Selection<'_>) -> Vec<Action> {
+        let of_tab = match self.tab {
+            ServiceTab::Settings => Some(Action::Variables),
+            ServiceTab::Placement if placement::missing_labels(model, self).is_some() => Some(Action::NodeActions),
+            ServiceTab::Placement => placement::command(model, self).map(|_| Action::Copy),
+            ServiceTab::Tasks | ServiceTab::Changes => None,
+        };
+        of_tab
+            .into_iter()
+            .chain(service_keys::of(model, self, selection))
+            .chain([Action::Shell, Action::NextPane])
+            .collect()
+    }
+
+    fn object(&self, model: &Model, selection: &Selection<'_>, action: Action) -> Option<String> {
         match action {
-            Action::NodeActions if placement::missing_labels(model, self).is_some() => Some("add the label".to_owned()),
-            Action::Copy if self.shell_command(model).is_some() => Some("copy shell command".to_owned()),
-            Action::Copy => placement::command(model, self).map(|_| "copy the command".to_owned()),
-            _ => commands::service_label(model, selection, action),
+            Action::NodeActions if placement::missing_labels(model, self).is_some() => Some("label".to_owned()),
+            Action::Copy => Some("the command".to_owned()),
+            _ => service_keys::object(model, selection, action),
         }
     }
 
-    fn footer_place(&self, _: &Model, action: Action, is_possible: bool) -> FooterPlace {
-        let leads = action == Action::Variables && is_possible && self.tab == ServiceTab::Settings;
-        if leads { FooterPlace::Leading(&[Action::Rollback]) } else { FooterPlace::Usual }
-    }
-
-    fn names_rollback_target(&self, _: &Model) -> bool {
-        true
+    fn followed_tasks(&self, model: &Model) -> Vec<String> {
+        service_pane::followed_tasks(model, self.cluster, &self.service)
     }
 
     fn receive(&mut self, _: &mut Model, msg: &mut Msg) {
@@ -301,13 +294,7 @@ impl Screen for ServiceState {
     }
 
     fn click(&mut self, model: &mut Model, column: u16, row: u16) -> Option<Click> {
-        if !matches!(self.tab, ServiceTab::Tasks | ServiceTab::Changes) {
-            return None;
-        }
-        let mut list = layout::titled(model.body(), summary_rows(model, self)).list;
-        // The tabs, and the headings of the columns.
-        let _ = list.take_top(2);
-        Some(Click::Item { selected: self.scroll.at, clicked: self.scroll.top + list.line_at(column, row)? })
+        Click::on_row(&panes(model, self), self.scroll, length(model, self), column, row)
     }
 
     fn close(&mut self, _: &mut Model, _: &mut Vec<Effect>) -> Closed {
@@ -315,11 +302,9 @@ impl Screen for ServiceState {
     }
 }
 
-/// Returns the height of the list in lines.
-pub(crate) fn page(model: &Model, screen: &ServiceState) -> usize {
-    // Two lines are taken: the tabs, and the column headings.
-
-    usize::from(layout::titled(model.body(), summary_rows(model, screen)).list.height.saturating_sub(2))
+/// Beside the tasks, the pane has the larger part of the screen: it has the diagnosis. The other tabs are what they are opened for.
+fn panes(model: &Model, screen: &ServiceState) -> Panes {
+    model.panes(length(model, screen), if screen.tab == ServiceTab::Tasks { usize::MAX } else { 0 })
 }
 
 fn show(screen: &mut ServiceState, tab: ServiceTab) {
@@ -357,30 +342,3 @@ fn details(model: &Model, screen: &ServiceState) -> Option<TextDialog> {
 
 /// The most change records requested at once.
 const RECORDS: usize = 20;
-
-/// The width of the label of a fact with the blanks around it, in cells.
-const LABEL: usize = 13;
-
-/// Breaks a fact into lines. Only reasons and errors take several: their end says as much as their beginning.
-pub(crate) fn lines_of(fact: &SummaryLine, room: usize) -> Vec<StyledText> {
-    let cells = if ["pending", "check", "output", "last output", "cause", "next", "error"].contains(&fact.label) {
-        room.saturating_sub(LABEL)
-    } else {
-        usize::MAX
-    };
-    wrapped_parts(&fact.parts, cells)
-}
-
-/// Returns the height of the summary with the blank line below it.
-pub(crate) fn summary_rows(model: &Model, screen: &ServiceState) -> u16 {
-    let one = &model.clusters[screen.cluster];
-    let service = one.world.services.get(&screen.service);
-    let room = usize::from(model.size.width).saturating_sub(1);
-    let count = service.map_or(1, |service| {
-        screen.summary(model, service).iter().map(|fact| lines_of(fact, room).len()).sum::<usize>()
-    });
-    u16::try_from(count + 1).unwrap_or(u16::MAX).min(MOST_ROWS)
-}
-
-/// The most rows of the summary: the lists below need the room.
-const MOST_ROWS: u16 = 14;

@@ -8,10 +8,11 @@ use pinnace_core::text::name_list::plural;
 use pinnace_core::text::sanitize::clean;
 
 use crate::action::{Action, KeyContext};
+use crate::layout::Panes;
 use crate::model::Model;
-use crate::screens::service::{ServiceState, ServiceTab, page};
+use crate::screens::service::{ServiceState, ServiceTab};
 use crate::screens::{Screen as _, commands};
-use crate::wrap::{MARGIN, wrapped};
+use crate::wrap::wrapped;
 
 /// The least number of nodes that are listed, however much there is to say below them.
 const LEAST_NODES: usize = 4;
@@ -74,7 +75,7 @@ fn plan_key(model: &Model, screen: &ServiceState, remedy: &PlacementRemedy) -> O
 /// Lists the lines of the tab.
 pub(crate) fn lines(model: &Model, screen: &ServiceState) -> Vec<PlacementLine> {
     let Some(found) = &screen.placement else { return Vec::new() };
-    let room = usize::from(model.size.width).saturating_sub(MARGIN + 4);
+    let room = Panes::without_pane(model.body()).room().saturating_sub(4);
     let mut below = Vec::new();
     for note in &found.notes {
         below.extend(wrapped(&clean(note), room).into_iter().map(PlacementLine::Note));
@@ -93,7 +94,7 @@ pub(crate) fn lines(model: &Model, screen: &ServiceState) -> Vec<PlacementLine> 
         }
     }
     let all = found.nodes.len();
-    let most = page(model, screen).saturating_sub(below.len() + 2).max(LEAST_NODES);
+    let most = model.page().saturating_sub(below.len() + 2).max(LEAST_NODES);
     let shown = if screen.all_nodes || all <= most + 1 { all } else { most };
     let mut lines: Vec<_> = (0..shown).map(PlacementLine::Node).collect();
     lines.extend((shown < all).then_some(PlacementLine::OtherNodes(all - shown)));

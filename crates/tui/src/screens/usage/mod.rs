@@ -10,10 +10,9 @@ use pinnace_core::swarm::usage::{SAMPLER_LIFE, SAMPLER_MOUNT};
 use pinnace_core::text::sanitize::clean;
 use pinnace_core::time::span;
 use ratatui::Frame;
-use ratatui::layout::Rect;
 
 use crate::action::{Action, KeyContext};
-use crate::layout::Area as _;
+use crate::layout::Panes;
 use crate::model::Model;
 use crate::model::clusters::ClusterId;
 use crate::model::selection::Selection;
@@ -70,8 +69,13 @@ impl UsageState {
             crate::layout::scrolled(self.scroll.top, (self.scroll.at, 1), self.page(model), self.list.services.len());
     }
 
+    /// The pane has the nodes, with their headings.
+    fn panes(&self, model: &Model) -> Panes {
+        model.panes(self.list.services.len(), (self.list.nodes.len() + 1).min(model.page() * 2 / 3))
+    }
+
     fn page(&self, model: &Model) -> usize {
-        usize::from(view::service_rows(model, self).height)
+        self.panes(model).page()
     }
 
     /// Iterates over the services, from the first one on the screen on.
@@ -100,10 +104,6 @@ pub(crate) fn question(model: &Model) -> Confirmation {
 impl Screen for UsageState {
     fn context(&self) -> KeyContext {
         KeyContext::Usage
-    }
-
-    fn title(&self) -> String {
-        "usage".to_owned()
     }
 
     fn selection<'a>(&'a self, model: &'a Model) -> Selection<'a> {
@@ -140,12 +140,12 @@ impl Screen for UsageState {
         ActionOutcome::handled(has_moved)
     }
 
-    fn draw(&self, frame: &mut Frame<'_>, area: Rect, model: &Model) {
-        view::view(frame, area, model, self);
+    fn draw(&self, frame: &mut Frame<'_>, model: &Model) {
+        view::view(frame, model, self);
     }
 
-    fn label(&self, _: &Model, _: &Selection<'_>, action: Action) -> Option<String> {
-        (action == Action::Variables).then(|| "limits".to_owned())
+    fn keys(&self, _: &Model, _: &Selection<'_>) -> Vec<Action> {
+        vec![Action::MeasureNodes, Action::SortNext, Action::Variables, Action::Logs, Action::Open]
     }
 
     fn follow_up(&mut self, model: &mut Model, news: News, _: &mut Vec<Effect>) {
@@ -159,7 +159,6 @@ impl Screen for UsageState {
     }
 
     fn click(&mut self, model: &mut Model, column: u16, row: u16) -> Option<Click> {
-        let line = view::service_rows(model, self).line_at(column, row)?;
-        Some(Click::Item { selected: self.scroll.at, clicked: self.scroll.top + line })
+        Click::on_row(&self.panes(model), self.scroll, self.list.services.len(), column, row)
     }
 }

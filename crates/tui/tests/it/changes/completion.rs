@@ -13,7 +13,7 @@ use pinnace_tui::app::State;
 use pinnace_tui::app::stack::OpenScreen;
 use pinnace_tui::model::clusters::ClusterId;
 use pinnace_tui::msg::{Effect, Msg};
-use pinnace_tui::widgets::tag_list::CompletionState;
+use pinnace_tui::screens::chooser::ChooserState;
 
 use crate::changes::completion_states::{
     REPOSITORY, TAGS, digest, full, image, known, learn, manifest, refused, tags, typed,
@@ -29,27 +29,26 @@ fn asked(effects: &[Effect]) -> BTreeSet<FactQuery> {
     wants.flatten().cloned().collect()
 }
 
-fn list(state: &State) -> &CompletionState {
+fn list(state: &State) -> &ChooserState {
     match state.screens.last() {
-        Some(OpenScreen::Pins(pins)) => pins.complete.as_ref().expect("no list is open"),
+        Some(OpenScreen::Chooser(chooser)) => chooser,
         other => panic!("{other:?}"),
     }
 }
 
 fn is_open(state: &State) -> bool {
-    matches!(state.screens.last(), Some(OpenScreen::Pins(pins)) if pins.complete.is_some())
+    matches!(state.screens.last(), Some(OpenScreen::Chooser(_)))
 }
 
 /// Returns the tags of the listed completions, in order.
 fn picks(state: &State) -> Vec<&str> {
-    let list = list(state);
-    list.found.iter().map(|pick| list.text(*pick)).map(|text| text.rsplit(':').next().unwrap()).collect()
+    list(state).listed().map(|text| text.rsplit(':').next().unwrap()).collect()
 }
 
 fn line(state: &State) -> String {
-    match state.screens.last() {
+    match state.screens.iter().rfind(|screen| !matches!(screen, OpenScreen::Chooser(_))) {
         Some(OpenScreen::Pins(pins)) => {
-            let editor = &pins.text.as_ref().unwrap().editor;
+            let editor = &pins.text().unwrap().editor;
             editor.lines()[editor.cursor().0].clone()
         }
         other => panic!("{other:?}"),
@@ -68,13 +67,13 @@ fn it_opens_at_once_and_fills_as_answers_come() {
     );
     assert_eq!(picks(&state), Vec::<&str>::new());
     let screen = lines_of(&state).join("\n");
-    assert!(screen.contains(&format!("{REPOSITORY} · asking …")) && screen.contains("asking ghcr.io …"), "{screen}");
+    assert!(screen.contains(&format!("asking for the tags of {REPOSITORY} …")), "{screen}");
 
     let effects = manifest(&mut state);
     let (asked_for, newer) = ("17.9-spock5.0.6-standard-2", "17.10-spock5.0.10-standard-1");
     assert_eq!(picks(&state), [asked_for, "manifest", newer], "by the version that runs, before any tag is known");
-    let wanted = [FactQuery::Image(format!("{REPOSITORY}:{newer}"))].into();
-    assert_eq!(asked(&effects), wanted, "what runs was asked about when the pins were opened");
+    let is_asked = |tag| asked(&effects).contains(&FactQuery::Image(format!("{REPOSITORY}:{tag}")));
+    assert!(is_asked(newer) && !is_asked(asked_for), "what runs was asked about when the pins were opened");
 
     tags(&mut state, "ghcr.io/pgedge/other", "1.0 2.0");
     assert_eq!(picks(&state).len(), 3, "a late answer about another repository");
@@ -97,15 +96,20 @@ fn it_opens_at_once_and_fills_as_answers_come() {
             "my-custom-image",
         ]
     );
-    assert_eq!(asked(&effects).len(), 7, "details of the ten lines on the screen, and of those only: {effects:?}");
-    let effects = image(&mut state, "17", '2', 6);
-    // The registry counts no pulls, so the dates of what ran are read too.
-    let ran =
-        ["17.9-spock5.0.6-standard-2", "my-custom-image"].map(|tag| FactQuery::Date(format!("{REPOSITORY}:{tag}")));
-    let details = FactQuery::ImageInfo(format!("{REPOSITORY}@{}", digest('2')));
-    assert_eq!(asked(&effects), ran.into_iter().chain([details]).collect());
-    let effects = press(&mut state, "page-down page-down");
     assert!(asked(&effects).contains(&FactQuery::Image(format!("{REPOSITORY}:latest"))), "{effects:?}");
+    let effects = image(&mut state, "17", '2', 6);
+    assert!(asked(&effects).contains(&FactQuery::ImageInfo(format!("{REPOSITORY}@{}", digest('2')))), "{effects:?}");
+}
+
+#[test]
+fn only_the_rows_on_the_screen_are_looked_up() {
+    let mut state = typed(80, 24, "image = \"");
+    press(&mut state, "tab");
+    let many: Vec<String> = (10..70).map(|nth| format!("17.{nth}-spock5.0.6-standard-2")).collect();
+    let first = asked(&tags(&mut state, REPOSITORY, &many.join(" ")));
+    assert!((5..16).contains(&first.len()), "{first:?}");
+    let next = asked(&press(&mut state, "page-down page-down"));
+    assert!(next.len() > 5 && next.is_disjoint(&first), "{next:?}");
 }
 
 #[test]
@@ -141,25 +145,21 @@ fn what_is_chosen_is_put_in() {
 fn typing_goes_on_and_filters() {
     let mut state = full(120, 40);
     type_text(&mut state, "dbg");
-    assert_eq!((picks(&state), line(&state)), (vec!["17.10-spock5.0.10-debug-1"], "image = \"dbg".to_owned()));
+    assert_eq!(picks(&state), ["dbg", "17.10-spock5.0.10-debug-1"]);
     press(&mut state, "backspace backspace backspace");
     assert_eq!(picks(&state)[..2], ["17.9-spock5.0.6-standard-2", "manifest"]);
     type_text(&mut state, "mani");
-    assert_eq!(picks(&state), ["manifest"]);
+    assert_eq!(picks(&state).last(), Some(&"manifest"));
     press(&mut state, "ctrl-w");
     type_text(&mut state, &format!("{REPOSITORY}:18"));
-    assert_eq!(picks(&state)[..2], ["18.4-spock5.0.10-standard-1", "18.3-spock5.0.6-standard-2"]);
+    assert_eq!(picks(&state)[..3], ["18", "18.4-spock5.0.10-standard-1", "18.3-spock5.0.6-standard-2"]);
     type_text(&mut state, ".3");
-    assert_eq!(picks(&state), ["18.3-spock5.0.6-standard-2"]);
-    press(&mut state, "enter");
+    assert_eq!(picks(&state), ["18.3", "18.3-spock5.0.6-standard-2"]);
+    press(&mut state, "down enter");
     assert_eq!(line(&state), format!("image = \"{REPOSITORY}:18.3-spock5.0.6-standard-2\""));
 
     press(&mut state, "tab");
-    assert_eq!(picks(&state).len(), 10, "what stands there as a whole is where to start from, with all that is known");
-    let chosen = list(&state).found[list(&state).index()];
-    assert_eq!(list(&state).text(chosen), format!("{REPOSITORY}:18.3-spock5.0.6-standard-2"));
-    press(&mut state, "up enter");
-    assert_eq!(line(&state), format!("image = \"{REPOSITORY}:18.4-spock5.0.10-standard-1\""));
+    assert_eq!(list(&state).chosen_image().unwrap(), format!("{REPOSITORY}:18.3-spock5.0.6-standard-2"));
 }
 
 #[test]
@@ -167,14 +167,10 @@ fn it_closes_without_touching_the_text() {
     let mut state = full(120, 40);
     press(&mut state, "esc");
     assert_eq!((state.context(), line(&state).as_str()), (KeyContext::Editor, "image = \""));
-    for keys in ["home", "ctrl-u", "esc esc"] {
-        let mut state = full(120, 40);
-        press(&mut state, keys);
-        assert!(!is_open(&state), "{keys}");
-    }
     let mut state = full(120, 40);
-    press(&mut state, "left");
-    assert!(is_open(&state), "at the start of the text it still has something to say");
+    type_text(&mut state, "18");
+    press(&mut state, "home ctrl-u esc");
+    assert_eq!((is_open(&state), line(&state).as_str()), (false, "image = \""));
 }
 
 #[test]
@@ -184,13 +180,13 @@ fn nothing_is_asked_while_somebody_types() {
     press(&mut state, "tab");
     let effects = type_text(&mut state, &format!("{other}:2"));
     assert_eq!(asked(&effects), BTreeSet::new(), "not for every letter of a repository");
-    assert_eq!(list(&state).repository.as_deref(), Some(other));
+
     let effects = pass(&mut state, 400);
     assert!(asked(&effects).contains(&FactQuery::Tags(other.into())), "{effects:?}");
     tags(&mut state, REPOSITORY, TAGS);
-    assert_eq!(picks(&state), Vec::<&str>::new(), "what ran is not what is typed");
+    assert_eq!(picks(&state), ["2"], "what ran is not what is typed");
     let effects = tags(&mut state, other, "2.8.0 2.8.1 1.0");
-    assert_eq!(picks(&state), ["2.8.1", "2.8.0"]);
+    assert_eq!(picks(&state), ["2", "2.8.1", "2.8.0"]);
     assert_eq!(asked(&effects).len(), 2);
     assert_eq!(asked(&pass(&mut state, 60_000)), BTreeSet::new(), "each once");
 
@@ -217,8 +213,8 @@ fn a_registry_that_refuses_says_why_and_the_manifest_is_still_there() {
     ] {
         refused(&mut state, REPOSITORY, why);
         let screen = lines_of(&state).join("\n");
-        let advice = screen.lines().skip_while(|line| !line.contains(told)).nth(1).unwrap_or_default();
-        assert!(advice.trim_start_matches([' ', '│']).starts_with(char::is_uppercase), "{told}\n{screen}");
+        let advice = screen.lines().find_map(|line| line.split_once(told)?.1.split_once(". "));
+        assert!(advice.is_some_and(|(_, advice)| advice.starts_with(char::is_uppercase)), "{told}\n{screen}");
         assert_eq!(picks(&state).len(), 3);
     }
     press(&mut state, "esc");
@@ -256,7 +252,7 @@ fn the_word_tells_what_it_follows() {
     };
     learn(&mut state, FactUpdate::Versions(fact));
     let screen = lines_of(&state).join("\n");
-    assert!(screen.contains("no version manifest: m.json: unsupported schema_version 2 (want 1)"), "{screen}");
+    assert!(screen.contains("No version manifest: m.json: unsupported schema_version 2 (want 1)"), "{screen}");
     assert!(!picks(&state).contains(&"manifest") && picks(&state).len() > 5, "the tags are there anyway");
 }
 
@@ -270,8 +266,10 @@ fn a_registry_that_counts_is_asked_about_the_chosen_one_only() {
     learn(&mut state, FactUpdate::Image(format!("{REPOSITORY}:other"), fact));
     let effects = tags(&mut state, REPOSITORY, TAGS);
     // The running images were queried when the pins were opened.
-    assert!(asked(&effects).len() <= 1, "{effects:?}");
-    let more: Vec<usize> = (0..3).map(|_| asked(&press(&mut state, "down")).len()).collect();
+    let images =
+        |effects: &[Effect]| asked(effects).iter().filter(|query| matches!(query, FactQuery::Image(_))).count();
+    assert!(images(&effects) <= 1, "{effects:?}");
+    let more: Vec<usize> = (0..3).map(|_| images(&press(&mut state, "down"))).collect();
     assert!(more.iter().all(|count| *count <= 1) && more.contains(&1), "{more:?}");
 }
 
@@ -281,10 +279,7 @@ fn the_choice_stays_while_the_list_moves() {
     press(&mut state, "tab");
     tags(&mut state, REPOSITORY, TAGS);
     press(&mut state, "down down down");
-    let chosen = |state: &State| {
-        let list = list(state);
-        list.text(list.found[list.index()]).to_owned()
-    };
+    let chosen = |state: &State| list(state).chosen_image().unwrap().to_owned();
     let before = chosen(&state);
     manifest(&mut state);
     assert_eq!(chosen(&state), before);
@@ -311,9 +306,9 @@ fn a_stack_is_completed_by_its_service_and_not_by_the_whole() {
     press(&mut state, "esc ctrl-home enter up");
     type_text(&mut state, "image = \"");
     press(&mut state, "tab");
-    assert_eq!(list(&state).repository, None);
+    assert_eq!(picks(&state), Vec::<&str>::new());
     let screen = lines_of(&state).join("\n");
-    assert!(screen.contains("this line names no repository, and no service runs one"), "{screen}");
+    assert!(screen.contains("These services run different repositories. Type a whole image."), "{screen}");
 }
 
 #[test]
@@ -354,9 +349,9 @@ fn a_mistyped_tag_is_offered_as_it_was_meant() {
     let mut state = typed(120, 40, &format!("image = \"{REPOSITORY}:17.9-spock5.0.6-standrad-2"));
     press(&mut state, "tab");
     tags(&mut state, REPOSITORY, TAGS);
-    assert_eq!(picks(&state), ["17.9-spock5.0.6-standard-2"]);
-    let screen = lines_of(&state).join("\n");
-    assert!(screen.contains(" is similar"), "{screen}");
+    assert_eq!(picks(&state), ["17.9-spock5.0.6-standrad-2", "17.9-spock5.0.6-standard-2"]);
+    press(&mut state, "down enter");
+    assert_eq!(line(&state), format!("image = \"{PG}\""));
 }
 
 #[test]
@@ -370,6 +365,8 @@ fn a_proposal_for_all_db_nodes_is_completed_too() {
     }
     assert!(line(&state).starts_with("# image = \"…\""), "{}", line(&state));
     press(&mut state, "tab");
-    assert!(line(&state).starts_with("image = \"\""), "{}", line(&state));
     assert!(is_open(&state), "{:?}", state.model.notice);
+    type_text(&mut state, "manifest");
+    press(&mut state, "enter");
+    assert!(line(&state).starts_with("image = \"manifest\""), "{}", line(&state));
 }

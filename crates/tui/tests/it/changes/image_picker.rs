@@ -63,19 +63,19 @@ fn a_tag_that_moved_is_not_called_unlikely_to_move() {
         press(&mut state, "I");
         tags(&mut state, REPOSITORY, TAG);
         let text = lines_of(&state).join("\n");
-        assert!(text.contains("this tag") && !text.contains("unlikely to move"), "{text}");
+        assert!(text.contains("names @cf2e3d4c now") && !text.contains("unlikely to move"), "{text}");
     }
 }
 
 #[test]
 fn an_image_of_the_list_is_applied_with_few_keys_and_by_digest() {
     let mut state = opened(120, 40);
-    press(&mut state, "down enter");
+    press(&mut state, "down down enter");
     let Some(OpenScreen::Plan(plan)) = state.screens.last() else { panic!("{:?}", state.screens) };
     let Goal::Pins { text, .. } = &plan.goal else { panic!("{:?}", plan.goal) };
     assert!(text.contains(&format!("[node.n1]\nimage = \"{REPOSITORY}:{NEWER}\"")), "{text}");
     scenario::found(&mut state, &format!("{REPOSITORY}:{NEWER}"), 'c');
-    // With the key that opened the list, these are four.
+    // With the key that opened the list, these are five.
     let effects = press(&mut state, "a");
     let applied = effects.iter().find_map(|effect| match effect {
         Effect::Execute { admitted, .. } => {
@@ -108,10 +108,10 @@ fn a_typed_tag_is_planned_also_if_no_registry_lists_it() {
     scenario::send(&mut state, Msg::QueryAnswered { cluster: ClusterId::FIRST, learned });
     press(&mut state, "enter");
     let said = state.model.notice.take().map(|notice| notice.text);
-    assert_eq!(said.as_deref(), Some("nothing to plan: no image is chosen"));
+    assert_eq!(said.as_deref(), Some("choose: move to a row, or type an image"));
     type_text(&mut state, "9.9-hotfix");
     let text = lines_of(&state).join("\n");
-    assert!(text.contains("enter plans the tag 9.9-hotfix as you typed it"), "{text}");
+    assert!(text.contains("▌9.9-hotfix  as typed"), "{text}");
     press(&mut state, "enter");
     let Some(OpenScreen::Plan(plan)) = state.screens.last() else { panic!("{}", lines_of(&state).join("\n")) };
     let Goal::Pins { text, .. } = &plan.goal else { panic!("{:?}", plan.goal) };
@@ -120,8 +120,9 @@ fn a_typed_tag_is_planned_also_if_no_registry_lists_it() {
 
 #[test]
 fn a_mistyped_tag_is_planned_as_typed_and_the_similar_one_is_named() {
-    let mut state = opened(120, 40);
+    let mut state = opened(160, 40);
     type_text(&mut state, "17.10-spock5.0.01-standard-1");
+    crate::fixture::not_found(&mut state, &format!("{REPOSITORY}:17.10-spock5.0.01-standard-1"));
     let text = lines_of(&state).join("\n");
     assert!(text.contains(&format!("Did you mean {NEWER}?")), "{text}");
     press(&mut state, "enter");
@@ -168,7 +169,7 @@ fn the_key_that_selects_the_tag_makes_a_pin_of_a_proposal() {
     let mut state = scenario::pins(120, 40);
     press(&mut state, "e");
     let lines = |state: &State| match state.screens.last() {
-        Some(OpenScreen::Pins(screen)) => screen.text.as_ref().unwrap().editor.lines().to_vec(),
+        Some(OpenScreen::Pins(screen)) => screen.text().unwrap().editor.lines().to_vec(),
         _ => panic!("no pins"),
     };
     let at = lines(&state).iter().position(|text| text.starts_with("# image = ") && !text.contains('…')).unwrap();

@@ -44,7 +44,7 @@ fn orders(effects: &[Effect]) -> Vec<OperatorCommand> {
 
 fn text(state: &State) -> String {
     match state.screens.last() {
-        Some(OpenScreen::Pins(pins)) => pins.text.as_ref().unwrap().editor.text(),
+        Some(OpenScreen::Pins(pins)) => pins.text().unwrap().editor.text(),
         other => panic!("{other:?}"),
     }
 }
@@ -57,8 +57,8 @@ fn an_update_that_the_engine_refused_gets_no_tick() {
     event(&mut state, ChangeEventKind::Failed { unit: 1, why: "invalid mount".into(), hint: "".into() });
     event(&mut state, ChangeEventKind::Unit { unit: 1, state: StepState::RolledBack });
     let lines = lines_of(&state);
-    let phases = lines.iter().skip_while(|line| !line.contains("refused")).nth(1);
-    assert!(phases.is_some_and(|line| line.contains("✖ update")), "{lines:#?}");
+    let row = lines.iter().find(|line| line.contains("refused: invalid mount"));
+    assert!(row.is_some_and(|row| !row.contains('✓')), "{lines:#?}");
 }
 
 #[test]
@@ -79,7 +79,7 @@ fn a_task_on_a_node_that_is_down_neither_runs_nor_stays() {
     let lines = lines_of(&state);
     let line = |node: &str| lines.iter().find(|line| line.contains("slot 2") && line.contains(node)).unwrap();
     assert!(line("wrk-1").contains("stays") && line("wrk-1").contains("running"), "{lines:#?}");
-    let lost = line("wrk-2").split("││").next().unwrap();
+    let lost = line("wrk-2").rsplit("││").next().unwrap();
     assert!(lost.contains("not known") && lost.contains("node down"), "{lost}");
     assert!(!lost.contains("stays") && !lost.contains("running") && !lost.contains("3d"), "{lost}");
 }
@@ -92,7 +92,7 @@ fn pins_open_on_the_member_ready_to_type() {
     scenario::no_draft(&mut state);
     assert_eq!(state.context(), KeyContext::Editor);
     let Some(OpenScreen::Pins(pins)) = state.screens.last() else { panic!() };
-    let read = pins.text.as_ref().unwrap();
+    let read = pins.text().unwrap();
     let (line, _) = read.editor.cursor();
     assert!(read.editor.lines()[line - 1].starts_with("[node.n1]"), "{:?}", read.editor.lines());
     press(&mut state, "q");
@@ -105,7 +105,7 @@ fn the_text_of_the_pins_says_what_a_pin_is_and_where_help_is() {
         let mut state = scenario::pins(width, 40);
         let text = lines_of(&state).join("\n");
         assert!(text.contains("# Image pins of database \"storefront\": the images it should run."), "{text}");
-        assert!(text.contains("f1 help"), "{text}");
+        assert!(text.contains("f1 keys"), "{text}");
         press(&mut state, "f1");
         let text = lines_of(&state).join("\n");
         assert!(text.contains("A pin is the image that a service should run."), "{text}");
@@ -143,7 +143,7 @@ fn a_late_answer_for_a_text_that_has_changed_is_on_no_other_line() {
     missing(&mut state, WRONG);
     let found = |state: &State| match state.screens.last() {
         Some(OpenScreen::Pins(pins)) => {
-            let placed = &pins.text.as_ref().unwrap().placed;
+            let placed = &pins.text().unwrap().placed;
             placed.iter().filter(|placed| placed.finding.is(Code::NotFound)).count()
         }
         _ => 0,
@@ -170,10 +170,7 @@ fn a_kept_draft_wins_and_says_so() {
     );
     assert_eq!(text(&state), draft);
     let screen = crate::pictures::screens::lines_of(&state).join("\n");
-    assert!(
-        screen.contains("draft, not applied") && screen.contains("opened from the draft of 2026-11-20"),
-        "{screen}"
-    );
+    assert!(screen.contains("saved draft: 1 edit, not applied"), "{screen}");
     let effects = press(&mut state, "esc r");
     assert!(effects.contains(&Effect::DropDraft { cluster: ClusterId::FIRST, group: group() }), "{effects:?}");
     assert!(text(&state).starts_with("# Image pins"));
@@ -325,7 +322,7 @@ fn a_pause_names_what_else_needs_attention() {
         let mut state = scenario::scaled(200, 60, "storefront-n2-host-3", "left d");
         found(&mut state, &pinned(PG, '1'), '1');
         // The tag of one instance has no version, so the plan reads it from the image.
-        assert!(lines_of(&state).join("\n").contains("reading the versions in the images"));
+        assert!(lines_of(&state).join("\n").contains("Reading the versions in the images"));
         found(&mut state, WRONG, '6');
         // The connected node once ran that digest, and is asked whether it still has it.
         let asked = pinned("ghcr.io/pgedge/pgedge-postgres:my-custom-image", '6');
@@ -425,7 +422,7 @@ fn the_header_names_the_place_to_answer() {
     assert_eq!(state.context(), KeyContext::Service);
     let lines = lines_of(&state);
     assert!(lines[0].contains("answer needed, press h"), "{}", lines[0]);
-    assert!(lines[39].contains("h open the change"), "{}", lines[39]);
+    assert!(lines[39].contains("h history (open change)"), "{}", lines[39]);
     press(&mut state, "h");
     assert_eq!(state.context(), KeyContext::Change);
     press(&mut state, "esc l");

@@ -22,7 +22,7 @@ const NIGHT: [&str; 43] = [
     "tab",
     "tab tab",
     "tab enter",
-    "tab j j j j j enter",
+    "tab j j j enter",
     "/ w e b enter",
     "/ w e b enter enter",
     "/ x x x x enter",

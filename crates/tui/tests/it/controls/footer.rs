@@ -1,10 +1,9 @@
 //! Tests of the footer: the keys that help with what is selected come first, and name what they lead to.
 
 use pinnace_core::plan::{Goal, NodeAction};
-use pinnace_core::swarm::{GroupKey, Node, TaskState};
+use pinnace_core::swarm::{Node, TaskState};
 use pinnace_tui::app::State;
 use pinnace_tui::app::stack::OpenScreen;
-use pinnace_tui::model::clusters::ClusterId;
 use pinnace_tui::msg::Msg;
 use pinnace_tui::screens::fleet::rows::FleetRowId;
 
@@ -17,32 +16,27 @@ fn footer(state: &State) -> String {
 }
 
 #[test]
-fn the_other_images_stay_beside_a_rollback_target_with_a_long_name() {
-    for (width, expected) in [
-        (80, "R roll back to 17.9-sp…dard-2 @1f2e  B to another  l logs"),
-        (120, "R roll back to 17.9-spock5.0.6-standard-2 @1f2e  B to another  l logs  enter open"),
-        (160, "R roll back to 17.9-spock5.0.6-standard-2 @1f2e (replaced 12m ago)  B to another  "),
-        (200, "R roll back to 17.9-spock5.0.6-standard-2 @1f2e (replaced 12m ago)  B to another  "),
-    ] {
+fn the_target_of_a_rollback_is_named_whole_or_not_at_all() {
+    for (width, expected) in [(80, "R roll back  I image"), (120, "R roll back to 17.9-spock5.0.6-standard-2  I image")]
+    {
         let footer = footer(&scenario::night(width, 24));
         assert!(footer.starts_with(expected), "{width}: {footer}");
     }
 }
 
 #[test]
-fn the_keys_of_every_row_stay_at_their_places_on_a_wide_terminal() {
-    let mut state = scenario::night(200, 60);
-    let places = |state: &State| {
-        let line = lines_of(state).pop().unwrap_or_default();
-        ["p pins", "h changes", "/ filter", ": commands", "? keys"]
-            .map(|key| line.find(key).map(|at| line[..at].chars().count()))
-    };
-    press(&mut state, "home");
-    let first = places(&state);
-    assert!(first.iter().all(Option::is_some), "{first:?}");
-    for _ in 0..state.fleet.list.rows.len() {
-        press(&mut state, "down");
-        assert_eq!(places(&state), first, "{}", footer(&state));
+fn a_footer_has_five_to_seven_keys_and_that_of_a_service_has_image_and_pins() {
+    for width in [80, 120, 200] {
+        let mut state = scenario::night(width, 60);
+        press(&mut state, "home");
+        for _ in 0..state.fleet.list.rows.len() {
+            let keys = footer(&state);
+            assert!((5..=7).contains(&keys.split("  ").count()), "{keys}");
+            if state.fleet.row().is_some_and(|row| row.service().is_some()) {
+                assert!(keys.contains("I image  p pins"), "{keys}");
+            }
+            press(&mut state, "down");
+        }
     }
 }
 
@@ -53,12 +47,12 @@ fn the_key_back_to_the_pin_names_its_image() {
     let mut state = console(120, 40, seen);
     press(&mut state, "n n");
     let footer = footer(&state);
-    assert!(footer.contains("= to pin my-custom-image  l logs"), "{footer}");
+    assert!(footer.contains("= to pin my-custom-image  A accept"), "{footer}");
 }
 
 #[test]
 fn another_tag_of_the_present_build_is_no_rollback_target() {
-    for (digit, known) in [('1', "R choose a rollback"), ('2', "R roll back to 4.0-management (")] {
+    for (digit, known) in [('1', "R roll back  I"), ('2', "R roll back to 4.0-management  I")] {
         let mut state = console(120, 40, seen(crate::fixture::bad_night(6), six_nodes(), Vec::new()));
         state.fleet.cursor = Some(FleetRowId::Service("queue-id".into()));
         scenario::send(&mut state, Msg::Tick);
@@ -84,7 +78,7 @@ fn a_service_without_a_node_is_helped_by_the_node_and_not_by_another_image() {
     let drained = "no suitable node (1 node not available for new tasks)";
     let mut state = without_node(drained, six_nodes());
     let text = footer(&state);
-    assert!(text.starts_with("o activate wrk-3 …  W why pending  R roll back to"), "{text}");
+    assert!(text.starts_with("o change node wrk-3  W why pending  R roll back to"), "{text}");
     for keys in ["o enter", "esc W o enter"] {
         press(&mut state, keys);
         let Some(OpenScreen::Plan(plan)) = state.screens.last() else {
@@ -103,29 +97,10 @@ fn a_service_without_a_node_is_helped_by_the_node_and_not_by_another_image() {
 }
 
 #[test]
-fn long_lists_beside_the_pins_scroll() {
-    let service = |at: usize| One::new(&format!("big_s{at:02}"), &pinned(PG, '1'), 1).stack("big").up("mgr-1", 9000);
-    let mut state = console(120, 40, seen((0..40).map(service).collect(), six_nodes(), Vec::new()));
-    press(&mut state, "p t");
-    let group = GroupKey::parse("stack/big").unwrap();
-    scenario::send(&mut state, Msg::Draft { cluster: ClusterId::FIRST, group, text: None, at: None });
-    press(&mut state, "esc");
-    let shown = |state: &State| lines_of(state).join("\n");
-    assert!(shown(&state).contains("EFFECTIVE IMAGES  tab: scroll") && !shown(&state).contains("· s39"));
-    press(&mut state, "tab end");
-    assert!(shown(&state).contains("EFFECTIVE IMAGES  tab: the text"), "{}", shown(&state));
-    assert!(shown(&state).contains("· s39"), "{}", shown(&state));
-}
-
-#[test]
 fn a_drained_node_is_described_once() {
-    let mut state = scenario::on_node(120, 40, 1);
-    // Only the details below the list join a node's state and its availability with a comma.
-    press(&mut state, "|");
-    let lines = lines_of(&state);
-    let tasks = lines.iter().position(|line| line.contains(" 0 running tasks · engine"));
-    let standing = &lines[tasks.unwrap_or_else(|| panic!("{lines:#?}")) - 1];
-    assert!(standing.contains("   drained  ") && !standing.contains("drained, drain"), "{lines:#?}");
+    let lines = lines_of(&scenario::on_node(80, 24, "wrk-3"));
+    let state = lines.iter().find(|line| line.starts_with("│ state ")).unwrap_or_else(|| panic!("{lines:#?}"));
+    assert_eq!(state.matches("drain").count(), 1, "{lines:#?}");
 }
 
 #[test]

@@ -212,7 +212,7 @@ fn a_node_filters_by_itself() {
     let mut state = night();
     press(&mut state, "tab");
     assert_eq!(state.fleet.pane, FocusedPane::Nodes);
-    press(&mut state, "j / enter");
+    press(&mut state, "end / enter");
     assert_eq!((state.fleet.filter.typed(), state.fleet.pane), ("node:wrk-3", FocusedPane::Services));
 }
 
@@ -272,7 +272,7 @@ fn a_service_has_several_parts() {
         _ => panic!(),
     };
     assert_eq!(tab(&state), ServiceTab::Settings);
-    press(&mut state, "shift-tab D");
+    press(&mut state, "shift-tab enter");
     assert!(
         matches!(&state.modal, Some(Dialog::Detail(detail)) if detail.lines.iter().any(|line| line.contains("task")))
     );
@@ -345,7 +345,7 @@ fn a_text_of_wide_characters_can_be_read_to_its_end() {
 fn closed_screens_open_again_until_another_is_opened() {
     let mut state = night();
     let depth = |state: &State| state.screens.len();
-    let is_timeline = |state: &State| lines_of(state)[0].contains("timeline");
+    let is_timeline = |state: &State| lines_of(state)[1].contains("╭ All events");
     press(&mut state, "n enter v");
     assert!(depth(&state) == 2 && is_timeline(&state));
     press(&mut state, "alt-left ctrl-o");
@@ -397,6 +397,5 @@ fn the_history_of_a_service_says_so_and_names_the_key_for_the_whole_cluster() {
     assert!(help.contains("those of the service or group that this screen is about"), "{help}");
     press(&mut state, "enter h");
     let shown = lines_of(&state);
-    assert!(shown[0].contains("shop_web › changes"), "{shown:#?}");
-    assert!(shown[1].contains("of this service") && shown[1].contains("v all events"), "{shown:#?}");
+    assert!(shown[1].contains("History of shop_web") && shown[39].contains("v all events"), "{shown:#?}");
 }

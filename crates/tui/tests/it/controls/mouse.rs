@@ -54,7 +54,7 @@ fn a_click_selects_and_a_double_click_opens() {
     click(&mut state, "web  ");
     assert_eq!(state.fleet.row().and_then(|row| row.service()).map(|row| row.name.as_str()), Some("shop_web"));
     assert!(state.screens.is_empty());
-    double_click(&mut state, "2.8.0 → 2.8.1");
+    double_click(&mut state, "no suitable node");
     assert!(
         matches!(state.screens.last(), Some(OpenScreen::Service(one)) if one.name == "shop_api"),
         "a line of its row"
@@ -88,10 +88,10 @@ fn panes_and_entries_of_the_palette_can_be_clicked() {
 #[test]
 fn the_line_of_nodes_opens_them() {
     let mut state = night(120);
-    click(&mut state, "NODES");
+    click(&mut state, "● mgr-2");
     assert_eq!(state.fleet.pane, FocusedPane::Nodes);
     let mut state = night(120);
-    click(&mut state, "CLUSTERS");
+    click(&mut state, "staging");
     assert_eq!(state.fleet.pane, FocusedPane::Clusters);
 }
 
@@ -110,9 +110,7 @@ fn units_lines_and_logs_can_be_clicked() {
     let mut state = scenario::pins(120, 40);
     click(&mut state, "[node.n2]");
     let line = |state: &State| match state.screens.last() {
-        Some(OpenScreen::Pins(pins)) => {
-            pins.text.as_ref().map(|text| text.editor.lines()[text.editor.cursor().0].clone())
-        }
+        Some(OpenScreen::Pins(pins)) => pins.text().map(|text| text.editor.lines()[text.editor.cursor().0].clone()),
         _ => None,
     };
     assert!(line(&state).is_some_and(|line| line.contains("[node.n2]")), "{:?}", line(&state));

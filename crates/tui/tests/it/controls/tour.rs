@@ -20,7 +20,7 @@ fn the_tour_hides_nothing() {
     for (width, height) in [(80, 24), (120, 40)] {
         let state = touring(scenario::night, width, height, "right");
         let text = lines_of(&state).join("\n");
-        assert!(text.contains("2 crashes in 2 min") && text.contains("read the log"), "{text}");
+        assert!(text.contains("2 crashes in 2 min") && text.contains("read what the failing service wrote"), "{text}");
         insta::assert_snapshot!(format!("tour_{width}x{height}"), picture(&state));
         let state = touring(scenario::done, width, height, "down");
         insta::assert_snapshot!(format!("tour_done_{width}x{height}"), picture(&state));
@@ -44,11 +44,10 @@ fn the_tour_follows_what_is_done() {
 #[test]
 fn one_key_puts_the_tour_away_and_takes_it_out_again() {
     let mut state = touring(scenario::night, 80, 24, "right");
-    let shown = |state: &State| lines_of(state).join("\n").contains("read the log");
+    let shown = |state: &State| lines_of(state).join("\n").contains("read what the failing service wrote");
     for after in [false, true] {
         press(&mut state, "F");
         assert_eq!(shown(&state), after);
-        assert!(lines_of(&state).last().unwrap().contains("F tour"));
     }
     let mut other = scenario::night(80, 24);
     press(&mut other, "F");

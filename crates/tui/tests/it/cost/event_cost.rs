@@ -230,7 +230,7 @@ fn keys_do_not_sort_the_tasks_of_a_service() {
 fn a_long_text_of_pins_is_checked_when_the_typing_pauses() {
     let mut state = pins(120, 40);
     let checks = |state: &State| match state.screens.last() {
-        Some(OpenScreen::Pins(screen)) => screen.text.as_ref().unwrap().checks(),
+        Some(OpenScreen::Pins(screen)) => screen.text().unwrap().checks(),
         other => panic!("{other:?}"),
     };
     let says = |state: &State, text: &str| lines_of(state).iter().any(|line| line.contains(text));

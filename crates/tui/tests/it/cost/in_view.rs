@@ -5,7 +5,6 @@ use pinnace_core::swarm::TaskState;
 use pinnace_core::time::Time;
 use pinnace_core::world::Observation;
 use pinnace_tui::app::State;
-use pinnace_tui::app::stack::OpenScreen;
 use pinnace_tui::app::update::update;
 use pinnace_tui::model::Notice;
 use pinnace_tui::model::clusters::ClusterId;
@@ -71,24 +70,6 @@ fn a_notice_covers_no_row() {
         }
         press(&mut state, "up");
     }
-}
-
-#[test]
-fn the_effective_images_end_with_their_last_line() {
-    let mut state = console(80, 24, fixture::seen(fixture::bad_night(31), fixture::six_nodes(), Vec::new()));
-    press(&mut state, "p t");
-    let (cluster, group) = match state.screens.last() {
-        Some(OpenScreen::Pins(pins)) => (pins.cluster, pins.group.clone()),
-        other => panic!("{other:?}"),
-    };
-    send(&mut state, Msg::Draft { cluster, group, text: None, at: None });
-    press(&mut state, "esc tab G");
-    let bottom = lines_of(&state);
-    press(&mut state, "down");
-    assert_eq!(lines_of(&state), bottom);
-    press(&mut state, "up");
-    let top = |state: &State| matches!(state.screens.last(), Some(OpenScreen::Pins(pins)) if pins.top < 1000);
-    assert!(top(&state), "{:?}", lines_of(&state));
 }
 
 /// Makes a console whose filtered list is longer than the screen, with several lines for each service in trouble.

@@ -16,7 +16,7 @@ use crate::scenario::{pins, send};
 
 fn text(state: &State) -> &EditedPins {
     let Some(OpenScreen::Pins(pins)) = state.screens.last() else { panic!("{:?}", state.screens) };
-    pins.text.as_ref().unwrap()
+    pins.text().unwrap()
 }
 
 #[test]
@@ -43,7 +43,7 @@ fn a_paste_that_is_too_long_is_refused_as_a_whole() {
     press(&mut state, "esc esc /");
     send(&mut state, Msg::Paste("x".repeat(50_000)));
     assert_eq!(state.fleet.filter.typed(), "");
-    assert!(lines_of(&state).last().unwrap().contains("not pasted: the text is too long for this line"));
+    assert!(lines_of(&state)[38].contains("not pasted: the text is too long for this line"));
 }
 
 #[test]

@@ -182,9 +182,9 @@ fn what_failed_is_asked_for_again_when_it_is_opened_again() {
     learned(&mut state, FactUpdate::Image(QUEUE.into(), Fact::Failed { why: LookupError::NoCredentials, at: NOW }));
     let shown = text(&state);
     // Neither the cause nor the hint is cut.
-    assert!(shown.contains("docker.io\n             requires a login, and pinnace has none"), "{shown}");
+    assert!(shown.contains("docker.io requires a login, and pinnace has none"), "{shown}");
     assert!(
-        shown.contains("as the user that runs pinnace, or press `L` to log in\n") && shown.contains("L log in"),
+        shown.contains("as the user that runs pinnace, or press `L` to log in ") && shown.contains("L log in"),
         "{shown}"
     );
     insta::assert_snapshot!("image_failed_80x24", picture(&state));

@@ -64,7 +64,7 @@ fn a_pending_service_opens_on_the_reason_and_its_keys_work() {
     assert!(shown(&state).lines().last().unwrap().contains("W why pending"), "{}", shown(&state));
     press(&mut state, "enter");
     let text = shown(&state);
-    assert!(text.contains("[PLACEMENT]") && text.contains("✖ drained") && text.contains("more nodes"), "{text}");
+    assert!(text.contains("[placement]") && text.contains("✖ drained") && text.contains("more nodes"), "{text}");
     assert!(!text.contains("wrk-23"));
     // The line in place of the other nodes lists them; every other line opens a window.
     while shown(&state).contains("more nodes") {
@@ -78,7 +78,7 @@ fn a_pending_service_opens_on_the_reason_and_its_keys_work() {
     let Some(Effect::Copy(command)) = copied.last() else { panic!("{copied:?}") };
     assert!(command.starts_with("docker "), "{command}");
     press(&mut state, "tab");
-    assert!(shown(&state).contains("[TASKS]"));
+    assert!(shown(&state).contains("[tasks]"));
     press(&mut state, "W");
-    assert!(shown(&state).contains("[PLACEMENT]"));
+    assert!(shown(&state).contains("[placement]"));
 }

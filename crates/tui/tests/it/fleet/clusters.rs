@@ -16,7 +16,7 @@ use pinnace_tui::msg::{ArrivedMsg, Effect, Msg};
 use pinnace_tui::screens::fleet::rows::{FleetRow, FleetRowId};
 
 use crate::fixture::{self, console, node, press};
-use crate::pictures::screens::{lines_of, picture};
+use crate::pictures::screens::{lines_of, picture, table_of};
 use crate::scenario::type_text;
 
 /// A console on `prod`, with a service of `edge` in trouble, and a Docker context that was never opened.
@@ -106,7 +106,7 @@ fn a_service_of_another_cluster_is_found_and_its_trouble_is_on_every_screen() {
     );
     press(&mut state, "esc esc shift-tab up enter h");
     assert_eq!(name(&state), "prod");
-    assert!(lines_of(&state)[0].contains("edge: 1 "), "{}", lines_of(&state)[0]);
+    assert!(lines_of(&state).iter().any(|line| line.starts_with("│ edge ") && line.contains("✖ 1")));
 }
 
 #[test]
@@ -150,7 +150,7 @@ pub fn see(state: &mut State, name: &str, at: Time, seen: Vec<Observation>) {
 /// Returns the headings of the clusters, from top to bottom, each with the names of the services below it.
 fn listed(state: &State) -> Vec<String> {
     let mut all: Vec<String> = Vec::new();
-    for line in lines_of(state) {
+    for line in table_of(state) {
         let word = |name: &&&str| line.contains(**name);
         let clusters = ["prod cluster", "edge cluster", "laptop cluster"];
         all.extend(clusters.iter().find(word).map(|name| name.trim_end_matches(" cluster").to_owned()));

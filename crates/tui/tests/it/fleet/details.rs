@@ -51,7 +51,7 @@ fn a_service_shows_the_names_in_its_spec_and_asks_for_those_of_its_networks() {
     let mut state = console(120, 40, Vec::new());
     let seen = fixture::seen(named(), six_nodes(), Vec::new());
     let effects = send(&mut state, Msg::Observed { cluster: ClusterId::FIRST, seen });
-    let mut effects = effects.into_iter().chain(press(&mut state, "j"));
+    let mut effects = effects.into_iter().chain(press(&mut state, "j enter tab"));
     let asked = |effect: Effect| match effect {
         Effect::SendQueries { wants, .. } => wants.contains(&FactQuery::Network("net1".into())),
         _ => false,
@@ -62,7 +62,6 @@ fn a_service_shows_the_names_in_its_spec_and_asks_for_those_of_its_networks() {
     let seen = vec![network("net1", Some("shop_default")), network("net2", None)];
     send(&mut state, Msg::Observed { cluster: ClusterId::FIRST, seen });
     insta::assert_snapshot!("details_service_120x40", picture(&state));
-    press(&mut state, "enter tab");
     let settings = text(&state);
     for name in
         ["8080:80/tcp", "assets:/srv/assets:ro", "shop_default", "net2 (gone)", "tls-key", "nginx.conf", "PGHOST"]
@@ -81,7 +80,7 @@ fn a_task_that_is_being_stopped_does_not_look_as_if_it_had_just_started() {
         })
     };
     let clock = Time(fixture::NOW.0 - 7000).clock(0);
-    for (size, keys) in [((120, 40), "g g"), ((100, 40), "g g"), ((120, 40), "enter"), ((120, 40), "enter enter")] {
+    for (size, keys) in [((80, 24), "enter"), ((120, 40), "enter"), ((120, 40), "enter enter")] {
         let mut state = console(size.0, size.1, fixture::seen(vec![web()], six_nodes(), Vec::new()));
         press(&mut state, keys);
         let text = text(&state);
@@ -110,9 +109,11 @@ fn a_paused_rollout_is_named_in_the_list_and_on_the_screen_whatever_the_state() 
         state.fleet.cursor = Some(FleetRowId::Service(format!("{row}-id").into()));
         press(&mut state, "down up");
         let lines = lines_of(&state);
-        assert!(lines.iter().any(|line| line.contains(row) && line.contains("  paused")), "{lines:#?}");
+        // In a crowded list, the explanation takes the place of the mark.
+        let wanted = if more == 0 { "  paused" } else { "exit 3" };
+        assert!(lines.iter().any(|line| line.contains(row) && line.contains(wanted)), "{lines:#?}");
         press(&mut state, "enter");
-        assert!(text(&state).contains("rollout    update paused"), "{}", text(&state));
+        assert!(text(&state).contains("rollout  update paused"), "{}", text(&state));
     }
 }
 
@@ -125,19 +126,14 @@ fn a_group_shows_its_pins_and_its_last_changes() {
 }
 
 #[test]
-fn one_key_moves_the_details_below_the_list_and_off_the_screen() {
-    let mut state = night(120, 40);
-    let has = |state: &State| (text(state).contains("LAST CHANGES"), text(state).contains("4 tasks"));
-    assert_eq!(has(&state), (true, false));
-    press(&mut state, "|");
-    assert_eq!(has(&state), (false, true));
-    press(&mut state, "|");
-    assert_eq!(has(&state), (false, false));
-    press(&mut state, "|");
-    assert_eq!(has(&state), (true, false));
-    let mut state = night(80, 24);
-    press(&mut state, "|");
-    assert!(text(&state).contains("no room for details here"), "{}", text(&state));
+fn one_key_hides_the_pane_and_shows_it_again() {
+    for (width, height) in [(80, 24), (120, 40)] {
+        let mut state = night(width, height);
+        for is_shown in [false, true] {
+            press(&mut state, "|");
+            assert_eq!(lines_of(&state).iter().any(|line| line.ends_with('┤')), is_shown, "{}", text(&state));
+        }
+    }
 }
 
 #[test]
@@ -198,11 +194,11 @@ fn a_change_whose_console_died_is_unfinished_in_every_list() {
     for (seen, word, other) in [(seen, "◐ running", "‖ unfinished"), (vec![silent], "‖ unfinished", "◐ running")]
     {
         send(&mut state, Msg::Observed { cluster: ClusterId::FIRST, seen });
-        let details = text(&state);
+        let details = lines_of(&state)[1].clone();
         press(&mut state, "v");
         let timeline = text(&state);
         press(&mut state, "esc");
-        assert!(details.contains(word) && !details.contains(other), "{details}");
+        assert!(details.contains(&word[4..]) && !details.contains(&other[4..]), "{details}");
         assert!(timeline.contains(word) && !timeline.contains(other), "{timeline}");
     }
 }
@@ -216,7 +212,7 @@ fn a_change_that_another_console_carries_out_needs_no_order() {
         (vec![silent], "1 change unfinished", "elsewhere", true),
     ] {
         send(&mut state, Msg::Observed { cluster: ClusterId::FIRST, seen });
-        let line = lines_of(&state)[0].clone();
+        let line = lines_of(&state)[1].clone();
         assert!(line.contains(header) && !line.contains(other), "{line}");
         state.fleet.cursor = Some(FleetRowId::Service("queue-id".into()));
         press(&mut state, "h");
@@ -232,13 +228,15 @@ fn a_bad_deploy_comes_before_the_node_that_is_down_as_well() {
     let web = One::new("web", "r.example/web:2", 2).before("mgr-1", "r.example/web:1", 90);
     let web = web.task("mgr-1", TaskState::Running, 2, "").task("wrk-2", TaskState::Running, 80, "");
     let web = [10, 20, 30].iter().fold(web, |web, ago| web.task("mgr-1", TaskState::Failed, *ago, exit));
-    let state = console(120, 40, fixture::seen(vec![web], six_nodes(), Vec::new()));
+    let mut state = console(120, 40, fixture::seen(vec![web], six_nodes(), Vec::new()));
     let text = text(&state);
     assert!(text.contains("crash-loop") && !text.contains("node-down"), "{text}");
     assert!(!text.contains("works on") && !text.contains("the node mgr-1"), "{text}");
     let problem = text.lines().find(|line| line.contains("exit 1")).unwrap();
     assert!(problem.contains("wrk-2 is down"), "{text}");
-    let task = text.lines().find(|line| line.contains("2 ? not known")).unwrap_or_else(|| panic!("{text}"));
+    press(&mut state, "enter");
+    let text = self::text(&state);
+    let task = text.lines().find(|line| line.contains("2  ? not known")).unwrap_or_else(|| panic!("{text}"));
     assert!(task.contains("wrk-2"), "{text}");
 }
 

@@ -5,7 +5,7 @@ use pinnace_tui::app::remembered::RememberedLayout;
 use pinnace_tui::msg::Effect;
 
 use crate::fixture::{self, console, press};
-use crate::pictures::screens::lines_of;
+use crate::pictures::screens::{lines_of, table_of};
 use crate::scenario::type_text;
 
 fn night(width: u16) -> State {
@@ -56,7 +56,7 @@ fn a_filter_returns_with_its_screen() {
     assert_eq!((state.model.cluster().name.as_str(), state.fleet.filter.typed()), ("staging", ""));
     press(&mut state, "shift-tab up enter");
     assert_eq!((state.model.cluster().name.as_str(), state.fleet.filter.typed()), ("prod-eu", "web"));
-    let rows = |state: &State| lines_of(state).join("\n").matches("INC-4711").count();
+    let rows = |state: &State| table_of(state).join("\n").matches("INC-4711").count();
     press(&mut state, "h");
     assert_eq!(rows(&state), 2);
     press(&mut state, "/ s t o r e f r o n t enter q h");
@@ -68,16 +68,16 @@ fn a_filter_returns_with_its_screen() {
 #[test]
 fn the_heading_shows_the_column_of_the_order() {
     let mut state = night(200);
-    let heading = |state: &State| lines_of(state)[1].clone();
+    let heading = |state: &State| lines_of(state)[2].clone();
     assert!(!heading(&state).contains(['↑', '↓']), "trouble first");
-    for expected in ["SERVICES↑", "TASKS↓", "IMAGE↑", "SINCE↓"] {
+    for expected in ["SERVICE↑", "TASKS↓", "IMAGE↑", "LAST CHANGE↓"] {
         press(&mut state, ">");
         assert!(heading(&state).contains(expected), "{}", heading(&state));
     }
     press(&mut state, ">");
     assert!(!heading(&state).contains(['↑', '↓']));
     press(&mut state, "< / w e b enter");
-    assert!(heading(&state).contains("shown, by age"), "{}", heading(&state));
+    assert!(heading(&state).contains("LAST CHANGE↓"), "{}", heading(&state));
 }
 
 #[test]
@@ -90,13 +90,17 @@ fn nodes_have_an_order_of_their_own_and_the_cursor_stays_on_its_node() {
             .map(|node| node.hostname.clone())
             .collect()
     };
-    assert_eq!(names(&state)[0], "wrk-2", "the one that is down");
-    press(&mut state, "> down");
+
     assert_eq!(names(&state), ["mgr-1", "mgr-2", "mgr-3", "wrk-1", "wrk-2", "wrk-3"]);
-    assert!(lines_of(&state)[1].contains("NODES↑"), "{}", lines_of(&state)[1]);
+    press(&mut state, "down");
     let chosen = state.fleet.node_id.clone();
-    press(&mut state, "> >");
-    assert_eq!((&state.fleet.node_id, names(&state)[0].as_str()), (&chosen, "mgr-1"));
+    let mut firsts = std::collections::BTreeSet::new();
+    for _ in 0..4 {
+        press(&mut state, ">");
+        firsts.insert(names(&state).remove(0));
+        assert_eq!(state.fleet.node_id, chosen);
+    }
+    assert!(firsts.contains("wrk-2"), "one order has the node that is down first: {firsts:?}");
 }
 
 #[test]
@@ -109,11 +113,11 @@ fn the_next_console_begins_with_the_layout_of_the_last_one() {
     for (is_named, cluster) in [(false, "staging"), (true, "prod-eu")] {
         let mut next = night(120);
         layout.restore(&mut next, is_named);
-        assert_eq!((next.model.cluster().name.as_str(), next.model.details), (cluster, state.model.details));
+        assert_eq!((next.model.cluster().name.as_str(), next.model.is_pane_hidden), (cluster, true));
         assert_eq!(next.fleet.order, state.fleet.order);
         assert_eq!(saved(&press(&mut next, "down")), None, "nothing changed");
     }
-    assert!(RememberedLayout::read("{\"details\": 1}").is_err());
+    assert!(RememberedLayout::read("{\"flat\": 1}").is_err());
     assert_eq!(RememberedLayout::read("{\"later\": 1}"), Ok(RememberedLayout::default()), "a newer pinnace wrote it");
 }
 
@@ -130,7 +134,7 @@ fn what_is_in_images_is_asked_for_and_said_to_be_unknown_until_then() {
     assert!(effects.iter().any(asks), "{effects:?}");
     press(&mut state, "enter");
     let heading = lines_of(&state)[1].clone();
-    assert!(heading.contains("filter: base:debian:12") && heading.contains(" of them not known"), "{heading}");
+    assert!(heading.contains("/ base:debian:12") && heading.contains(" of them not known"), "{heading}");
 }
 
 #[test]

@@ -15,7 +15,7 @@ use pinnace_tui::screens::fleet::rows::{FleetRow, FleetRowId};
 use crate::fixture::{self, NOW, One, change, console, node, press, seen, six_nodes};
 use crate::fleet::clusters::{see, two_and_a_context};
 use crate::fleet::marks::goals;
-use crate::pictures::screens::{lines_of, picture};
+use crate::pictures::screens::{lines_of, picture, table_of};
 use crate::scenario::type_text;
 
 const MISSING: &str = "No such image: r.example/app:2";
@@ -58,14 +58,9 @@ const ALL: [&str; 8] = [
 
 /// Returns which of these texts the list has, from top to bottom; each word of a text must be in the line.
 fn listed<'a>(state: &State, texts: &[&'a str]) -> Vec<&'a str> {
-    let lines = lines_of(state);
+    let lines = table_of(state);
     let is_in = |line: &str, text: &str| text.split(' ').all(|word| line.split_whitespace().any(|one| one == word));
-    lines
-        .iter()
-        .skip(2)
-        .take_while(|line| !line.is_empty())
-        .filter_map(|line| texts.iter().find(|text| is_in(line, text)).copied())
-        .collect()
+    lines.iter().skip(1).filter_map(|line| texts.iter().find(|text| is_in(line, text)).copied()).collect()
 }
 
 fn name(state: &State) -> &str {
@@ -129,8 +124,8 @@ fn much_trouble_has_one_line_each_with_its_cause() {
     press(&mut state, "f home");
     let lines = lines_of(&state);
     let rows = lines.iter().filter(|line| line.contains("mail-") && line.contains("No such image")).count();
-    assert_eq!(rows, 18, "{lines:#?}");
-    assert!(lines.iter().any(|line| line.contains("below, ")), "{lines:#?}");
+    assert_eq!(rows, table_of(&state).len() - 2, "{lines:#?}");
+    assert!(lines.iter().any(|line| line.contains("unhealthy below")), "{lines:#?}");
 }
 
 #[test]
@@ -208,7 +203,7 @@ fn a_group_that_is_searched_for_becomes_the_filter() {
 fn marks_of_several_clusters_have_a_plan_for_each() {
     let mut state = flat();
     press(&mut state, "home down space down space");
-    assert!(lines_of(&state)[1].contains("2 marked CLUSTER"), "{}", lines_of(&state)[1]);
+    assert!(lines_of(&state)[1].contains("2 marked"), "{}", lines_of(&state)[1]);
     press(&mut state, "d");
     let groups: Vec<String> = goals(&state).iter().map(|goal| goal.group().to_string()).collect();
     assert_eq!(groups, ["database/storefront", "service/mail"], "{:?}", state.model.notice);
@@ -305,7 +300,7 @@ fn the_mark_of_a_cluster_is_for_the_rows_below_its_heading() {
     press(&mut state, "enter end space");
     assert!(state.fleet.list.marks.services.is_empty(), "{:?}", state.fleet.list.marks);
     press(&mut state, "*");
-    assert!(lines_of(&state)[1].contains("5 shown · 5 marked"), "{}", lines_of(&state)[1]);
+    assert!(lines_of(&state)[1].contains("5 marked · 5 shown"), "{}", lines_of(&state)[1]);
 }
 
 #[test]

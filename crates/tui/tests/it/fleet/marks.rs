@@ -108,7 +108,7 @@ fn an_action_on_a_marked_service_that_was_deleted_is_for_no_other_service() {
 
 #[test]
 fn an_action_on_a_marked_node_that_was_removed_is_for_no_other_node() {
-    let mut state = on_node(120, 40, 3);
+    let mut state = on_node(120, 40, "mgr-2");
     press(&mut state, "space");
     delete(&mut state, &[], &["mgr-2"]);
     assert!(lines_of(&state).join("\n").contains("1 removed"), "{:?}", lines_of(&state));
@@ -226,9 +226,9 @@ fn one_tag_is_pinned_for_services_of_different_repositories() {
     tags(&mut state, &api, "2.8.1 3.0.0 3.1.0");
     assert!(lines_of(&state).join("\n").contains("asking for the tags of"), "{:?}", lines_of(&state));
     tags(&mut state, &web, "1.31.0");
-    assert!(lines_of(&state).join("\n").contains("no tag exists in all 2 repositories"), "{:?}", lines_of(&state));
+    assert!(lines_of(&state).join("\n").contains("0 tags in all 2 repositories"), "{:?}", lines_of(&state));
     tags(&mut state, &web, "1.31.0 3.0.0 3.2.0");
-    assert!(lines_of(&state).join("\n").contains("tag for 2 services · 1 in all 2 repositories"));
+    assert!(lines_of(&state).join("\n").contains("1 tag in all 2 repositories"));
     insta::assert_snapshot!("marks_tags_120x40", picture(&state));
     press(&mut state, "enter");
     let [Goal::Pins { text, .. }] = &goals(&state)[..] else { panic!("{:?}", goals(&state)) };
@@ -239,7 +239,7 @@ fn one_tag_is_pinned_for_services_of_different_repositories() {
 
 #[test]
 fn marked_nodes_share_one_plan() {
-    let mut state = on_node(120, 40, 3);
+    let mut state = on_node(120, 40, "mgr-2");
     press(&mut state, "space space o");
     assert!(lines_of(&state).join("\n").contains("2 nodes: mgr-2, mgr-3"), "{:?}", lines_of(&state));
     type_text(&mut state, "drain");

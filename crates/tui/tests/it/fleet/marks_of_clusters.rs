@@ -92,7 +92,9 @@ fn what_a_filter_finds_in_all_clusters_is_changed_cluster_by_cluster() {
         let next = applied(&effects).unwrap_or_else(|| panic!("{name}: {:?}", lines_of(&state)));
         assert_eq!(next.0, name);
         let title = lines_of(&state)[0].clone();
-        assert!(title.contains(&format!("{name} › shop › change, group {} of 3", at + 1)), "{title}");
+        assert!(title.contains(&format!("[{name}]")), "{title}");
+        let table = crate::pictures::screens::table_of(&state);
+        assert_eq!(table.iter().position(|line| line.contains('▌')), Some(2 + 2 * at), "{table:#?}");
         effects = carried_out(&mut state, next, ChangeState::Done);
     }
     assert_eq!(applied(&effects), None);
@@ -112,9 +114,9 @@ fn the_header_names_the_cluster_of_the_plan_under_the_cursor() {
         press(state, "down down");
         title
     };
-    for (at, name) in CLUSTERS.into_iter().enumerate() {
+    for name in CLUSTERS {
         let title = titles(&mut state);
-        assert!(title.contains(&format!("{name} › shop › plan {} of 3", at + 1)), "{title}");
+        assert!(title.contains(&format!("[{name}]")), "{title}");
     }
     press(&mut state, "esc");
     assert_eq!(state.model.cluster().name, "prod", "the way back leads to the row");
@@ -152,7 +154,7 @@ fn a_failure_or_a_silent_cluster_keeps_the_next_ones_as_they_are() {
 fn a_cluster_that_does_not_answer_is_named_before_anything_is_applied() {
     let mut state = planned(120, 40);
     lose(&mut state, "lab");
-    assert_eq!(lines_of(&state)[2].trim(), "cluster lab does not answer; nothing can be applied now");
+    assert!(lines_of(&state).join("\n").contains("Cluster lab does not answer; nothing can be applied now."));
     assert_eq!(applied(&press(&mut state, "w a")), None);
     assert_eq!(said(&state), "apply: shop in lab: cluster lab does not answer");
 }
@@ -168,7 +170,7 @@ fn each_protected_cluster_is_named_before_the_first_change() {
     type_text(&mut state, "CVE");
     press(&mut state, "enter a");
     for (name, wrong) in [("prod", "lab"), ("lab", "prod")] {
-        assert!(lines_of(&state)[0].contains(&format!("{name} › shop")), "{}", lines_of(&state)[0]);
+        assert!(lines_of(&state)[0].contains(&format!("[{name}]")), "{}", lines_of(&state)[0]);
         type_text(&mut state, wrong);
         assert_eq!(applied(&press(&mut state, "enter")), None);
         assert!(said(&state).contains(&format!("the name of this cluster is {name}")), "{:?}", state.model.notice);
@@ -207,7 +209,7 @@ fn one_tag_is_pinned_in_all_clusters() {
     type_text(&mut state, "image:web:1");
     press(&mut state, "enter * I");
     tags(&mut state, "r.example/web", "1 2 3");
-    assert!(lines_of(&state).join("\n").contains("image of 3 services"), "{:?}", lines_of(&state));
+    assert!(lines_of(&state).join("\n").contains("Image of 3 services"), "{:?}", lines_of(&state));
     type_text(&mut state, "2");
     let effects = press(&mut state, "enter");
     let wanted = FactQuery::Image("r.example/web:2".into());
@@ -228,8 +230,8 @@ fn one_tag_is_pinned_in_all_clusters() {
         send(&mut state, Msg::QueryAnswered { cluster: id(name), learned });
     }
     let text = lines_of(&state).join("\n");
-    assert_eq!(text.matches("update    web       1 → 2").count(), CLUSTERS.len(), "{text}");
-    assert!(CLUSTERS.iter().all(|name| text.contains(&format!("shop stack in {name} ·"))), "{text}");
+    assert_eq!(text.matches(" web      1     2   ").count(), CLUSTERS.len(), "{text}");
+    assert!(CLUSTERS.iter().all(|name| text.contains(&format!("shop in {name}  "))), "{text}");
 }
 
 /// Makes a console whose clusters of these names report the same swarm id.

@@ -9,7 +9,7 @@ use pinnace_tui::msg::{Effect, Msg};
 
 use crate::fixture::press;
 use crate::fleet::marks::{goals, mark};
-use crate::pictures::screens::{lines_of, picture};
+use crate::pictures::screens::{lines_of, picture, table_of};
 use crate::scenario::{found, scaled, send};
 
 /// Returns the plans of three groups that stop a replica each.
@@ -55,8 +55,14 @@ fn each_group_is_changed_after_the_one_before_it() {
     for (at, change) in ["one", "two", "three"].into_iter().enumerate() {
         let (group, plan) = applied(&effects).unwrap_or_else(|| panic!("{groups:?}: {:?}", lines_of(&state)));
         started(&mut state, &plan, change);
-        let title = lines_of(&state)[0].clone();
-        assert!(title.contains(&format!("{group} › change, group {} of 3", at + 1)), "{title}");
+        let table = table_of(&state);
+        let selected = table.iter().position(|line| line.contains('▌')).unwrap();
+        assert!(table[selected - 1].contains(&group), "{table:#?}");
+        assert_eq!(
+            table.iter().filter(|line| line.contains("svc0")).count(),
+            2,
+            "every group has its rows in change {at}"
+        );
         groups.push(group);
         effects = ended(&mut state, change, ChangeState::Done);
     }
@@ -150,7 +156,7 @@ fn groups_that_change_nothing_come_last_and_are_left_out() {
     press(&mut state, "d");
     let names = |state: &State| goals(state).iter().map(|goal| goal.group().name.clone()).collect::<Vec<_>>();
     assert_eq!(names(&state), ["queue", "orders"]);
-    assert!(lines_of(&state).join("\n").contains("1 service in 1 group"), "{:?}", lines_of(&state));
+    assert!(lines_of(&state).join("\n").contains("Change 1 service"), "{:?}", lines_of(&state));
     found(&mut state, "rabbitmq:4.1-management", '4');
     assert_eq!(applied(&press(&mut state, "w a")).map(|(group, _)| group).as_deref(), Some("queue"));
     press(&mut state, "q q");

@@ -27,8 +27,7 @@ fn planned(state: &State) -> Option<(NodeAction, &str)> {
 
 #[test]
 fn the_list_opens_the_plan_of_what_is_picked() {
-    // Display order: the node that is down, the drained one, then the managers.
-    let mut state = on_node(120, 40, 2);
+    let mut state = on_node(120, 40, "mgr-1");
     press(&mut state, "o");
     let Some(Dialog::NodeActions(list, title)) = &state.modal else { panic!("{:?}", state.modal) };
     assert_eq!((title.as_str(), list.items.len(), list.at), ("node mgr-1", 7, 0));
@@ -48,7 +47,7 @@ fn the_list_opens_the_plan_of_what_is_picked() {
 
 #[test]
 fn a_drained_node_is_offered_to_be_activated_first() {
-    let mut state = on_node(120, 40, 1);
+    let mut state = on_node(120, 40, "wrk-3");
     press(&mut state, "o enter");
     assert_eq!(planned(&state), Some((NodeAction::Activate, "wrk-3-id")));
     let mut state = scenario::night(120, 40);
@@ -59,7 +58,7 @@ fn a_drained_node_is_offered_to_be_activated_first() {
 
 #[test]
 fn a_lost_node_is_removed_by_its_own_plan_without_a_way_back() {
-    let mut state = on_node(120, 40, 0);
+    let mut state = on_node(120, 40, "wrk-2");
     press(&mut state, "o");
     type_text(&mut state, "remove");
     press(&mut state, "enter");
@@ -76,7 +75,7 @@ fn a_lost_node_is_removed_by_its_own_plan_without_a_way_back() {
             .any(|effect| matches!(effect, Effect::Execute { admitted, .. } if admitted.plan().is_irreversible()))
     );
     // It came back while the plan was on the screen.
-    let mut state = on_node(120, 40, 0);
+    let mut state = on_node(120, 40, "wrk-2");
     press(&mut state, "o");
     type_text(&mut state, "remove");
     press(&mut state, "enter w");
@@ -92,7 +91,7 @@ fn observe(state: &mut State, seen: Vec<Observation>) {
 
 #[test]
 fn a_node_says_who_drained_it_and_whether_it_can_be_stopped() {
-    let mut state = on_node(120, 40, 1);
+    let mut state = on_node(120, 40, "wrk-3");
     let effects = press(&mut state, "enter");
     let polled =
         effects.iter().any(|effect| matches!(effect, Effect::Poll { node: Some(id), .. } if *id == "wrk-3-id"));
@@ -116,7 +115,7 @@ fn a_node_says_who_drained_it_and_whether_it_can_be_stopped() {
 #[test]
 fn the_keys_of_a_node() {
     let opened = |keys: &str| {
-        let mut state = on_node(120, 40, 5);
+        let mut state = on_node(120, 40, "wrk-1");
         press(&mut state, "enter");
         press(&mut state, keys);
         state
@@ -143,7 +142,7 @@ fn the_keys_of_a_node() {
     press(&mut state, "R");
     let said = state.model.notice.take().unwrap().text;
     assert!(said.contains("of another one: drain wrk-3"), "a key on wrk-1 does not change wrk-3: {said}");
-    let mut state = on_node(120, 40, 1);
+    let mut state = on_node(120, 40, "wrk-3");
     observe(&mut state, drained_by_ann(Vec::new()));
     press(&mut state, "enter R");
     let Some(OpenScreen::Plan(plan)) = state.screens.last() else { panic!() };
@@ -154,12 +153,12 @@ fn the_keys_of_a_node() {
 fn what_was_taken_back_is_not_offered_again() {
     let footer = |state: &State| lines_of(state).last().cloned().unwrap_or_default();
     let opened = |seen: Vec<Observation>| {
-        let mut state = on_node(120, 40, 1);
+        let mut state = on_node(120, 40, "wrk-3");
         observe(&mut state, seen);
         press(&mut state, "enter");
         state
     };
-    assert!(footer(&opened(drained_by_ann(Vec::new()))).contains("R undo drain wrk-3"));
+    assert!(footer(&opened(drained_by_ann(Vec::new()))).contains("R roll back drain wrk-3"));
     // On the screen of the change, the same key rolls it back.
     let mut rolled_back = drained_by_ann(Vec::new());
     if let Some(Observation::ChangeSlot(slot)) = rolled_back.first_mut() {
@@ -182,7 +181,7 @@ fn what_was_taken_back_is_not_offered_again() {
     undone.extend(back);
     for seen in [rolled_back, undone] {
         let mut state = opened(seen);
-        assert!(!footer(&state).contains("undo"), "{}", footer(&state));
+        assert!(!footer(&state).contains("roll back"), "{}", footer(&state));
         press(&mut state, "R");
         assert!(state.model.notice.take().unwrap().text.contains("already undone"));
     }
@@ -190,7 +189,7 @@ fn what_was_taken_back_is_not_offered_again() {
 
 #[test]
 fn no_key_takes_back_a_removal() {
-    let mut state = on_node(120, 40, 1);
+    let mut state = on_node(120, 40, "wrk-3");
     let mut seen = drained_by_ann(Vec::new());
     for one in &mut seen {
         if let Observation::Record { record: Some(record), .. } = one {
@@ -206,7 +205,7 @@ fn no_key_takes_back_a_removal() {
 
 #[test]
 fn a_change_that_never_began_is_not_the_one_that_is_taken_back() {
-    let mut state = on_node(120, 40, 5);
+    let mut state = on_node(120, 40, "wrk-1");
     observe(&mut state, drained_by_ann(Vec::new()));
     let mut unbegun = change("swarm/nodes", 2, ChangeState::Abandoned, 1, &[("wrk-1", "wrk-1", "", "")]);
     if let Some(Observation::ChangeSlot(slot)) = unbegun.first_mut() {
@@ -220,7 +219,7 @@ fn a_change_that_never_began_is_not_the_one_that_is_taken_back() {
 
 #[test]
 fn an_unfinished_change_of_nodes_is_opened_from_a_node() {
-    let mut state = on_node(120, 40, 1);
+    let mut state = on_node(120, 40, "wrk-3");
     press(&mut state, "enter");
     let mut seen = drained_by_ann(Vec::new());
     if let Some(Observation::ChangeSlot(slot)) = seen.first_mut() {
@@ -228,14 +227,14 @@ fn an_unfinished_change_of_nodes_is_opened_from_a_node() {
     }
     observe(&mut state, seen);
     let text = lines_of(&state).join("\n");
-    assert!(text.contains("is unfinished; press h to open it") && text.contains("h open the change"), "{text}");
+    assert!(text.contains("is unfinished; press h to open it") && text.contains("h history (open change)"), "{text}");
     press(&mut state, "h");
     assert!(matches!(state.screens.last(), Some(OpenScreen::Change(_))));
 }
 
 #[test]
 fn the_services_of_a_node_are_listed_by_the_filter() {
-    let mut state = on_node(120, 40, 1);
+    let mut state = on_node(120, 40, "wrk-3");
     press(&mut state, "/");
     assert_eq!((state.fleet.filter.typed(), state.context()), ("node:wrk-3", KeyContext::FooterInput));
     press(&mut state, "esc");
@@ -244,9 +243,9 @@ fn the_services_of_a_node_are_listed_by_the_filter() {
 
 #[test]
 fn screens_of_one_node() {
-    for (name, at) in [("node_manager", 2), ("node_down", 0), ("node_worker", 5)] {
+    for (name, node) in [("node_manager", "mgr-1"), ("node_down", "wrk-2"), ("node_worker", "wrk-1")] {
         for (width, height) in [(80, 24), (120, 40)] {
-            let mut state = on_node(width, height, at);
+            let mut state = on_node(width, height, node);
             press(&mut state, "enter");
             insta::assert_snapshot!(format!("{name}_{width}x{height}"), picture(&state));
         }
@@ -270,15 +269,15 @@ fn screens_of_nodes() {
 }
 
 #[test]
-fn the_cursor_stays_on_its_node_when_the_order_changes() {
-    let mut state = on_node(120, 40, 5);
+fn a_node_keeps_its_place_when_it_is_drained() {
+    let mut state = on_node(120, 40, "wrk-1");
     let under = |state: &State| state.selection().node;
     let before = under(&state);
     let mut nodes = six_nodes();
     let drained = nodes.iter_mut().find(|node| Some(&node.id) == before.as_ref()).unwrap();
     drained.availability = Availability::Drain;
     observe(&mut state, vec![Observation::Nodes(nodes)]);
-    assert!(state.fleet.node < 5, "those that take no tasks come first");
+    assert_eq!(state.fleet.node, 3, "nodes keep their places");
     assert_eq!(under(&state), before);
 }
 
@@ -292,7 +291,7 @@ fn an_activated_node_names_the_services_that_are_still_down() {
     let down = |name: &str| bound(name).task("", TaskState::Pending, 95, waiting);
     let swarm = |services| fixture::seen(services, six_nodes(), Vec::new());
     let mut state = fixture::console(120, 40, swarm(vec![down("pg-n1"), down("pg-n2"), bound("pg-n3").up("wrk-3", 9)]));
-    press(&mut state, "tab j o enter");
+    press(&mut state, "tab end o enter");
     assert_eq!(planned(&state), Some((NodeAction::Activate, "wrk-3-id")));
     let mut state = scenario::applied(state);
     scenario::event(&mut state, ChangeEventKind::Unit { unit: 0, state: StepState::Done });

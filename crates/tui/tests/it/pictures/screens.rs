@@ -172,13 +172,12 @@ fn other_screens() {
 
 #[test]
 fn in_ascii_nothing_but_ascii_is_drawn_by_us() {
-    for keys in ["", "enter", "h enter", "?", ":"] {
+    for (_, keys, _) in SCREENS {
         let mut state = night(80, 24);
         state.model.config.settings.ascii = true;
         press(&mut state, keys);
         for line in lines(&draw(&state)) {
-            let other: String = line.chars().filter(|c| !c.is_ascii() && !"…·›—“”".contains(*c)).collect();
-            assert_eq!(other, "", "{line}");
+            assert!(line.is_ascii(), "{line}");
         }
     }
 }
@@ -285,9 +284,7 @@ fn forty_services_fit_the_first_page_where_it_matters() {
     for (width, height) in SIZES {
         let mut state = night(width, height);
         let page = lines(&draw(&state)).join("\n");
-        for text in
-            ["queue", "2 crashes in 2 min", "4.0-management → 4.1-management", "No such image", "no suitable node"]
-        {
+        for text in ["queue", "2 crashes in 2 min", "4.1-management", "No such image", "no suitable node"] {
             assert!(page.contains(text), "{text} at {width}x{height}\n{page}");
         }
         assert!(state.fleet.list.rows.iter().filter(|row| row.is_trouble()).count() == 3);
@@ -319,7 +316,7 @@ fn a_cluster_with_an_accent_has_a_badge() {
     state.model.config.settings = pinnace_tui::config::load(&texts).0.settings;
     press(&mut state, "h");
     let buffer = draw(&state);
-    assert!(lines(&buffer)[0].starts_with(" PRODUCTION prod-eu  › changes "), "{}", lines(&buffer)[0]);
+    assert!(lines(&buffer)[0].starts_with("  PRODUCTION prod-eu "), "{}", lines(&buffer)[0]);
     assert!(buffer[(1, 0)].style().add_modifier.contains(ratatui::style::Modifier::REVERSED), "also without colours");
 }
 
@@ -333,4 +330,13 @@ fn a_registry_that_is_slow_is_named_with_the_time_it_takes() {
     assert!(lines(&draw(&state))[0].contains("asking ghcr.io 4 s"), "{}", lines(&draw(&state))[0]);
     fixture::not_found(&mut state, "ghcr.io/pgedge/pgedge-postgres:my-custom-image");
     assert!(!lines(&draw(&state))[0].contains("asking"), "{}", lines(&draw(&state))[0]);
+}
+
+/// Returns the lines of the table, from its headings on, without the lists beside it and the pane below.
+pub fn table_of(state: &State) -> Vec<String> {
+    let lines = lines_of(state);
+    let top = lines.iter().position(|line| line.contains('╭')).unwrap();
+    let left = lines[top].chars().count() - lines[top].chars().rev().position(|c| c == '╭').unwrap() - 1;
+    let table = lines[top + 1..].iter().map(|line| line.chars().skip(left).collect::<String>());
+    table.take_while(|line| line.starts_with('│')).collect()
 }

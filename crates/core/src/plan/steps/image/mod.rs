@@ -161,7 +161,7 @@ impl ImageStep {
     }
 
     /// Returns whether the step switches the service's update policy to start-first.
-    pub fn starts_first(&self) -> bool {
+    pub(crate) fn starts_first(&self) -> bool {
         let is_start_first =
             |policy: &serde_json::Value| policy.get("Order").is_some_and(|order| order == "start-first");
         !self.ends_leftover_hold()
@@ -172,7 +172,7 @@ impl ImageStep {
     }
 
     /// Returns whether the step switches the service's update policy to stop-first, which no rollback takes back.
-    pub fn stops_first(&self) -> bool {
+    pub(crate) fn stops_first(&self) -> bool {
         !self.ends_leftover_hold() && self.edits.iter().any(|edit| edit.path == UPDATE_POLICY && edit.kept)
     }
 
@@ -321,7 +321,7 @@ impl Step {
         self.wave.or_else(|| self.image()?.pace?.together.then_some(0))
     }
 
-    pub fn goes_together(&self) -> bool {
+    pub(crate) fn goes_together(&self) -> bool {
         self.company().is_some()
     }
 

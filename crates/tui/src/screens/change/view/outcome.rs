@@ -20,7 +20,6 @@ use crate::config::StyleRole;
 use crate::model::changes::find;
 use crate::screens::Screen as _;
 use crate::screens::change::view::ChangeView;
-use crate::widgets::line_builder::ascii;
 use crate::widgets::symbols;
 
 impl<'a> ChangeView<'a> {
@@ -56,7 +55,7 @@ impl<'a> ChangeView<'a> {
     /// Adds the outcome, what became of the services since, and what to press next. The stored `summary` stands in for a plan that
     /// is not read.
     pub(super) fn ended(&self, state: ChangeState, summary: &str, lines: &mut Vec<Line<'static>>) {
-        let (sign, role) = symbols::change(state, ascii(self.model));
+        let (sign, role) = symbols::change(state);
         let role = if role == StyleRole::Ok { StyleRole::Title } else { role };
         let progress = &self.seen.progress;
         let ended =

@@ -9,9 +9,9 @@ use pinnace_core::diagnosis::cause::causes;
 use pinnace_core::diagnosis::concerns;
 use pinnace_core::history::{drift, returned};
 use pinnace_core::journal::ChangeEntry;
-use pinnace_core::pins;
-use pinnace_core::pins::PinDoc;
+use pinnace_core::pins::{self, PinDoc};
 use pinnace_core::plan::Step;
+use pinnace_core::report::summary::{LastChange, Status};
 use pinnace_core::swarm::id::ServiceId;
 use pinnace_core::swarm::{GroupKey, GroupKind, HealthState, Service, is_postgres};
 use pinnace_core::text::sanitize::clean;
@@ -20,7 +20,7 @@ use pinnace_core::timeline::Health;
 
 use crate::model::changes;
 use crate::screens::fleet::order::{FleetOrder, ServiceLoss};
-use crate::screens::fleet::rows::service::{is_news, is_old, missing, row};
+use crate::screens::fleet::rows::service::{is_old, missing, row};
 use crate::screens::fleet::rows::{FleetRow, FleetRowId, FleetRowsInput, Fold, GroupRow, ServiceRow};
 
 /// A group that passes the filter. Its members are read when a row needs them: thousands of groups have not changed since
@@ -172,8 +172,12 @@ impl<'a> GroupMembers<'a> {
     pub(super) fn heading(&self, view: &FleetRowsInput<'_>, key: &GroupKey, open: bool) -> GroupRow {
         // What ran to its end lacks no task.
         let unfinished = || self.healths().filter(|health| health.state != HealthState::Finished);
-        let missing = (!self.missing.is_empty()).then_some(HealthState::Missing);
-        let state = self.healths().map(|health| health.state).chain(missing).min().unwrap_or(HealthState::Unknown);
+        let missing = (!self.missing.is_empty()).then(|| (HealthState::Missing, HealthState::Missing.into()));
+        let statuses = self
+            .services
+            .iter()
+            .map(|member| (view.world.state(&member.service.id), Status::of(view.world, member.service)));
+        let worst = statuses.chain(missing).min_by_key(|(state, status)| (status.condition, *state));
         let images: BTreeSet<_> = self
             .services
             .iter()
@@ -186,7 +190,8 @@ impl<'a> GroupMembers<'a> {
         GroupRow {
             group: key.clone(),
             open,
-            state,
+            status: worst.map_or(HealthState::Unknown.into(), |(_, status)| status),
+            changed: self.services.iter().filter_map(|member| LastChange::of(member.service).at).max(),
             running: unfinished().map(|health| health.running).sum(),
             desired: unfinished().map(|health| health.desired).sum(),
             services: self.services.len() + self.missing.len(),
@@ -234,14 +239,14 @@ impl<'a> GroupMembers<'a> {
         let left_out = self.services.len() + self.missing.len() - own.len();
         // The worst first. The sort is stable: equal rows keep the order of the members.
         own.sort_by_key(|row| {
-            (
-                !row.is_root(),
-                row.loss,
-                row.state != HealthState::Updating && !row.waits_for_operator() && !is_news(row, view.now),
-            )
+            let is_news =
+                row.state == HealthState::Updating || row.waits_for_operator() || row.summary.explanation.is_some();
+            (!row.is_root, row.loss, !is_news)
         });
         if view.order != FleetOrder::Trouble {
-            own.sort_by_cached_key(|row| view.order.value(&row.label, row.desired, &row.image, row.since));
+            own.sort_by_cached_key(|row| {
+                view.order.value(&row.label, row.summary.desired, &row.image, row.last_change.at)
+            });
         }
         rows.extend(own.into_iter().map(FleetRow::Service));
         if left_out > 0 {
@@ -311,12 +316,12 @@ pub(crate) struct Density {
 }
 
 impl Density {
-    pub(crate) const ALL: [Self; 5] = [
-        Self { well_open: true, siblings: true, lines: 2 },
-        Self { well_open: false, siblings: true, lines: 2 },
-        Self { well_open: false, siblings: false, lines: 2 },
+    pub(crate) const LEAST: Self = Self { well_open: false, siblings: false, lines: 0 };
+    pub(crate) const ALL: [Self; 4] = [
+        Self { well_open: true, siblings: true, lines: 1 },
+        Self { well_open: false, siblings: true, lines: 1 },
         Self { well_open: false, siblings: false, lines: 1 },
-        Self { well_open: false, siblings: false, lines: 0 },
+        Self::LEAST,
     ];
 }
 

@@ -1,60 +1,58 @@
-//! The pins as a table that is edited in place. It has no draft of its own: every edit is one of the text.
+//! The pin table, for a group or for everything that is outdated. It has no draft of its own: every edit is one of a group's text.
 
-mod cell;
-mod check;
-mod rows;
+pub(super) mod rows;
 pub(super) mod view;
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use pinnace_core::finding::Severity;
-use pinnace_core::history::RolledBack;
 use pinnace_core::image::registry::FactQuery;
-use pinnace_core::image::registry::tags::DateReach;
 use pinnace_core::pinning;
 use pinnace_core::pins::PinScope;
+use pinnace_core::plan::Goal;
 use pinnace_core::reference::ImageRef;
 use pinnace_core::report::updates::{self, Level, Offer, Outdated, Survey};
-use pinnace_core::swarm::GroupKey;
-use pinnace_core::text::sanitize::clean;
+use pinnace_core::swarm::id::ServiceId;
+use pinnace_core::swarm::{GroupKey, Service};
+use pinnace_core::world::World;
 
-use self::cell::Cell;
 use self::rows::PinRow;
 use super::text::EditedPins;
-use crate::action::Action;
+use crate::action::{Action, KeyContext};
+use crate::layout::{Panes, scrolled};
 use crate::model::Model;
 use crate::model::clusters::ClusterId;
-use crate::motion::ListState;
-use crate::widgets::line_input::{LineInput, editing};
-use crate::widgets::tag_list::CompletionState;
-use crate::widgets::tag_list::covered_services::CoveredServices;
-use crate::{layout, motion};
+use crate::model::unavailable::Unavailable;
+use crate::motion::{self, ListState};
+use crate::prompts::{ImagePurpose, ImageRequest, PinTarget};
+use crate::screens::{Click, Intent, Resolution};
 
 #[derive(Clone, Debug)]
 pub struct PinTable {
-    cluster: ClusterId,
-    group: GroupKey,
-    rows: Vec<PinRow>,
+    pub(super) cluster: ClusterId,
+    pub(super) drafts: BTreeMap<GroupKey, EditedPins>,
+    pub(super) rows: Vec<PinRow>,
     pub(super) scroll: ListState,
-    cell: Option<Cell>,
-    /// Set if what is known has changed since the rows were made.
-    pub(super) has_news: bool,
-    survey: Survey,
-    /// What is newer, for the rows that were shown since the last news.
-    newer: BTreeMap<PinScope, Outdated>,
+    pub(super) survey: Survey,
+    /// What is newer, by the first service of a row.
+    pub(super) newer: BTreeMap<ServiceId, Outdated>,
+    /// The largest update that is offered unless the operator chooses another.
+    usual_level: Level,
+    /// The levels that the operator chose.
+    levels: BTreeMap<ServiceId, Level>,
 }
 
 impl PinTable {
-    pub(super) fn new(cluster: ClusterId, group: GroupKey) -> Self {
+    pub(super) fn new(cluster: ClusterId, usual_level: Level) -> Self {
         Self {
             cluster,
-            group,
+            drafts: BTreeMap::new(),
             rows: Vec::new(),
             scroll: ListState::default(),
-            cell: None,
-            has_news: true,
             survey: Survey::default(),
             newer: BTreeMap::new(),
+            usual_level,
+            levels: BTreeMap::new(),
         }
     }
 
@@ -62,226 +60,170 @@ impl PinTable {
         self.rows.get(self.scroll.at)
     }
 
-    pub(super) fn is_typing(&self) -> bool {
-        self.cell.is_some()
+    pub(super) fn panes(&self, model: &Model) -> Panes {
+        model.panes(self.rows.len(), 0)
     }
 
-    fn layout(&self, model: &Model) -> layout::PinTableLayout {
-        layout::pin_table(model.body(), self.rows.len())
+    pub(super) fn shown(&self, model: &Model) -> &[PinRow] {
+        let top = scrolled(self.scroll.top, (self.scroll.at, 1), self.panes(model).page(), self.rows.len());
+        &self.rows[top..self.rows.len().min(top + self.panes(model).page())]
     }
 
-    fn shown(&self, model: &Model) -> impl Iterator<Item = &PinRow> {
-        self.rows.iter().skip(self.scroll.top).take(self.layout(model).rows.height.into())
+    /// Replaces the rows; the cursor stays on its pin.
+    pub(super) fn set_rows(&mut self, rows: Vec<PinRow>) {
+        let is_selected = |row: &PinRow| self.row().is_some_and(|old| (&old.group, &old.key) == (&row.group, &row.key));
+        self.scroll.at = rows.iter().position(is_selected).unwrap_or(0);
+        self.rows = rows;
     }
 
-    /// Returns the newest version that leaves the data as it is, else the newest commit or the new build of its tag.
-    pub(super) fn newest(&self, row: &PinRow) -> Option<&Offer> {
-        self.newer.get(&row.key)?.best(Level::Commit)
+    pub(super) fn outdated(&self, row: &PinRow) -> Option<&Outdated> {
+        self.newer.get(row.services.first()?)
     }
 
-    /// Reads the dates of all commits from now on.
-    pub(super) fn read_all_dates(&mut self) {
-        self.survey.reach = DateReach::All;
-        self.cell.iter_mut().for_each(|cell| cell.list.reach = DateReach::All);
-        self.has_news = true;
+    /// Returns the update that a key would pin: the operator's, else the newest up to the usual level, else the smallest.
+    pub(super) fn offer(&self, row: &PinRow) -> Option<&Offer> {
+        let outdated = self.outdated(row)?;
+        let chosen = self.levels.get(&outdated.service).and_then(|level| outdated.offer(*level));
+        let smallest =
+            || outdated.offers.first().filter(|offer| !offer.changes_data || self.usual_level == Level::Patch);
+        chosen.or_else(|| outdated.best(self.usual_level)).or_else(smallest)
     }
 
-    /// Brings the rows and the list of tags up to date. At first, the cursor goes to the row of `service`.
-    pub(super) fn follow_up(&mut self, model: &Model, text: &mut EditedPins, service: Option<&str>) {
-        let has_news = std::mem::take(&mut self.has_news);
+    /// Returns the next smaller or larger update of the selected row.
+    pub(super) fn level_beside(&self, action: Action) -> Option<Level> {
+        let row = self.row()?;
+        let now = self.offer(row).map(|offer| offer.level);
+        let mut levels = self.outdated(row)?.offers.iter().map(|offer| offer.level);
+        if action == Action::Left {
+            levels.rfind(|level| Some(*level) < now)
+        } else {
+            levels.find(|level| Some(*level) > now)
+        }
+    }
+
+    pub(super) fn is_edited(&self, row: &PinRow) -> bool {
+        self.drafts.get(&row.group).is_some_and(|text| row.is_edited(text))
+    }
+
+    /// Returns the goal for the draft of a group.
+    pub(super) fn goal(&self, world: &World, group: &GroupKey) -> Option<Goal> {
+        let text = self.drafts.get(group)?;
+        let edited = self.rows.iter().filter(|row| row.group == *group && row.is_edited(text));
+        Some(text.goal(
+            world,
+            group,
+            edited.flat_map(|row| [row.key_in(&text.doc), row.key_in(&text.in_force)]).cloned(),
+        ))
+    }
+
+    /// Returns the queries for what is newer than the rows on the screen.
+    pub(super) fn queries(&self, model: &Model) -> BTreeSet<FactQuery> {
         let cluster = &model.clusters[self.cluster];
-        let world = &cluster.world;
-        if has_news {
-            let rows = PinRow::list(world, &self.group);
-            let at = match self.row() {
-                Some(selected) => rows.iter().position(|row| row.key == selected.key),
-                None => {
-                    rows.iter().rposition(|row| row.members(world).any(|member| Some(member.name.as_str()) == service))
-                }
-            };
-            if at.is_none() {
-                // What is typed for a service that is gone must not go to its neighbour.
-                self.cancel(model, text);
-            }
-            self.scroll.at = at.unwrap_or(0);
-            self.rows = rows;
-            self.newer.clear();
-        }
-        let parts = self.layout(model);
-        self.scroll.top =
-            layout::scrolled(self.scroll.top, (self.scroll.at, 1), parts.rows.height.into(), self.rows.len());
-        for row in self.rows.iter().skip(self.scroll.top).take(parts.rows.height.into()) {
-            if let Some(first) = row.members(world).next() {
-                self.newer.entry(row.key.clone()).or_insert_with(|| self.survey.of(first, world, &cluster.facts));
-            }
-        }
-        text.refreshed.retain(|key| self.newer.get(key).is_none_or(|newer| newer.moved != Some(false)));
-        let Some((cell, row)) = self.cell.as_mut().zip(self.rows.get(self.scroll.at)) else { return };
-        let repository = Some(cell.search().0);
-        let list = &mut cell.list;
-        if has_news || list.repository != repository {
-            list.repository = repository;
-            CoveredServices::new(cluster, &self.group, Some(&row.key)).fill(list, cluster, &text.doc);
-            list.filter(list.typed.clone());
-        }
-        list.top = layout::scrolled(list.top, (list.index(), 1), parts.tags(), list.found.len());
-    }
-
-    pub(super) fn queries(&self, model: &Model, text: &EditedPins) -> BTreeSet<FactQuery> {
-        let cluster = &model.clusters[self.cluster];
-        let mut wants = RolledBack::queries(&cluster.world, &self.group);
-        for service in self.shown(model).filter_map(|row| row.members(&cluster.world).next()) {
-            wants.extend(updates::queries(service, &cluster.world, &cluster.facts));
-        }
-        for newer in self.shown(model).filter_map(|row| self.newer.get(&row.key)) {
-            wants.extend(newer.build_queries(&cluster.facts));
-        }
-        if let Some((cell, row)) = self.cell.as_ref().zip(self.row()).filter(|_| text.edited.is_none()) {
-            wants.insert(FactQuery::Versions);
-            wants.extend(cell.list.repository.clone().map(FactQuery::Tags));
-            wants.extend(cell.list.image_queries(cluster, self.layout(model).tags()));
-            wants.extend(CoveredServices::new(cluster, &self.group, Some(&row.key)).history_queries(cluster));
+        let mut wants = BTreeSet::new();
+        for row in self.shown(model) {
+            let first = row.members(&cluster.world).next();
+            wants.extend(
+                first.into_iter().flat_map(|service| updates::queries(service, &cluster.world, &cluster.facts)),
+            );
+            wants.extend(self.outdated(row).into_iter().flat_map(|outdated| outdated.build_queries(&cluster.facts)));
         }
         wants
     }
 
     /// Returns the edits that give the selected image to all that runs from its repository. The lower levels of a database inherit it.
-    pub(super) fn same_tag_edits(
-        &self,
-        model: &Model,
-        text: &EditedPins,
-    ) -> impl Iterator<Item = (PinScope, Option<String>)> {
+    pub(super) fn same_tag_edits(&self, model: &Model) -> Vec<(PinScope, Option<String>)> {
         let world = &model.clusters[self.cluster].world;
-        let selected = self.row().and_then(|row| row.image(&text.doc, world));
-        self.rows.iter().filter_map(move |row| {
-            let image = selected.as_ref()?;
-            let mut running = row.members(world).map(|service| ImageRef::parse(service.image()));
-            running
-                .all(|runs| runs.is_ok_and(|runs| runs.same_repository(image)))
-                .then(|| (row.key.clone(), (row.depth() == 0).then(|| image.text.clone())))
-        })
+        let Some((row, text)) = self.row().and_then(|row| Some((row, self.drafts.get(&row.group)?))) else {
+            return Vec::new();
+        };
+        let Some(image) = row.image(&text.doc, world) else { return Vec::new() };
+        let runs_from_it =
+            |service: &Service| ImageRef::parse(service.image()).is_ok_and(|runs| runs.same_repository(&image));
+        let rows = self.rows.iter().filter(|row| row.members(world).all(runs_from_it));
+        rows.map(|row| (row.key_in(&text.doc).clone(), (!row.inherits()).then(|| image.text.clone()))).collect()
+    }
+
+    /// Opens the chooser for the selected row.
+    pub(super) fn choose(&self, model: &Model) -> Resolution {
+        let row = self.row().ok_or(Unavailable::NoRow)?;
+        let text = self.drafts.get(&row.group).ok_or(Unavailable::Reading)?;
+        let target = PinTarget { cluster: self.cluster, group: row.group.clone(), key: row.key_in(&text.doc).clone() };
+        let name =
+            if row.key == PinScope::Group { row.group.name.clone() } else { format!("{} {}", row.name, row.host) };
+        // A pin with an error is corrected in place.
+        let has_error = view::findings(model, self, row).iter().any(|finding| finding.severity == Severity::Error);
+        let wrong = row.image(&text.doc, &model.clusters[self.cluster].world).filter(|_| has_error);
+        let typed = wrong.and_then(|image| image.tag).unwrap_or_default();
+        let purpose = ImagePurpose::Pin { draft: text.editor.text(), typed, context: KeyContext::PinCell };
+        Ok(Intent::ChooseImage(ImageRequest { target, name: name.trim().to_owned(), purpose }))
     }
 
     /// Carries out an action, and returns whether it is one of the table.
-    pub(super) fn run(&mut self, model: &mut Model, text: &mut EditedPins, action: Action) -> bool {
-        let parts = self.layout(model);
-        if let Some(cell) = &mut self.cell {
-            match action {
-                Action::Open => {
-                    let facts = &model.clusters[self.cluster].facts;
-                    // The list may be older than a tag that was just pushed.
-                    if cell.completion().is_some()
-                        && cell.image().is_some_and(|image| facts.image(&image).known().is_none())
-                    {
-                        cell.choose(Action::Down, parts.tags());
-                        self.write_cell(model, text);
-                    }
-                    if let Some(row) = self.row().filter(|row| self.is_refresh(row)) {
-                        text.refreshed.insert(row.key.clone());
-                    }
-                    self.cell = None;
+    pub(super) fn run(&mut self, model: &Model, action: Action) -> bool {
+        let page = self.panes(model).page();
+        let Some(row) = self.row().cloned() else { return false };
+        match action {
+            Action::PinNewest => self.pin_offer(model, &row),
+            Action::Unpin => self.write(model, &row, None),
+            Action::PinSameTag => self.write_all(model, &row.group, &self.same_tag_edits(model)),
+            Action::Left | Action::Right => {
+                let has_offer = self.is_edited(&row) && self.has_pinned_offer(&row);
+                self.levels.extend(row.services.first().cloned().zip(self.level_beside(action)));
+                if has_offer {
+                    self.pin_offer(model, &row);
                 }
-                Action::Back => self.cancel(model, text),
-                Action::Complete | Action::Down | Action::Up | Action::PageDown | Action::PageUp => {
-                    cell.choose(if action == Action::Complete { Action::Down } else { action }, parts.tags());
-                    self.write_cell(model, text);
-                }
-                _ => return editing(action).map(|edit| self.edit_cell(model, text, edit)).is_some(),
-            }
-            return true;
-        }
-        let Some(row) = self.row() else { return false };
-        let world = &model.clusters[self.cluster].world;
-        let edits = match action {
-            Action::Edit => {
-                let repository =
-                    row.image(&text.doc, world).map(|image| image.repository().to_owned()).unwrap_or_default();
-                model.clusters[self.cluster].renew_old_tags(&repository, model.now);
-                // A pin with an error is there to be corrected, and any other to be replaced.
-                let is_wrong =
-                    check::findings(model, self, text, row).iter().any(|found| found.severity == Severity::Error);
-                let pin = row.own_pin(&text.doc).filter(|_| is_wrong).unwrap_or_default();
-                let typed = clean(pin.strip_prefix(&format!("{repository}:")).unwrap_or(pin));
-                // The list suggests what a typo meant, and otherwise offers all tags.
-                let facts = &model.clusters[self.cluster].facts;
-                let mistyped = ImageRef::parse(pin).ok().filter(|image| facts.meant_tag(image).is_some());
-                let list = CompletionState {
-                    whole: false,
-                    reach: self.survey.reach,
-                    typed: mistyped.and_then(|image| image.tag).unwrap_or_default(),
-                    ..CompletionState::new(0, &typed)
-                };
-                self.cell = Some(Cell {
-                    line: LineInput::new(&typed),
-                    list,
-                    repository,
-                    before: text.editor.clone(),
-                    is_selected: !typed.is_empty(),
-                });
-                return true;
             }
             Action::NextTrouble | Action::PreviousTrouble => {
                 let marked: Vec<bool> =
-                    self.rows.iter().map(|row| text.placed.iter().any(|placed| row.owns(placed, world))).collect();
-                motion::to_next(&mut self.scroll, &marked, parts.rows.height.into(), action == Action::NextTrouble);
-                return true;
+                    self.rows.iter().map(|row| !view::findings(model, self, row).is_empty()).collect();
+                motion::to_next(&mut self.scroll, &marked, page, action == Action::NextTrouble);
             }
-            Action::PinNewest => {
-                text.refreshed
-                    .extend(self.newest(row).filter(|offer| offer.level == Level::Digest).map(|_| row.key.clone()));
-                Vec::from_iter(self.newest(row).map(|offer| (row.key.clone(), Some(offer.image.clone()))))
-            }
-            Action::Unpin => {
-                text.refreshed.remove(&row.key);
-                vec![(row.key.clone(), None)]
-            }
-            Action::PinSameTag => self.same_tag_edits(model, text).collect(),
-            _ => return motion::scroll(&mut self.scroll, action, self.rows.len(), parts.rows.height.into()),
-        };
-        self.write(model, text, &edits);
+            _ => return motion::scroll(&mut self.scroll, action, self.rows.len(), page),
+        }
         true
     }
 
-    /// Returns whether the cell has the tag that a row runs, which names a new build.
-    fn is_refresh(&self, row: &PinRow) -> bool {
-        let offer = self.newer.get(&row.key).and_then(|newer| newer.offer(Level::Digest));
-        offer.is_some_and(|offer| self.cell.as_ref().and_then(Cell::image).as_ref() == Some(&offer.image))
+    fn has_pinned_offer(&self, row: &PinRow) -> bool {
+        let pin = self.drafts.get(&row.group).and_then(|text| row.own_pin(&text.doc));
+        self.offer(row).is_some_and(|offer| pin == Some(&offer.image))
     }
 
-    /// Inserts text into the cell, in place of what is selected.
-    pub(super) fn type_in(&mut self, model: &Model, text: &mut EditedPins, insert: impl FnOnce(&mut LineInput)) {
-        if let Some(cell) = self.cell.as_mut().filter(|cell| cell.is_selected) {
-            cell.line = LineInput::default();
-        }
-        self.edit_cell(model, text, insert);
-    }
-
-    fn edit_cell(&mut self, model: &Model, text: &mut EditedPins, edit: impl FnOnce(&mut LineInput)) {
-        if let Some(cell) = &mut self.cell {
-            cell.is_selected = false;
-            edit(&mut cell.line);
-            cell.list.filter(cell.search().1);
-            self.write_cell(model, text);
+    pub(super) fn pin_offer(&mut self, model: &Model, row: &PinRow) {
+        if let Some(image) = self.offer(row).map(|offer| offer.image.clone()) {
+            self.write(model, row, Some(&image));
         }
     }
 
-    fn cancel(&mut self, model: &Model, text: &mut EditedPins) {
-        if let Some(cell) = self.cell.take() {
-            text.editor = cell.before;
-            text.edited = Some(model.now);
+    /// Puts a chosen image into the draft, unless its row is gone by now.
+    pub(crate) fn set_pin(&mut self, model: &Model, target: &PinTarget, image: &str) {
+        let Some(text) = self.drafts.get(&target.group) else { return };
+        let row = self.rows.iter().find(|row| row.group == target.group && *row.key_in(&text.doc) == target.key);
+        if let Some(row) = row.cloned() {
+            self.write(model, &row, Some(image));
         }
     }
 
-    fn write_cell(&self, model: &Model, text: &mut EditedPins) {
-        let Some((cell, row)) = self.cell.as_ref().zip(self.row()) else { return };
-        text.editor = cell.before.clone();
-        self.write(model, text, cell.image().map(|image| (row.key.clone(), Some(image))).as_slice());
+    /// Sets or clears the pin of a row. A pin of the tag that runs takes its new build, which the text does not show.
+    pub(super) fn write(&mut self, model: &Model, row: &PinRow, image: Option<&str>) {
+        let new_build = self.outdated(row).and_then(|outdated| outdated.offer(Level::Digest));
+        let is_refresh = new_build.is_some_and(|offer| Some(offer.image.as_str()) == image);
+        let Some(text) = self.drafts.get_mut(&row.group) else { return };
+        let key = row.key_in(&text.doc).clone();
+        text.refreshed.remove(&key);
+        text.refreshed.extend(is_refresh.then(|| key.clone()));
+        self.write_all(model, &row.group, &[(key, image.map(str::to_owned))]);
     }
 
-    fn write(&self, model: &Model, text: &mut EditedPins, edits: &[(PinScope, Option<String>)]) {
+    fn write_all(&mut self, model: &Model, group: &GroupKey, edits: &[(PinScope, Option<String>)]) {
+        let Some(text) = self.drafts.get_mut(group) else { return };
         let mut edited = text.editor.text();
-        pinning::edit(&mut edited, &model.clusters[self.cluster].world, &self.group, edits);
+        pinning::edit(&mut edited, &model.clusters[self.cluster].world, group, edits);
         text.editor.replace_around_cursor(&edited);
         text.edited = Some(model.now);
+        text.parse();
+    }
+
+    pub(super) fn click(&self, model: &Model, column: u16, row: u16) -> Option<Click> {
+        Click::on_row(&self.panes(model), self.scroll, self.rows.len(), column, row)
     }
 }

@@ -1,4 +1,4 @@
-//! The rows of the pin table: the services of a stack, or a database with its nodes and their instances.
+//! The rows of the pin table: services, or a database with its nodes, and the instances of a node that has several.
 
 use pinnace_core::pinning::key_for;
 use pinnace_core::pins::{PinDoc, PinScope, keys_of};
@@ -13,7 +13,12 @@ use crate::screens::pins::text::EditedPins;
 
 #[derive(Clone, Debug)]
 pub struct PinRow {
+    pub group: GroupKey,
     pub name: String,
+    /// The node that runs an instance of a database.
+    pub host: String,
+    /// The number of rows that it stands below.
+    pub depth: usize,
     /// The key under which a new pin is written.
     pub key: PinScope,
     /// All keys that mean this row, and those of the levels above it; the strongest first.
@@ -23,48 +28,68 @@ pub struct PinRow {
 }
 
 impl PinRow {
+    fn new(group: &GroupKey, name: &str, keys: Vec<PinScope>, services: &[&Service]) -> Self {
+        Self {
+            group: group.clone(),
+            name: clean(name),
+            host: String::new(),
+            depth: 0,
+            key: keys[0].clone(),
+            own: keys,
+            above: Vec::new(),
+            services: services.iter().map(|service| service.id.clone()).collect(),
+        }
+    }
+
+    /// Makes the row of one service, with a pin for it alone.
+    pub fn of_service(world: &World, name: &str, service: &Service) -> Self {
+        let group = GroupKey::of(service);
+        let key = key_for(world, &group, &service.name).unwrap_or_else(|| PinScope::Service(service.name.clone()));
+        let mut row = Self { key, ..Self::new(&group, name, keys_of(&group, service), &[service]) };
+        if is_postgres(service) {
+            row.above = row.own.split_off(1);
+            row.host = clean(&world.hosts(service).join(","));
+        }
+        row
+    }
+
     pub fn list(world: &World, group: &GroupKey) -> Vec<Self> {
         let (instances, others): (Vec<&Service>, Vec<&Service>) =
             world.members(group).partition(|service| is_postgres(service));
         let mut rows = Vec::new();
-        let mut add_level = |name: &str, keys: &[PinScope], services: &[&Service]| {
-            let services = services.iter().map(|service| service.id.clone()).collect();
-            rows.push(Self {
-                name: clean(name),
-                key: keys[0].clone(),
-                own: keys[..1].to_vec(),
-                above: keys[1..].to_vec(),
-                services,
-            });
-        };
         if !instances.is_empty() {
-            add_level(&group.name, &[PinScope::Group], &instances);
+            rows.push(Self::new(group, "all", vec![PinScope::Group], &instances));
         }
         for node in instances.chunk_by(|instance, next| member_of(instance) == member_of(next)) {
             let member = member_of(node[0]);
-            add_level(&member, &[PinScope::Member(member.clone()), PinScope::Group], node);
-            for instance in node {
-                let hosts = world.hosts(instance);
-                let name = if let [host] = &hosts[..] { format!("on {host}") } else { instance.name.clone() };
-                add_level(&name, &keys_of(group, instance), &[instance]);
+            let of_node = Self {
+                above: vec![PinScope::Group],
+                ..Self::new(group, &member, vec![PinScope::Member(member.clone())], node)
+            };
+            if let [instance] = node {
+                let Self { own, host, .. } = Self::of_service(world, &member, instance);
+                rows.push(Self { own: [own, of_node.own.clone()].concat(), host, ..of_node });
+                continue;
             }
+            rows.push(of_node);
+            rows.extend(node.iter().map(|instance| Self { depth: 1, ..Self::of_service(world, "on", instance) }));
         }
-        for service in others {
-            let member = member_of(service);
-            let key = key_for(world, group, &member).unwrap_or_else(|| PinScope::Service(service.name.clone()));
-            rows.push(Self {
-                name: clean(&member),
-                key,
-                own: keys_of(group, service),
-                above: Vec::new(),
-                services: vec![service.id.clone()],
-            });
-        }
+        rows.extend(others.into_iter().map(|service| {
+            let key = key_for(world, group, &member_of(service));
+            let row = Self::of_service(world, &member_of(service), service);
+            Self { key: key.unwrap_or(row.key.clone()), ..row }
+        }));
         rows
     }
 
-    pub fn depth(&self) -> usize {
-        self.above.len()
+    /// Returns whether it inherits the pin of another row.
+    pub(crate) fn inherits(&self) -> bool {
+        !self.above.is_empty()
+    }
+
+    /// Returns the key under which its pin is written: that of the pin which it has, if any.
+    pub(crate) fn key_in(&self, doc: &PinDoc) -> &PinScope {
+        self.own.iter().find(|key| doc.pins.contains_key(key)).unwrap_or(&self.key)
     }
 
     pub fn members<'a>(&self, world: &'a World) -> impl Iterator<Item = &'a Service> {
@@ -77,7 +102,8 @@ impl PinRow {
 
     /// Returns whether its pin differs from that in force, or is to take the new build of its tag.
     pub fn is_edited(&self, text: &EditedPins) -> bool {
-        self.own_pin(&text.doc) != self.own_pin(&text.in_force) || text.refreshed.contains(&self.key)
+        self.own_pin(&text.doc) != self.own_pin(&text.in_force)
+            || self.own.iter().any(|key| text.refreshed.contains(key))
     }
 
     /// Returns its own pin or the one that it inherits, with the key of that level.

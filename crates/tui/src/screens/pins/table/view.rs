@@ -1,299 +1,340 @@
-//! The pin table, and below it the tags to choose from or the findings of the selected row.
+//! The view of the pin table, and below it the checks of the selected row.
+//!
+//! ```text
+//! ╭ Pins of storefront ────────────────────────────────────────────── 1 edit · 2 warnings ╮
+//! │   NAME      RUNS                        PIN                                           │
+//! │ ● all       mixed                       17.10-spock5.0.10-standard-1  ✓               │
+//! │▌● n1 mgr-1  17.9-spock5.0.6-standard-2  17.10-spock5.0.10-debug-1     !               │
+//! ```
 
-use pinnace_core::finding::Severity;
-use pinnace_core::reference::ImageRef;
-use pinnace_core::reference::commit::{DIGITS, commit_in};
-use pinnace_core::report::updates::{Level, Offer, Outdated, Unread, describe_build};
-use pinnace_core::swarm::Service;
+use std::collections::BTreeSet;
+
+use pinnace_core::finding::{Code, Finding, Severity};
+use pinnace_core::pinning::{ImageOrigin, effective};
+use pinnace_core::pins::{self, MANIFEST, PinDoc, PinScope};
+use pinnace_core::reference::{ImageRef, short};
+use pinnace_core::report::summary::Status;
+use pinnace_core::report::updates::{Level, Offer, Unread, describe_build};
+use pinnace_core::swarm::{HealthState, Service};
 use pinnace_core::text::name_list::counted;
 use pinnace_core::text::sanitize::clean;
-use pinnace_core::text::sentence::statement;
-use pinnace_core::time::{Time, age};
+use pinnace_core::world::World;
 use ratatui::Frame;
-use ratatui::layout::Rect;
-use ratatui::text::Line;
 
-use super::cell::Cell;
+use super::PinTable;
 use super::rows::PinRow;
-use super::{PinTable, check};
 use crate::action::{Action, KeyContext};
 use crate::config::StyleRole;
-use crate::layout::Area as _;
+use crate::layout::Panes;
 use crate::model::Model;
-use crate::screens::pins::registry_facts;
+use crate::model::clusters::ClusterState;
+use crate::prompts::TextDialog;
 use crate::screens::pins::text::EditedPins;
-use crate::widgets::line_builder::{LineBuilder, draw, draw_lines, out_of_sight, plain_line, select, wrapped_lines};
-use crate::widgets::line_input::put_typed;
-use crate::widgets::table::{Column, TableColumns};
-use crate::widgets::tag_list::view::CompletionLines;
-use crate::widgets::{finding, pane};
-use crate::wrap::{middle, width};
+use crate::widgets::frame::{self, Title};
+use crate::widgets::image_checks::{Check, CheckedImage};
+use crate::widgets::pane::{LabelledText, Pane};
+use crate::widgets::styled_text::{StyledText, styled};
+use crate::widgets::symbols::{self, ShownStatus};
+use crate::widgets::table::{Column, Fit, Row, Table};
+use crate::widgets::{finding, hint};
 
-/// The cells that the column CHECK keeps, however long the tags are.
-const CHECK: usize = 19;
+/// The index of the column with the newer tags.
+const NEWEST: usize = 5;
 
-pub fn view(frame: &mut Frame<'_>, model: &Model, table: &PinTable, text: &EditedPins) {
-    let parts = table.layout(model);
-    let room = usize::from(parts.table.width);
-    let columns = TableColumns::new(room, columns(model, table, text, room));
-    draw(frame, parts.table, 0, &title(model, table, text, room));
-    draw(frame, parts.table, 1, &columns.heading(model.theme()));
-    for (line, row) in table.shown(model).enumerate() {
-        draw(frame, parts.rows, line, &columns.line(row, model.theme()));
-    }
-    pane::outline(frame, parts.table, model, true);
-    let Some(row) = table.row() else { return };
-    select(frame, parts.rows, table.scroll.at.saturating_sub(table.scroll.top), model, true);
-    match &table.cell {
-        Some(cell) => tags(frame, model, table, cell),
-        None => details(frame, parts.below, model, table, text, row),
-    }
-    pane::outline(frame, parts.below, model, false);
+/// Where the rows name what is newer.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum NewestPlace {
+    Column,
+    /// In the cell of the pin, if that is empty.
+    EmptyPin,
+    /// Only in the pane, because a tag would be cut for it.
+    Pane,
 }
 
-/// Returns the index of the row at a cell of the screen.
-pub(crate) fn row_at(model: &Model, table: &PinTable, column: u16, row: u16) -> Option<usize> {
-    let at = table.scroll.top + table.layout(model).rows.line_at(column, row)?;
-    (at < table.rows.len() && !table.is_typing()).then_some(at)
+pub(crate) fn view(frame: &mut Frame<'_>, model: &Model, table: &PinTable, title: &Title) {
+    let panes = table.panes(model);
+    let mut rows = build(model, table, &panes, NewestPlace::Column);
+    if !rows.shows(NEWEST, &panes, model) {
+        rows = build(model, table, &panes, NewestPlace::EmptyPin);
+    }
+    if rows.cuts(Fit::Tag, &panes, model) {
+        rows = build(model, table, &panes, NewestPlace::Pane);
+    }
+    frame::view(frame, model, &panes, title, &rows, &pane(model, table));
 }
 
-fn title(model: &Model, table: &PinTable, text: &EditedPins, room: usize) -> Line<'static> {
-    let edits = table.rows.iter().filter(|row| row.is_edited(text)).count();
+/// Counts the edits and the findings of the drafts, for a title.
+pub(crate) fn counts(table: &PinTable) -> Vec<(StyleRole, String)> {
+    let edits = table.rows.iter().filter(|row| table.is_edited(row)).count();
     let mut parts = Vec::new();
-    if text.is_edited() || edits > 0 {
+    if edits > 0 || table.drafts.values().any(EditedPins::is_edited) {
         let what = if edits > 0 { counted(edits, "edit") } else { "text edited".to_owned() };
-        let origin = if text.from_draft.is_some() { "saved draft: " } else { "" };
-        parts.push((StyleRole::Waiting, format!(" {origin}{what}, not applied ")));
+        let origin = if table.drafts.values().any(|text| text.from_draft.is_some()) { "saved draft: " } else { "" };
+        parts.push((StyleRole::Accent, format!("{origin}{what}, not applied")));
     }
-    for (severity, role) in [(Severity::Error, StyleRole::Error), (Severity::Warning, StyleRole::Warning)] {
-        if let count @ 1.. = text.count(severity)
-            && !table.cell.as_ref().is_some_and(Cell::is_unfinished)
-        {
-            parts.push((role, format!(" {} ", counted(count, &severity.to_string()))));
-        }
+    for severity in [Severity::Error, Severity::Warning] {
+        let count: usize = table.drafts.values().map(|text| text.count(severity)).sum();
+        parts.extend((count > 0).then(|| (symbols::severity(severity).1, counted(count, &severity.to_string()))));
     }
-    let hidden = out_of_sight(model, (table.scroll.top, table.layout(model).rows.height.into()), table.rows.len());
-    parts.extend(hidden.map(|text| (StyleRole::Dim, format!(" {text} "))));
-    let used: usize = parts.iter().map(|(_, text)| width(text)).sum();
-    LineBuilder::new(model.theme(), room)
-        .gap(1)
-        .put(StyleRole::Title, "Pins")
-        .until(room.saturating_sub(used))
-        .put_all(&parts)
-        .line()
+    parts
 }
 
-/// Returns the tag of an image, and its repository if that is another one than runs.
-fn short(text: &str, runs: Option<&str>) -> String {
-    let Ok(image) = ImageRef::parse(text) else { return clean(text) };
-    let is_usual = runs.and_then(|runs| ImageRef::parse(runs).ok()).is_none_or(|runs| runs.same_repository(&image));
-    clean(&if is_usual { image.short(false) } else { image.without_digest().to_owned() })
+fn build(model: &Model, table: &PinTable, panes: &Panes, newest: NewestPlace) -> Table {
+    let columns = [
+        Column::new("  NAME", Fit::Name),
+        Column::new("RUNS", Fit::Tag),
+        Column::new(if newest == NewestPlace::EmptyPin { "PIN (NEWEST)" } else { "PIN" }, Fit::Tag).at_least(1),
+        Column::new("", Fit::Whole),
+        Column::new("CHECK", Fit::Optional),
+        Column::new("NEWEST", Fit::Optional).at_least(usize::from(newest == NewestPlace::Column)),
+    ];
+    Table::paged(columns, panes, table.scroll, table.rows.len(), |at| row(model, table, &table.rows[at], newest))
 }
 
-/// Leaves of a tag only its commit, unless it has a version or a repository too.
-fn commit_alone(tag: String) -> String {
-    commit_in(&tag).filter(|_| !tag.contains(['.', '/'])).map(|commit| commit[..DIGITS].to_owned()).unwrap_or(tag)
-}
-
-fn columns<'a>(model: &'a Model, table: &'a PinTable, text: &'a EditedPins, room: usize) -> Vec<Column<'a, PinRow>> {
+fn row(model: &Model, table: &PinTable, row: &PinRow, newest: NewestPlace) -> Row {
     let world = &model.clusters[table.cluster].world;
-    let name = |row: &PinRow| format!("{}{}", " ".repeat(row.depth()), row.name);
-    let runs = move |row: &PinRow| {
-        let mut tags: Vec<String> = row.members(world).map(|service| short(service.image(), None)).collect();
-        tags.dedup();
-        if tags.len() > 1 { "mixed".to_owned() } else { tags.concat() }
-    };
-    let pin = move |row: &PinRow| {
-        let runs = row.members(world).next().map(Service::image);
-        row.pin(&text.doc).map(|(_, image)| short(image, runs)).unwrap_or_default()
-    };
-    let newest = move |row: &PinRow| table.newest(row).map(name_of).unwrap_or_default();
-    let since = move |time: Option<Time>| time.map(|time| age(model.now.since(time))).unwrap_or_default();
-    let running_age = move |row: &PinRow| {
-        since(table.newer.get(&row.key).filter(|_| runs(row) != "mixed").and_then(|newer| newer.built))
-    };
-    let newest_age = move |row: &PinRow| since(table.newest(row).and_then(|offer| offer.built));
-    let longest = |cell: &dyn Fn(&PinRow) -> String| table.shown(model).map(|row| width(&cell(row))).max().unwrap_or(0);
-    // The columns stay put while a tag as long as the others is typed.
-    let widths_of =
-        |runs: &dyn Fn(&PinRow) -> String, pin: &dyn Fn(&PinRow) -> String, newest: &dyn Fn(&PinRow) -> String| {
-            [
-                longest(&name).max(7),
-                longest(runs).max(7),
-                longest(pin).max(longest(runs)).max(10) + 1,
-                longest(newest).max(6),
-            ]
-        };
-    let needed = |widths: &[usize]| widths.iter().sum::<usize>() + 2 * widths.len() + 1 + CHECK;
-    // With the gap before it; none while no age is known.
-    let ages = Some(longest(&running_age).max(longest(&newest_age)))
-        .filter(|cells| *cells > 0)
-        .map_or(0, |cells| cells.max(3) + 1);
-    let is_tight = needed(&widths_of(&runs, &pin, &newest)) + 2 * ages > room;
-    let brief = move |tag: String| if is_tight { commit_alone(tag) } else { tag };
-    let (runs, pin, newest) = (
-        move |row: &PinRow| brief(runs(row)),
-        move |row: &PinRow| brief(pin(row)),
-        move |row: &PinRow| brief(newest(row)),
+    let worst = row.members(world).map(|service| Status::of(world, service)).min_by_key(|status| status.condition);
+    let mut name = styled(StyleRole::Text, "  ".repeat(row.depth));
+    name.extend(
+        ShownStatus::of(world, worst.unwrap_or(HealthState::Missing.into())).before(StyleRole::Text, &row.name),
     );
-    let mut widths = widths_of(&runs, &pin, &newest);
+    name.extend((!row.host.is_empty()).then(|| (StyleRole::Dim, format!(" {}", row.host))));
+    let runs = match &running(world, row)[..] {
+        [tag] => styled(StyleRole::Text, tag),
+        _ => styled(StyleRole::Dim, "mixed"),
+    };
 
-    // No tag is cut for an age.
-    let age_cells = if needed(&widths) + 2 * ages <= room { ages } else { 0 };
-    while needed(&widths) > room
-        && let Some(widest) = widths.iter_mut().max().filter(|cells| **cells > 6)
-    {
-        *widest -= 1;
-    }
-    let typed =
-        move |row: &PinRow| table.cell.as_ref().filter(|_| table.row().is_some_and(|selected| selected.key == row.key));
-    let plain = |heading, cells, role, cell: Box<dyn Fn(&PinRow) -> String + 'a>| {
-        Column::left(heading, cells, move |pen, row: &PinRow, cells| {
-            pen.column(role, &middle(&cell(row), cells), cells);
-        })
-    };
-    let aged = |heading,
-                cells: usize,
-                role,
-                name: Box<dyn Fn(&PinRow) -> String + 'a>,
-                age: Box<dyn Fn(&PinRow) -> String + 'a>| {
-        Column::left(heading, cells + age_cells, move |pen, row: &PinRow, _| {
-            pen.column(role, &middle(&name(row), cells), cells);
-            if age_cells > 0 {
-                pen.column(StyleRole::Dim, &format!("{:>age_cells$}", age(row)), age_cells);
-            }
-        })
-    };
-    let pins = Column::left("PIN", widths[2], move |pen, row: &PinRow, cells| {
-        if let Some(cell) = typed(row) {
-            let end = pen.room().saturating_sub(cells);
-            if cell.is_selected {
-                pen.put(StyleRole::Cursor, &middle(cell.line.text(), cells));
-            } else {
-                put_typed(pen, &cell.line, cells);
-            }
-            pen.gap(pen.room().saturating_sub(end));
-            return;
+    let check = checks(model, table, row)
+        .into_iter()
+        .next()
+        .filter(|check| table.is_edited(row) || check.role != StyleRole::Ok);
+    let offer = table.offer(row).filter(|_| newest == NewestPlace::EmptyPin);
+    let doc = table.drafts.get(&row.group).map(|text| &text.doc);
+    // Among the updates, what is newer matters more than the pin in force.
+    let shows_pin = table.is_edited(row) || offer.is_none() || model.focus.screen != KeyContext::Outdated;
+    let pin = match doc.and_then(|doc| row.own_pin(doc)).filter(|_| shows_pin) {
+        Some(pin) => {
+            let role = match &check {
+                Some(check) if check.role == StyleRole::Error => StyleRole::Error,
+                _ if table.is_edited(row) => StyleRole::Added,
+                _ => StyleRole::Text,
+            };
+            styled(role, short_beside(pin, row.members(world).next()))
         }
-        let role = match row.own_pin(&text.doc) {
-            None => StyleRole::Dim,
-            _ if has_error(model, table, text, row) => StyleRole::Error,
-            _ if row.is_edited(text) => StyleRole::Added,
-            _ => StyleRole::Text,
-        };
-        pen.column(role, &middle(&pin(row), cells), cells);
-    });
-    let verdict = Column::rest("CHECK", move |pen, row: &PinRow| {
-        let (role, words) = match typed(row) {
-            Some(cell) if cell.image().is_none() => (StyleRole::Dim, "type a tag".to_owned()),
-            Some(cell) if cell.is_unfinished() => (StyleRole::Dim, "not a whole tag yet".to_owned()),
-            _ => check::verdict(model, table, text, row),
-        };
-        pen.put(role, &words);
-    });
-    vec![
-        plain("SERVICE", widths[0], StyleRole::Text, Box::new(name)).after(1),
-        aged("RUNS", widths[1], StyleRole::Text, Box::new(runs), Box::new(running_age)).after(2),
-        pins.after(2),
-        aged("NEWEST", widths[3], StyleRole::Accent, Box::new(newest), Box::new(newest_age)).after(2),
-        verdict.after(2),
-    ]
+        None if table.is_edited(row) => styled(StyleRole::Added, "unpinned"),
+        None if shows_pin && doc.is_some_and(|doc| row.pin(doc).is_some()) => styled(StyleRole::Dim, "inherited"),
+        None => offer.map(|offer| styled(StyleRole::Dim, format!("({})", name_of(offer)))).unwrap_or_default(),
+    };
+    let (sign, brief) = check.map(|check| (styled(check.role, check.sign), styled(check.role, check.brief))).unzip();
+    let offers = if newest == NewestPlace::Column { offers(table, row, false) } else { Vec::new() };
+    Row {
+        mark: table.is_edited(row).then_some((StyleRole::Accent, symbols::MARK)),
+        ..Row::new([name, runs, pin, sign.unwrap_or_default(), brief.unwrap_or_default(), offers])
+    }
+}
+
+/// Lists the tags that the services of a row run.
+fn running(world: &World, row: &PinRow) -> Vec<String> {
+    let tags: BTreeSet<String> = row.members(world).map(|service| clean(&short(service.image()))).collect();
+    tags.into_iter().collect()
+}
+
+/// Returns the tag of an image, and its repository if a service runs from another one.
+fn short_beside(text: &str, service: Option<&Service>) -> String {
+    let Ok(image) = ImageRef::parse(text) else { return clean(text) };
+    let runs = service.and_then(|service| ImageRef::parse(service.image()).ok());
+    let is_usual = text == MANIFEST || runs.is_none_or(|runs| runs.same_repository(&image));
+    clean(&if is_usual { image.short(false) } else { image.without_digest().to_owned() })
 }
 
 fn name_of(offer: &Offer) -> String {
     if offer.level == Level::Digest { "new build".to_owned() } else { clean(&offer.word()) }
 }
 
-fn has_error(model: &Model, table: &PinTable, text: &EditedPins, row: &PinRow) -> bool {
-    check::findings(model, table, text, row).first().is_some_and(|worst| worst.severity == Severity::Error)
+/// Lists the updates of a row. Of several, the one that a key would pin stands in brackets.
+fn offers(table: &PinTable, row: &PinRow, with_levels: bool) -> StyledText {
+    let all = table.outdated(row).map_or(&[][..], |outdated| &outdated.offers);
+    let mut text = Vec::new();
+    for offer in all {
+        let is_chosen = table.offer(row) == Some(offer);
+        let level = match offer.level {
+            Level::Patch if with_levels => "patch ",
+            Level::Minor if with_levels => "minor ",
+            Level::Major if with_levels => "major ",
+            _ => "",
+        };
+        let role = match (offer.changes_data, is_chosen) {
+            (true, _) => StyleRole::Warning,
+            (_, true) => StyleRole::Accent,
+            _ => StyleRole::Dim,
+        };
+        let name = if is_chosen && all.len() > 1 { format!("[{}]", name_of(offer)) } else { name_of(offer) };
+        text.extend([(StyleRole::Dim, format!("{}{level}", if text.is_empty() { "" } else { "  " })), (role, name)]);
+    }
+    text
 }
 
-fn tags(frame: &mut Frame<'_>, model: &Model, table: &PinTable, cell: &Cell) {
-    let parts = table.layout(model);
-    let area = pane::padded(parts.below);
-    let room = usize::from(area.width);
-    let mut list = CompletionLines::fitting(&cell.list, &model.clusters[table.cluster], model, (room, parts.tags()));
-    if cell.list.meant.is_some() {
-        list.lines.truncate(1);
-        if let Some(offer) = cell.offer().filter(|_| !cell.is_listed()) {
-            let text = format!(
-                "Did you mean {}? {} takes it.",
-                clean(offer),
-                model.key(KeyContext::PinCell, Action::Complete)
-            );
-            list.lines.push(plain_line(model.theme(), room, 0, StyleRole::Warning, &text));
-        }
-    }
-    draw(frame, area, 0, &plain_line(model.theme(), room, 0, StyleRole::Title, &list.title));
-    draw_lines(frame, area, 1, &list.lines);
-    if let Some(at) = list.chosen.filter(|_| cell.image().is_some()) {
-        select(frame, parts.below, at + 1, model, cell.offer().is_none());
-    }
-}
-
-fn details(frame: &mut Frame<'_>, area: Rect, model: &Model, table: &PinTable, text: &EditedPins, row: &PinRow) {
-    let cluster = &model.clusters[table.cluster];
-    let theme = model.theme();
-    let room = usize::from(area.width).saturating_sub(1);
-    let is_invalid = row.pin(&text.doc).is_some_and(|(_, pin)| ImageRef::parse(pin).is_err());
-    let image = row.image(&text.doc, &cluster.world).filter(|_| !is_invalid);
-    let title = image.as_ref().map_or_else(|| row.name.clone(), |image| clean(image.without_digest()));
-    let mut lines = vec![plain_line(theme, room, 1, StyleRole::Title, &middle(&title, room.saturating_sub(2)))];
-    let errors = text.placed.iter().filter(|placed| placed.finding.severity == Severity::Error);
-    if let Some(placed) = errors.take(1).find(|placed| table.rows.iter().all(|row| !row.owns(placed, &cluster.world))) {
-        let line = text.line_of(placed.at.start) + 1;
-        let words = format!(
-            "Line {line} of the text has an error, which {} shows: {}",
-            model.key(KeyContext::Pins, Action::PinView),
-            clean(&placed.finding.message)
-        );
-        lines.extend(wrapped_lines(theme, room, 1, StyleRole::Error, &words));
-    }
-    let meant = image.as_ref().and_then(|image| Some((image.tag_or_latest(), cluster.facts.meant_tag(image)?)));
-    if let Some((tag, meant)) = meant {
-        lines.extend(wrapped_lines(
-            theme,
-            room,
-            1,
-            StyleRole::Error,
-            &clean(&format!("Tag {tag} does not exist. Did you mean {meant}?")),
-        ));
-    } else {
-        for found in check::findings(model, table, text, row) {
-            lines.extend(finding::lines(found, model, KeyContext::Pins, room));
-        }
-    }
+/// Lists the findings about the pin of a row, or about what it runs if it has none.
+pub(super) fn findings<'a>(model: &Model, table: &'a PinTable, row: &PinRow) -> Vec<&'a Finding> {
+    let world = &model.clusters[table.cluster].world;
+    let Some(text) = table.drafts.get(&row.group) else { return Vec::new() };
+    let mut found: Vec<&Finding> =
+        text.placed.iter().filter(|placed| row.owns(placed, world)).map(|placed| &placed.finding).collect();
     if row.pin(&text.doc).is_none() {
-        let words = format!(
-            "No pin. A pin is the image that a service should run; {} sets one.",
-            model.key(KeyContext::Pins, Action::Edit)
+        let running = text.judged.iter().flat_map(|judged| &judged.running);
+        found.extend(
+            running.filter(|finding| row.members(world).all(|service| finding.services.contains(&service.name))),
         );
-        lines.extend(wrapped_lines(theme, room, 1, StyleRole::Dim, &words));
-    } else if let Some(image) = image.filter(|image| cluster.facts.image(&image.text).known().is_some()) {
-        let services: Vec<_> = row.members(&cluster.world).collect();
-        let base = services.first().and_then(|service| text.doc.rules_for(&table.group, service).base);
-        let summary = registry_facts::summary(cluster, &services, &image.text, base.as_deref(), model.now);
-        lines.extend(wrapped_lines(theme, room, 1, StyleRole::Dim, &summary));
     }
-    // The columns may have cut these.
-    let mut running: Vec<String> = row.members(&cluster.world).map(|service| short(service.image(), None)).collect();
-    running.sort();
-    running.dedup();
-    let newer = table.newer.get(&row.key).filter(|_| running.len() == 1);
-    let origin = newer.map(|newer| describe_build(newer.commit.as_deref(), newer.built, model.now)).unwrap_or_default();
-    let newest = table.newest(row).map(|offer| {
-        let name = if offer.level == Level::Digest { "a new build of that tag".to_owned() } else { name_of(offer) };
-        format!("; the newest is {name}{}", describe_build(offer.commit.as_deref(), offer.built, model.now))
+    found
+}
+
+fn checks(model: &Model, table: &PinTable, row: &PinRow) -> Vec<Check> {
+    let cluster = &model.clusters[table.cluster];
+    let findings = findings(model, table, row);
+    let judged = table.drafts.get(&row.group).filter(|text| text.judged.is_some());
+    let Some((text, image)) = judged.and_then(|text| Some((text, row.own_pin(&text.doc)?))) else {
+        let is_notable = |finding: &&Finding| finding.severity != Severity::Info || finding.is(Code::BaseOutdated);
+        return findings
+            .into_iter()
+            .filter(is_notable)
+            .map(|finding| Check::of_finding(model, finding, None))
+            .collect();
+    };
+    let key = row.key_in(&text.doc);
+    let is_decided = |service: &&Service| text.doc.effective(&row.group, service).is_some_and(|(own, _)| own == key);
+    let services: Vec<&Service> = row.members(&cluster.world).filter(is_decided).collect();
+    let mut checks = CheckedImage { cluster, services: &services, image }.checks(model, findings);
+    if services.is_empty() {
+        checks.insert(0, Check::overridden());
+    }
+    checks
+}
+
+fn pane<'a>(model: &'a Model, table: &PinTable) -> Pane<'a> {
+    let Some(row) = table.row() else { return Pane::new(model, Title::default()) };
+    let world = &model.clusters[table.cluster].world;
+    let text = table.drafts.get(&row.group);
+    let image = row.image(text.map_or(&PinDoc::default(), |text| &text.doc), world);
+    let repository = image.map(|image| clean(image.repository())).unwrap_or_default();
+    let title =
+        Title::new(format!("{} {}", row.name, row.host).trim_end()).with_note(styled(StyleRole::Dim, repository));
+    let mut pane = Pane::new(model, title);
+
+    if let Some(error) = text.and_then(|text| error_outside_rows(model, table, text)) {
+        error.add_to(&mut pane);
+    }
+    for check in checks(model, table, row) {
+        check.add_to(&mut pane);
+    }
+    pane.facts(&about(model, table, row));
+    pane
+}
+
+/// Builds the text with all that the pane could say, and the hints of the findings.
+pub(crate) fn details(model: &Model, table: &PinTable) -> Option<TextDialog> {
+    let row = table.row()?;
+    let mut dialog = TextDialog::of_facts(row.name.clone(), about(model, table, row));
+    let world = &model.clusters[table.cluster].world;
+    let passed =
+        checks(model, table, row).into_iter().filter(|check| check.role == StyleRole::Ok).map(|check| check.plain());
+    let mut all = findings(model, table, row);
+    if let Some(text) = table.drafts.get(&row.group) {
+        let running = text.judged.iter().flat_map(|judged| &judged.running);
+        let general = text.placed.iter().map(|placed| &placed.finding).filter(|finding| finding.services.is_empty());
+        let is_about_row = |finding: &&Finding| {
+            finding.services.is_empty() || row.members(world).any(|service| finding.services.contains(&service.name))
+        };
+        let more: Vec<&Finding> =
+            running.filter(is_about_row).chain(general).filter(|finding| !all.contains(finding)).collect();
+        all.extend(more);
+    }
+    let in_full = all.into_iter().map(|finding| {
+        let hint = hint::text(&finding.hint, &model.config.keymap, model.focus.screen);
+        format!("{} {} {hint}", finding::sign(finding).0, finding::statement(finding))
     });
-    let runs = format!("Runs {}{origin}{}.", running.join(", "), newest.unwrap_or_default());
-    lines.extend(wrapped_lines(theme, room, 1, StyleRole::Dim, &runs));
+    dialog.lines.splice(0..0, in_full.chain(passed));
+    Some(dialog)
+}
+
+/// An error in the text as a whole blocks every pin.
+fn error_outside_rows(model: &Model, table: &PinTable, text: &EditedPins) -> Option<Check> {
+    let world = &model.clusters[table.cluster].world;
+    let placed = text.placed.iter().find(|placed| placed.finding.severity == Severity::Error)?;
+    let key = model.config.keymap.keys_for(model.focus.screen, Action::PinView)?;
+    let words = format!(
+        "Line {} of the text has an error, which {key} shows: {}",
+        text.line_of(placed.at.start) + 1,
+        placed.finding.message
+    );
+    table.rows.iter().all(|row| !row.owns(placed, world)).then(|| Check::error("", words))
+}
+
+/// Says what a row runs, where its pin comes from, and what is newer.
+fn about(model: &Model, table: &PinTable, row: &PinRow) -> Vec<LabelledText> {
+    let world = &model.clusters[table.cluster].world;
+    let key = |action| model.config.keymap.keys_for(model.focus.screen, action).map(ToString::to_string);
+    let tags = running(world, row);
+    let outdated = table.outdated(row);
+    let build =
+        outdated.filter(|_| tags.len() == 1).map(|runs| describe_build(runs.commit.as_deref(), runs.built, model.now));
+    let mut facts = vec![LabelledText::new("runs", StyleRole::Text, tags.join(", ") + &build.unwrap_or_default())];
+
+    let text = table.drafts.get(&row.group);
+    match text.and_then(|text| row.pin(&text.doc).filter(|_| row.own_pin(&text.doc).is_none())) {
+        Some((level, image)) => {
+            let level = if let PinScope::Member(name) = level { name } else { "all" };
+            facts.push(LabelledText::new("pin", StyleRole::Text, clean(&format!("{}, from {level}", short(image)))));
+        }
+        None if text.is_some_and(|text| row.pin(&text.doc).is_none()) && model.focus.screen == KeyContext::Pins => {
+            let how = key(Action::Edit).map(|key| format!("; {key} sets one")).unwrap_or_default();
+            facts.push(LabelledText::new(
+                "pin",
+                StyleRole::Dim,
+                format!("none. A pin is the image that a service should run{how}."),
+            ));
+        }
+        None => {}
+    }
+
+    facts.extend(text.into_iter().flat_map(|text| consequences(&model.clusters[table.cluster], row, &text.doc)));
+    let Some(outdated) = outdated else { return facts };
+    let mut newer = offers(table, row, true);
+    let build = table.offer(row).map(|offer| describe_build(offer.commit.as_deref(), offer.built, model.now));
+    let arrows = key(Action::Left).zip(key(Action::Right)).filter(|_| outdated.offers.len() > 1);
+    newer.extend(build.filter(|_| outdated.offers.len() == 1).map(|text| (StyleRole::Dim, text)));
+    facts.extend((!outdated.offers.is_empty()).then_some(LabelledText { label: "newer", text: newer }));
+    facts.extend(
+        arrows.map(|(left, right)| {
+            LabelledText::new("", StyleRole::Dim, format!("{left} and {right} choose among them"))
+        }),
+    );
     // They say why a newer tag is not offered.
-    for remark in table.newer.get(&row.key).map(Outdated::remarks).unwrap_or_default() {
-        lines.extend(wrapped_lines(theme, room, 1, StyleRole::Dim, &statement(&clean(&remark))));
+    let mut remarks = outdated.remarks();
+    if outdated.unread.contains(&Unread::Dates) && !outdated.is_pending {
+        remarks.extend(key(Action::Refresh).map(|key| format!("{key} reads the dates of all commits")));
     }
-    if table.newer.get(&row.key).is_some_and(|newer| newer.unread.contains(&Unread::Dates) && !newer.is_pending) {
-        let words = format!("{} reads the dates of all commits.", model.key(KeyContext::Pins, Action::Refresh));
-        lines.extend(wrapped_lines(theme, room, 1, StyleRole::Dim, &words));
+    facts.extend(remarks.iter().map(|remark| LabelledText::new("", StyleRole::Dim, clean(remark))));
+    facts
+}
+
+/// Says what the pins mean for a row beyond its own cell: the image that the version manifest gives it, and the pins that lose.
+fn consequences(cluster: &ClusterState, row: &PinRow, doc: &PinDoc) -> Vec<LabelledText> {
+    let ClusterState { world, facts, .. } = cluster;
+    let Some(service) = row.members(world).next() else { return Vec::new() };
+    let in_force = world.history(&row.group).pins().ok().flatten().map(pins::read).unwrap_or_default();
+    let found = effective(&row.group, doc, &in_force, service, world, facts);
+    let mut lines = Vec::new();
+    if let Some((image, version)) = found.image.zip(found.version) {
+        let how = if found.origin == ImageOrigin::FallBack { "falls back to " } else { "" };
+        let text = format!("{how}{}, the manifest image for {version}", short(&image));
+        lines.push(LabelledText::new("gets", StyleRole::Text, clean(&text)));
     }
-    draw_lines(frame, area, 0, lines.iter().take(area.height.into()));
+    if row.own_pin(doc).is_some() {
+        let weaker =
+            doc.covering(&row.group, service).into_iter().skip_while(|(key, _)| *key != row.key_in(doc)).skip(1);
+        lines
+            .extend(weaker.map(|(_, image)| LabelledText::new("overrides", StyleRole::Shadowed, clean(&short(image)))));
+    }
+    lines
 }

@@ -1,0 +1,219 @@
+//! Images as screens and verbs print them: `1.0`, `app:1.0`, `1360f43` for a commit, `1.0@46796f24`. `--pin` and the console's
+//! list of images complete them in the same way.
+
+use std::collections::BTreeSet;
+
+use crate::history::earlier;
+use crate::image::registry::{FactQuery, Facts};
+use crate::image::typed_tag::TypedTag;
+use crate::pins::{MANIFEST, PinScope, covers};
+use crate::reference::commit::{is_short_form, may_be_shortened};
+use crate::reference::{Digest, ImageRef, digest_of, is_shown_as, with_short_digest};
+use crate::swarm::GroupKey;
+use crate::text::Problem;
+use crate::text::hint::Hint;
+use crate::text::name_list::first_names;
+use crate::time::Time;
+use crate::world::World;
+
+/// What a typed text stands for.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Completed {
+    /// The whole reference; the text itself if it is no short form.
+    Is(String),
+    /// Registries have to answer these queries first.
+    Needs(BTreeSet<FactQuery>),
+    /// No image fits, or several do.
+    Refused(Problem),
+}
+
+impl Completed {
+    fn refused(why: String, hint: impl Into<Hint>) -> Self {
+        Self::Refused(Problem { why, hint: hint.into() })
+    }
+}
+
+/// What a single word means that is no tag of the known images.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum UnlistedWord {
+    /// A repository, as it does to Docker: `redis`.
+    Repository,
+    /// A tag that is mistyped. Beside the list of a repository's tags, nobody means Docker Hub.
+    Tag,
+}
+
+/// Lists the images that the services of a pin have and had.
+pub fn images_of(world: &World, facts: &Facts, group: &GroupKey, key: &PinScope, now: Time) -> Vec<String> {
+    let mut images = Vec::new();
+    for service in world.members(group).filter(|service| covers(key, group, service)) {
+        images.push(service.image().to_owned());
+        images.extend(earlier(world, group, service, facts, now).into_iter().map(|had| had.places.image));
+    }
+    images
+}
+
+/// Returns whether a text may lack the repository of its image, or digits of its commit or its digest.
+pub fn may_be_short(text: &str) -> bool {
+    if let Some((name, _)) = text.split_once('@') {
+        return with_short_digest(text).is_some() || !name.contains(['/', ':']);
+    }
+    let tag = text.rsplit_once(':').map_or(text, |(_, tag)| tag);
+    text != MANIFEST && (with_short_digest(text).is_some() || !text.contains('/') || may_be_shortened(tag))
+}
+
+/// Completes a short form from the `known` images, from those that services have or had last, or from its registry.
+pub fn complete(
+    world: Option<&World>,
+    facts: &Facts,
+    mut known: Vec<String>,
+    text: &str,
+    word: UnlistedWord,
+) -> Completed {
+    if !may_be_short(text) {
+        return Completed::Is(text.to_owned());
+    }
+
+    let short_digest = with_short_digest(text);
+    // Only a digest means the same in every service.
+    if short_digest.is_some() || known.is_empty() {
+        let services = world.into_iter().flat_map(|world| world.services.values());
+        let specs = services.flat_map(|service| service.previous.iter().chain([&service.places]));
+        known.extend(specs.map(|spec| spec.image.clone()));
+    }
+    match (short_digest, text.split_once('@')) {
+        (Some((name, start)), _) => complete_digest(facts, &known, text, name, start),
+        (None, Some((tag, digest))) => complete_before_digest(facts, &known, tag, digest),
+        (None, None) => complete_tag(facts, &known, text, word),
+    }
+}
+
+fn repositories(images: &[ImageRef]) -> BTreeSet<&str> {
+    images.iter().map(ImageRef::repository).collect()
+}
+
+fn parsed(known: &[String]) -> Vec<ImageRef> {
+    known.iter().filter_map(|image| ImageRef::parse(image).ok()).filter(|image| !image.is_id()).collect()
+}
+
+/// Completes a tag in the repositories of the known images. A text that is a reference of its own keeps that meaning if there is
+/// such an image: `redis:7` is Docker Hub's, also for a service that runs from a mirror.
+fn complete_tag(facts: &Facts, known: &[String], text: &str, word: UnlistedWord) -> Completed {
+    let (name, typed) = text.rsplit_once(':').map_or((None, text), |(name, tag)| (Some(name), tag));
+    let mut images = parsed(known);
+    images.retain(|image| name.is_none_or(|name| [image.name(), image.repository()].contains(&name)));
+    let repositories = repositories(&images);
+    let unlisted = repositories.iter().filter(|repository| !facts.tags(repository).answered());
+    let wants: BTreeSet<_> = unlisted.map(|repository| FactQuery::Tags((*repository).to_owned())).collect();
+    if !wants.is_empty() {
+        return Completed::Needs(wants);
+    }
+
+    let mut found = Vec::new();
+    for repository in &repositories {
+        let had =
+            images.iter().filter(|image| image.repository() == *repository).filter_map(|image| image.tag.as_deref());
+        let tags = match TypedTag::read(typed, had, facts.tags(repository).known().map(AsRef::as_ref)) {
+            TypedTag::Is(tag) => vec![tag],
+            TypedTag::Ambiguous(tags) => tags,
+            // The plan says why it is no image, unless the registry has exactly this tag.
+            _ if repositories.len() == 1 && (word == UnlistedWord::Tag || may_be_shortened(typed)) => {
+                vec![typed.to_owned()]
+            }
+            TypedTag::Unsure(_) | TypedTag::Unknown => Vec::new(),
+        };
+        found.extend(tags.iter().map(|tag| format!("{repository}:{tag}")));
+    }
+    // Several repositories have builds of one commit; that is meant whose tag is shown as it was typed.
+    let is_shown_so = |image: &String| image.rsplit(':').next().is_some_and(|tag| is_short_form(typed, tag));
+    if repositories.len() > 1 && found.iter().any(is_shown_so) {
+        found.retain(is_shown_so);
+    }
+
+    let may_be_own = name.is_some() && found.iter().all(|image| image != text && image.ends_with(&format!(":{typed}")));
+    match &found[..] {
+        [] => Completed::Is(text.to_owned()),
+        _ if may_be_own && !facts.image(text).answered() => {
+            Completed::Needs([FactQuery::Image(text.to_owned())].into())
+        }
+        _ if may_be_own && facts.image(text).known().is_some() => Completed::Is(text.to_owned()),
+        [image] => Completed::Is(image.clone()),
+        several => Completed::refused(
+            format!("several images fit `{text}`"),
+            format!("choose one of: {}", first_names(several)),
+        ),
+    }
+}
+
+/// Puts the repository before a whole digest that stands alone or behind one of its tags. `redis@sha256:…` is a reference already.
+fn complete_before_digest(facts: &Facts, known: &[String], tag: &str, digest: &str) -> Completed {
+    let images = parsed(known);
+    let text = format!("{tag}@{digest}");
+    let [repository] = Vec::from_iter(repositories(&images))[..] else { return Completed::Is(text) };
+    match facts.tags(repository) {
+        _ if tag.is_empty() => Completed::Is(format!("{repository}{text}")),
+        tags if !tags.answered() => Completed::Needs([FactQuery::Tags(repository.to_owned())].into()),
+        tags if tags.known().is_some_and(|tags| tags.names.iter().any(|name| name == tag)) => {
+            Completed::Is(format!("{repository}:{text}"))
+        }
+        _ => Completed::Is(text),
+    }
+}
+
+fn complete_digest(facts: &Facts, known: &[String], text: &str, name: &str, start: &str) -> Completed {
+    let fits = |image: &&String| {
+        digest_of(image).is_some_and(|digest| digest.begins_with(start))
+            && (name.is_empty() || is_shown_as(image, name))
+    };
+    let found: Vec<&String> = known.iter().filter(fits).collect();
+    let digests: BTreeSet<Digest> = found.iter().filter_map(|image| digest_of(image)).collect();
+    match (found.first(), digests.len()) {
+        (Some(image), 1) => return Completed::Is((*image).clone()),
+        (Some(_), _) => return Completed::refused(format!("several images fit `{text}`"), "write more of the digest"),
+        (None, _) => {}
+    }
+    if let Some(image) = ImageRef::parse(name).ok().filter(|image| image.tag.is_some()) {
+        if !facts.image(name).answered() {
+            return Completed::Needs([FactQuery::Image(name.to_owned())].into());
+        }
+        if let Some(now) = facts.image(name).known().filter(|now| now.digest.begins_with(start)) {
+            return Completed::Is(image.pinned(&now.digest));
+        }
+    }
+    Completed::refused(
+        format!("`{text}` has a short digest that no service is known to have had, and that its tag does not name now"),
+        "write the whole digest, `@sha256:` and 64 digits, or leave it out",
+    )
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::Arc;
+
+    use super::*;
+    use crate::image::registry::{Fact, FactSource, FactUpdate, Tags};
+
+    #[test]
+    fn a_short_form_is_completed_from_the_images_of_its_pin() {
+        let digest = format!("sha256:{}", "ab12".repeat(16));
+        let known = || vec![format!("reg.example/api:1.0@{digest}")];
+        let mut facts = Facts::default();
+        let listing = [FactQuery::Tags("reg.example/api".to_owned())].into();
+        assert_eq!(complete(None, &facts, known(), "1.1", UnlistedWord::Tag), Completed::Needs(listing));
+
+        let tags = Arc::new(Tags { names: vec!["1.0".to_owned(), "1.1".to_owned()], cut: false });
+        let fact = Fact::Known { value: tags, at: Time(0), via: FactSource::Registry };
+        facts.take(FactUpdate::Tags("reg.example/api".to_owned(), fact));
+        for (text, word, expected) in [
+            ("1.1".to_owned(), UnlistedWord::Repository, "reg.example/api:1.1".to_owned()),
+            ("redis".to_owned(), UnlistedWord::Repository, "redis".to_owned()),
+            ("redis".to_owned(), UnlistedWord::Tag, "reg.example/api:redis".to_owned()),
+            (format!("@{digest}"), UnlistedWord::Tag, format!("reg.example/api@{digest}")),
+            (format!("1.1@{digest}"), UnlistedWord::Tag, format!("reg.example/api:1.1@{digest}")),
+            (format!("redis@{digest}"), UnlistedWord::Tag, format!("redis@{digest}")),
+            ("1.0@ab12ab12".to_owned(), UnlistedWord::Tag, known().remove(0)),
+            ("other.example/web:2".to_owned(), UnlistedWord::Tag, "other.example/web:2".to_owned()),
+        ] {
+            assert_eq!(complete(None, &facts, known(), &text, word), Completed::Is(expected), "{text}");
+        }
+    }
+}

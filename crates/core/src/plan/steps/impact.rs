@@ -1,0 +1,92 @@
+//! What a step costs the users of its service, in a few words.
+
+use super::Step;
+use super::note::Rank;
+
+/// The risks that are worth a place in a step's row, the worst first.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Impact {
+    Down,
+    NoRollback,
+    NoHealthCheck,
+}
+
+impl Impact {
+    /// Returns the risk that a note with this code and rank names.
+    pub(crate) fn of_note(code: &str, rank: Rank) -> Option<Self> {
+        match code {
+            _ if rank != Rank::Risk => None,
+            "outage" | "all-at-once" => Some(Self::Down),
+            "one-way-update" | "earlier-build-gone" => Some(Self::NoRollback),
+            "no-health-check" => Some(Self::NoHealthCheck),
+            _ => None,
+        }
+    }
+
+    /// Describes the risk for one step.
+    pub fn label(self) -> &'static str {
+        match self {
+            Self::Down => "down until it starts",
+            Self::NoRollback => "no rollback",
+            Self::NoHealthCheck => "no health check",
+        }
+    }
+
+    /// Describes the worst risk of some steps, with the number of those that have it.
+    pub fn worst<'a>(steps: impl IntoIterator<Item = &'a Step>) -> Option<String> {
+        let all: Vec<Self> = steps.into_iter().filter_map(Step::impact).collect();
+        let worst = *all.iter().min()?;
+        let count = all.iter().filter(|impact| **impact == worst).count();
+        Some(match worst {
+            Self::Down => format!("{count} will be down"),
+            Self::NoRollback => format!("{count} cannot be undone"),
+            Self::NoHealthCheck => format!("{count} without health check"),
+        })
+    }
+}
+
+impl Step {
+    /// Returns the worst risk of taking the step.
+    pub fn impact(&self) -> Option<Impact> {
+        if !self.action.is_active() {
+            return None;
+        }
+        self.notes.iter().filter_map(|note| Impact::of_note(&note.code, note.rank)).min()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::plan::{AllAtOnceCost, Note, StepAction, StepKind, UnknownKeys, UnknownStep};
+
+    fn step(notes: &[Note]) -> Step {
+        let mut step = Step::new(
+            "web",
+            StepAction::Update,
+            StepKind::Unknown(UnknownStep { kind: String::new(), stored: UnknownKeys::new() }),
+        );
+        step.add_notes(notes.iter().cloned());
+        step
+    }
+
+    #[test]
+    fn the_worst_risk_of_the_notes_decides() {
+        let unchecked = Note::NoHealthCheck { is_certain: true, lost: 2, restarts: 3 };
+        let one_way = Note::OneWayUpdate { product: "MySQL".into(), older: "8.0".into(), newer: "8.4".into() };
+        for (notes, expected) in [
+            (vec![Note::StartFirst], None),
+            (vec![Note::AllAtOnce(AllAtOnceCost::Nothing)], None),
+            (vec![Note::AllAtOnce(AllAtOnceCost::Outage)], Some(Impact::Down)),
+            (vec![unchecked.clone()], Some(Impact::NoHealthCheck)),
+            (vec![unchecked.clone(), one_way], Some(Impact::NoRollback)),
+            (vec![Note::EarlierBuildGone], Some(Impact::NoRollback)),
+            (vec![unchecked.clone(), Note::Outage], Some(Impact::Down)),
+        ] {
+            assert_eq!(step(&notes).impact(), expected, "{notes:?}");
+        }
+        let steps = [step(&[unchecked]), step(&[Note::Outage]), step(&[])];
+        assert_eq!(Impact::worst(&steps).as_deref(), Some("1 will be down"));
+        assert_eq!(Impact::worst(&steps[2..]), None);
+    }
+}

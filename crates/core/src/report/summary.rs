@@ -1,0 +1,302 @@
+//! The summary of a service: its state, what runs, and one line that explains it.
+//!
+//! The console's rows and pages, `status`, `why` and the handover all show this, so that they cannot disagree.
+
+use std::time::Duration;
+
+use crate::diagnosis::cause::{Symptom, blame, causes, diagnose};
+use crate::diagnosis::concerns::{self, ConcernKind};
+use crate::diagnosis::{Diagnosis, DiagnosisSuspect, SuspectKind};
+use crate::history::edit_word;
+use crate::image::registry::{Fact, Facts};
+use crate::reference::{apart, same};
+use crate::swarm::{GroupKey, HealthState, NodeState, Service, Task};
+use crate::text::sanitize::clean;
+use crate::time::Time;
+use crate::world::World;
+
+/// How long an automatic rollback by Docker explains a service that is well again.
+const ROLLBACK_IS_NEWS: Duration = Duration::from_secs(24 * 3600);
+
+/// How a service is doing, the worst first. It decides the sign and the colour.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Condition {
+    /// It needs attention.
+    Failing,
+    /// Its tasks run, but something is wrong or not proven yet.
+    AtRisk,
+    Changing,
+    Unknown,
+    Ok,
+    Finished,
+    Stopped,
+}
+
+impl Condition {
+    pub fn sign(self) -> &'static str {
+        match self {
+            Self::Failing => "✖",
+            Self::AtRisk => "!",
+            Self::Changing => "◐",
+            Self::Unknown => "?",
+            Self::Ok => "●",
+            Self::Finished => "✓",
+            Self::Stopped => "○",
+        }
+    }
+}
+
+/// The state of a service as people read it. Exit codes and the JSON field `state` follow [`HealthState`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Status {
+    pub condition: Condition,
+    /// It has no blank, so that a pipe keeps its columns.
+    pub word: &'static str,
+}
+
+impl From<HealthState> for Status {
+    fn from(state: HealthState) -> Self {
+        let condition = match state {
+            HealthState::Held | HealthState::Updating | HealthState::Starting => Condition::Changing,
+            HealthState::Unknown => Condition::Unknown,
+            HealthState::Ok => Condition::Ok,
+            HealthState::Finished => Condition::Finished,
+            HealthState::Stopped => Condition::Stopped,
+            _ => Condition::Failing,
+        };
+        Self { condition, word: state.label() }
+    }
+}
+
+impl Status {
+    /// The words that are not those of a [`HealthState`].
+    pub const OTHER_WORDS: [&str; 5] = ["errors", "at-limit", "disk-full", "moved", "up-again"];
+
+    pub fn of(world: &World, service: &Service) -> Self {
+        let Some(health) = world.health(&service.id) else { return HealthState::Unknown.into() };
+        if let Some(concern) = concerns::despite_running(world, service) {
+            return Self { condition: Condition::AtRisk, word: concern.kind.label() };
+        }
+        let condition = if health.is_up_again() { Condition::AtRisk } else { Self::from(health.state).condition };
+        Self { condition, word: health.label() }
+    }
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Summary {
+    pub status: Status,
+    pub running: u64,
+    pub desired: u64,
+    /// The image that serves: that of the spec, unless only old tasks run.
+    pub image: String,
+    /// Says that tasks still run another image than the spec's.
+    pub old_version: Option<String>,
+    pub explanation: Option<Explanation>,
+}
+
+/// The one line that says most about a service's state.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Explanation {
+    /// The words that decide. They are all that a narrow row shows.
+    pub brief: String,
+    /// The same with its circumstances.
+    pub full: String,
+    /// Set if it quotes an error, whose message comes last. A sentence of ours begins with what matters.
+    pub is_error: bool,
+    pub at: Option<Time>,
+}
+
+impl Explanation {
+    fn sentence(text: String) -> Self {
+        Self { brief: text.clone(), full: text, is_error: false, at: None }
+    }
+
+    fn with(self, circumstance: Option<&str>) -> Self {
+        match circumstance {
+            Some(circumstance) => Self { full: format!("{} · {circumstance}", self.full), ..self },
+            None => self,
+        }
+    }
+}
+
+impl From<Symptom> for Explanation {
+    fn from(symptom: Symptom) -> Self {
+        let brief = if symptom.brief.is_empty() { symptom.text.clone() } else { symptom.brief };
+        Self { brief, full: symptom.text, is_error: !symptom.waits, at: symptom.at }
+    }
+}
+
+impl Summary {
+    pub fn of(world: &World, facts: &Facts, service: &Service, now: Time) -> Self {
+        let health = world.health(&service.id);
+        let old = OldVersion::of(world, service);
+        let serving = old.as_ref().filter(|old| old.serving > 0 && old.new == 0);
+        Self {
+            status: Status::of(world, service),
+            running: health.map_or(0, |health| health.running),
+            desired: health.map_or(0, |health| health.desired),
+            image: clean(serving.map_or(service.image(), |old| old.image)),
+            old_version: old.map(|old| old.describe(service)),
+            explanation: explain(world, facts, service, now),
+        }
+    }
+}
+
+/// Says that tasks of a service still run another image than that of its spec.
+pub fn old_version(world: &World, service: &Service) -> Option<String> {
+    OldVersion::of(world, service).map(|old| old.describe(service))
+}
+
+struct OldVersion<'a> {
+    image: &'a str,
+    /// The number of old tasks that are meant to run. Without any, the old ones were told to stop.
+    serving: usize,
+    /// The number of tasks that run the image of the spec.
+    new: usize,
+}
+
+impl<'a> OldVersion<'a> {
+    fn of(world: &'a World, service: &Service) -> Option<Self> {
+        let is_heard = |task: &&Task| world.node_of(task).is_none_or(|node| node.state != NodeState::Down);
+        let running = world.tasks(&service.id).iter().filter(|task| task.is_up() || task.lingers()).filter(is_heard);
+        let (new, old): (Vec<&Task>, Vec<&Task>) = running.partition(|task| same(&task.image, service.image()));
+        let newest = old.iter().max_by_key(|task| (task.is_up(), task.created))?;
+        let count_up = |tasks: &[&Task]| tasks.iter().filter(|task| task.is_up()).count();
+        Some(Self { image: &newest.image, serving: count_up(&old), new: count_up(&new) })
+    }
+
+    fn describe(&self, service: &Service) -> String {
+        let (old, new) = apart(self.image, service.image());
+        clean(&match (self.serving, self.new) {
+            (0, _) => format!("{old} has not stopped"),
+            (_, 0) => format!("{old} still serves, not {new}"),
+            (serving, new) => format!("{old} still serves in {serving} of {} tasks", serving + new),
+        })
+    }
+}
+
+fn explain(world: &World, facts: &Facts, service: &Service, now: Time) -> Option<Explanation> {
+    let health = world.health(&service.id)?;
+    let has_failures = health.state.is_trouble() && world.knows_history(&service.id);
+    let is_diagnosed = has_failures || causes(world).roots.contains_key(&service.id);
+    let diagnosis = is_diagnosed.then(|| diagnose(world, facts, service)).flatten().unwrap_or_default();
+
+    if !diagnosis.victims.is_empty() {
+        let prefix = format!("{}_", GroupKey::of(service).name);
+        let names: Vec<&str> = diagnosis.victims.iter().map(|name| name.trim_start_matches(&prefix)).collect();
+        let own = diagnosis.suspects.first().map(DiagnosisSuspect::headline);
+        return Some(Explanation::sentence(blame(&names)).with(own.as_deref()));
+    }
+    if let Some(cause) = cause_elsewhere(&diagnosis) {
+        return Some(cause.with(diagnosis.last_words.as_deref()));
+    }
+    if let Some(symptom) = Symptom::of(world, service, health) {
+        let is_looked_up = *facts.image(service.image()) != Fact::Unknown;
+        return Some(explain_symptom(symptom, &diagnosis, is_looked_up));
+    }
+    if let Some(concern) = concerns::despite_running(world, service) {
+        // The state says already that these are errors.
+        let error = world.recurring_error(&service.id).filter(|_| concern.kind == ConcernKind::LogsErrors);
+        let sentence = Explanation::sentence(concern.text);
+        return Some(match error {
+            Some(error) => Explanation { brief: clean(&error.words.text), is_error: true, ..sentence },
+            None => sentence,
+        });
+    }
+    let trouble = world.membership(service).and_then(|member| member.trouble);
+    trouble.map(Explanation::sentence).or_else(|| automatic_rollback(service, now))
+}
+
+/// Returns the first suspect, unless the service's own error says more.
+fn cause_elsewhere(diagnosis: &Diagnosis) -> Option<Explanation> {
+    let (first, others) = diagnosis.suspects.split_first()?;
+    let proven = others.iter().find(|other| other.is_certain);
+    let is_in_error = match first.kind {
+        SuspectKind::Image | SuspectKind::Login | SuspectKind::Placement | SuspectKind::Unknown => true,
+        SuspectKind::Node => first.is_certain,
+        SuspectKind::Deploy => others.iter().all(|other| other.kind != SuspectKind::Memory),
+        _ => false,
+    };
+    let also = proven.map(|other| format!("; {}", other.text)).unwrap_or_default();
+    (!is_in_error).then(|| Explanation::sentence(first.headline() + &also))
+}
+
+/// Prefers the last words of a crash, and a registry's answer about an image, to what the engine reports.
+fn explain_symptom(symptom: Symptom, diagnosis: &Diagnosis, is_looked_up: bool) -> Explanation {
+    let reported = Explanation::from(symptom);
+    let first = diagnosis.suspects.first();
+    let pull = first.filter(|first| is_looked_up && matches!(first.kind, SuspectKind::Image | SuspectKind::Login));
+    match (pull, &diagnosis.last_words) {
+        (Some(pull), _) => Explanation { brief: pull.text.clone(), is_error: false, ..reported.with(Some(&pull.text)) },
+        (None, Some(words)) if reported.is_error => {
+            Explanation { brief: words.clone(), full: format!("{words} · {}", reported.brief), ..reported }
+        }
+        _ => reported,
+    }
+}
+
+fn automatic_rollback(service: &Service, now: Time) -> Option<Explanation> {
+    let update = service.update.as_ref().filter(|_| service.is_rolled_back_by_engine())?;
+    let at = update.completed.or(update.started);
+    let text = "the engine rolled back automatically".to_owned();
+    let is_news = at.is_none_or(|at| now.since(at) < ROLLBACK_IS_NEWS);
+    is_news.then(|| Explanation { at, ..Explanation::sentence(text) })
+}
+
+/// The last update of a service's spec, as Docker remembers it.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct LastChange {
+    pub at: Option<Time>,
+    /// What it changed: `image, REDIS_URL`. Empty if Docker keeps no earlier spec.
+    pub parts: String,
+}
+
+impl LastChange {
+    pub fn of(service: &Service) -> Self {
+        let mut parts = Vec::new();
+        if service.previous.as_ref().is_some_and(|previous| previous.image != service.image()) {
+            parts.push("image");
+        }
+        for edit in &service.previous_differs {
+            match edit.names.as_slice() {
+                [] => parts.push(edit_word(edit)),
+                names => parts.extend(names.iter().map(String::as_str)),
+            }
+        }
+        Self { at: service.last_update(), parts: clean(&parts.join(", ")) }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::sample::{self, NOW};
+    use crate::swarm::TaskState;
+    use crate::world::Observation;
+
+    #[test]
+    fn a_summary_names_what_runs() {
+        let (old, new) = ("reg/app:1.6", "reg/app:1.7");
+        let (running, shutdown) = (TaskState::Running, TaskState::Shutdown);
+        for (tasks, image, old_version) in [
+            (vec![(new, &running), (new, &running)], new, None),
+            (vec![(old, &running), (old, &running)], old, Some("1.6 still serves, not 1.7")),
+            (vec![(old, &running), (new, &running)], new, Some("1.6 still serves in 1 of 2 tasks")),
+            (vec![(old, &shutdown), (new, &running)], new, Some("1.6 has not stopped")),
+        ] {
+            let service = sample::service("web", new);
+            let mut observed = Vec::new();
+            for (slot, (image, desired)) in (1..).zip(&tasks) {
+                let task = sample::task(&format!("t{slot}"), &service, "mgr-1", TaskState::Running, 600);
+                observed.push(Task { slot: Some(slot), image: (*image).into(), desired: (*desired).clone(), ..task });
+            }
+            let mut world = World::default();
+            world.apply(Observation::Nodes(vec![sample::node("mgr-1")]), NOW);
+            world.apply(Observation::Services(vec![service.clone()]), NOW);
+            world.apply(Observation::Tasks { service: service.id.clone(), tasks: observed }, NOW);
+
+            let summary = Summary::of(&world, &Facts::default(), &service, NOW);
+            assert_eq!((summary.image.as_str(), summary.old_version.as_deref()), (image, old_version), "{tasks:?}");
+        }
+    }
+}

@@ -1,0 +1,158 @@
+//! The footer: the few keys that matter on the screen. The help has all others.
+
+use std::collections::BTreeSet;
+
+use ratatui::Frame;
+use ratatui::layout::{Margin, Rect};
+use ratatui::widgets::Clear;
+
+use super::resolve_for;
+use crate::action::Action;
+use crate::app::{Dialog, State, dialog, stack};
+use crate::config::StyleRole;
+use crate::dialogs::footer_input;
+use crate::layout::{at_line, to_cells};
+use crate::model::Model;
+use crate::model::selection::Selection;
+use crate::model::unavailable::Unavailable;
+use crate::screens::{Destination, Intent};
+use crate::widgets::line_builder::{LineBuilder, draw};
+use crate::widgets::styled_text::dotted;
+use crate::widgets::symbols;
+use crate::wrap::width;
+
+const MOST_KEYS: usize = 7;
+/// The number of keys that are worth more than the objects of their actions.
+const MAIN_KEYS: usize = 6;
+const MARGIN: usize = 1;
+const GAP: usize = 2;
+
+pub fn view(frame: &mut Frame<'_>, area: Rect, state: &State) {
+    let room = usize::from(area.width);
+    let mut pen = LineBuilder::new(state.model.theme(), room);
+    pen.gap(MARGIN);
+    if let Some(Dialog::FooterInput(prompt)) = &state.modal {
+        footer_input::put(&mut pen, prompt, &state.model, room);
+    } else {
+        for key in shown_keys(state) {
+            key.put(&mut pen);
+        }
+    }
+    draw(frame, area, 0, &pen.line());
+}
+
+/// Writes the last notice over the lower border, so that nothing moves and the keys that it names stay visible.
+pub(super) fn notice(frame: &mut Frame<'_>, area: Rect, model: &Model) {
+    let Some(notice) = &model.notice else { return };
+    let role = symbols::severity(notice.severity).1;
+    let inner = area.inner(Margin::new(1, 0));
+    let mut pen = LineBuilder::new(model.theme(), usize::from(inner.width).saturating_sub(1));
+    pen.gap(MARGIN).put_all(&dotted([(role, notice.text.clone()), (StyleRole::Hint, notice.hint.clone())]));
+    let line = pen.line();
+    let covered = Rect { width: to_cells(line.width() + 1), ..inner };
+    frame.render_widget(Clear, covered.intersection(frame.area()));
+    frame.buffer_mut().set_style(covered, model.theme().style(StyleRole::Screen));
+    draw(frame, covered, 0, &line);
+}
+
+/// Returns the action whose key is shown at this column.
+pub(super) fn action_at(state: &State, column: usize) -> Option<Action> {
+    if matches!(state.modal, Some(Dialog::FooterInput(_))) {
+        return None;
+    }
+    let keys = shown_keys(state);
+    let at = at_line(keys.iter().flat_map(|key| [key.cells(), GAP]), column.checked_sub(MARGIN)?)?;
+    (at % 2 == 0).then(|| keys[at / 2].action)
+}
+
+struct FooterKey {
+    action: Action,
+    keys: String,
+    name: String,
+    /// What the action would be applied to, after a blank.
+    object: String,
+    /// Why the key does not work now.
+    obstacle: Option<Unavailable>,
+}
+
+impl FooterKey {
+    fn new(state: &State, selection: &Selection<'_>, action: Action) -> Option<Self> {
+        let keys = state.model.config.keymap.keys_for(state.context(), action)?.to_string();
+        let name = match &state.modal {
+            Some(dialog) => dialog::name(state, dialog, action),
+            None if action == stack::way_out(state) && !stack::is_narrowed(state) => Action::Back.label().to_owned(),
+            None => action.label_in(state.context()).to_owned(),
+        };
+        let resolution = resolve_for(state, selection, action);
+        let object = match &resolution {
+            Ok(Intent::Open(Destination::Change { .. })) => Some("(open change)".to_owned()),
+            Ok(_) if state.modal.is_none() => state.top().object(&state.model, selection, action),
+            _ => None,
+        };
+        let object = object.map(|object| format!(" {object}")).unwrap_or_default();
+        Some(Self { action, keys, name, object, obstacle: resolution.err() })
+    }
+
+    /// A key that confirms keeps its place while it does not work, because it is what its screen is for.
+    fn is_shown(&self) -> bool {
+        self.action == Action::Apply || matches!(self.obstacle, None | Some(Unavailable::ShownJustNow))
+    }
+
+    fn cells(&self) -> usize {
+        width(&self.keys) + 1 + width(&self.name) + width(&self.object)
+    }
+
+    fn put(&self, pen: &mut LineBuilder<'_>) {
+        let label = format!(" {}{}", self.name, self.object);
+        match self.obstacle {
+            None => pen.put(StyleRole::Key, &self.keys).put(StyleRole::KeyLabel, &label),
+            // It appears once there has been time to read what it confirms.
+            Some(Unavailable::ShownJustNow) => pen.gap(self.cells()),
+            Some(_) => pen.put(StyleRole::KeyDim, &self.keys).put(StyleRole::KeyDim, &label),
+        };
+        pen.gap(GAP);
+    }
+}
+
+/// Returns the keys that matter most, then the one that leads back, and the one that lists all.
+fn shown_keys(state: &State) -> Vec<FooterKey> {
+    let selection = state.selection();
+    if !state.pending.is_empty() {
+        return continuations(state, &selection);
+    }
+    let (wanted, last) = match &state.modal {
+        Some(dialog) => (dialog::keys(dialog).to_vec(), vec![Action::Back]),
+        None if state.screens.is_empty() => (state.top().keys(&state.model, &selection), vec![Action::Help]),
+        None => (state.top().keys(&state.model, &selection), vec![stack::way_out(state), Action::Help]),
+    };
+    let entry = |action| FooterKey::new(state, &selection, action).filter(FooterKey::is_shown);
+    let last: Vec<FooterKey> = last.into_iter().filter_map(entry).collect();
+    let mut seen = BTreeSet::new();
+    let wanted = wanted.into_iter().filter(|action| seen.insert(*action)).filter_map(entry);
+    let mut keys: Vec<FooterKey> = wanted.take(MOST_KEYS - last.len()).collect();
+
+    let room = usize::from(state.model.size.width) + GAP - MARGIN;
+    let fits = |keys: &[FooterKey]| keys.iter().chain(&last).map(|key| key.cells() + GAP).sum::<usize>() <= room;
+    while !fits(&keys) && keys.len() + last.len() > MAIN_KEYS {
+        keys.pop();
+    }
+    if !fits(&keys) {
+        for key in &mut keys {
+            key.object.clear();
+        }
+    }
+    while !fits(&keys) && keys.pop().is_some() {}
+    keys.extend(last);
+    keys
+}
+
+/// Returns the sequences that begin with the keys pressed so far.
+fn continuations(state: &State, selection: &Selection<'_>) -> Vec<FooterKey> {
+    let bindings = state.model.config.keymap.bindings_for(state.context());
+    let going_on = bindings.iter().filter(|binding| binding.keys.goes_on_after(&state.pending));
+    going_on
+        .filter_map(|binding| {
+            Some(FooterKey { keys: binding.keys.to_string(), ..FooterKey::new(state, selection, binding.action)? })
+        })
+        .collect()
+}

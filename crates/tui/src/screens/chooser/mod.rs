@@ -1,0 +1,395 @@
+//! The one list from which an image is chosen: for an update, for a rollback, and for a pin. It takes what `--pin` takes, and
+//! checks it while it is typed.
+
+mod choices;
+mod tags;
+mod view;
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use pinnace_core::finding::Severity;
+use pinnace_core::image::registry::FactQuery;
+use pinnace_core::image::registry::tags::DateReach;
+use pinnace_core::pinning;
+use pinnace_core::pinning::short_forms::Completed;
+use pinnace_core::pins::{self, MANIFEST, PinDoc};
+use pinnace_core::plan::{Goal, RollbackChoice, Scope};
+use pinnace_core::planner::check;
+use pinnace_core::reference::ImageRef;
+use pinnace_core::swarm::GroupKey;
+use pinnace_core::swarm::id::ServiceId;
+use pinnace_core::text::sanitize::clean;
+use pinnace_core::time::Time;
+use ratatui::Frame;
+use ratatui::layout::Rect;
+
+use self::choices::{Choice, Choices, Source, other_revision};
+use self::tags::CoveredServices;
+use crate::action::{Action, KeyContext};
+use crate::clipboard::copy;
+use crate::layout::{Area as _, Panes, scrolled};
+use crate::model::Model;
+use crate::model::clusters::{ClusterId, ClusterState};
+use crate::model::selection::{PinDocRevision, SelectedImage, Selection};
+use crate::model::unavailable::Unavailable;
+use crate::motion::{self, ListState};
+use crate::msg::Effect;
+use crate::prompts::{ImagePurpose, ImageRequest, PinTarget, TYPING_PAUSE};
+use crate::screens::{ActionOutcome, Click, Intent, News, Resolution, Screen, commands, local_if, resolve_common};
+use crate::widgets::image_checks::{Check, CheckedImage};
+use crate::widgets::line_input::{LineInput, edits_line};
+
+/// The actions that only this screen has, without cursor movement.
+pub(crate) const ACTIONS: &[Action] = &[Action::Open, Action::Complete, Action::Filter, Action::Copy, Action::Details];
+
+#[derive(Clone, Debug)]
+pub struct ChooserState {
+    request: ImageRequest,
+    /// The pins in which the image is checked, with a place for it.
+    doc: PinDoc,
+    line: LineInput,
+    /// Unset while letters are commands, as they are at first in the list of revisions.
+    is_typing: bool,
+    /// The time of the last edit, until the typing has paused. Nothing is looked up for a text before that.
+    pub(crate) typed_at: Option<Time>,
+    /// Set while the line has the wrong pin that it was opened with. The first letter replaces that.
+    is_prefilled: bool,
+    /// Set if the typed text was entered before the registry said what it stands for.
+    is_entered: bool,
+    reach: DateReach,
+    choices: Choices,
+    /// The id of the row that the operator has moved to.
+    moved_to: Option<String>,
+    top: usize,
+    /// The checks of the images that were on the screen since the last news.
+    checks: BTreeMap<String, Vec<Check>>,
+    is_outdated: bool,
+}
+
+impl ChooserState {
+    pub(crate) fn open(model: &mut Model, request: ImageRequest) -> Self {
+        let PinTarget { cluster, group, key } = &request.target;
+        let state = &mut model.clusters[*cluster];
+        if let Some(repository) = CoveredServices::new(state, &request.target).repository() {
+            state.renew_old_tags(&repository, model.now);
+        }
+        let (mut text, typed) = match &request.purpose {
+            ImagePurpose::Pin { draft, typed, .. } => (draft.clone(), typed.as_str()),
+            _ => (in_force(state, group).to_owned(), ""),
+        };
+        // A draft that is being typed may not be readable.
+        if !pins::read(&text).slips.is_empty() {
+            in_force(state, group).clone_into(&mut text);
+        }
+        pinning::edit(&mut text, &state.world, group, &[(key.clone(), Some(MANIFEST.to_owned()))]);
+        let mut doc = pins::read(&text);
+        let names = pinning::synonyms(&state.world, group, key);
+        doc.pins.retain(|key, _| names.contains(key));
+
+        Self {
+            doc,
+            line: LineInput::new(typed),
+            is_typing: !matches!(request.purpose, ImagePurpose::Rollback { .. }),
+            typed_at: None,
+            is_entered: false,
+            is_prefilled: matches!(request.purpose, ImagePurpose::Pin { context: KeyContext::PinCell, .. }),
+            reach: DateReach::default(),
+            choices: Choices::default(),
+            moved_to: None,
+            top: 0,
+            checks: BTreeMap::new(),
+            is_outdated: true,
+            request,
+        }
+    }
+
+    fn cluster<'a>(&self, model: &'a Model) -> &'a ClusterState {
+        &model.clusters[self.request.target.cluster]
+    }
+
+    /// Returns the index of the row under the cursor. There is none if every row has failed or is unproven.
+    fn at(&self) -> Option<usize> {
+        self.moved_to.as_deref().and_then(|id| self.choices.position(id)).or(self.choices.start)
+    }
+
+    fn chosen(&self) -> Option<&Choice> {
+        self.choices.rows.get(self.at()?)
+    }
+
+    /// Lists the images of the rows.
+    pub fn listed(&self) -> impl Iterator<Item = &str> {
+        self.choices.rows.iter().map(|choice| choice.image.as_str())
+    }
+
+    /// Returns the image under the cursor.
+    pub fn chosen_image(&self) -> Option<&str> {
+        self.chosen().map(|choice| choice.image.as_str())
+    }
+
+    fn scroll(&self) -> ListState {
+        ListState { at: self.at().unwrap_or(0), top: self.top }
+    }
+
+    /// Returns the input line, and the table below it. The table keeps its height while it is filtered.
+    fn layout(&self, model: &Model) -> (Rect, Panes) {
+        let mut panes = model.panes(self.choices.unfiltered + 2, 0);
+        (panes.table.take_top(1), panes)
+    }
+
+    fn shown(&self, model: &Model) -> &[Choice] {
+        let rows = &self.choices.rows;
+        &rows[self.top.min(rows.len())..rows.len().min(self.top + self.layout(model).1.page())]
+    }
+
+    fn edit(&mut self, model: &Model, edit: impl FnOnce(&mut LineInput)) {
+        let before = self.line.text().to_owned();
+        edit(&mut self.line);
+        self.is_typing = true;
+        (self.is_entered, self.is_prefilled) = (false, false);
+        if self.line.text() != before {
+            (self.typed_at, self.moved_to, self.is_outdated) = (Some(model.now), None, true);
+        }
+    }
+
+    fn clear_prefilled(&mut self) {
+        if self.is_prefilled {
+            self.line = LineInput::default();
+        }
+    }
+
+    /// Puts the tag of the row under the cursor into the line, or else that of the first row which is listed.
+    fn complete(&mut self, model: &Model) {
+        let is_listed = |choice: &&Choice| !matches!(choice.source, Source::Typed);
+        let choice = self.chosen().filter(is_listed).or_else(|| self.choices.rows.iter().find(is_listed));
+        if let Some(text) = choice.map(|choice| self.choices.short_text(choice, self.line.text())) {
+            self.edit(model, |line| *line = LineInput::new(&text));
+        }
+    }
+
+    /// Returns the pins with an image in the place of the one that is chosen.
+    fn doc_with(&self, image: &str) -> PinDoc {
+        let mut doc = self.doc.clone();
+        doc.pins.values_mut().for_each(|pin| image.clone_into(pin));
+        doc
+    }
+
+    fn check(&self, model: &Model, image: &str) -> Vec<Check> {
+        let (cluster, target) = (self.cluster(model), &self.request.target);
+        let findings = check::document(&target.group, &self.doc_with(image), &cluster.world, &cluster.facts);
+        let about_it = findings.iter().filter(|placed| placed.key.is_some()).map(|placed| &placed.finding);
+        CheckedImage { cluster, services: &CoveredServices::new(cluster, target).services, image }
+            .checks(model, about_it)
+    }
+
+    /// Returns whether the cursor is on a typed text that a registry has yet to complete.
+    fn is_waiting(&self) -> bool {
+        matches!(self.choices.typed, Some(Completed::Needs(_)))
+            && self.chosen().is_some_and(|choice| matches!(choice.source, Source::Typed))
+    }
+
+    /// Returns what a text that was entered early means, once that is known.
+    pub(crate) fn take_entered(&mut self, model: &Model) -> Option<Resolution> {
+        (!self.is_waiting() && std::mem::take(&mut self.is_entered)).then(|| self.choose(model))
+    }
+
+    /// Works out what choosing the row under the cursor means.
+    fn choose(&self, model: &Model) -> Resolution {
+        let choice =
+            self.chosen().ok_or_else(|| Unavailable::Obstacle("move to a row, or type an image".to_owned()))?;
+        match (&choice.source, &self.choices.typed) {
+            (Source::Typed, Some(Completed::Needs(_))) => return Err(Unavailable::Reading),
+            (Source::Typed, Some(Completed::Refused(problem))) => {
+                return Err(Unavailable::Obstacle(problem.why.clone()));
+            }
+            _ => {}
+        }
+        let PinTarget { cluster, group, .. } = &self.request.target;
+        match &self.request.purpose {
+            ImagePurpose::Pin { .. } => Ok(Intent::SetPin(self.request.target.clone(), choice.image.clone())),
+            ImagePurpose::Update { others } => Ok(Intent::Plan(self.updates(model, others, &choice.image))),
+            ImagePurpose::Rollback { name, .. } => {
+                let to = match &choice.source {
+                    Source::Revision(revision) if revision.is_now => return Err(Unavailable::RunsIt),
+                    Source::Revision(revision) if let Some(id) = other_revision(revision) => {
+                        RollbackChoice::Revision(id.to_owned())
+                    }
+                    _ => RollbackChoice::Image(choice.image.clone()),
+                };
+                Ok(Intent::plan(
+                    *cluster,
+                    Goal::Back { group: group.clone(), scope: Scope::Service(name.clone()), to: Some(to) },
+                ))
+            }
+        }
+    }
+
+    /// Returns the goals that pin an image. A service that runs from another repository gets the same tag of its own.
+    fn updates(&self, model: &Model, others: &[PinTarget], image: &str) -> Vec<(ClusterId, Goal)> {
+        let tag = ImageRef::parse(image).ok().and_then(|image| image.tag);
+        let mut edits: BTreeMap<(ClusterId, GroupKey), Vec<_>> = BTreeMap::new();
+        for target in [&self.request.target].into_iter().chain(others) {
+            let own = CoveredServices::new(&model.clusters[target.cluster], target).repository();
+            let image = match own.filter(|own| self.choices.other_repositories.contains(own)).zip(tag.as_ref()) {
+                Some((repository, tag)) => format!("{repository}:{tag}"),
+                None => image.to_owned(),
+            };
+            edits.entry((target.cluster, target.group.clone())).or_default().push((target.key.clone(), Some(image)));
+        }
+        let goal = |((cluster, group), edits): ((ClusterId, GroupKey), Vec<_>)| {
+            let mut text = in_force(&model.clusters[cluster], &group).to_owned();
+            let set = pinning::edit(&mut text, &model.clusters[cluster].world, &group, &edits);
+            (cluster, Goal::Pins { group, text, set })
+        };
+        edits.into_iter().map(goal).collect()
+    }
+}
+
+/// Returns the document of a group's pins in force; empty if there is none.
+fn in_force<'a>(cluster: &'a ClusterState, group: &GroupKey) -> &'a str {
+    cluster.world.history(group).pins().ok().flatten().unwrap_or_default()
+}
+
+impl Screen for ChooserState {
+    fn context(&self) -> KeyContext {
+        match self.request.purpose {
+            ImagePurpose::Pin { context, .. } => context,
+            _ if self.is_typing => KeyContext::PinCell,
+            _ => KeyContext::Candidates,
+        }
+    }
+
+    fn selection<'a>(&'a self, model: &'a Model) -> Selection<'a> {
+        let PinTarget { cluster, group, .. } = &self.request.target;
+        let mut selection = Selection::new(*cluster, Unavailable::NoRow).with_group(group);
+        if let ImagePurpose::Rollback { service, name } = &self.request.purpose {
+            selection =
+                selection.with_scope(Scope::Service(name.clone())).with_service(self.cluster(model), service, name);
+        }
+        let service = selection.service_id().ok().cloned();
+        let image = |choice: &Choice| SelectedImage { text: choice.image.clone(), service, pins: PinDocRevision::None };
+        Selection { image: self.chosen().map(image), ..selection }
+    }
+
+    fn resolve(&self, model: &Model, selection: &Selection<'_>, action: Action) -> Resolution {
+        match action {
+            // The goals of many marked services are made only when the key is pressed.
+            Action::Open if matches!(&self.request.purpose, ImagePurpose::Update { others } if !others.is_empty()) => {
+                Ok(Intent::Local(action))
+            }
+            Action::Open if self.is_waiting() => Ok(Intent::Local(action)),
+            Action::Open => self.choose(model),
+            Action::Copy | Action::Details => local_if(self.chosen().is_some(), action, Unavailable::NoRow),
+            Action::Candidates => Err(Unavailable::NotHere),
+            Action::History => Ok(commands::open_history(model, selection)),
+            _ => match resolve_common(model, selection, action)? {
+                Intent::ChooseImage(_) => Err(Unavailable::Obstacle("choose a row of this list".to_owned())),
+                intent => Ok(intent),
+            },
+        }
+    }
+
+    fn run(&mut self, model: &mut Model, action: Action, effects: &mut Vec<Effect>) -> ActionOutcome {
+        match action {
+            Action::Open if self.is_waiting() => (self.is_entered, self.typed_at) = (true, None),
+            Action::Open => match self.choose(model) {
+                Ok(intent) => return ActionOutcome::Then(intent),
+                Err(why) => model.say(Severity::Info, format!("nothing to plan: {why}"), ""),
+            },
+            Action::Complete => self.complete(model),
+            Action::Filter => self.is_typing = true,
+            Action::Copy => copy(model, &self.chosen_image().map(clean).unwrap_or_default(), effects),
+            Action::Details => return ActionOutcome::show(view::details(model, self)),
+            _ if edits_line(action) => self.edit(model, |line| line.run(action)),
+            _ => {
+                let (count, page) = (self.choices.rows.len(), self.layout(model).1.page());
+                let Some(moved) = motion::moved(action, self.scroll().at, count, page) else {
+                    return ActionOutcome::NotMine;
+                };
+                let at = if self.at().is_none() && action == Action::Down { 0 } else { moved };
+                self.moved_to = self.choices.rows.get(at).map(|choice| choice.id().to_owned());
+            }
+        }
+        ActionOutcome::Handled
+    }
+
+    fn type_in(&mut self, model: &mut Model, c: char) -> bool {
+        self.clear_prefilled();
+        self.edit(model, |line| line.insert(c));
+        true
+    }
+
+    fn paste(&mut self, model: &mut Model, text: &str) {
+        let mut fits = !text.trim().contains('\n');
+        if fits {
+            self.clear_prefilled();
+            self.edit(model, |line| fits = line.paste(text.trim()));
+        }
+        if !fits {
+            model.say(Severity::Warning, "not pasted: this takes one tag or image", "");
+        }
+    }
+
+    fn draw(&self, frame: &mut Frame<'_>, model: &Model) {
+        view::view(frame, model, self);
+    }
+
+    fn keys(&self, model: &Model, _: &Selection<'_>) -> Vec<Action> {
+        let login = self.cluster(model).facts.refused().next().map(|_| Action::Login);
+        let others = [Action::Complete, Action::Filter, Action::Inspect, Action::Details];
+        [Action::Open].into_iter().chain(login).chain(others).collect()
+    }
+
+    fn follow_up(&mut self, model: &mut Model, news: News, _: &mut Vec<Effect>) {
+        self.typed_at.take_if(|at| model.now.since(*at) >= TYPING_PAUSE);
+        if news.knowledge {
+            self.checks.clear();
+            self.is_outdated = true;
+        }
+        if !news.is_on_top {
+            return;
+        }
+        if std::mem::take(&mut self.is_outdated) {
+            self.choices = Choices::of(model, &self.request, &self.doc, self.line.text().trim(), self.reach);
+        }
+        self.top = scrolled(self.top, (self.scroll().at, 1), self.layout(model).1.page(), self.choices.rows.len());
+        let unchecked = self.shown(model).iter().filter(|choice| !self.checks.contains_key(&choice.image));
+        let checks: Vec<_> = unchecked.map(|choice| (choice.image.clone(), self.check(model, &choice.image))).collect();
+        self.checks.extend(checks);
+    }
+
+    fn refresh(&mut self, _: &Model) {
+        self.reach = DateReach::All;
+    }
+
+    fn in_view(&self, model: &Model, _: ClusterId) -> Vec<ServiceId> {
+        let covered = CoveredServices::new(self.cluster(model), &self.request.target);
+        covered.services.iter().map(|service| service.id.clone()).collect()
+    }
+
+    fn wanted_facts(&self, model: &Model, _: ClusterId) -> BTreeSet<FactQuery> {
+        let (cluster, target) = (self.cluster(model), &self.request.target);
+        let covered = CoveredServices::new(cluster, target);
+        let mut wants = covered.history_queries(cluster);
+        wants.insert(FactQuery::Versions);
+        wants.extend(
+            covered.repository().into_iter().chain(self.choices.other_repositories.clone()).map(FactQuery::Tags),
+        );
+        if self.typed_at.is_some() {
+            return wants;
+        }
+        wants.extend(self.choices.queries(&cluster.facts, self.shown(model), self.chosen()));
+        if let Some(choice) = self.chosen().filter(|choice| self.choices.is_worth_checking(choice, &cluster.facts)) {
+            wants.extend(check::queries(&target.group, &self.doc_with(&choice.image), &cluster.world, &cluster.facts));
+        }
+        wants
+    }
+
+    fn images(&self) -> Vec<String> {
+        self.listed().map(str::to_owned).chain(self.choices.tags.repository.clone()).collect()
+    }
+
+    fn click(&mut self, model: &mut Model, column: u16, row: u16) -> Option<Click> {
+        self.moved_to = self.choices.rows.get(self.scroll().at).map(|choice| choice.id().to_owned());
+        Click::on_row(&self.layout(model).1, self.scroll(), self.choices.rows.len(), column, row)
+    }
+}

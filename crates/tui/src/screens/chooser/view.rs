@@ -1,0 +1,353 @@
+//! The view of the chooser.
+//!
+//! ```text
+//! ╭ Image of shop_api ───────────── registry.example/shop/api · 3 tags ╮
+//! │ > tag, commit, digest or whole image                               │
+//! │ TAG    BUILT  HERE                   CHECK                         │
+//! │ 2.8.1     3d  ✖ runs now, failing                                  │
+//! │▌2.8.0    20d  ● worked               ✓ fits all 4 nodes            │
+//! ```
+
+use pinnace_core::history::returned::RollbackDecision;
+use pinnace_core::history::{EngineCopy, RollbackCandidate};
+use pinnace_core::image::registry::tags::{DateReach, ImageRunState, TagCandidate};
+use pinnace_core::image::registry::{Fact, LookupError, Stability, VersionManifestOrigin};
+use pinnace_core::pinning::short_forms::Completed;
+use pinnace_core::reference::{ImageRef, without_digest};
+use pinnace_core::swarm::GroupKey;
+use pinnace_core::text::name_list::counted;
+use pinnace_core::text::problem::Problem;
+use pinnace_core::text::sanitize::clean;
+use pinnace_core::text::sentence::{instruction, statement};
+use pinnace_core::time::age;
+use ratatui::Frame;
+use ratatui::layout::Margin;
+use ratatui::text::Line;
+
+use super::ChooserState;
+use super::choices::{Choice, Choices, Source, other_revision};
+use super::tags::TagList;
+use crate::action::{Action, KeyContext};
+use crate::config::StyleRole;
+use crate::model::clusters::ClusterState;
+use crate::model::{Model, ago_in_words};
+use crate::prompts::{ImagePurpose, TextDialog};
+use crate::screens::Screen as _;
+use crate::widgets::frame::{self, Title};
+use crate::widgets::image_checks::{Check, FAILED_HERE};
+use crate::widgets::line_builder::{LineBuilder, draw};
+use crate::widgets::line_input::put_typed;
+use crate::widgets::pane::Pane;
+use crate::widgets::styled_text::{dotted, styled};
+use crate::widgets::table::{Column, Fit, Row, Table};
+
+pub(super) fn view(frame: &mut Frame<'_>, model: &Model, screen: &ChooserState) {
+    let (input, panes) = screen.layout(model);
+    let rows = &screen.choices.rows;
+    let has_differences = rows.iter().any(|choice| !difference(choice).is_empty());
+    let columns = [
+        Column::new("TAG", Fit::Name),
+        Column::new("BUILT", Fit::Whole).right(),
+        Column::new("COMMIT", Fit::Optional),
+        Column::new("HERE", Fit::Whole),
+        if has_differences { Column::new("CHECK", Fit::Optional) } else { Column::new("CHECK", Fit::Rest).keeping(14) },
+        Column::new("DIFFERENCE", Fit::Rest),
+    ];
+    let mut table = Table::paged(columns, &panes, screen.scroll(), rows.len(), |at| row(model, screen, &rows[at]));
+    table.selected = table.selected.filter(|_| screen.at().is_some());
+    frame::view(frame, model, &panes, &title(model, screen), &table, &pane(model, screen));
+    draw(frame, input.inner(Margin::new(1, 0)), 0, &input_line(model, screen, panes.room()));
+}
+
+fn input_line(model: &Model, screen: &ChooserState, room: usize) -> Line<'static> {
+    const FORMS: &str = "tag, commit, digest or whole image";
+    let mut pen = LineBuilder::new(model.theme(), room);
+    if !screen.is_typing {
+        let key = model.config.keymap.keys_for(KeyContext::Candidates, Action::Filter);
+        return pen.put(StyleRole::Dim, &format!("{} {FORMS}", key.map_or(">".to_owned(), ToString::to_string))).line();
+    }
+    put_typed(pen.put(StyleRole::Key, "> "), &screen.line, room.saturating_sub(3));
+    pen.put(StyleRole::Dim, if screen.line.text().is_empty() { FORMS } else { "" }).line()
+}
+
+fn title(model: &Model, screen: &ChooserState) -> Title {
+    let what = match screen.request.purpose {
+        ImagePurpose::Update { .. } => "Image",
+        ImagePurpose::Rollback { .. } => "Revisions",
+        ImagePurpose::Pin { .. } => "Pin",
+    };
+    let (tags, others) = (&screen.choices.tags, screen.choices.other_repositories.len());
+    let repository = tags.repository.as_deref().unwrap_or_default();
+    let facts = &screen.cluster(model).facts;
+    let unanswered = screen.choices.other_repositories.iter().find(|other| !facts.tags(other).answered());
+    let note = match facts.tags(repository) {
+        _ if repository.is_empty() => String::new(),
+        _ if let Some(other) = unanswered => format!("asking for the tags of {other} …"),
+        Fact::Known { .. } if others > 0 => {
+            format!("{} in all {} repositories", counted(tags.all.len(), "tag"), others + 1)
+        }
+        Fact::Known { value, .. } if value.cut => format!("the first {} tags of {repository}", value.names.len()),
+        Fact::Known { value, .. } => format!("{} of {repository}", counted(value.names.len(), "tag")),
+        Fact::Unknown | Fact::Pending => format!("asking for the tags of {repository} …"),
+        Fact::Failed { .. } => format!("tags not known: {repository}"),
+    };
+    Title::new(format!("{what} of {}", clean(&screen.request.name))).with_note(styled(StyleRole::Dim, clean(&note)))
+}
+
+fn row(model: &Model, screen: &ChooserState, choice: &Choice) -> Row {
+    let image = ImageRef::parse(&choice.image).ok();
+    let build = match &choice.source {
+        Source::Tag(at) => screen.choices.tags.all[*at].build.as_ref(),
+        Source::Revision(revision) => revision.build(&screen.choices.builds),
+        Source::Typed | Source::Keyword => None,
+    };
+    let built = match &choice.source {
+        Source::Tag(at) => screen.choices.tags.all[*at].created(),
+        _ => build.and_then(|build| build.time),
+    };
+    let commit = build.zip(image.as_ref()).and_then(|(build, image)| build.commit_beside(image.tag_or_latest()));
+    // Only the row under the cursor is looked up in full. Until the others are, there is nothing to say of them.
+    let is_chosen = screen.chosen().is_some_and(|chosen| chosen.id() == choice.id());
+    // The column before says whether it failed here, or was rolled back.
+    let check = checks(screen, choice)
+        .into_iter()
+        .find(|check| check.brief != FAILED_HERE)
+        .filter(|check| is_chosen || check.role != StyleRole::Dim);
+    Row::new([
+        styled(StyleRole::Text, name(&screen.choices, choice, image.as_ref())),
+        styled(StyleRole::Dim, built.map(|at| age(model.now.since(at))).unwrap_or_default()),
+        styled(StyleRole::Dim, commit.unwrap_or_default()),
+        dotted(here(model, &screen.choices.tags, choice)),
+        check.map(|check| styled(check.role, format!("{} {}", check.sign, check.brief))).unwrap_or_default(),
+        styled(StyleRole::Text, difference(choice)),
+    ])
+}
+
+/// Returns the tag of a row, with what tells it from other rows: another repository, or a typed digest.
+fn name(choices: &Choices, choice: &Choice, image: Option<&ImageRef>) -> String {
+    let Some(image) = image.filter(|_| !matches!(choice.source, Source::Keyword)) else { return clean(&choice.image) };
+    let is_listed = choices.tags.repository.as_deref() == Some(image.repository());
+    let is_twin =
+        |other: &Choice| other.image != choice.image && without_digest(&other.image) == image.without_digest();
+    let needs_digest =
+        image.tag.is_some() && (matches!(choice.source, Source::Typed) || choices.rows.iter().any(is_twin));
+    let digest = image.digest.as_ref().filter(|_| needs_digest).map(|digest| format!("@{}", digest.short()));
+    let tag = if is_listed { image.short_with(false, choices.tags.digits) } else { image.without_digest().to_owned() };
+    clean(&(tag + &digest.unwrap_or_default()))
+}
+
+/// Says how an image has fared in the services, and whether the version manifest proposes it.
+fn here(model: &Model, tags: &TagList, choice: &Choice) -> Vec<(StyleRole, String)> {
+    let said = |role, text: &str| (role, text.to_owned());
+    match &choice.source {
+        Source::Typed => vec![said(StyleRole::Dim, "as typed")],
+        Source::Keyword => vec![said(StyleRole::Accent, "follows the manifest")],
+        Source::Revision(revision) => {
+            let until = revision.last.map(|at| format!(", until {}", ago_in_words(model, at))).unwrap_or_default();
+            vec![match (revision.is_now, revision.fared.has_failed()) {
+                (true, true) => said(StyleRole::Failing, "✖ runs now, failing"),
+                (true, false) => said(StyleRole::Accent, "● runs now"),
+                (false, true) => (StyleRole::Failing, format!("✖ {}", revision.describe_outcome())),
+                (false, false) if revision.is_rolled_back => (StyleRole::Warning, format!("! rolled back{until}")),
+                (false, false) if revision.fared.is_good() => {
+                    (StyleRole::Ok, format!("● {}{until}", revision.describe_outcome()))
+                }
+                (false, false) => (StyleRole::Dim, format!("? {}", revision.describe_outcome())),
+            }]
+        }
+        Source::Tag(at) => {
+            let image = &tags.all[*at];
+            let fared = match image.here {
+                Some(ImageRunState::Failing) => said(StyleRole::Failing, "✖ runs now, failing"),
+                Some(ImageRunState::Failed) => said(StyleRole::Failing, "✖ failed here"),
+                Some(ImageRunState::Now) => said(StyleRole::Accent, "● runs now"),
+                _ if tags.rolled_back.contains_key(at) => said(StyleRole::Warning, "! rolled back"),
+                Some(ImageRunState::Moved) => said(StyleRole::Accent, "● new build"),
+                Some(ImageRunState::Before) => said(StyleRole::Ok, "● worked"),
+                None => said(StyleRole::Dim, ""),
+            };
+            let proposed = match &image.proposed {
+                None => "",
+                Some(_) if image.is_upstream() => "upstream",
+                Some(proposed) if proposed.newer => "newer",
+                Some(_) => "manifest",
+            };
+            vec![fared, said(StyleRole::Accent, proposed)]
+        }
+    }
+}
+
+/// Says what a revision changed, if that is more than its image.
+fn difference(choice: &Choice) -> &str {
+    match &choice.source {
+        Source::Revision(revision) if other_revision(revision).is_some() || revision.is_now => revision.copy.describe(),
+        _ => "",
+    }
+}
+
+fn checks(screen: &ChooserState, choice: &Choice) -> Vec<Check> {
+    match (&choice.source, &screen.choices.typed) {
+        _ if screen.choices.is_unfinished(choice) => vec![Check::unfinished()],
+        (Source::Typed, Some(Completed::Needs(_))) => vec![Check::waiting()],
+        (Source::Typed, Some(Completed::Refused(problem))) => {
+            vec![Check::error("no such image", format!("{} {}", statement(&problem.why), instruction(&problem.hint)))]
+        }
+        _ => screen.checks.get(&choice.image).cloned().unwrap_or_default(),
+    }
+}
+
+fn pane<'a>(model: &'a Model, screen: &ChooserState) -> Pane<'a> {
+    let chosen = screen.chosen();
+    let mut pane =
+        Pane::new(model, Title::new(chosen.map(|choice| clean(without_digest(&choice.image))).unwrap_or_default()));
+    for Problem { why, hint } in problems(model, screen) {
+        pane.item(
+            StyleRole::Warning,
+            "!",
+            &[(StyleRole::Warning, statement(&why)), (StyleRole::Hint, format!(" {}", instruction(&hint)))],
+        );
+    }
+    let Some(choice) = chosen else {
+        let text = match (screen.choices.rows.is_empty(), &screen.choices.tags.repository) {
+            (true, None) => "These services run different repositories. Type a whole image.",
+            (true, Some(_)) => "No tag is listed. You can type one, or a whole image.",
+            (false, _) => "No row is known to work here. Move to one, or type an image.",
+        };
+        pane.paragraph(StyleRole::Dim, text);
+        return pane;
+    };
+    for check in checks(screen, choice) {
+        check.add_to(&mut pane);
+    }
+    for remark in remarks(model, screen, choice) {
+        pane.item(StyleRole::Dim, "·", &styled(StyleRole::Dim, clean(&remark)));
+    }
+    pane
+}
+
+/// Builds the text with all that is known of the chosen row.
+pub(super) fn details(model: &Model, screen: &ChooserState) -> Option<TextDialog> {
+    let choice = screen.chosen()?;
+    let checks = checks(screen, choice).into_iter().map(|check| check.plain());
+    let remarks = remarks(model, screen, choice).into_iter().map(|remark| format!("· {}", clean(&remark)));
+    let lines = [clean(&choice.image)].into_iter().chain(checks).chain(remarks);
+    Some(TextDialog::new(format!("image of {}", clean(&screen.request.name)), lines.collect()))
+}
+
+/// Lists what the columns and the checks do not say of a row.
+fn remarks(model: &Model, screen: &ChooserState, choice: &Choice) -> Vec<String> {
+    let (cluster, tags) = (screen.cluster(model), &screen.choices.tags);
+    let mut remarks = match &choice.source {
+        Source::Typed => Vec::new(),
+        Source::Keyword => {
+            let image = tags.keyword.as_ref().map_or("", |proposed| &proposed.image);
+            vec![format!("follows the version manifest ({}); now {image}", source(model, cluster))]
+        }
+        Source::Revision(revision) => of_revision(cluster, &screen.request.target.group, revision),
+        Source::Tag(at) => of_tag(model, &tags.all[*at], tags.rolled_back.get(at)),
+    };
+    remarks.extend(undated(model, screen));
+    remarks
+}
+
+fn of_revision(cluster: &ClusterState, group: &GroupKey, row: &RollbackCandidate) -> Vec<String> {
+    let mut remarks = Vec::from_iter(match &row.copy {
+        EngineCopy::Unknown => None,
+        EngineCopy::Gone => Some("the engine has no copy left: only the image can be restored".to_owned()),
+        EngineCopy::Lost(_) => Some("the engine has no copy left of this revision".to_owned()),
+        EngineCopy::Kept(revision) if revision.difference.is_empty() => Some(format!("revision {}", revision.id)),
+        EngineCopy::Kept(revision) => Some(format!("revision {}: {}", revision.id, revision.difference)),
+    });
+    let nodes = if row.nodes.is_empty() { String::new() } else { format!("; ran on {}", row.nodes.join(", ")) };
+    remarks.push(row.source.describe(cluster.world.history(group)) + &nodes);
+    remarks.extend(row.digest.is_none().then(|| "digest not known: the tag may name another image now".to_owned()));
+    remarks
+}
+
+fn of_tag(model: &Model, image: &TagCandidate, rollback: Option<&RollbackDecision>) -> Vec<String> {
+    let mut remarks = Vec::from_iter(rollback.map(|decision| decision.describe(|at| ago_in_words(model, at))));
+    if let Some(proposed) = &image.proposed {
+        let what = if proposed.newer { "newer version" } else { "manifest version" };
+        let origin = if image.is_upstream() { ", published upstream" } else { "" };
+        let stability = if proposed.stability == Stability::Dev { ", under development" } else { "" };
+        remarks.push(format!("{what}{origin}: {}{stability}", proposed.label));
+    }
+    match (&image.moved_tag, image.here) {
+        (Some(tag), Some(ImageRunState::Moved)) => remarks.push(format!("the running image of the tag {tag} is older")),
+        (Some(tag), _) => remarks.push(format!("the tag {tag} has moved: it named another image before")),
+        (None, _) => {}
+    }
+    remarks.extend((!image.also.is_empty()).then(|| format!("also tagged {}", image.also.join(", "))));
+    remarks
+}
+
+/// Says why the list is incomplete.
+fn problems(model: &Model, screen: &ChooserState) -> Vec<Problem> {
+    let facts = &screen.cluster(model).facts;
+    let mut problems = Vec::new();
+    if let Some(LookupError::Other(why)) = facts.versions().failed() {
+        let hint = "check `[manifest]` in the configuration".to_owned();
+        problems.push(Problem { why: clean(&format!("no version manifest: {why}")), hint: hint.into() });
+    }
+    for repository in screen.choices.tags.repository.iter().chain(&screen.choices.other_repositories) {
+        let failure = ImageRef::parse(repository).ok().zip(facts.tags(repository).failed());
+        problems.extend(failure.map(|(repository, why)| unlisted(model, &repository, why)));
+    }
+    problems
+}
+
+fn unlisted(model: &Model, ImageRef { host, path, .. }: &ImageRef, why: &LookupError) -> Problem {
+    let text = match why {
+        LookupError::Other(cause) => format!("{host} does not list the tags: {cause}"),
+        _ => why.sentence(host, &format!("repository `{path}`")),
+    };
+    let hint = match why {
+        LookupError::NotFound => "check the spelling".to_owned(),
+        _ if why.concerns_login() && !matches!(why, LookupError::Credentials { .. }) => log_in(model, host),
+        LookupError::Unreachable(_) => "type a tag that you know: its plan says what could not be checked".to_owned(),
+        LookupError::RateLimited => "wait, or log in: most registries allow more requests after a login".to_owned(),
+        LookupError::Credentials { .. } | LookupError::Status { .. } | LookupError::WebPage(_) => why.hint(host),
+        _ => "type an image that you know".to_owned(),
+    };
+    Problem { why: clean(&text), hint: hint.into() }
+}
+
+/// Says how to log in to a registry from this screen.
+fn log_in(model: &Model, host: &str) -> String {
+    match model.config.keymap.keys_for(model.focus.screen, Action::Login) {
+        Some(key) => format!("press {key} to log in, for this console only"),
+        None => format!("log in with `docker login {host}`"),
+    }
+}
+
+/// Describes the origin and the age of the version manifest, and why it could not be renewed.
+fn source(model: &Model, cluster: &ClusterState) -> String {
+    let Some(manifest) = cluster.facts.versions().known() else { return String::new() };
+    let old = manifest.at.map(|at| match manifest.origin {
+        VersionManifestOrigin::BuiltIn => format!(", as of {}", at.date(0)),
+        VersionManifestOrigin::File(_) | VersionManifestOrigin::Url(_) | VersionManifestOrigin::Cache(_) => {
+            format!(", {} old", age(model.now.since(at)))
+        }
+    });
+    let problem = manifest.problem.as_ref().map(|why| format!("; not renewed: {why}"));
+    clean(&format!("{}{}{}", manifest.origin, old.unwrap_or_default(), problem.unwrap_or_default()))
+}
+
+/// Says how to get the dates that are missing, once no more are being read.
+fn undated(model: &Model, screen: &ChooserState) -> Option<String> {
+    let (facts, tags) = (&screen.cluster(model).facts, &screen.choices.tags);
+    let coverage = tags.coverage?;
+    let host = ImageRef::parse(tags.repository.as_ref()?).ok()?.host;
+    let why = if !tags.date_queries.is_empty() {
+        "they are being read".to_owned()
+    } else if facts.is_exhausted(&host) {
+        format!("{host} is rate-limiting requests")
+    } else if facts.allowance(&host).is_some() {
+        format!("{host} counts each as a pull")
+    } else if facts.reads_dates(&host) && screen.reach != DateReach::All {
+        format!("{} reads them", model.config.keymap.keys_for(screen.context(), Action::Refresh)?)
+    } else {
+        return None;
+    };
+    Some(format!("{} of {} commits have no date yet: {why}", coverage.listed - coverage.read, coverage.listed))
+}

@@ -1,0 +1,92 @@
+//! The heading of a cluster in the list of all clusters.
+
+use pinnace_core::swarm::{HealthState, NodeState};
+use pinnace_core::text::name_list::plural;
+use pinnace_core::text::sanitize::clean;
+use pinnace_core::time::age;
+use pinnace_core::world::{ConnectionState, World};
+
+use super::FleetState;
+use super::cluster_lists::count_undecided;
+use super::rows::ClusterRow;
+use crate::action::{Action, KeyContext};
+use crate::config::StyleRole;
+use crate::layout::Panes;
+use crate::model::Model;
+use crate::model::banner::problem;
+use crate::model::clusters::ClusterState;
+use crate::widgets::counts::counts;
+use crate::widgets::styled_text::{StyledText, dotted, text_width};
+use crate::widgets::symbols;
+
+/// Returns the name of the cluster, and then its condition.
+pub(super) fn text(row: &ClusterRow, model: &Model, fleet: &FleetState) -> StyledText {
+    let cluster = &model.clusters[row.cluster];
+    // A flat list with a filter has all services of the cluster already.
+    let can_fold = row.services > 0 && (!fleet.is_flat(model) || fleet.filter.is_empty());
+    let mut text = vec![
+        (StyleRole::Accent, format!("{} ", if can_fold { symbols::fold(row.open) } else { " " })),
+        (StyleRole::Title, clean(cluster.title())),
+        (StyleRole::Dim, " cluster  ".to_owned()),
+    ];
+    text.extend(dotted(condition(row, model, fleet, cluster)));
+    // The line separates the clusters, as their groups have headings too.
+    let rest = Panes::without_pane(model.body()).room().saturating_sub(text_width(&text) + 1);
+    text.extend((rest > 0).then(|| (StyleRole::Border, format!(" {}", "─".repeat(rest)))));
+    text
+}
+
+/// Describes whether the cluster answers, what needs attention in it, and its most important problem.
+fn condition(row: &ClusterRow, model: &Model, fleet: &FleetState, one: &ClusterState) -> Vec<(StyleRole, String)> {
+    let problem = problem(model, row.cluster).map(|problem| (StyleRole::Error, problem.text));
+    let known = match &one.world.link {
+        ConnectionState::Lost { why, .. } => {
+            // In a flat list, each row says so itself.
+            let old = if fleet.is_flat(model) { "" } else { ", so this is old" };
+            let since = one.world.heard.map(|at| format!("for {}{old}", age(model.now.since(at))));
+            let text = format!("no answer {}", since.unwrap_or_else(|| "yet".to_owned()));
+            return vec![(StyleRole::Failing, text), (StyleRole::Text, clean(why))];
+        }
+        ConnectionState::Closed => {
+            let key = model.config.keymap.keys_for(KeyContext::Fleet, Action::Open);
+            let key = key.map(|key| format!("; {key} connects")).unwrap_or_default();
+            Some((StyleRole::Dim, format!("not connected{key}")))
+        }
+        _ if !one.world.is_painted() => Some((StyleRole::Unknown, "reading nodes and services …".to_owned())),
+        _ if !fleet.filter.is_empty() => return matches(row, model, fleet).into_iter().chain(problem).collect(),
+        ConnectionState::Live | ConnectionState::Connecting if fleet.is_flat(model) && one.needing_attention() > 0 => {
+            return others(&one.world).into_iter().chain(problem).collect();
+        }
+        ConnectionState::Live | ConnectionState::Connecting => {
+            let counts = counts(model, row.cluster);
+            Some((counts.role, counts.text()))
+        }
+    };
+    known.into_iter().chain(problem).collect()
+}
+
+/// Counts the services of a cluster that pass the filter, apart from those that only may.
+fn matches(row: &ClusterRow, model: &Model, fleet: &FleetState) -> Vec<(StyleRole, String)> {
+    let text = |count: usize, what: &str| format!("{count} {} {what}", plural(count, "service"));
+    // The rows of a folded cluster are not kept.
+    if !row.open && !fleet.is_flat(model) && fleet.filter.searches_images() {
+        return vec![(StyleRole::Text, text(row.services, "found or not known"))];
+    }
+    let rows = fleet.list_of(row.cluster, model.active).into_iter().flat_map(|list| list.rows.iter());
+    let open = count_undecided(model, fleet, rows.map(|one| (row.cluster, one)));
+    let found = (open < row.services || open == 0).then(|| (StyleRole::Text, text(row.services - open, "found")));
+    found.into_iter().chain((open > 0).then(|| (StyleRole::Unknown, text(open, "not known")))).collect()
+}
+
+/// Describes what a flat list leaves out of a cluster with services in trouble, which have their own rows.
+fn others(world: &World) -> Vec<(StyleRole, String)> {
+    let wanted = world.services.len() + world.count(HealthState::Missing) - world.count(HealthState::Stopped);
+    let healthy = world.count(HealthState::Ok) + world.count(HealthState::Finished) - world.up_again();
+    let down = world.nodes.values().filter(|node| node.state == NodeState::Down).count();
+    let word = if world.is_checking { "being checked" } else { "healthy" };
+    let mut parts = vec![(StyleRole::Text, format!("{healthy} of {wanted} {} {word}", plural(wanted, "service")))];
+    if down > 0 {
+        parts.push((StyleRole::Failing, format!("{down} {} down", plural(down, "node"))));
+    }
+    parts
+}

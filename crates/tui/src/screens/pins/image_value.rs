@@ -1,0 +1,128 @@
+//! The image value in a line of the pins, complete or partly typed.
+
+use std::ops::Range;
+
+use pinnace_core::pins::PinScope;
+
+use super::text::EditedPins;
+
+/// The value of an `image` key in a line.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct PinImageValue {
+    /// The range of the value in characters of the line, including quotes, if any.
+    pub outer: Range<usize>,
+    /// The value without quotes.
+    text: String,
+}
+
+impl PinImageValue {
+    /// Finds the value at the cursor; `None` in a comment, in another key, or before the `=`.
+    pub fn find(line: &str, cursor: usize) -> Option<Self> {
+        let line: Vec<char> = line.chars().collect();
+        let blank = |at: usize| line.get(at).is_some_and(|c| c.is_whitespace());
+        let skip = |mut at: usize| {
+            while blank(at) {
+                at += 1;
+            }
+            at
+        };
+        let key = skip(0);
+        let name: String = line.iter().skip(key).take(5).collect();
+        let equals = skip(key + 5);
+        if name != "image" || line.get(equals) != Some(&'=') || cursor <= equals {
+            return None;
+        }
+        let start = skip(equals + 1);
+        let quote = line.get(start).copied().filter(|c| matches!(c, '"' | '\''));
+        let inner = start + usize::from(quote.is_some());
+        // An image has no blanks: without a closing quote the value ends at a
+        // blank; without any quote, at a comment too.
+        let is_end = |at: &usize| match quote {
+            Some(quote) if line.iter().skip(inner).any(|c| *c == quote) => line[*at] == quote,
+            Some(_) => line[*at].is_whitespace(),
+            None => line[*at].is_whitespace() || line[*at] == '#',
+        };
+        let end = (inner..line.len()).find(is_end).unwrap_or(line.len());
+        let is_closed = quote.is_some() && line.get(end).copied() == quote;
+        let outer = start..end + usize::from(is_closed);
+        // A cursor after the value counts too, unless a comment begins before it.
+        if line.get(outer.end..cursor.min(line.len())).is_some_and(|rest| rest.contains(&'#')) {
+            return None;
+        }
+        let text: String = line.get(inner..end).unwrap_or_default().iter().collect();
+
+        Some(Self { outer, text })
+    }
+
+    /// Returns the value without quotes.
+    pub fn text(&self) -> &str {
+        &self.text
+    }
+
+    /// Returns the range of the tag and of a digest after it, in characters of the line; without a tag, the end of the value.
+    pub(crate) fn tag(&self) -> Range<usize> {
+        let count = self.text.chars().count();
+        let inner = self.outer.start + usize::from(self.outer.len() > count);
+        let name = self.text.split('@').next().unwrap_or_default();
+        let before = match name.rsplit_once(':') {
+            Some((repository, tag)) if !tag.contains('/') && !is_host(repository) => repository.chars().count() + 1,
+            _ => count,
+        };
+        inner + before..inner + count
+    }
+}
+
+/// Returns whether the text is the host of a registry, so that a `:` after it begins a port.
+fn is_host(text: &str) -> bool {
+    !text.contains('/') && (text.contains('.') || text.split(':').next() == Some("localhost"))
+}
+
+/// Finds the image value of the cursor's line, wherever the cursor is. A proposed pin is a comment: also returns the number of
+/// characters that make it one.
+pub(crate) fn on_cursor_line(text: &EditedPins) -> Option<(usize, PinImageValue)> {
+    let line = text.editor.lines().get(text.editor.cursor().0)?.as_str();
+    let plain = if line.trim_start().starts_with('#') { line.trim_start_matches(['#', ' ', '\t']) } else { line };
+    let after_equals = plain.chars().position(|c| c == '=')? + 1;
+    let value = PinImageValue::find(plain, after_equals)?;
+    Some((line.chars().count() - plain.chars().count(), value))
+}
+
+/// Selects the tag of the image in the cursor's line, which becomes a pin if it is a comment.
+pub(crate) fn select_tag(text: &mut EditedPins) {
+    let Some((comment, value)) = on_cursor_line(text) else { return };
+    if comment > 0 {
+        text.editor.replace_in_line(0..comment, "");
+    }
+    // A proposal for many services names none of their images.
+    if value.text() == "…" {
+        let line = text.editor.cursor().0;
+        text.editor.replace_in_line(value.outer.clone(), "\"\"");
+        text.editor.jump(line, value.outer.start + 1);
+    } else {
+        text.editor.select(&value.tag());
+    }
+}
+
+/// Returns the key of the pin to which a line belongs; by its section's header if the line cannot be parsed yet.
+pub(super) fn key_of(text: &EditedPins, line: usize) -> Option<PinScope> {
+    if let Some(key) = text.pin_at(line) {
+        return Some(key.clone());
+    }
+    let above = text.editor.lines().get(..line).unwrap_or_default();
+    let Some(header) = above.iter().rposition(|line| line.trim_start().starts_with('[')) else {
+        return Some(PinScope::Group);
+    };
+    text.doc.headers.iter().find(|(_, at)| text.line_of(at.start) == header).map(|(key, _)| key.clone())
+}
+
+/// Puts an image into the cursor's line, which becomes a pin if it is a comment. The rest of the line stays.
+pub(super) fn insert(text: &mut EditedPins, image: &str) {
+    let Some((comment, value)) = on_cursor_line(text) else { return };
+    let line = text.editor.cursor().0;
+    text.editor.replace_in_line(0..comment, "");
+    let before = text.editor.lines().get(line).and_then(|line| line.chars().nth(value.outer.start.saturating_sub(1)));
+    let gap = if before == Some('=') && value.outer.is_empty() { " " } else { "" };
+    text.editor.replace_in_line(value.outer.clone(), &format!("{gap}\"{image}\""));
+    // The cursor goes before the closing quote, so that typing can continue there.
+    text.editor.jump(line, value.outer.start + gap.len() + image.chars().count() + 1);
+}

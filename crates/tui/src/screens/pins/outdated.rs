@@ -1,0 +1,262 @@
+//! The pin table for all services that have a newer build or version. A marked row has its update as its pin.
+
+use std::collections::BTreeSet;
+
+use pinnace_core::history::RolledBack;
+use pinnace_core::image::registry::FactQuery;
+use pinnace_core::image::registry::tags::DateReach;
+use pinnace_core::plan::Scope;
+use pinnace_core::report::updates::{self, Level, Offer, Outdated};
+use pinnace_core::swarm::{GroupKey, Service, is_postgres, member_of};
+use ratatui::Frame;
+
+use super::SavedDraft;
+use super::table::rows::PinRow;
+use super::table::{self, PinTable};
+use super::text::EditedPins;
+use crate::action::{Action, KeyContext};
+use crate::config::StyleRole;
+use crate::model::Model;
+use crate::model::clusters::{ClusterId, ClusterState};
+use crate::model::selection::{PinDocRevision, SelectedImage, Selection};
+use crate::model::unavailable::Unavailable;
+use crate::msg::Effect;
+use crate::screens::{ActionOutcome, Click, Intent, News, Resolution, Screen, local_if, resolve_common};
+use crate::widgets::frame::Title;
+use crate::widgets::styled_text::{dotted, styled};
+
+/// The most task histories that are asked for at once.
+const HISTORIES: usize = 20;
+
+pub(crate) const ACTIONS: &[Action] =
+    &[Action::Open, Action::Plan, Action::Edit, Action::Mark, Action::MarkAll, Action::Details];
+
+#[derive(Clone, Debug)]
+pub struct OutdatedState {
+    pub(crate) table: PinTable,
+    summary: String,
+    /// The queries for all services. Until the records among them are read, an offer may be one that was rolled back.
+    wants: BTreeSet<FactQuery>,
+    /// The queries for the dates of commits and moved tags.
+    dates: BTreeSet<FactQuery>,
+    /// Set once the operator has moved the cursor. Until then it is on the first row, which changes while answers come in.
+    has_moved: bool,
+    is_outdated: bool,
+}
+
+impl OutdatedState {
+    pub(crate) fn new(cluster: ClusterId) -> Self {
+        Self {
+            table: PinTable::new(cluster, Level::Patch),
+            summary: String::new(),
+            wants: BTreeSet::new(),
+            dates: BTreeSet::new(),
+            has_moved: false,
+            is_outdated: true,
+        }
+    }
+
+    fn look(&mut self, model: &Model) {
+        let ClusterState { world, facts, .. } = &model.clusters[self.table.cluster];
+        let services = || world.groups().flat_map(|(group, _)| world.members(group));
+        self.wants = services().flat_map(|service| updates::queries(service, world, facts)).collect();
+        self.wants.extend(world.groups().flat_map(|(group, _)| RolledBack::queries(world, group)));
+        let mut all: Vec<Outdated> = services().map(|service| self.table.survey.of(service, world, facts)).collect();
+        self.summary = updates::news(&all);
+        self.dates = all.iter_mut().flat_map(|row| std::mem::take(&mut row.date_queries)).collect();
+        all.retain(Outdated::has_news);
+        all.sort_by_key(|row| row.offers.is_empty());
+
+        let listed = || all.iter().filter_map(|row| Some((row, world.services.get(&row.service)?)));
+        let offered = listed().filter(|(row, _)| !row.offers.is_empty());
+        self.wants.extend(offered.filter_map(|(_, service)| RolledBack::task_query(world, service)).take(HISTORIES));
+        self.table.set_rows(listed().map(|(_, service)| PinRow::of_service(world, &name(service), service)).collect());
+        self.table.scroll.at *= usize::from(self.has_moved);
+        self.table.newer = all.into_iter().map(|row| (row.service.clone(), row)).collect();
+
+        for group in self.table.rows.iter().map(|row| &row.group).filter(|_| world.knows_journal()) {
+            let Ok(in_force) = world.history(group).pins() else { continue };
+            let fresh = || EditedPins {
+                spares_running_images: true,
+                ..EditedPins::open(in_force, in_force.unwrap_or_default(), &SavedDraft::None)
+            };
+            match self.table.drafts.get_mut(group) {
+                Some(text) if text.is_edited() || !text.refreshed.is_empty() => drop(text.follow(in_force)),
+                Some(text) if text.in_force_text.as_deref() == in_force => {}
+                _ => drop(self.table.drafts.insert(group.clone(), fresh())),
+            }
+        }
+    }
+
+    fn marked(&self) -> impl Iterator<Item = &PinRow> {
+        self.table.rows.iter().filter(|row| self.table.is_edited(row))
+    }
+
+    fn unmark(&mut self, model: &Model, row: &PinRow) {
+        let in_force =
+            self.table.drafts.get(&row.group).and_then(|text| row.own_pin(&text.in_force)).map(str::to_owned);
+        self.table.write(model, row, in_force.as_deref());
+        if let Some(text) = self.table.drafts.get_mut(&row.group) {
+            text.refreshed.remove(row.key_in(&text.doc));
+        }
+    }
+
+    /// Lists the rows whose update is a fix or a rebuild.
+    fn fixes(&self) -> impl Iterator<Item = &PinRow> {
+        let is_fix = |offer: &Offer| offer.level <= Level::Patch && !offer.changes_data;
+        self.table.rows.iter().filter(move |row| self.table.offer(row).is_some_and(is_fix))
+    }
+
+    fn mark_fixes(&mut self, model: &Model) {
+        let unmarked: Vec<PinRow> = self.fixes().filter(|row| !self.table.is_edited(row)).cloned().collect();
+        if unmarked.is_empty() {
+            self.marked().cloned().collect::<Vec<_>>().iter().for_each(|row| self.unmark(model, row));
+        }
+        for row in &unmarked {
+            self.table.pin_offer(model, row);
+        }
+    }
+
+    /// Plans the marked rows, or without any the one under the cursor.
+    fn plan(&self, model: &Model) -> Intent {
+        let mut table = self.table.clone();
+        if let Some(row) = self.table.row().filter(|_| self.marked().next().is_none()) {
+            table.pin_offer(model, row);
+        }
+        let groups: BTreeSet<&GroupKey> =
+            table.rows.iter().filter(|row| table.is_edited(row)).map(|row| &row.group).collect();
+        let goals = groups.into_iter().filter_map(|group| table.goal(&model.clusters[table.cluster].world, group));
+        Intent::Plan(goals.map(|goal| (table.cluster, goal)).collect())
+    }
+}
+
+/// Returns the name of a service; that of a database's instance is its db node, as in the list of services.
+fn name(service: &Service) -> String {
+    if is_postgres(service) {
+        format!("{} {}", GroupKey::of(service).name, member_of(service))
+    } else {
+        service.name.clone()
+    }
+}
+
+impl Screen for OutdatedState {
+    fn context(&self) -> KeyContext {
+        KeyContext::Outdated
+    }
+
+    fn selection<'a>(&'a self, model: &'a Model) -> Selection<'a> {
+        let (cluster, nothing) =
+            (&model.clusters[self.table.cluster], Selection::new(self.table.cluster, Unavailable::NoRow));
+        let Some((row, service)) = self.table.row().and_then(|row| Some((row, row.members(&cluster.world).next()?)))
+        else {
+            return nothing;
+        };
+        let text = self.table.offer(row).map_or(service.image(), |offer| &offer.image).to_owned();
+        let selection = nothing.with_group(&row.group).with_scope(Scope::Service(service.name.clone()));
+        Selection {
+            image: Some(SelectedImage { text, service: Some(service.id.clone()), pins: PinDocRevision::None }),
+            ..selection.with_service(cluster, &service.id, &service.name)
+        }
+    }
+
+    fn resolve(&self, model: &Model, selection: &Selection<'_>, action: Action) -> Resolution {
+        let nothing = |why: &str| Unavailable::Obstacle(why.to_owned());
+        let row = self.table.row();
+        let has_update = row.is_some_and(|row| self.table.offer(row).is_some() || self.table.is_edited(row));
+        let has_marks = self.marked().next().is_some();
+        let is_reading = self.wants.iter().any(FactQuery::is_for_cluster)
+            || row.is_some_and(|row| !self.table.drafts.contains_key(&row.group));
+        match action {
+            Action::Open | Action::Plan | Action::Mark | Action::MarkAll if is_reading => Err(Unavailable::Reading),
+            Action::Open | Action::Plan => local_if(has_marks || has_update, action, nothing("this row has no update")),
+            Action::Mark => local_if(has_update, action, nothing("this row has no update")),
+            Action::MarkAll => local_if(
+                has_marks || self.fixes().next().is_some(),
+                action,
+                nothing("no service has a fix or a rebuild"),
+            ),
+            Action::Left | Action::Right => local_if(
+                self.table.level_beside(action).is_some(),
+                action,
+                nothing("this row has no update on that side"),
+            ),
+            Action::Edit => self.table.choose(model),
+            Action::Details => local_if(row.is_some(), action, Unavailable::NoRow),
+            Action::Outdated => Err(Unavailable::NotHere),
+            _ => resolve_common(model, selection, action),
+        }
+    }
+
+    fn run(&mut self, model: &mut Model, action: Action, _: &mut Vec<Effect>) -> ActionOutcome {
+        self.has_moved = true;
+        match (action, self.table.row().cloned()) {
+            (Action::Open | Action::Plan, _) => return ActionOutcome::Then(self.plan(model)),
+            (Action::Details, _) => return ActionOutcome::show(table::view::details(model, &self.table)),
+            (Action::MarkAll, _) => self.mark_fixes(model),
+            (Action::Mark, Some(row)) => {
+                if self.table.is_edited(&row) {
+                    self.unmark(model, &row);
+                } else {
+                    self.table.pin_offer(model, &row);
+                }
+                self.table.run(model, Action::Down);
+            }
+            _ => return ActionOutcome::handled(self.table.run(model, action)),
+        }
+        ActionOutcome::Handled
+    }
+
+    fn draw(&self, frame: &mut Frame<'_>, model: &Model) {
+        let counts = table::view::counts(&self.table);
+        let note = if counts.is_empty() { styled(StyleRole::Text, &self.summary) } else { dotted(counts) };
+        table::view::view(frame, model, &self.table, &Title::new("Updates").with_note(note));
+    }
+
+    fn keys(&self, _: &Model, _: &Selection<'_>) -> Vec<Action> {
+        vec![Action::Open, Action::Mark, Action::MarkAll, Action::Edit, Action::Inspect]
+    }
+
+    fn object(&self, _: &Model, _: &Selection<'_>, action: Action) -> Option<String> {
+        match (action, self.marked().count()) {
+            (Action::Open, marked @ 1..) => Some(format!("({marked})")),
+            (Action::MarkAll, _) => Some("fixes".to_owned()),
+            _ => None,
+        }
+    }
+
+    fn follow_up(&mut self, model: &mut Model, news: News, _: &mut Vec<Effect>) {
+        if std::mem::take(&mut self.is_outdated) || news.knowledge {
+            self.look(model);
+        }
+        // Only what is marked is checked: each look at an image costs pulls.
+        let groups: BTreeSet<GroupKey> = self.marked().map(|row| row.group.clone()).collect();
+        for (group, text) in &mut self.table.drafts {
+            if groups.contains(group) {
+                (text.has_news, text.edited) = (text.has_news || news.knowledge, None);
+                text.check(group, &model.clusters[self.table.cluster]);
+            } else {
+                (text.judged, text.placed) = (None, Vec::new());
+            }
+        }
+    }
+
+    fn refresh(&mut self, _: &Model) {
+        self.table.survey.reach = DateReach::All;
+    }
+
+    fn wanted_facts(&self, model: &Model, _: ClusterId) -> BTreeSet<FactQuery> {
+        let facts = &model.clusters[self.table.cluster].facts;
+        let mut wants: BTreeSet<FactQuery> = self.wants.iter().chain(&self.dates).cloned().collect();
+        let selected = self.table.row().filter(|_| self.has_moved || self.wants.is_empty());
+        if let Some((row, outdated)) = selected.and_then(|row| Some((row, self.table.outdated(row)?))) {
+            wants.extend(outdated.version_queries.iter().cloned());
+            wants.extend(outdated.detail_queries(self.table.offer(row).into_iter(), facts));
+        }
+        wants.extend(self.table.drafts.values().filter_map(|text| text.judged.as_ref()?.queries.clone()).flatten());
+        wants
+    }
+
+    fn click(&mut self, model: &mut Model, column: u16, row: u16) -> Option<Click> {
+        self.table.click(model, column, row)
+    }
+}

@@ -1,0 +1,56 @@
+//! The title of a plan: what it does, how long it takes, and the worst that it costs.
+
+use pinnace_core::admission::Freshness;
+use pinnace_core::plan::{Impact, Plan};
+use pinnace_core::time::age;
+use pinnace_core::world::ConnectionState;
+
+use super::PlanState;
+use crate::config::StyleRole;
+use crate::model::Model;
+use crate::widgets::frame::Title;
+use crate::widgets::step_table;
+use crate::widgets::styled_text::{StyledText, dotted, styled, text_width};
+
+pub(super) fn of_screen(model: &Model, screen: &PlanState) -> Title {
+    let plans: Vec<&Plan> = screen.each().map(|plan| &plan.shown.plan).collect();
+    let worst = screen.worst(|cluster| model.clusters[cluster].world.link == ConnectionState::Live);
+    let steps = plans.iter().flat_map(|plan| &plan.steps);
+    let time = if screen.has_others() { String::new() } else { duration(model, screen) };
+    let note = match staleness(model, worst) {
+        Some(text) => vec![text],
+        None => dotted([
+            (StyleRole::Dim, "preview".to_owned()),
+            (StyleRole::Dim, time),
+            (StyleRole::Waiting, Impact::worst(steps).unwrap_or_default()),
+        ]),
+    };
+    Title::new(step_table::title(model, &plans, text_width(&note))).with_note(note)
+}
+
+/// Describes one of several plans, behind the name of its group.
+pub(super) fn of_group(model: &Model, plan: &PlanState) -> StyledText {
+    match staleness(model, plan) {
+        Some(text) => vec![text],
+        None if plan.is_left_out() => styled(StyleRole::Dim, plan.shown.plan.headline()),
+        None => styled(StyleRole::Dim, duration(model, plan)),
+    }
+}
+
+fn duration(model: &Model, plan: &PlanState) -> String {
+    plan.shown.plan.describe_duration(model.config.settings.settle()).unwrap_or_default()
+}
+
+/// Says why a plan may not match the swarm; `None` if it does.
+fn staleness(model: &Model, plan: &PlanState) -> Option<(StyleRole, String)> {
+    let world = &model.clusters[plan.cluster].world;
+    Some(match &plan.fresh {
+        Freshness::Incomplete => (StyleRole::Dim, "incomplete".to_owned()),
+        Freshness::UpToDate if world.link == ConnectionState::Live => return None,
+        Freshness::UpToDate => {
+            (StyleRole::Waiting, format!("matched the swarm {} ago", age(model.now.since(world.heard?))))
+        }
+        Freshness::Checking => (StyleRole::Waiting, "something changed, checking …".to_owned()),
+        Freshness::Stale(_) => (StyleRole::Failing, "stale".to_owned()),
+    })
+}

@@ -1,0 +1,323 @@
+//! The pane about a service, below its row and on its page: the cause of its trouble, the key for it, the evidence, its usage, and
+//! its log.
+
+use std::cmp::Reverse;
+use std::time::Duration;
+
+use pinnace_core::diagnosis::cause::{diagnose, postmortem};
+use pinnace_core::diagnosis::circumstances::{Circumstances, next_step};
+use pinnace_core::diagnosis::{Diagnosis, SuspectKind, concerns, health_check};
+use pinnace_core::history::{drift, returned};
+use pinnace_core::pins;
+use pinnace_core::reference::{apart, digest_of, short, without_digest};
+use pinnace_core::report::summary::{Status, old_version};
+use pinnace_core::swarm::id::ServiceId;
+use pinnace_core::swarm::postmortem::{OutputLine, Postmortem};
+use pinnace_core::swarm::reason::reports_exit;
+use pinnace_core::swarm::{GroupKey, HealthState, Service, Task, UpdateState};
+use pinnace_core::text::sanitize::clean;
+use pinnace_core::time::age;
+use pinnace_core::world::{Membership, World};
+
+use crate::config::StyleRole;
+use crate::model::badges::image_badges;
+use crate::model::clusters::{ClusterId, ClusterState};
+use crate::model::{Model, ago_in_words};
+use crate::prompts::TextDialog;
+use crate::screens::{Screen, remedy};
+use crate::widgets::frame::Title;
+use crate::widgets::live_log::LiveLog;
+use crate::widgets::pane::{LabelledText, Pane, TIME, labelled};
+use crate::widgets::styled_text::{StyledText, dotted};
+use crate::widgets::symbols::ShownStatus;
+use crate::widgets::usage;
+use crate::wrap::wrapped;
+
+/// The most tasks of a service whose logs are followed.
+const FOLLOWED_TASKS: usize = 2;
+/// The time after a key for which they are followed.
+const FOLLOWED_FOR: Duration = Duration::from_secs(300);
+
+/// Diagnoses a service. One that runs may have a next step too.
+pub(crate) fn diagnosis(cluster: &ClusterState, service: &Service) -> Diagnosis {
+    let found = diagnose(&cluster.world, &cluster.facts, service).unwrap_or_default();
+    Diagnosis { next: next_step(&cluster.world, service, Some(&found)), ..found }
+}
+
+/// Returns the newest tasks of a service, unless the log of one that failed says more.
+fn live_tasks<'a>(world: &'a World, service: &'a Service) -> Vec<&'a Task> {
+    if failed_log(world, service).is_some() {
+        return Vec::new();
+    }
+    let mut tasks: Vec<&Task> = world.running_tasks(&service.id).collect();
+    tasks.sort_by_key(|task| Reverse(task.created));
+    tasks.truncate(FOLLOWED_TASKS);
+    tasks
+}
+
+/// Returns the ids of the tasks whose logs the pane of a service follows now.
+pub(crate) fn followed_tasks(model: &Model, cluster: ClusterId, service: &ServiceId) -> Vec<String> {
+    let world = &model.clusters[cluster].world;
+    let service = world.services.get(service).filter(|_| model.unused_for() < FOLLOWED_FOR);
+    service.into_iter().flat_map(|service| live_tasks(world, service)).map(|task| task.id.clone()).collect()
+}
+
+fn failed_log<'a>(world: &'a World, service: &'a Service) -> Option<&'a Postmortem> {
+    world.state(&service.id).is_trouble().then(|| postmortem(world, service))?.filter(|found| !found.output.is_empty())
+}
+
+/// Says the state of a service, and for how long it has lasted.
+pub(crate) fn state(model: &Model, world: &World, service: &Service) -> StyledText {
+    let mut text = ShownStatus::of(world, Status::of(world, service)).text();
+    let Some(health) = world.health(&service.id) else { return text };
+    let lasted =
+        health.since.map(|at| model.now.since(at)).filter(|_| health.state.is_trouble() && !health.is_up_again());
+    if let Some(lasted) = lasted.filter(|lasted| lasted.as_secs() >= 60) {
+        let or_longer = if health.since_is_least { "+" } else { "" };
+        text.push((StyleRole::Dim, format!(" for {}{or_longer}", age(lasted))));
+    }
+    text
+}
+
+/// What is known of a service, in the order in which it is read.
+struct ServiceFacts {
+    /// The cause and the next step. They are never cut.
+    conclusion: Vec<LabelledText>,
+    evidence: Vec<LabelledText>,
+}
+
+impl ServiceFacts {
+    fn of(model: &Model, screen: &dyn Screen, cluster: &ClusterState, service: &Service) -> Self {
+        let found = diagnosis(cluster, service);
+        let mut evidence = reported(model, cluster, service, &found);
+        evidence.extend(usage::lines(model, &cluster.world, service));
+        evidence.extend(circumstances(model, cluster, service, &found));
+        evidence.extend(image(model, cluster, service));
+        Self { conclusion: conclusion(model, screen, &found), evidence }
+    }
+}
+
+/// Builds the pane in so many lines. A log keeps up to half of them.
+pub(crate) fn pane<'a>(
+    model: &'a Model,
+    screen: &dyn Screen,
+    service: &Service,
+    title: Title,
+    lines: usize,
+) -> Pane<'a> {
+    let cluster = &model.clusters[screen.selection(model).cluster];
+    let ServiceFacts { conclusion, evidence } = ServiceFacts::of(model, screen, cluster, service);
+    let log = ShownLog::of(model, &cluster.world, service);
+
+    let mut pane = Pane::new(model, title);
+    let most = lines - log.wanted_lines().min(lines / 2);
+    let all = [&conclusion[..], &evidence].concat();
+    for count in (conclusion.len()..=all.len()).rev() {
+        pane.lines.clear();
+        pane.facts(&all[..count]);
+        if pane.lines.len() <= most {
+            break;
+        }
+    }
+    log.add(&mut pane, model, lines);
+    pane
+}
+
+/// Returns all that the pane could say, for a window.
+pub(crate) fn details(model: &Model, screen: &dyn Screen, service: &Service) -> TextDialog {
+    let cluster = &model.clusters[screen.selection(model).cluster];
+    let ServiceFacts { conclusion, evidence } = ServiceFacts::of(model, screen, cluster, service);
+    let quoted = labelled(diagnosis(cluster, service).log_lines());
+    let digest = digest_of(service.image()).map(|digest| LabelledText::new("digest", StyleRole::Dim, digest.as_str()));
+
+    let facts = conclusion.into_iter().chain(quoted).chain(evidence).chain(digest);
+    TextDialog::of_facts(clean(&service.name), facts.collect())
+}
+
+fn conclusion(model: &Model, screen: &dyn Screen, found: &Diagnosis) -> Vec<LabelledText> {
+    let first = found.suspects.first();
+    // Of failures that are over, an unknown cause is no news.
+    let is_worth_saying = first.is_none_or(|first| found.is_wrong || first.kind != SuspectKind::Unknown);
+    let mut facts = labelled(found.cause_lines());
+    facts.retain(|fact| is_worth_saying && !["possible", "next"].contains(&fact.label));
+    if let Some(cause) = facts.iter_mut().find(|fact| fact.label == "cause").filter(|_| !found.is_wrong) {
+        cause.label = "earlier";
+        cause.text.insert(0, (StyleRole::Text, "tasks failed; ".to_owned()));
+    }
+    facts.extend(
+        found.next.iter().map(|next| LabelledText { label: "next", text: remedy::describe(model, screen, next) }),
+    );
+    facts
+}
+
+/// Lists what the engine and the service's own checks report.
+fn reported(model: &Model, cluster: &ClusterState, service: &Service, found: &Diagnosis) -> Vec<LabelledText> {
+    let world = &cluster.world;
+    let mut facts = Vec::new();
+    let mut add = |label, role, text: &str| facts.push(LabelledText::new(label, role, clean(text)));
+    for concern in concerns::of(world, service) {
+        add("problem", StyleRole::Waiting, &concern.text);
+    }
+    if let Some(old) = old_version(world, service) {
+        add("old tasks", StyleRole::Waiting, &old);
+    } else if world.tasks(&service.id).iter().any(Task::is_stopping) {
+        add("old tasks", StyleRole::Text, "still stopping");
+    }
+    if let Some(returned) = returned::of(world, &GroupKey::of(service), service) {
+        add("returned", StyleRole::Waiting, &returned.describe(|at| ago_in_words(model, at)));
+    }
+    let Some(health) = world.health(&service.id) else { return facts };
+
+    if let Some(waits) = health.waits.as_ref().filter(|_| !health.engine_rolled_back) {
+        add("pending", StyleRole::Waiting, waits);
+    }
+    // The crashes have the exit code.
+    let is_new =
+        |text: &String| Some(text) != health.waits.as_ref() && !(health.crashes.is_some() && reports_exit(text));
+    if let Some(error) = health.error.as_ref().filter(|error| is_new(&error.text)) {
+        let node = error.node.as_ref().and_then(|id| world.nodes.get(id));
+        let place = node.map(|node| format!(" · on {}", node.hostname)).unwrap_or_default();
+        add("error", StyleRole::Failing, &format!("{}{place}", error.text));
+    }
+    if let Some(crashes) = &health.crashes {
+        add("crashes", StyleRole::Text, &crashes.describe_all());
+    }
+    if let Some(why) = &found.no_last_words {
+        add("log", StyleRole::Dim, why);
+    }
+    let message = service.update.as_ref().map_or("", |update| &update.message);
+    if service.is_rolled_back_by_engine() {
+        add("engine", StyleRole::Waiting, &format!("rolled back automatically: {message}"));
+    } else if service.update.as_ref().is_some_and(|update| update.state == UpdateState::Paused)
+        || health.state == HealthState::Paused
+    {
+        // The engine goes on with the id of the task that failed.
+        add("rollout", StyleRole::Waiting, message.split(" due to ").next().unwrap_or_default());
+    }
+    if let Some(task) = health_check::suspect(world, service) {
+        let node_host = model.config.settings.shell_host();
+        for (label, text) in
+            cluster.facts.checkup(&task.id).iter().flat_map(|found| found.lines(world, task, node_host))
+        {
+            add(label, StyleRole::Text, &text);
+        }
+    }
+    facts.extend(
+        world.membership(service).map(|member| LabelledText { label: "database", text: membership(&member, model) }),
+    );
+    facts
+}
+
+/// Lists the facts and events around a trouble that its cause does not name, and the other suspects.
+fn circumstances(model: &Model, cluster: &ClusterState, service: &Service, found: &Diagnosis) -> Vec<LabelledText> {
+    if !found.is_wrong && concerns::of(&cluster.world, service).is_empty() {
+        return Vec::new();
+    }
+    let mut around = Circumstances::of(&cluster.world, &cluster.facts, service);
+    around.events.retain(|event| found.suspects.first().is_none_or(|first| !event.is_told_by(first)));
+    around.recurring_error = None;
+    around.known_since.take_if(|_| around.events.is_empty());
+    let possible = found.cause_lines().into_iter().filter(|(label, _)| *label == "possible");
+    labelled(around.lines(model.now).into_iter().chain(possible))
+}
+
+/// Names the image, its pin, and what its registry says of it.
+fn image(model: &Model, cluster: &ClusterState, service: &Service) -> Vec<LabelledText> {
+    let (world, group) = (&cluster.world, GroupKey::of(service));
+    let mut facts = Vec::new();
+    if let Some(drift) = drift::here(world, &group, service) {
+        let (due, _) = apart(&drift.due, &drift.has);
+        facts.push(LabelledText::new(
+            "drift",
+            StyleRole::Waiting,
+            clean(&format!("pinned to {due} · {}", drift.describe())),
+        ));
+    }
+    let pins = world.history(&group).pins().ok().flatten().map(pins::read).unwrap_or_default();
+    let is_pinned = facts.is_empty() && pins.effective(&group, service).is_some();
+    let digest = digest_of(service.image()).map(|digest| format!("@{}", digest.short())).unwrap_or_default();
+    let text = dotted([
+        (StyleRole::Text, clean(without_digest(service.image()))),
+        (StyleRole::Dim, digest),
+        (StyleRole::Dim, if is_pinned { "pinned" } else { "" }.to_owned()),
+    ]);
+    facts.push(LabelledText { label: "image", text });
+    for badge in image_badges(service.image(), &cluster.facts) {
+        facts.extend(
+            badge.describe().map(|text| LabelledText::new("", StyleRole::Dim, format!("{}: {text}", badge.label()))),
+        );
+    }
+    if let Some(pin) = world.managed(&group).and_then(|managed| managed.layout.pin(service)) {
+        facts.push(LabelledText::new("", StyleRole::Dim, clean(&format!("the control plane pins {}", short(pin)))));
+    }
+    if let Some(replaced) = world.health(&service.id).and_then(|health| health.changed.as_ref()) {
+        let (before, _) = apart(&replaced.from, service.image());
+        let when = replaced.at.map(|at| format!(", replaced {}", ago_in_words(model, at))).unwrap_or_default();
+        facts.push(LabelledText::new("before", StyleRole::Dim, clean(&format!("{before}{when}"))));
+    }
+    facts
+}
+
+/// Describes a member of a database, with the source and the age of what is known.
+pub(crate) fn membership(member: &Membership, model: &Model) -> StyledText {
+    let said = match &member.trouble {
+        Some(trouble) if !member.text.starts_with(trouble) => {
+            (StyleRole::Waiting, format!("{}; {trouble}", member.text))
+        }
+        Some(_) => (StyleRole::Waiting, member.text.clone()),
+        None => (StyleRole::Text, member.text.clone()),
+    };
+    vec![said, (StyleRole::Dim, format!(" · {}, {}", member.source, ago_in_words(model, member.at)))]
+}
+
+/// The log at the end of the pane.
+enum ShownLog<'a> {
+    /// What a task wrote before it failed.
+    Failed(&'a Postmortem),
+    Live(LiveLog<'a>),
+}
+
+impl<'a> ShownLog<'a> {
+    fn of(model: &'a Model, world: &'a World, service: &'a Service) -> Self {
+        let tasks = live_tasks(world, service).into_iter().map(|task| task.id.as_str());
+        failed_log(world, service).map_or_else(|| Self::Live(LiveLog::of(model, tasks)), Self::Failed)
+    }
+
+    fn wanted_lines(&self) -> usize {
+        match self {
+            Self::Failed(found) => found.output.len(),
+            Self::Live(log) => log.wanted_lines(),
+        }
+    }
+
+    fn add(&self, pane: &mut Pane<'_>, model: &Model, lines: usize) {
+        let free = lines.saturating_sub(pane.lines.len());
+        match self {
+            Self::Failed(found) => add_failed_log(pane, model, found, free),
+            Self::Live(_) if model.unused_for() >= FOLLOWED_FOR && free > 0 => {
+                pane.paragraph(StyleRole::Dim, "The log is paused until you press a key.");
+            }
+            Self::Live(log) => log.add(pane, model, free),
+        }
+    }
+}
+
+/// Adds the last lines, or those from the error on if its stack trace would push it out. The error is never cut.
+fn add_failed_log(pane: &mut Pane<'_>, model: &Model, found: &Postmortem, free: usize) {
+    let words = found.last_words.as_ref().ok().and_then(Option::as_ref);
+    let main = words
+        .and_then(|words| found.output.iter().rposition(|line| line.text.contains(words.excerpt[words.main].trim())));
+    let mut lines = Vec::new();
+    let mut first_of_error = usize::MAX;
+    for (at, line) in found.output.iter().enumerate() {
+        if Some(at) == main {
+            first_of_error = lines.len();
+            let pieces = wrapped(&line.text, pane.room.saturating_sub(TIME));
+            lines.extend(pieces.into_iter().map(|text| OutputLine { text, ..line.clone() }));
+        } else {
+            lines.push(line.clone());
+        }
+    }
+    let first = lines.len().saturating_sub(free).min(first_of_error);
+    pane.output(lines.iter().skip(first).take(free), model.offset);
+}

@@ -1,0 +1,113 @@
+//! The frame of every screen: the borders around a table and its pane, with their titles.
+
+use ratatui::Frame;
+use ratatui::layout::{Margin, Rect};
+use ratatui::style::Style;
+use ratatui::symbols::{border, line};
+use ratatui::text::Line;
+use ratatui::widgets::{Block, Borders, Scrollbar, ScrollbarOrientation, ScrollbarState};
+
+use crate::action::Action;
+use crate::config::StyleRole;
+use crate::layout::Panes;
+use crate::model::Model;
+use crate::widgets::line_builder::{LineBuilder, draw_lines};
+use crate::widgets::pane::Pane;
+use crate::widgets::styled_text::{StyledText, styled, text_width, without_middle};
+use crate::widgets::table::Table;
+
+/// The texts in the upper border of a table or a pane.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Title {
+    pub name: StyledText,
+    /// What matters most about the content; it stands at the right end.
+    pub note: StyledText,
+}
+
+impl Title {
+    pub(crate) fn new(name: impl Into<String>) -> Self {
+        Self { name: styled(StyleRole::Title, name), note: Vec::new() }
+    }
+
+    pub(crate) fn with_note(self, note: StyledText) -> Self {
+        Self { note, ..self }
+    }
+}
+
+/// Draws a table with its pane.
+pub(crate) fn view(frame: &mut Frame<'_>, model: &Model, panes: &Panes, title: &Title, table: &Table, pane: &Pane<'_>) {
+    borders(frame, model, panes, title, &pane.title);
+    table.view(frame, panes, model);
+    scrollbar(frame, model, panes.rows(), table.top, table.total);
+    text(frame, model, panes, pane);
+}
+
+/// Draws the lines of a pane. The lower border counts those that have no room.
+pub(crate) fn text(frame: &mut Frame<'_>, model: &Model, panes: &Panes, pane: &Pane<'_>) {
+    draw_lines(frame, panes.pane.inner(Margin::new(1, 0)), 0, &pane.lines);
+    let hidden = pane.lines.len().saturating_sub(panes.pane_lines());
+    if hidden > 0 && !panes.pane.is_empty() {
+        let key = model.config.keymap.keys_for(model.focus.screen, Action::Details);
+        let key = key.map(|key| format!("; {key} shows all")).unwrap_or_default();
+        let note = Line::styled(format!(" {hidden} more{key} "), model.theme().style(StyleRole::Dim));
+        frame.render_widget(note.right_aligned(), Rect { y: panes.pane.bottom(), height: 1, ..panes.pane });
+    }
+}
+
+pub(crate) fn borders(frame: &mut Frame<'_>, model: &Model, panes: &Panes, title: &Title, pane_title: &Title) {
+    frame.render_widget(block(model, panes.outer.width, title), panes.outer);
+    if !panes.pane.is_empty() {
+        divider(frame, model, panes.outer, panes.table.bottom(), pane_title);
+    }
+}
+
+/// Draws a line with a title across a bordered area.
+pub(crate) fn divider(frame: &mut Frame<'_>, model: &Model, outer: Rect, y: u16, title: &Title) {
+    let joints = border::Set { top_left: line::VERTICAL_RIGHT, top_right: line::VERTICAL_LEFT, ..border::ROUNDED };
+    let block = block(model, outer.width, title).borders(Borders::TOP | Borders::LEFT | Borders::RIGHT);
+    frame.render_widget(block.border_set(joints), Rect { y, height: 1, ..outer });
+}
+
+/// Makes borders with a title. If name and note do not both fit, each keeps half of the line.
+pub(crate) fn block(model: &Model, outer_width: u16, title: &Title) -> Block<'static> {
+    const CORNERS_AND_BLANKS: usize = 7;
+    let theme = model.theme();
+    let room = usize::from(outer_width).saturating_sub(CORNERS_AND_BLANKS);
+    let for_note = text_width(&title.note).min(room - text_width(&title.name).min(room / 2));
+    let padded = |text: &[(StyleRole, String)], cells: usize| {
+        let mut line = LineBuilder::new(theme, cells).put_all(text).line();
+        if line.width() > 0 {
+            line.spans.insert(0, " ".into());
+            line.spans.push(" ".into());
+        }
+        // A title would otherwise take the style of the border.
+        line.style(Style::reset().patch(theme.style(StyleRole::Screen)))
+    };
+
+    let for_name = room + if for_note == 0 { 3 } else { 0 } - for_note;
+    Block::bordered()
+        .border_set(border::ROUNDED)
+        .border_style(theme.style(StyleRole::Border))
+        .title(padded(&without_middle(&title.name, for_name), for_name))
+        .title(padded(&title.note, for_note).right_aligned())
+}
+
+/// Shows on the right border which part of `total` lines is in view.
+pub(crate) fn scrollbar(frame: &mut Frame<'_>, model: &Model, rows: Rect, top: usize, total: usize) {
+    let page = usize::from(rows.height);
+    if total <= page {
+        return;
+    }
+    let bar = Scrollbar::new(ScrollbarOrientation::VerticalRight)
+        .begin_symbol(None)
+        .end_symbol(None)
+        .track_symbol(None)
+        .thumb_symbol(line::THICK_VERTICAL)
+        .thumb_style(model.theme().style(StyleRole::Text));
+    let mut state = ScrollbarState::new(total - page + 1).position(top).viewport_content_length(page);
+    let area = Rect { width: rows.width + 1, ..rows };
+    // The terminal may have shrunk since the layout was made, and this widget does not clip itself.
+    if frame.area().intersection(area) == area {
+        frame.render_stateful_widget(bar, area, &mut state);
+    }
+}

@@ -1,0 +1,185 @@
+//! The checks of an image for some services, as a list. The chooser and the pin table show the same one.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use pinnace_core::finding::{Code, Finding, Severity};
+use pinnace_core::history::evidence;
+use pinnace_core::image::direction::older_by;
+use pinnace_core::image::registry::{Fact, LookupError, ResolvedImage};
+use pinnace_core::pins::MANIFEST;
+use pinnace_core::reference::{ImageRef, Platform};
+use pinnace_core::swarm::{GroupKey, Node, Service};
+use pinnace_core::text::sanitize::clean;
+use pinnace_core::text::sentence;
+use pinnace_core::text::size::size;
+use pinnace_core::time::age;
+use pinnace_core::timeline::RunVerdict;
+
+use crate::config::StyleRole;
+use crate::model::Model;
+use crate::model::clusters::ClusterState;
+use crate::widgets::pane::Pane;
+use crate::widgets::styled_text::{StyledText, plain, styled};
+use crate::widgets::{hint, symbols};
+
+pub(crate) const FAILED_HERE: &str = "failed or undone";
+
+/// Names a finding in a few words.
+pub(crate) fn brief(finding: &Finding) -> String {
+    if finding.is(Code::FailedHere) { FAILED_HERE.to_owned() } else { clean(&finding.code.replace('-', " ")) }
+}
+
+/// One line of the list.
+#[derive(Clone, Debug)]
+pub(crate) struct Check {
+    pub sign: &'static str,
+    pub role: StyleRole,
+    /// A few words for a column.
+    pub brief: String,
+    text: StyledText,
+}
+
+impl Check {
+    fn new(sign: &'static str, role: StyleRole, brief: impl Into<String>, text: impl AsRef<str>) -> Self {
+        let text_role = if matches!(role, StyleRole::Error | StyleRole::Warning) { role } else { StyleRole::Text };
+        Self { sign, role, brief: brief.into(), text: styled(text_role, clean(text.as_ref())) }
+    }
+
+    fn passed(brief: impl Into<String>, text: impl AsRef<str>) -> Self {
+        Self::new("✓", StyleRole::Ok, brief, text)
+    }
+
+    pub(crate) fn error(brief: &str, text: impl AsRef<str>) -> Self {
+        Self::new("✖", StyleRole::Error, brief, text)
+    }
+
+    pub(crate) fn waiting() -> Self {
+        Self::new("…", StyleRole::Dim, "checking", "Asking the registry")
+    }
+
+    pub(crate) fn overridden() -> Self {
+        Self::new("·", StyleRole::Info, "overridden", "It decides no image: each row below has a pin of its own.")
+    }
+
+    pub(crate) fn unfinished() -> Self {
+        Self::new("…", StyleRole::Dim, "not a whole tag yet", "Keep typing, or choose a row.")
+    }
+
+    /// Only an error has its hint here: the plan has those of the warnings, with the keys that they name.
+    pub(crate) fn of_finding(model: &Model, finding: &Finding, lookup: Option<&LookupError>) -> Self {
+        // It stops no plan, but among checks it is not one that was passed.
+        let (sign, role) =
+            symbols::severity(if finding.is(Code::DiffersFromManifest) { Severity::Warning } else { finding.severity });
+        let brief = match lookup {
+            Some(why) if finding.severity != Severity::Info => why.brief().into_owned(),
+            _ => brief(finding),
+        };
+        let mut check = Self::new(sign, role, clean(&brief), sentence::statement(&finding.message));
+        if finding.severity == Severity::Error && !finding.hint.is_empty() {
+            check.text.push((StyleRole::Text, " ".to_owned()));
+            check.text.extend(hint::parts(&finding.hint, &model.config.keymap, model.focus.screen));
+        }
+        check
+    }
+
+    pub(crate) fn add_to(&self, pane: &mut Pane<'_>) {
+        pane.item(self.role, self.sign, &self.text);
+    }
+
+    pub(crate) fn plain(&self) -> String {
+        format!("{} {}", self.sign, plain(&self.text))
+    }
+}
+
+/// An image that is meant for some services.
+pub(crate) struct CheckedImage<'a> {
+    pub cluster: &'a ClusterState,
+    pub services: &'a [&'a Service],
+    pub image: &'a str,
+}
+
+impl CheckedImage<'_> {
+    /// Lists the findings about it, and then what it has passed. The first line says most.
+    pub(crate) fn checks<'f>(&self, model: &Model, findings: impl IntoIterator<Item = &'f Finding>) -> Vec<Check> {
+        let facts = &self.cluster.facts;
+        let image = ImageRef::parse(self.image).ok().filter(|_| self.image != MANIFEST);
+        let fact = image.as_ref().map(|image| facts.image(&image.text));
+        let meant = image.as_ref().and_then(|image| Some((image.tag_or_latest(), facts.meant_tag(image)?)));
+        if let Some((tag, meant)) = meant {
+            return vec![Check::error("no such tag", format!("Tag {tag} does not exist. Did you mean {meant}?"))];
+        }
+
+        let mut findings: Vec<&Finding> = findings.into_iter().collect();
+        findings.sort_by_key(|finding| finding.severity);
+        let (risks, infos) = findings.split_at(findings.partition_point(|finding| finding.severity != Severity::Info));
+        let (odd, infos): (Vec<&Finding>, Vec<&Finding>) =
+            infos.iter().partition(|finding| finding.is(Code::DiffersFromManifest));
+        let of_finding = |finding: &&Finding| Check::of_finding(model, finding, fact.and_then(Fact::failed));
+        let mut checks: Vec<Check> = risks.iter().chain(&odd).map(of_finding).collect();
+        match image.zip(fact) {
+            Some((image, Fact::Known { value, .. })) => {
+                checks.extend(self.older(&image));
+                checks.extend(self.passed(model, &image, value));
+            }
+            // Any other failure has a finding.
+            Some((_, Fact::Failed { .. })) if risks.is_empty() => {
+                checks.push(Check::passed("built here", "No registry has it, but the node does."));
+            }
+            Some((_, Fact::Unknown | Fact::Pending)) => checks.push(Check::waiting()),
+            _ => {}
+        }
+        checks.extend(infos.iter().map(of_finding));
+        checks
+    }
+
+    /// Warns of a build that is older than what runs, unless the services have had it.
+    fn older(&self, image: &ImageRef) -> Option<Check> {
+        let ClusterState { world, facts, .. } = self.cluster;
+        let has_had = |service: &&Service| {
+            evidence(world, &GroupKey::of(service), service, self.image).verdict == RunVerdict::Ran
+        };
+        let older_than = |service: &&Service| older_by(&ImageRef::parse(service.image()).ok()?, image, facts);
+        let by = self.services.iter().find_map(older_than).filter(|_| !self.services.iter().any(has_had))?;
+        Some(Check::new(
+            "!",
+            StyleRole::Warning,
+            "older build",
+            format!("Built {} before the image that runs.", age(by)),
+        ))
+    }
+
+    fn passed(&self, model: &Model, image: &ImageRef, found: &ResolvedImage) -> Vec<Check> {
+        let facts = &self.cluster.facts;
+        let signature = facts.signature_query(image).map(|query| facts.signature(&query));
+        let mut checks = Vec::from_iter(signature.filter(|signature| !signature.answered()).map(|_| Check::waiting()));
+        checks.extend(found.platforms.as_deref().and_then(|platforms| self.fit(platforms)));
+
+        let built = facts.image_info(&image.by_digest(&found.digest)).known().and_then(|info| info.created());
+        let about = [
+            Some(format!("@{}", found.digest.short())),
+            facts.image_size(image, &found.digest).map(size),
+            built.map(|at| format!("built {} ago", age(model.now.since(at)))),
+            facts.allowance(&image.host).map(|left| format!("{} of {} pulls left", left.remaining, left.limit)),
+        ];
+        checks.push(Check::passed(
+            "exists",
+            format!("Exists: {}", about.into_iter().flatten().collect::<Vec<_>>().join(", ")),
+        ));
+        checks
+    }
+
+    /// Says on how many of their nodes it can run, if on any. A finding says it otherwise.
+    fn fit(&self, platforms: &[Platform]) -> Option<Check> {
+        let candidates = self.services.iter().flat_map(|service| self.cluster.world.candidates(service));
+        let nodes: BTreeMap<_, &Node> = candidates.map(|node| (&node.id, node)).collect();
+        let fitting: Vec<&Node> = nodes.values().copied().filter(|node| platforms.contains(&node.platform)).collect();
+        let place = match fitting[..] {
+            [] => return None,
+            [node] if nodes.len() == 1 => clean(&node.hostname),
+            _ if fitting.len() == nodes.len() => format!("all {} nodes", nodes.len()),
+            _ => format!("{} of {} nodes", fitting.len(), nodes.len()),
+        };
+        let used: BTreeSet<String> = fitting.iter().map(|node| node.platform.to_string()).collect();
+        Some(Check::passed(format!("fits {place}"), format!("Fits {place} ({})", Vec::from_iter(used).join(", "))))
+    }
+}

@@ -1,0 +1,48 @@
+//! The newest lines of the tasks that a pane follows. They are masked, because nobody asked to see them.
+
+use pinnace_core::swarm::postmortem::OutputLine;
+use pinnace_core::text::sanitize::clean;
+
+use crate::config::StyleRole;
+use crate::model::Model;
+use crate::widgets::pane::Pane;
+use crate::widgets::styled_text::styled;
+
+pub(crate) struct LiveLog<'a> {
+    /// The lines of all tasks, in the order of their times.
+    lines: Vec<&'a OutputLine>,
+    /// Why there are no lines; `None` without a task.
+    why_empty: Option<String>,
+}
+
+impl<'a> LiveLog<'a> {
+    /// Collects what was read of some tasks, given by their ids.
+    pub(crate) fn of(model: &'a Model, tasks: impl IntoIterator<Item = &'a str>) -> Self {
+        let mut log = Self { lines: Vec::new(), why_empty: None };
+        for task in tasks {
+            log.why_empty = Some(match model.output.get(task) {
+                None => "Reading the log …".to_owned(),
+                Some(Err(why)) => clean(&format!("The log cannot be read: {why}")),
+                Some(Ok(lines)) => {
+                    log.lines.extend(lines);
+                    "The log is empty.".to_owned()
+                }
+            });
+        }
+        log.lines.sort_by_key(|line| line.at);
+        log
+    }
+
+    /// A task may write at any time, so its log asks for all the room that it can get.
+    pub(crate) fn wanted_lines(&self) -> usize {
+        if self.why_empty.is_some() { usize::MAX } else { 0 }
+    }
+
+    /// Adds as many of the last lines as are free.
+    pub(crate) fn add(&self, pane: &mut Pane<'_>, model: &Model, free: usize) {
+        match &self.why_empty {
+            Some(why) if self.lines.is_empty() && free > 0 => pane.line(&styled(StyleRole::Dim, why)),
+            _ => pane.output(self.lines[self.lines.len().saturating_sub(free)..].iter().copied(), model.offset),
+        }
+    }
+}

@@ -1,0 +1,224 @@
+//! The table of a plan, which is also that of its change: only the sign and the last column differ, so no row moves.
+
+use pinnace_core::finding::Severity;
+use pinnace_core::history::describe;
+use pinnace_core::plan::{Impact, Plan, PlannedPart, Rank, SpecEdit, Step, StepAction, Values, other_changes};
+use pinnace_core::reference::image_at;
+use pinnace_core::swarm::databases::patroni::PlannedRole;
+use pinnace_core::swarm::{GroupKey, GroupKind, PLACEMENT};
+use pinnace_core::text::name_list::plural;
+use pinnace_core::text::sanitize::clean;
+use pinnace_core::time::Time;
+
+use crate::config::StyleRole;
+use crate::layout::{Area as _, Panes, at_line, scrolled};
+use crate::model::Model;
+use crate::model::clusters::ClusterId;
+use crate::widgets::image_checks;
+use crate::widgets::styled_text::{StyledText, dotted, styled};
+use crate::widgets::table::{Column, Fit, Row, Table};
+use crate::wrap::{left, middle, width, wrapped};
+
+/// The least width of the last column. It keeps the other columns where they are, whatever it says.
+const LAST_COLUMN: usize = 24;
+
+/// What a row says about its step besides the difference.
+pub(crate) struct StepStatus {
+    pub sign: (&'static str, StyleRole),
+    pub text: StyledText,
+}
+
+impl StepStatus {
+    /// Describes a step that has not begun: its worst risk first, so that a cut never takes it.
+    pub(crate) fn planned(plan: &Plan, step: &Step) -> Self {
+        let (sign, text) = match (step.action, step.impact()) {
+            (StepAction::None, _) => (" ", styled(StyleRole::Dim, "no change")),
+            (StepAction::Blocked, _) => {
+                return Self { sign: ("✖", StyleRole::Failing), text: styled(StyleRole::Failing, "blocked") };
+            }
+            (_, Some(Impact::Down)) => ("!", styled(StyleRole::Waiting, Impact::Down.label())),
+            (_, impact) => {
+                let warning = plan
+                    .findings
+                    .iter()
+                    .find(|finding| finding.severity == Severity::Warning && finding.services.contains(&step.name));
+                let risk = impact.map(Impact::label).unwrap_or_default();
+                // The title says it for most steps.
+                let action =
+                    Some(plan.action_label(step)).filter(|label| !["update", "rollback", "redeploy"].contains(label));
+                let effect = if step.node().is_some() { step.describe_effect() } else { step.effect.moves() };
+                let mut text = dotted([
+                    (StyleRole::Warning, warning.map(image_checks::brief).unwrap_or_default()),
+                    (StyleRole::Waiting, risk.to_owned()),
+                    (StyleRole::Text, action.unwrap_or_default().to_owned()),
+                    (StyleRole::Text, effect),
+                ]);
+                if text.is_empty() {
+                    text = styled(StyleRole::Text, "no task restarts");
+                }
+                (
+                    if warning.is_some() || step.notes.iter().any(|note| note.rank == Rank::Risk) { "!" } else { " " },
+                    text,
+                )
+            }
+        };
+        Self { sign: (sign, StyleRole::Waiting), text }
+    }
+}
+
+/// A place of the cursor among the steps of one or several plans.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct StepPlace {
+    pub plan: usize,
+    pub step: usize,
+    /// The index of a part of a rollback; `None` on the step itself.
+    pub part: Option<usize>,
+}
+
+/// The rows of all steps, with the place of each; a heading has none.
+#[derive(Default)]
+pub(crate) struct StepTable {
+    rows: Vec<(Option<StepPlace>, Row)>,
+    plans: usize,
+    is_of_nodes: bool,
+}
+
+impl StepTable {
+    /// Adds the heading of one of several groups.
+    pub(crate) fn add_group(&mut self, model: &Model, cluster: ClusterId, group: &GroupKey, note: StyledText) {
+        let name = styled(StyleRole::Title, model.name_of(cluster, group) + "  ");
+        self.rows.push((None, Row::line([name, note].concat())));
+    }
+
+    pub(crate) fn add_plan(&mut self, model: &Model, plan: &Plan, mut status: impl FnMut(usize, &Step) -> StepStatus) {
+        self.is_of_nodes = plan.group.kind == GroupKind::Nodes;
+        let room = Panes::without_pane(model.body()).room();
+        for (at, step) in plan.steps.iter().enumerate() {
+            let place = StepPlace { plan: self.plans, step: at, part: None };
+            self.rows.push((Some(place), step_row(step, status(at, step), room)));
+            for (at, part) in step.parts().iter().enumerate() {
+                self.rows.push((Some(StepPlace { part: Some(at), ..place }), part_row(part, step.parts(), room)));
+            }
+        }
+        self.plans += 1;
+    }
+
+    pub(crate) fn lines(&self) -> usize {
+        self.heights().sum()
+    }
+
+    fn heights(&self) -> impl Iterator<Item = usize> {
+        self.rows.iter().map(|(_, row)| 1 + row.below.len())
+    }
+
+    fn position(&self, place: StepPlace) -> Option<usize> {
+        self.rows.iter().position(|(own, _)| *own == Some(place))
+    }
+
+    fn top(&self, panes: &Panes, cursor: StepPlace) -> usize {
+        let Some(at) = self.position(cursor) else { return 0 };
+        let line = self.heights().take(at).sum();
+        scrolled(0, (line, 1 + self.rows[at].1.below.len()), panes.page(), self.lines())
+    }
+
+    /// Returns the place at a cell of the screen.
+    pub(crate) fn place_at(&self, panes: &Panes, cursor: StepPlace, column: u16, row: u16) -> Option<StepPlace> {
+        let line = self.top(panes, cursor) + panes.rows().line_at(column, row)?;
+        self.rows[at_line(self.heights(), line)?].0
+    }
+
+    /// Makes the table that has the cursor in view; `last` is the heading of its last column.
+    pub(crate) fn table(self, panes: &Panes, cursor: StepPlace, last: &str) -> Table {
+        let columns = vec![
+            Column::new(if self.is_of_nodes { "  NODE" } else { "  SERVICE" }, Fit::Name),
+            Column::new("ROLE", Fit::Whole),
+            Column::new("FROM", Fit::Optional),
+            Column::new("TO", Fit::Tag),
+            Column::new(last, Fit::Rest).at_least(LAST_COLUMN),
+        ];
+        let (top, total) = (self.top(panes, cursor), self.lines());
+        let selected = self.position(cursor);
+        let rows = self.rows.into_iter().map(|(_, row)| row).collect();
+        Table { columns, rows, selected, cut_lines: top, top, total }
+    }
+}
+
+fn step_row(step: &Step, status: StepStatus, room: usize) -> Row {
+    let is_taken = step.action != StepAction::None;
+    let role = if is_taken { StyleRole::Text } else { StyleRole::Dim };
+    let Values { from, to } = match step.difference() {
+        Some(difference) if step.image().is_some() => Values { from: difference.from, to: difference.to },
+        _ => step.values(image_at),
+    };
+    let to = match is_taken {
+        false => Vec::new(),
+        true if from == to => styled(StyleRole::Dim, "same"),
+        true => styled(StyleRole::Title, to),
+    };
+    let (sign, sign_role) = status.sign;
+    let mut row = Row::new([
+        vec![(sign_role, format!("{sign} ")), (role, step.short_name())],
+        styled(StyleRole::Dim, step.role().map_or("", PlannedRole::label)),
+        styled(role, from),
+        to,
+        status.text,
+    ]);
+    for change in other_changes(step) {
+        let lines = wrapped(format!("{} {}", change.word, change.detail).trim_end(), room.saturating_sub(4));
+        row.below.extend(lines.into_iter().map(|line| styled(StyleRole::Text, format!("    {line}"))));
+    }
+    row
+}
+
+/// Makes the row of a part of a rollback: whether it is taken, what it is, and what becomes of it.
+fn part_row(part: &PlannedPart, all: &[PlannedPart], room: usize) -> Row {
+    let words = all.iter().map(|part| width(&part.word)).max().unwrap_or(0);
+    let fates = all.iter().map(|part| width(&part.fate())).max().unwrap_or(0);
+    let details = all.iter().map(|part| width(&part.detail)).max().unwrap_or(0);
+    let details = details.min(room.saturating_sub(12 + words + fates).max(room / 3));
+    let (mark, role) = match (&part.obstacle, part.is_taken) {
+        (Some(_), _) => ("[-]", StyleRole::Warning),
+        (None, true) => ("[x]", StyleRole::Text),
+        (None, false) => ("[ ]", StyleRole::Dim),
+    };
+    Row::line(vec![
+        (role, format!("    {mark} {}", left(&clean(&part.word), words + 2))),
+        (role, left(&middle(&clean(&part.detail), details), details + 2)),
+        if part.is_taken { (StyleRole::Dim, "undone".to_owned()) } else { (role, part.fate()) },
+    ])
+}
+
+/// Lists the effects of a step, and the fields of the spec that it edits: the full text that is one key away.
+pub(crate) fn effects(step: &Step, now: Time) -> Vec<String> {
+    let notes =
+        step.effects().map(|note| clean(&note.text)).chain(step.notable_lands().map(|lands| describe(lands, now)));
+    let edits = step.edits().iter().map(|edit| format!("edits    {}{}", clean(&edit.path), in_short(edit)));
+    let changes = step.change_lines().into_iter().map(|change| format!("changes  {change}"));
+    changes.chain(notes.map(|note| format!("effect   {note}"))).chain(edits).collect()
+}
+
+/// Describes the new value of an edited field, if it is short; the image is named above.
+fn in_short(edit: &SpecEdit) -> String {
+    match &edit.after {
+        None if edit.path.starts_with(PLACEMENT) => ": removed, as any platform will do".to_owned(),
+        None => ": removed".to_owned(),
+        Some(value) if value.is_number() || value.is_boolean() => format!(": {value}"),
+        Some(_) => String::new(),
+    }
+}
+
+/// Says what some plans do together. The title of one is shortened if it does not fit beside a note of so many cells.
+pub(crate) fn title(model: &Model, plans: &[&Plan], note: usize) -> String {
+    if let [plan] = plans {
+        let room = Panes::without_pane(model.body()).room().saturating_sub(note + 3);
+        return if width(&plan.title()) <= room { plan.title() } else { plan.short_title() };
+    }
+    let steps: usize = plans.iter().map(|plan| plan.active().count()).sum();
+    let groups = plans.iter().filter(|plan| plan.active().next().is_some()).count();
+    if steps == 0 {
+        return format!("Plans of {} groups", plans.len());
+    }
+    let verb = if plans.iter().all(|plan| plan.is_rollback()) { "Roll back" } else { "Change" };
+    let order = if groups > 1 { format!(", {groups} groups one after another") } else { String::new() };
+    format!("{verb} {steps} {}{order}", plural(steps, "service"))
+}

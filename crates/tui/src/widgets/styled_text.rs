@@ -1,0 +1,57 @@
+//! Texts in parts, each with its role.
+
+use crate::config::StyleRole;
+use crate::wrap::{middle, width, wrapped};
+
+/// A text in parts, each with its style.
+pub(crate) type StyledText = Vec<(StyleRole, String)>;
+
+/// Makes a text of one part.
+pub(crate) fn styled(role: StyleRole, text: impl Into<String>) -> StyledText {
+    vec![(role, text.into())]
+}
+
+pub(crate) fn text_width(text: &[(StyleRole, String)]) -> usize {
+    text.iter().map(|(_, part)| width(part)).sum()
+}
+
+/// Joins texts with dots, without the empty ones.
+pub(crate) fn dotted(parts: impl IntoIterator<Item = (StyleRole, String)>) -> StyledText {
+    let parts = parts.into_iter().filter(|(_, text)| !text.is_empty());
+    parts.flat_map(|part| [(StyleRole::Dim, " · ".to_owned()), part]).skip(1).collect()
+}
+
+/// Shortens a text to `cells` cells by cutting the middle out of its longest part.
+pub(crate) fn without_middle(text: &[(StyleRole, String)], cells: usize) -> StyledText {
+    let excess = text_width(text).saturating_sub(cells);
+    let mut text = text.to_vec();
+    if let Some((_, longest)) = text.iter_mut().max_by_key(|(_, part)| width(part)).filter(|_| excess > 0) {
+        *longest = middle(longest, width(longest).saturating_sub(excess));
+    }
+    text
+}
+
+/// Breaks a text in parts into lines of at most `cells` cells.
+pub(crate) fn wrapped_parts(parts: &[(StyleRole, String)], cells: usize) -> Vec<StyledText> {
+    let whole = plain(parts);
+    let mut source = parts.iter().flat_map(|(role, text)| text.chars().map(move |c| (*role, c))).peekable();
+    let mut lines = Vec::new();
+    for line in wrapped(&whole, cells) {
+        // The blanks at a break belong to no line.
+        while !lines.is_empty() && source.next_if(|(_, c)| c.is_whitespace()).is_some() {}
+        let mut text: StyledText = Vec::new();
+        for (role, c) in source.by_ref().take(line.chars().count()) {
+            match text.last_mut() {
+                Some((last, text)) if *last == role => text.push(c),
+                _ => text.push((role, c.to_string())),
+            }
+        }
+        lines.push(text);
+    }
+    lines
+}
+
+/// Returns a text without its styles.
+pub(crate) fn plain(text: &[(StyleRole, String)]) -> String {
+    text.iter().map(|(_, part)| part.as_str()).collect()
+}

@@ -1,0 +1,95 @@
+//! Tasks in tables, and in full.
+
+use pinnace_core::diagnosis::cause::short_error;
+use pinnace_core::reference::image_at;
+use pinnace_core::swarm::{Task, TaskState};
+use pinnace_core::text::sanitize::{clean, command_line};
+use pinnace_core::world::World;
+
+use crate::config::StyleRole;
+use crate::model::clusters::ClusterId;
+use crate::model::tasks::{self, is_past};
+use crate::model::{Model, ago, shell};
+use crate::prompts::{Copyable, TextDialog};
+use crate::widgets::styled_text::{StyledText, styled};
+use crate::widgets::symbols;
+use crate::widgets::table::{Column, Fit, Row};
+
+/// Makes the columns of a table of tasks, after a first one.
+pub(crate) fn columns(first: Column) -> Vec<Column> {
+    vec![
+        first,
+        Column::new("STATE", Fit::Whole),
+        Column::new("NODE", Fit::Name),
+        Column::new("IMAGE", Fit::Name),
+        Column::new("SINCE", Fit::Whole).right(),
+        Column::new("ERROR", Fit::Rest).keeping(20),
+    ]
+}
+
+/// Makes the row of a task. One that should not run any more, and did not fail, is dim.
+pub(crate) fn row(model: &Model, world: &World, task: &Task, first: &str, node: &str) -> Row {
+    let role = if is_past(task) && !task.state.is_failure() { StyleRole::Dim } else { StyleRole::Text };
+    let (sign, word, state_role) = symbols::task_state(world, task);
+    Row::new([
+        styled(role, first),
+        styled(state_role, format!("{sign} {word}")),
+        styled(role, node),
+        styled(role, image_at(&task.image)),
+        styled(StyleRole::Dim, task.state_since().map(|at| ago(model, at)).unwrap_or_default()),
+        error(task),
+    ])
+}
+
+/// Returns the error of a task, or else the engine's message.
+fn error(task: &Task) -> StyledText {
+    // The message of a running task is `started`, and that of a ready one `prepared`.
+    if task.error.is_empty() && matches!(task.state, TaskState::Running | TaskState::Ready) {
+        return Vec::new();
+    }
+    if task.error.is_empty() {
+        return styled(StyleRole::Dim, clean(&task.end_note()));
+    }
+    // The engine writes `task: non-zero exit (1)`.
+    let exit = task.exit_code.filter(|_| task.exited_with_error());
+    let text = exit.map_or_else(|| short_error(&task.error, &task.image), |code| format!("exit {code}"));
+    styled(symbols::task(task).1, text)
+}
+
+/// Builds the dialog with all details of a task of the service with this name.
+pub(crate) fn task_dialog(model: &Model, cluster: ClusterId, task: &Task, service: &str) -> TextDialog {
+    let (one, offset) = (&model.clusters[cluster], model.offset);
+    let world = &one.world;
+    let time = |at: Option<pinnace_core::time::Time>| {
+        at.map_or("unknown".to_owned(), |at| format!("{} {}", at.date(offset), at.clock(offset)))
+    };
+    let mut lines = vec![
+        format!("task      {}", task.id),
+        format!("state     {} (desired: {})", task.state, task.desired),
+        format!("since     {}", time(task.state_since())),
+        format!("created   {}", time(task.created)),
+        format!("node      {}", tasks::host(world, task)),
+        format!("image     {}", clean(&task.image)),
+    ];
+    for (name, text) in [("message", &task.message), ("error", &task.error)] {
+        if !text.is_empty() {
+            lines.push(format!("{name:<9} {}", clean(text)));
+        }
+    }
+    lines.extend(task.exit_code.map(|code| format!("exit      {code}")));
+    if let Some((usage, service)) = world.task_usage(task).zip(world.services.get(&task.service)) {
+        lines.push(format!("CPUs      {}", usage.cpu(service.cpu_limit).text));
+        lines.push(format!("memory    {}", usage.memory(service.memory_limit).text));
+    }
+    let check = one
+        .facts
+        .checkup(&task.id)
+        .map(|found| found.lines(world, task, model.config.settings.shell_host()))
+        .unwrap_or_default();
+    lines.extend(check.into_iter().map(|(label, text)| format!("{label:<9} {text}")));
+    lines.extend(task.container.as_ref().map(|id| format!("container {id}")));
+    let copy = shell::command(model, cluster, task)
+        .map(|words| Copyable { what: "the command for a shell".to_owned(), text: command_line(&words) });
+    lines.push(format!("shell     {}", copy.as_ref().map_or("needs a running task", |copy| &copy.text)));
+    TextDialog { copy, ..TextDialog::new(format!("task of {}", clean(service)), lines) }
+}

@@ -1,0 +1,221 @@
+//! What holds for every screen of the console, from 80x24 to 200x50, on the demo and on a swarm with long names and commit tags.
+
+use std::collections::BTreeSet;
+
+use pinnace_core::report::summary::Status;
+
+use super::Terminal;
+use crate::scripts::diagnosis::demo_world::cluster;
+use crate::scripts::keys::Desk;
+use crate::scripts::{Operator, Swarm};
+
+const WIDTHS: [u16; 6] = [80, 99, 100, 120, 160, 200];
+const HEIGHTS: [u16; 3] = [24, 40, 50];
+const STATES: [&str; 6] = ["ok", "crash-loop", "failing", "paused", "finished", "updating"];
+
+/// The keys that open each screen from the list, where the cursor is on a service that crashes.
+const SCREENS: [&str; 17] = [
+    "",
+    "tab",
+    "tab enter",
+    "shift-tab",
+    "f",
+    "enter",
+    "enter tab",
+    "enter tab tab",
+    "I",
+    "B",
+    "p",
+    "p enter",
+    "u",
+    "R",
+    "d",
+    "h",
+    "C",
+];
+
+fn swarms() -> [(Swarm, Operator); 3] {
+    let Terminal { swarm, operator, .. } = Terminal::after_bad_deploy();
+    [cluster(0, "mgr-1"), cluster(2, "mgr-1"), (swarm, operator)]
+}
+
+async fn arrive(operator: &Operator, size: (u16, u16)) -> Desk {
+    let mut desk = Desk::open(operator, size);
+    desk.wait("the trouble", 10, |text| text.contains("▌") && text.contains(" attention ╮")).await;
+    desk.idle(3).await;
+    desk
+}
+
+/// The title, the headings and the rows of a screen's table, without its borders.
+struct ShownTable {
+    title: String,
+    headings: String,
+    rows: Vec<Vec<char>>,
+}
+
+impl ShownTable {
+    fn of(desk: &Desk) -> Self {
+        let lines: Vec<Vec<char>> = desk.lines().iter().map(|line| line.chars().collect()).collect();
+        let top = lines.iter().position(|line| line.contains(&'╭')).unwrap();
+        let left = lines[top].iter().rposition(|c| *c == '╭').unwrap();
+        let inside = lines[top + 1..].iter().take_while(|line| line[left] == '│');
+        let mut rows: Vec<Vec<char>> = inside.map(|line| line[left + 2..line.len() - 2].to_vec()).collect();
+        // The list of images has its input above the headings.
+        if matches!(rows[0][0], '>' | '/') {
+            rows.remove(0);
+        }
+        Self { title: lines[top][left..].iter().collect(), headings: rows.remove(0).iter().collect(), rows }
+    }
+
+    fn words(&self) -> Vec<String> {
+        let text: Vec<String> = self.rows.iter().map(|row| row.iter().collect()).collect();
+        text.iter().flat_map(|row| row.split_whitespace()).map(str::to_owned).collect()
+    }
+
+    /// Returns the width of the widest gap that goes through all rows. The signs before a name are part of its column.
+    fn widest_gap(&self) -> usize {
+        let is_blank = |at: &usize| self.rows.iter().all(|row| row[*at] == ' ');
+        let blank: Vec<bool> = (2..self.rows[0].len()).map(|at| is_blank(&at)).collect();
+        blank.split(|is_blank| !is_blank).map(<[bool]>::len).max().unwrap_or(0)
+    }
+}
+
+/// Names the parts of a screen: its columns, its pane, and the lists of clusters and nodes.
+fn parts(desk: &Desk) -> BTreeSet<String> {
+    let (table, text) = (ShownTable::of(desk), desk.text());
+    let mut parts: BTreeSet<String> = table.headings.split([' ', '(', ')']).map(str::to_owned).collect();
+    parts.extend(["╭ Clusters ─", "├ Nodes ", "┤\n"].into_iter().filter(|part| text.contains(part)).map(str::to_owned));
+    parts
+}
+
+fn assert_cells_are_apart(table: &ShownTable, text: &str) {
+    let is_count =
+        |word: &str| word.split_once('/').is_some_and(|(a, b)| [a, b].iter().all(|n| n.parse::<u8>().is_ok()));
+    for word in table.words() {
+        let is_glued = |cell: &str| word != cell && word.contains('…') && word.ends_with(&format!("…{cell}"));
+        assert!(!STATES.into_iter().any(is_glued), "{word}\n{text}");
+        assert!(!STATES.into_iter().any(|state| word.strip_prefix(state).is_some_and(is_count)), "{word}\n{text}");
+    }
+    // Whatever begins below a heading has blanks before it, unless a longer text of its row runs through.
+    let headings: Vec<char> = table.headings.chars().collect();
+    for start in (2..headings.len()).filter(|at| headings[*at] != ' ' && headings[at - 2..*at] == [' ', ' ']) {
+        for row in table.rows.iter().filter(|row| row[start] != ' ' && row[start - 1] == '…') {
+            let line: String = row.iter().collect();
+            assert!(!line.contains("  "), "{line}\n{text}");
+        }
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn no_cells_touch_no_tag_is_cut_beside_a_blank_column_and_more_room_removes_no_part() {
+    for (_swarm, operator) in swarms() {
+        let mut desk = arrive(&operator, (200, 50)).await;
+        for keys in SCREENS {
+            for key in keys.split(' ') {
+                desk.press(key);
+                desk.idle(1).await;
+            }
+            desk.idle(2).await;
+            let mut seen: Vec<((u16, u16), BTreeSet<String>)> = Vec::new();
+            for size in WIDTHS.into_iter().flat_map(|width| HEIGHTS.map(|height| (width, height))) {
+                desk.resize(size);
+                let (table, text) = (ShownTable::of(&desk), desk.text());
+                assert_cells_are_apart(&table, &text);
+
+                // The pin table keeps the heading of its column for the first edit.
+                let most = if table.headings.contains("PIN") { "  PIN (NEWEST)  ".len() } else { 5 };
+                let is_cut = table.words().iter().any(|word| word.trim_matches('…').contains('…'));
+                assert!(!is_cut || table.widest_gap() <= most, "`{keys}` at {size:?}:\n{text}");
+
+                let parts = parts(&desk);
+                for (smaller, had) in seen.iter().filter(|(smaller, _)| smaller.1 <= size.1) {
+                    assert!(had.is_subset(&parts), "`{keys}`: {had:?} at {smaller:?}, but at {size:?}:\n{text}");
+                }
+                seen.push((size, parts));
+            }
+            desk.press("esc esc");
+            while !ShownTable::of(&desk).title.starts_with("╭ Services") {
+                desk.press("tab");
+            }
+            if keys == "f" {
+                desk.press("f");
+            }
+            desk.press("home n");
+        }
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn all_places_give_a_service_the_same_state() {
+    for (_swarm, operator) in swarms() {
+        let mut desk = arrive(&operator, (120, 40)).await;
+        let json = operator.run(&["status", "--json"]).await.json();
+        let pipe = operator.run(&["status"]).await.out;
+        let handover = operator.run(&["report"]).await.out;
+        for service in json["services"].as_array().unwrap() {
+            let (name, word) = (service["name"].as_str().unwrap(), service["summary"]["state"].as_str().unwrap());
+            assert!(STATES.contains(&word) || Status::OTHER_WORDS.contains(&word), "{word}");
+            let has_word = |line: &str| line.split([' ', ',', ':', '*', '`', '(', ')']).any(|own| own == word);
+            let line = pipe.lines().find(|line| line.split_whitespace().any(|own| own == name));
+            assert!(line.is_some_and(has_word), "{name} is {word}:\n{pipe}");
+            if !["ok", "finished"].contains(&word) {
+                assert!(
+                    handover.lines().any(|line| line.contains(name) && has_word(line)),
+                    "{name} is {word}:\n{handover}"
+                );
+            }
+
+            desk.key_in(&format!(":{name}\n"));
+            desk.idle(1).await;
+            if !ShownTable::of(&desk).title.starts_with("╭ Services") {
+                desk.press("esc");
+            }
+            let row = ShownTable::of(&desk);
+            let row =
+                desk.lines().into_iter().find(|line| line.contains("│▌") && line.contains('/')).unwrap_or(row.title);
+            assert!(has_word(&row), "{name} is {word}:\n{}", desk.text());
+            for keys in ["", "enter"] {
+                desk.press(keys);
+                let divider = desk.lines().into_iter().find(|line| line.ends_with('┤')).unwrap();
+                assert!(has_word(&divider), "{name} is {word}:\n{}", desk.text());
+            }
+            desk.press("esc");
+        }
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn no_row_moves_when_a_plan_is_applied() {
+    for (size, keys) in [((80, 24), "R"), ((200, 50), "R"), ((80, 24), "u * enter"), ((120, 40), "u * enter")] {
+        for (_swarm, operator) in swarms() {
+            let mut desk = arrive(&operator, size).await;
+            for key in keys.split(' ') {
+                desk.press(key);
+                desk.idle(3).await;
+            }
+            desk.wait("the plan", 10, |text| text.contains("preview")).await;
+            let before = ShownTable::of(&desk);
+            let last_column = before.headings.find("IMPACT").unwrap();
+            // The sign of a step and its last column are what changes.
+            let cells = |table: &ShownTable| -> Vec<String> {
+                let is_heading = |row: &[char]| row[1] != ' ';
+                let end = |row: &[char]| if is_heading(row) { 4 } else { last_column };
+                table.rows.iter().map(|row| row[2..end(row)].iter().collect()).collect()
+            };
+            while desk.text().contains("to acknowledge") {
+                desk.press("w");
+            }
+            desk.press("a");
+            if desk.text().contains("Apply ") {
+                desk.press("enter");
+            }
+            for stage in ["PROGRESS", " % ╮"] {
+                desk.wait(stage, 30, |text| text.contains(stage)).await;
+                let after = ShownTable::of(&desk);
+                assert_eq!(after.headings.replace("PROGRESS", "IMPACT  "), before.headings);
+                let shared = before.rows.len().min(after.rows.len());
+                assert_eq!(cells(&after)[..shared], cells(&before)[..shared], "{}", desk.text());
+            }
+        }
+    }
+}
