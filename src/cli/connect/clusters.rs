@@ -28,6 +28,14 @@ impl ClusterEndpoint {
         Docker::with_other_managers(self.first.clone(), &self.others, &headers, read_only)
     }
 
+    /// Logs in to the first manager that lets the operator in; the error is that of the first one.
+    pub fn log_in_at_terminal(&self) -> Result<(), DockerError> {
+        match self.first.host.log_in_at_terminal() {
+            Err(_) if self.others.iter().any(|host| host.log_in_at_terminal().is_ok()) => Ok(()),
+            first => first,
+        }
+    }
+
     /// Returns the addresses of all managers.
     pub fn addresses(&self) -> Vec<String> {
         std::iter::once(&self.first.host).chain(&self.others).map(|host| canonical(&host.address())).collect()

@@ -188,7 +188,7 @@ impl Session {
         let read_only = guard == WriteProtection::ReadOnly;
         // Later there is nobody to ask: the console has the terminal. Several clusters would ask at the same time.
         if cli.choice.is_none() && io::stdin().is_terminal() && io::stderr().is_terminal() {
-            endpoint.first.host.log_in_at_terminal()?;
+            endpoint.log_in_at_terminal()?;
         }
         let docker = endpoint.connect(read_only)?;
         docker.expect_swarm(table.and_then(|own| own.swarm.as_deref()).unwrap_or_default());
