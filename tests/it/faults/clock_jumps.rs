@@ -75,7 +75,7 @@ fn a_clock_that_is_set_during_a_change_loses_nothing_and_falsifies_no_age() {
     console.press("gg");
     console.press("j");
     console.press("\r");
-    console.wait("a service", SOON, |text| text.contains("TASKS"));
+    console.wait("a service", SOON, |text| text.contains("[tasks]"));
 
     let pins = parts.map(|part| format!("--pin={part}={}", new.text));
     let mut args = vec!["apply", &group.name, "--settle", "3"];

@@ -272,7 +272,7 @@ fn console(seen: &mut Seen, simulated: &Simulated, home: &Path) {
     terminal.press(&("\u{1b}[B".repeat(12) + "\u{1b}[A"));
     terminal.press("\u{1b}[H\u{1b}[3~\u{1b}[3~\u{1b}[F\u{7f}\u{7f}2\"");
     // Half a frame can still have the list's footer, which offers the login too; an `L` right behind the escape is alt-L.
-    at(seen, &mut terminal, "", "esc leave text");
+    at(seen, &mut terminal, "", "esc leave editor");
     at(seen, &mut terminal, "", "app:2\"");
     at(seen, &mut terminal, "\u{1b}", "L log in");
     at(seen, &mut terminal, "L", "password");

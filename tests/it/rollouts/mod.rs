@@ -192,13 +192,13 @@ fn back_by_keys(lab: &Lab, old: &Image) {
     terminal.choose("apply");
     terminal.wait("the outcome", limit(60), |text| text.contains("Done."));
     is_back(lab, &group, &before, &tasks);
-    // The list of images begins with what runs: the bad one is never the next step.
+    // The cursor of the list of images is on no row: the bad one is never the next step.
     terminal.press("\x1b");
     terminal.wait("the fleet", soon, |text| text.contains("1 shown"));
     terminal.press("B");
-    terminal.wait("the list", soon, |text| text.contains("nosuch") && text.contains("running"));
+    terminal.wait("the list", soon, |text| text.contains("nosuch") && text.contains("runs now"));
     terminal.press("\r");
-    terminal.wait("that the cursor is on what runs", soon, |text| text.contains("already has this image"));
+    terminal.wait("that no row is chosen", soon, |text| text.contains("move to a row"));
     terminal.press("q");
     terminal.wait("the fleet", soon, |text| text.contains("1 shown"));
     terminal.press("q");

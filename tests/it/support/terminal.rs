@@ -228,9 +228,7 @@ impl Terminal {
         let found = std::cell::RefCell::new(None);
         self.wait(label, Duration::from_secs(20), |text| {
             *found.borrow_mut() = footer(text).into_iter().find(|(_, shown)| shown.starts_with(label));
-            // The footer shows the key dimmed then.
-            let is_early = label == "apply" && text.lines().take(4).any(|line| line.trim_end().ends_with("incomplete"));
-            found.borrow().is_some() && !is_early
+            found.borrow().is_some()
         });
         let (key, _) = found.into_inner().unwrap();
         self.press(match key.as_str() {

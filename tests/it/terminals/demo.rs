@@ -10,7 +10,11 @@ use crate::support::terminal::{Reader, SMUDGE, Terminal};
 const SOON: Duration = Duration::from_secs(20);
 /// The services that need attention: the API of `shop`, and the clients of the Redis of `support`.
 pub const ON_ARRIVAL: &str = "3 of 18";
-const WITHOUT_SHOP: &str = "2 of 18";
+/// Returns whether the header or the list of clusters says that so many services of the first cluster need attention.
+fn has_issues(text: &str, count: usize) -> bool {
+    let is_listed = |line: &str| line.contains("prod ") && line.contains(&format!("✖ {count} issues"));
+    text.contains(&format!("[prod] ✖{count}")) || text.lines().any(is_listed)
+}
 
 /// Starts the demo in a terminal, with its own folders.
 fn demo(size: (u16, u16)) -> (Terminal, tempfile::TempDir) {
@@ -33,15 +37,15 @@ pub fn demo_in(size: (u16, u16), variables: &[(&str, &str)]) -> (Terminal, tempf
 fn what_is_wrong_on_arrival_goes_back_by_two_keys() {
     let (mut terminal, folder) = demo((120, 40));
     terminal.wait("what is wrong, with its error", SOON, |text| {
-        text.contains(&format!("{ON_ARRIVAL} services need attention"))
+        text.contains(&format!("{ON_ARRIVAL} need attention"))
             && text.contains("ENOTFOUND redsi")
             && text.contains("R roll back to")
     });
     terminal.press("R");
-    terminal.wait("the plan back", SOON, |text| text.contains("rollback  ") && text.contains("preview"));
+    terminal.wait("the plan back", SOON, |text| text.contains("╭ Roll back") && text.contains("preview"));
     terminal.choose("apply");
     terminal.wait("the end of the change", 3 * SOON, |text| text.contains("Done."));
-    terminal.wait("a healthy shop", SOON, |text| text.contains(WITHOUT_SHOP));
+    terminal.wait("a healthy shop", SOON, |text| has_issues(text, 2));
     terminal.press("\u{3}");
     assert_eq!(terminal.end(SOON), 0);
     terminal.assert_given_back();
@@ -52,13 +56,15 @@ fn what_is_wrong_on_arrival_goes_back_by_two_keys() {
 #[test]
 fn the_terminal_reports_the_mouse_only_while_it_is_on() {
     let (mut terminal, _folder) = demo((120, 40));
-    let is_painted = |text: &str| text.contains(&format!("{ON_ARRIVAL} services need attention"));
+    let is_painted = |text: &str| text.contains(&format!("{ON_ARRIVAL} need attention"));
     terminal.wait("the fleet", SOON, is_painted);
     assert!(!terminal.written().contains("\u{1b}[?1000h"));
     terminal.press("M");
     terminal.wait("that it is on", SOON, |text| text.contains("mouse on"));
-    // A click on the heading of the third column from the left, as a terminal reports it.
-    terminal.press("\u{1b}[<0;45;2M");
+    // A click on a heading, as a terminal reports it.
+    let text = terminal.text();
+    let column = text.lines().nth(2).unwrap().split("IMAGE").next().unwrap().chars().count() + 1;
+    terminal.press(&format!("\x1b[<0;{column};3M"));
     terminal.wait("the order", SOON, |text| text.contains("IMAGE↑"));
     terminal.press("q");
     assert_eq!(terminal.end(SOON), 0);
@@ -69,7 +75,7 @@ fn the_terminal_reports_the_mouse_only_while_it_is_on() {
 #[test]
 fn no_key_waits_for_the_next_one_because_of_a_resize() {
     let (mut terminal, _folder) = demo((120, 40));
-    let is_help = |text: &str| text.contains("all other commands");
+    let is_help = |text: &str| text.contains("╭ keys");
     terminal.wait("the first screen", SOON, |text| text.contains("ENOTFOUND redsi"));
     for at in 0..60_u16 {
         terminal.resize((110 + at % 2, 40));
@@ -96,7 +102,7 @@ fn undo_from_the_history(reader: &mut Reader) {
     for _ in rows.lines().skip_while(|line| !line.contains("OUTCOME")).skip(1).take_while(|line| !is_over(line)) {
         reader.terminal.press("j");
     }
-    reader.choose("undo this change");
+    reader.choose("roll back this change");
 }
 
 fn there_and_back(size: (u16, u16), undo: fn(&mut Reader)) {
@@ -108,7 +114,7 @@ fn there_and_back(size: (u16, u16), undo: fn(&mut Reader)) {
     reader.terminal.wait("the plan", SOON, |text| text.contains("preview"));
     reader.choose("apply");
     reader.terminal.wait("the end of the change", 3 * SOON, |text| text.contains("Done."));
-    reader.terminal.wait("a healthy shop", SOON, |text| text.contains(WITHOUT_SHOP));
+    reader.terminal.wait("a healthy shop", SOON, |text| has_issues(text, 2));
 
     undo(&mut reader);
     reader.terminal.wait("the plan of the undoing", SOON, |text| text.contains("preview"));
@@ -116,11 +122,12 @@ fn there_and_back(size: (u16, u16), undo: fn(&mut Reader)) {
     assert!(text.contains("2.8.1"), "{text}");
     if text.contains("warning") {
         reader.choose("acknowledge");
+        reader
+            .terminal
+            .wait("that it is noted", SOON, |text| text.contains("acknowledged") && !text.contains("w acknowledge"));
     }
     reader.choose("apply");
-    reader
-        .terminal
-        .wait("what was wrong before", 3 * SOON, |text| text.contains(ON_ARRIVAL) && text.contains("(exit 1)"));
+    reader.terminal.wait("what was wrong before", 3 * SOON, |text| has_issues(text, 3) && text.contains("(exit 1)"));
     assert!(reader.pressed.len() <= 12, "{:?}", reader.pressed);
 }
 
@@ -131,7 +138,7 @@ fn the_footer_alone_leads_to_fixed_and_back_on_a_large_screen() {
 
 #[test]
 fn the_footer_alone_leads_to_fixed_and_back_on_a_small_screen() {
-    there_and_back((80, 24), |reader| reader.choose("undo rollback"));
+    there_and_back((80, 24), |reader| reader.choose("roll back"));
 }
 
 /// Window sizes during a drag, including some that are too small for any content.
@@ -220,7 +227,7 @@ fn a_window_that_is_dragged_does_not_end_a_change() {
     terminal.wait("the plan back", SOON, |text| text.contains("preview"));
     terminal.choose("apply");
     // A window that is too small ignores keys, and a resize can overtake the key.
-    terminal.wait("the change", SOON, |text| text.contains("◐ starting"));
+    terminal.wait("the change", SOON, |text| text.contains("▌◐ api"));
     storm(&mut terminal, &["j", "k"]);
     terminal.resize((100, 30));
     terminal.wait("the end of the change", 3 * SOON, |text| text.contains("Done."));
@@ -236,7 +243,7 @@ fn leaving_while_a_change_runs_says_how_it_ended() {
     terminal.press("R");
     terminal.wait("the plan back", SOON, |text| text.contains("preview"));
     terminal.choose("apply");
-    terminal.wait("the change", SOON, |text| text.contains("◐ starting"));
+    terminal.wait("the change", SOON, |text| text.contains("▌◐ api"));
     terminal.press("\u{3}");
     terminal.wait("the question", SOON, |text| text.contains("Quit while a change is running?"));
     terminal.choose("quit");

@@ -24,9 +24,7 @@ fn pin(terminal: &mut Terminal, group: &Group, old: &str, new: &str) {
     terminal.press("\x1b[3~\x1b[3~\x1b[F");
     terminal.press(&"\x7f".repeat(old.len() + 1));
     terminal.press(&format!("{new}\""));
-    terminal.wait("the registry's answer under the line", SOON, |text| {
-        text.contains("exists") || text.contains("● n1 on") || text.contains("linux/amd64")
-    });
+    terminal.wait("the registry's answer under the line", SOON, |text| text.contains("✓ exists"));
     terminal.press("\x1b");
     terminal.wait("reading again", SOON, |text| text.contains("P plan"));
     terminal.press("P");
@@ -97,7 +95,7 @@ pub fn there_and_back(lab: &Lab, kind: &str, open: impl FnOnce((u16, u16), &str)
     });
     terminal.press("gg");
     terminal.press("R");
-    terminal.wait("the plan back", SOON, |text| text.contains("rollback  ") && text.contains("preview"));
+    terminal.wait("the plan back", SOON, |text| text.contains("╭ Roll back") && text.contains("preview"));
     terminal.press("s");
     terminal.choose("apply");
     terminal.wait("the outcome", Duration::from_secs(60), |text| text.contains("Done."));

@@ -37,7 +37,7 @@ fn the_footer_alone_finishes_the_change_of_another_manager() {
     filter(&mut terminal, &group.name, "2 shown");
     terminal.press("gg");
     let mut reader = Reader::new(terminal);
-    reader.choose("open the change");
+    reader.choose("history");
     reader.choose("continue");
     reader.terminal.wait("the question", limit(10), |text| text.contains("Take this change over?"));
     reader.choose("continue");

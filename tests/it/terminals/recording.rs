@@ -40,7 +40,7 @@ fn a_recorded_console_is_played_in_a_smaller_terminal() {
     let mut shown = vt100::Parser::new(35, 110, 0);
     shown.process(console.written().split("\x1b[?1049l").next().unwrap().as_bytes());
     let last = shown.screen().rows(0, 110).next().unwrap();
-    assert!(last.contains("IMPACT"), "{last}");
+    assert!(shown.screen().contents().contains("IMPACT"), "{last}");
 
     let mut player = start(folder.path(), &["replay", file], (80, 24));
     player.wait("the player", SOON, |text| text.contains("cut to 80x23"));

@@ -29,6 +29,7 @@ fn the_console_steps_aside_for_a_shell_and_comes_back() {
         let (mut terminal, _folder) = Terminal::console(&lab, (200, 60), &setting);
         terminal.wait("the list", SOON, |text| text.contains("╭ Services"));
         terminal.filter(&format!("{}_{node}", group.name), |text| text.contains("1 shown"));
+        terminal.press("G\r");
         terminal.wait("a running task", SOON, |text| text.contains("s shell") && text.contains("● running"));
         terminal.press("s");
         terminal.wait("the prompt", SOON, |text| text.contains(" exec -it ") && text.contains(" #"));

@@ -79,8 +79,8 @@ fn a_terminal_without_a_size_is_taken_as_80x24() {
     let (mut terminal, _folder) = demo_in((0, 0), &[]);
     terminal.wait("the first screen", SOON, is_shown);
     terminal.resize((120, 40));
-    // Only the larger one has room for details beside the list.
-    terminal.wait("the larger one", SOON, |text| text.contains("LIKELY CAUSE"));
+    // Only the larger one has room for the list of clusters.
+    terminal.wait("the larger one", SOON, |text| text.contains("╭ Clusters"));
     terminal.press("q");
     assert_eq!(terminal.end(SOON), 0);
 }

@@ -59,7 +59,7 @@ fn a_window_is_resized_left_and_come_back_to() {
     let tmux = Tmux::start();
     tmux.wait("the shell", |text| text.contains("ready>"));
     tmux.keys(&[&format!("{} demo", env!("CARGO_BIN_EXE_pinnace")), "Enter"]);
-    let fleet = |text: &str| text.contains("of 18 services need attention") && text.contains("support");
+    let fleet = |text: &str| text.contains("of 18 need attention") && text.contains("support");
     tmux.wait("the fleet", fleet);
     tmux.run(&["resize-window", "-x", "80", "-y", "24"]);
     let rows = |text: &str| text.trim_end_matches('\n').split('\n').count();

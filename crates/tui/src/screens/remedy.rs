@@ -1,14 +1,18 @@
 //! The key that takes the next step of a diagnosis.
 
-use pinnace_core::diagnosis::{NextStep, Remedy, SuspectKind};
+use pinnace_core::diagnosis::cause::diagnose;
+use pinnace_core::diagnosis::circumstances::next_step;
+use pinnace_core::diagnosis::{Diagnosis, NextStep, Remedy, SuspectKind};
+use pinnace_core::swarm::Service;
 use pinnace_core::text::sentence::instruction;
 
 use crate::action::Action;
 use crate::config::StyleRole;
+use crate::model::clusters::ClusterState;
 use crate::model::rollback::target_summary;
 use crate::model::selection::Selection;
 use crate::model::{Model, root_cause};
-use crate::screens::{Screen, commands, service_pane};
+use crate::screens::{Screen, commands};
 use crate::widgets::styled_text::{StyledText, styled};
 
 /// Returns the action that takes this step from the selected row, if one does now.
@@ -42,7 +46,7 @@ fn action(model: &Model, screen: &dyn Screen, selection: &Selection<'_>, next: &
 pub(crate) fn of_selection(model: &Model, screen: &dyn Screen, selection: &Selection<'_>) -> Option<Action> {
     let one = &model.clusters[selection.cluster];
     let service = one.world.services.get(selection.service_id().ok()?)?;
-    let found = service_pane::diagnosis(one, service);
+    let found = diagnosis(one, service);
     // If no key takes the step, the first one still must not be a rollback that the diagnosis does not advise.
     // What helps a task without a node, the footer takes from its placement.
     let may_roll_back =
@@ -65,4 +69,10 @@ pub(crate) fn describe(model: &Model, screen: &dyn Screen, next: &NextStep) -> S
         None if next.command.is_empty() => styled(StyleRole::Hint, text),
         None => styled(StyleRole::Hint, next.to_string()),
     }
+}
+
+/// Diagnoses a service. One that runs may have a next step too.
+pub(crate) fn diagnosis(cluster: &ClusterState, service: &Service) -> Diagnosis {
+    let found = diagnose(&cluster.world, &cluster.facts, service).unwrap_or_default();
+    Diagnosis { next: next_step(&cluster.world, service, Some(&found)), ..found }
 }

@@ -4,8 +4,8 @@
 use std::cmp::Reverse;
 use std::time::Duration;
 
-use pinnace_core::diagnosis::cause::{diagnose, postmortem};
-use pinnace_core::diagnosis::circumstances::{Circumstances, next_step};
+use pinnace_core::diagnosis::cause::postmortem;
+use pinnace_core::diagnosis::circumstances::Circumstances;
 use pinnace_core::diagnosis::{Diagnosis, SuspectKind, concerns, health_check};
 use pinnace_core::history::{drift, returned};
 use pinnace_core::pins;
@@ -14,7 +14,7 @@ use pinnace_core::report::summary::{Status, old_version};
 use pinnace_core::swarm::id::ServiceId;
 use pinnace_core::swarm::postmortem::{OutputLine, Postmortem};
 use pinnace_core::swarm::reason::reports_exit;
-use pinnace_core::swarm::{GroupKey, HealthState, Service, Task, UpdateState};
+use pinnace_core::swarm::{GroupKey, HealthState, Service, Task};
 use pinnace_core::text::sanitize::clean;
 use pinnace_core::time::age;
 use pinnace_core::world::{Membership, World};
@@ -24,10 +24,10 @@ use crate::model::badges::image_badges;
 use crate::model::clusters::{ClusterId, ClusterState};
 use crate::model::{Model, ago_in_words};
 use crate::prompts::TextDialog;
-use crate::screens::{Screen, remedy};
-use crate::widgets::frame::Title;
+use crate::screens::Screen;
+use crate::screens::remedy::{self, diagnosis};
 use crate::widgets::live_log::LiveLog;
-use crate::widgets::pane::{LabelledText, Pane, TIME, labelled};
+use crate::widgets::pane::{LabelledText, Pane, TIME, Title, labelled};
 use crate::widgets::styled_text::{StyledText, dotted};
 use crate::widgets::symbols::ShownStatus;
 use crate::widgets::usage;
@@ -37,12 +37,6 @@ use crate::wrap::wrapped;
 const FOLLOWED_TASKS: usize = 2;
 /// The time after a key for which they are followed.
 const FOLLOWED_FOR: Duration = Duration::from_secs(300);
-
-/// Diagnoses a service. One that runs may have a next step too.
-pub(crate) fn diagnosis(cluster: &ClusterState, service: &Service) -> Diagnosis {
-    let found = diagnose(&cluster.world, &cluster.facts, service).unwrap_or_default();
-    Diagnosis { next: next_step(&cluster.world, service, Some(&found)), ..found }
-}
 
 /// Returns the newest tasks of a service, unless the log of one that failed says more.
 fn live_tasks<'a>(world: &'a World, service: &'a Service) -> Vec<&'a Task> {
@@ -188,9 +182,7 @@ fn reported(model: &Model, cluster: &ClusterState, service: &Service, found: &Di
     let message = service.update.as_ref().map_or("", |update| &update.message);
     if service.is_rolled_back_by_engine() {
         add("engine", StyleRole::Waiting, &format!("rolled back automatically: {message}"));
-    } else if service.update.as_ref().is_some_and(|update| update.state == UpdateState::Paused)
-        || health.state == HealthState::Paused
-    {
+    } else if service.is_rollout_paused() && health.state != HealthState::Finished {
         // The engine goes on with the id of the task that failed.
         add("rollout", StyleRole::Waiting, message.split(" due to ").next().unwrap_or_default());
     }

@@ -12,27 +12,9 @@ use crate::config::StyleRole;
 use crate::layout::Panes;
 use crate::model::Model;
 use crate::widgets::line_builder::{LineBuilder, draw_lines};
-use crate::widgets::pane::Pane;
-use crate::widgets::styled_text::{StyledText, styled, text_width, without_middle};
+use crate::widgets::pane::{Pane, Title};
+use crate::widgets::styled_text::{text_width, without_middle};
 use crate::widgets::table::Table;
-
-/// The texts in the upper border of a table or a pane.
-#[derive(Clone, Debug, Default)]
-pub(crate) struct Title {
-    pub name: StyledText,
-    /// What matters most about the content; it stands at the right end.
-    pub note: StyledText,
-}
-
-impl Title {
-    pub(crate) fn new(name: impl Into<String>) -> Self {
-        Self { name: styled(StyleRole::Title, name), note: Vec::new() }
-    }
-
-    pub(crate) fn with_note(self, note: StyledText) -> Self {
-        Self { note, ..self }
-    }
-}
 
 /// Draws a table with its pane.
 pub(crate) fn view(frame: &mut Frame<'_>, model: &Model, panes: &Panes, title: &Title, table: &Table, pane: &Pane<'_>) {

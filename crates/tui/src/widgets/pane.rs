@@ -7,10 +7,27 @@ use crate::config::{StyleRole, Theme};
 use crate::layout::Panes;
 use crate::model::Model;
 use crate::prompts::TextDialog;
-use crate::widgets::frame::Title;
 use crate::widgets::line_builder::LineBuilder;
 use crate::widgets::styled_text::{StyledText, plain, styled, text_width, wrapped_parts};
 use crate::wrap::{left, width};
+
+/// The texts in the upper border of a table or a pane.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Title {
+    pub name: StyledText,
+    /// What matters most about the content; it stands at the right end.
+    pub note: StyledText,
+}
+
+impl Title {
+    pub(crate) fn new(name: impl Into<String>) -> Self {
+        Self { name: styled(StyleRole::Title, name), note: Vec::new() }
+    }
+
+    pub(crate) fn with_note(self, note: StyledText) -> Self {
+        Self { note, ..self }
+    }
+}
 
 /// A fact with its label.
 #[derive(Clone, Debug)]

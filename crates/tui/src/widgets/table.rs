@@ -297,18 +297,16 @@ mod tests {
         }
     }
 
-    #[test]
-    fn every_column_has_its_gap_and_a_wider_table_has_every_column_of_a_narrower_one() {
-        for cells in [1, 12, 30, 70].into_iter().flat_map(|name| [0, 9, 26, 60].map(|tag| [name, 10, tag, tag / 2, 50]))
-        {
-            let mut shown_before = 0;
-            for room in 56..200 {
-                let shown: Vec<usize> =
-                    table(cells).widths(room, room).into_iter().filter(|cells| *cells > 0).collect();
-                assert!(shown.iter().sum::<usize>() + GAP * (shown.len() - 1) <= room, "{cells:?} in {room}");
-                assert!(shown.len() >= shown_before, "{cells:?} in {room}");
-                shown_before = shown.len();
-            }
+    proptest::proptest! {
+        #[test]
+        fn every_column_has_its_gap_and_a_wider_table_has_every_column_of_a_narrower_one(
+            cells in [1..80_usize, 1..12, 0..80, 0..40, 0..90],
+            room in 56..200_usize,
+        ) {
+            let [narrow, wide] = [room, room + 1].map(|room| table(cells).widths(room, room));
+            let used: usize = narrow.iter().filter(|cells| **cells > 0).map(|cells| cells + GAP).sum();
+            assert!(used <= room + GAP, "{narrow:?}");
+            assert!(narrow.iter().zip(&wide).all(|(narrow, wide)| *narrow == 0 || *wide > 0), "{narrow:?}, {wide:?}");
         }
     }
 }

@@ -3,6 +3,8 @@
 #[path = "../../../../crates/tui/tests/it/pictures/svg.rs"]
 mod svg;
 
+use std::sync::atomic::{AtomicUsize, Ordering};
+
 use pinnace_tui::config::{StyleRole, Theme};
 use ratatui::style::{Color, Modifier, Style};
 
@@ -93,6 +95,30 @@ async fn the_list_of_images_never_starts_on_what_is_crashing() {
         place(&desk, "▌2.8.0");
         desk.press("esc");
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_held_cursor_key_reads_no_log_of_the_rows_that_it_passes() {
+    let (swarm, _) = demo();
+    let opened = Arc::new(AtomicUsize::new(0));
+    let count = Arc::clone(&opened);
+    let operator = swarm.behind("mgr-1", move |call, when| {
+        count.fetch_add(usize::from(call.path.ends_with("/logs") && when == When::Before), Ordering::SeqCst);
+        Act::Pass
+    });
+    let mut desk = arrive(&operator, (120, 50)).await;
+    let logs = || opened.load(Ordering::SeqCst);
+    let before = logs();
+    for key in ["j"; 9].into_iter().chain(["k"; 8]) {
+        desk.press(key);
+        desk.pass(50, |_| ()).await;
+    }
+    assert_eq!(logs(), before);
+    desk.wait("the log of the row on which it rests", 5, |text| {
+        text.contains("├ shop_agent") && text.contains("ready to serve")
+    })
+    .await;
+    assert!((1..=2).contains(&(logs() - before)), "{}", logs() - before);
 }
 
 #[tokio::test(start_paused = true)]

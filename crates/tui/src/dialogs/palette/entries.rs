@@ -75,7 +75,8 @@ fn node(node: &Node) -> PaletteEntry {
 fn commands(model: &Model) -> Vec<PaletteEntry> {
     let actions = model.config.keymap.actions_for(model.focus.screen).into_iter().map(|(action, _)| action);
     let entry = |action: Action| {
-        PaletteEntry::new(PaletteTarget::Action(action), action.label()).also(&[action.name(), action.help()])
+        PaletteEntry::new(PaletteTarget::Action(action), action.label_in(model.focus.screen))
+            .also(&[action.name(), action.help()])
     };
     actions.filter(|action| is_command(*action)).map(entry).collect()
 }

@@ -24,13 +24,12 @@ use crate::model::Model;
 use crate::model::changes::{self, ChangeStage, StopRequest, find};
 use crate::screens::Click;
 use crate::screens::change::{ChangeScreenState, ShownChange, describe, is_offered, shown};
-use crate::widgets::frame::{self, Title};
-use crate::widgets::hint;
 use crate::widgets::line_builder::{LineBuilder, wrapped_lines};
 use crate::widgets::live_log::LiveLog;
-use crate::widgets::pane::Pane;
+use crate::widgets::pane::{Pane, Title};
 use crate::widgets::styled_text::styled;
 use crate::widgets::table::Table;
+use crate::widgets::{frame, hint};
 use crate::wrap::wrapped;
 
 /// Draws the change screen.

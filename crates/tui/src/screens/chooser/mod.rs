@@ -52,10 +52,7 @@ pub struct ChooserState {
     is_typing: bool,
     /// The time of the last edit, until the typing has paused. Nothing is looked up for a text before that.
     pub(crate) typed_at: Option<Time>,
-    /// Set while the line has the wrong pin that it was opened with. The first letter replaces that.
-    is_prefilled: bool,
-    /// Set if the typed text was entered before the registry said what it stands for.
-    is_entered: bool,
+    typed: TypedText,
     reach: DateReach,
     choices: Choices,
     /// The id of the row that the operator has moved to.
@@ -64,6 +61,16 @@ pub struct ChooserState {
     /// The checks of the images that were on the screen since the last news.
     checks: BTreeMap<String, Vec<Check>>,
     is_outdated: bool,
+}
+
+/// What has become of the text in the line.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum TypedText {
+    /// It is the wrong pin that the list was opened with. The first letter replaces it.
+    Offered,
+    Open,
+    /// It was entered before the registry said what it stands for.
+    Entered,
 }
 
 impl ChooserState {
@@ -91,8 +98,10 @@ impl ChooserState {
             line: LineInput::new(typed),
             is_typing: !matches!(request.purpose, ImagePurpose::Rollback { .. }),
             typed_at: None,
-            is_entered: false,
-            is_prefilled: matches!(request.purpose, ImagePurpose::Pin { context: KeyContext::PinCell, .. }),
+            typed: match request.purpose {
+                ImagePurpose::Pin { context: KeyContext::PinCell, .. } => TypedText::Offered,
+                _ => TypedText::Open,
+            },
             reach: DateReach::default(),
             choices: Choices::default(),
             moved_to: None,
@@ -145,14 +154,14 @@ impl ChooserState {
         let before = self.line.text().to_owned();
         edit(&mut self.line);
         self.is_typing = true;
-        (self.is_entered, self.is_prefilled) = (false, false);
+        self.typed = TypedText::Open;
         if self.line.text() != before {
             (self.typed_at, self.moved_to, self.is_outdated) = (Some(model.now), None, true);
         }
     }
 
     fn clear_prefilled(&mut self) {
-        if self.is_prefilled {
+        if self.typed == TypedText::Offered {
             self.line = LineInput::default();
         }
     }
@@ -189,7 +198,11 @@ impl ChooserState {
 
     /// Returns what a text that was entered early means, once that is known.
     pub(crate) fn take_entered(&mut self, model: &Model) -> Option<Resolution> {
-        (!self.is_waiting() && std::mem::take(&mut self.is_entered)).then(|| self.choose(model))
+        if self.typed != TypedText::Entered || self.is_waiting() {
+            return None;
+        }
+        self.typed = TypedText::Open;
+        Some(self.choose(model))
     }
 
     /// Works out what choosing the row under the cursor means.
@@ -290,7 +303,7 @@ impl Screen for ChooserState {
 
     fn run(&mut self, model: &mut Model, action: Action, effects: &mut Vec<Effect>) -> ActionOutcome {
         match action {
-            Action::Open if self.is_waiting() => (self.is_entered, self.typed_at) = (true, None),
+            Action::Open if self.is_waiting() => (self.typed, self.typed_at) = (TypedText::Entered, None),
             Action::Open => match self.choose(model) {
                 Ok(intent) => return ActionOutcome::Then(intent),
                 Err(why) => model.say(Severity::Info, format!("nothing to plan: {why}"), ""),

@@ -33,11 +33,11 @@ use crate::model::clusters::ClusterState;
 use crate::model::{Model, ago_in_words};
 use crate::prompts::{ImagePurpose, TextDialog};
 use crate::screens::Screen as _;
-use crate::widgets::frame::{self, Title};
+use crate::widgets::frame;
 use crate::widgets::image_checks::{Check, FAILED_HERE};
 use crate::widgets::line_builder::{LineBuilder, draw};
 use crate::widgets::line_input::put_typed;
-use crate::widgets::pane::Pane;
+use crate::widgets::pane::{Pane, Title};
 use crate::widgets::styled_text::{dotted, styled};
 use crate::widgets::table::{Column, Fit, Row, Table};
 

@@ -15,10 +15,10 @@ use crate::layout::{Area as _, Panes, to_cells};
 use crate::model::Model;
 use crate::model::clusters::ClusterId;
 use crate::widgets::counts::ClusterSign;
-use crate::widgets::frame::{self, Title};
 use crate::widgets::line_builder::{LineBuilder, draw, select};
+use crate::widgets::pane::Title;
 use crate::widgets::styled_text::{styled, text_width, without_middle};
-use crate::widgets::symbols;
+use crate::widgets::{frame, symbols};
 use crate::wrap::width;
 
 /// A line of the lists.

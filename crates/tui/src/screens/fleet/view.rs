@@ -17,10 +17,10 @@ use crate::model::nodes::tasks_on;
 use crate::model::{Model, ago};
 use crate::motion::ListState;
 use crate::widgets::counts::{ClusterSign, counts};
-use crate::widgets::frame::{self, Title};
+use crate::widgets::pane::Title;
 use crate::widgets::styled_text::{dotted, styled};
-use crate::widgets::symbols;
 use crate::widgets::table::{Column, Fit, Row, Table};
+use crate::widgets::{frame, symbols};
 
 pub(super) fn view(frame: &mut Frame<'_>, model: &Model, fleet: &FleetState) {
     let panes = panes(model, fleet);

@@ -12,11 +12,10 @@ use crate::config::StyleRole;
 use crate::model::timeline::HistoryScope;
 use crate::model::{Model, ago_in_words};
 use crate::screens::history::{HistoryRow, HistoryState, items};
-use crate::widgets::frame::{self, Title};
-use crate::widgets::pane::{Pane, labelled};
+use crate::widgets::pane::{Pane, Title, labelled};
 use crate::widgets::styled_text::{StyledText, dotted, styled};
 use crate::widgets::table::{Row, Table};
-use crate::widgets::{symbols, timeline_table};
+use crate::widgets::{frame, symbols, timeline_table};
 
 /// Counts the changes and the events of a list, in words.
 fn count(list: &[HistoryRow<'_>], span: &HistoryScope) -> String {

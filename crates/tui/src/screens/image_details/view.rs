@@ -8,8 +8,9 @@ use crate::config::StyleRole;
 use crate::layout::Panes;
 use crate::model::Model;
 use crate::screens::image_details::{ImageDetailRow, ImageState};
-use crate::widgets::frame::{self, Title};
+use crate::widgets::frame;
 use crate::widgets::line_builder::{LineBuilder, draw};
+use crate::widgets::pane::Title;
 use crate::widgets::styled_text::styled;
 use crate::wrap::{left_middle, middle};
 

@@ -18,8 +18,9 @@ use crate::model::Model;
 use crate::screens::logs::buffer::BufferedLine;
 use crate::screens::logs::scroll::LogRow;
 use crate::screens::logs::{LogsState, lines_area, lives};
-use crate::widgets::frame::{self, Title};
+use crate::widgets::frame;
 use crate::widgets::line_builder::{LineBuilder, draw, draw_lines, plain_line, select};
+use crate::widgets::pane::Title;
 use crate::widgets::styled_text::{dotted, styled};
 use crate::wrap::{front, middle};
 

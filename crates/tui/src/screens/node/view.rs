@@ -10,10 +10,9 @@ use crate::config::StyleRole;
 use crate::layout::Panes;
 use crate::model::Model;
 use crate::model::nodes::{self, WatchedNode};
-use crate::widgets::frame::{self, Title};
-use crate::widgets::pane::Pane;
+use crate::widgets::pane::{Pane, Title};
 use crate::widgets::table::{Column, Fit, Table};
-use crate::widgets::{node_summary, task_table};
+use crate::widgets::{frame, node_summary, task_table};
 
 fn pane<'a>(model: &'a Model, watched: &WatchedNode) -> Pane<'a> {
     let mut pane = Pane::new(model, Title::default());

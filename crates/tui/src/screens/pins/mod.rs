@@ -43,11 +43,10 @@ use crate::msg::{Effect, Msg};
 use crate::prompts::{ImagePurpose, ImageRequest, PinTarget, TYPING_PAUSE, TextDialog};
 use crate::screens::{ActionOutcome, Click, Intent, News, Resolution, Screen, local_if, resolve_common};
 use crate::widgets::editor::Editor;
-use crate::widgets::frame::{self, Title};
-use crate::widgets::hint;
-use crate::widgets::pane::Pane;
+use crate::widgets::pane::{Pane, Title};
 use crate::widgets::styled_text::dotted;
 use crate::widgets::table::Table;
+use crate::widgets::{frame, hint};
 
 /// The state of the pins screen.
 #[derive(Clone, Debug)]

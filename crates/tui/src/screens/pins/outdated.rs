@@ -22,7 +22,7 @@ use crate::model::selection::{PinDocRevision, SelectedImage, Selection};
 use crate::model::unavailable::Unavailable;
 use crate::msg::Effect;
 use crate::screens::{ActionOutcome, Click, Intent, News, Resolution, Screen, local_if, resolve_common};
-use crate::widgets::frame::Title;
+use crate::widgets::pane::Title;
 use crate::widgets::styled_text::{dotted, styled};
 
 /// The most task histories that are asked for at once.

@@ -401,6 +401,9 @@ impl Screen for PlanState {
     fn resolve(&self, model: &Model, selection: &Selection<'_>, action: Action) -> Resolution {
         check_action(model, self, action)?;
         match action {
+            Action::Options if options::offered(model, self).is_empty() => {
+                Err(Unavailable::Obstacle("this plan has no options".to_owned()))
+            }
             Action::Back if self.chosen_option.is_some() => Ok(Intent::Local(action)),
             Action::Apply => Ok(Intent::Confirm(ActionToConfirm::Apply)),
             // An unfinished change blocks the plan.

@@ -11,8 +11,7 @@ use crate::config::StyleRole;
 use crate::model::Model;
 use crate::model::changes::PauseMode;
 use crate::model::unavailable::Unavailable;
-use crate::widgets::frame::Title;
-use crate::widgets::pane::Pane;
+use crate::widgets::pane::{Pane, Title};
 use crate::wrap::{left, width};
 
 /// The actions that turn an option on or off, in the order of the checklist.

@@ -25,8 +25,7 @@ use crate::config::StyleRole;
 use crate::layout::Panes;
 use crate::model::Model;
 use crate::widgets::finding;
-use crate::widgets::frame::Title;
-use crate::widgets::pane::{LabelledText, Pane};
+use crate::widgets::pane::{LabelledText, Pane, Title};
 use crate::widgets::step_table::StepPlace;
 use crate::widgets::styled_text::{StyledText, dotted, styled};
 
@@ -176,8 +175,9 @@ fn add_risks(pane: &mut Pane<'_>, model: &Model, screen: &PlanState, state: &Pla
     let group = model.name_of(state.cluster, &plan.group);
     for note in plan.document(Detail::Brief, Naming::Short).notes {
         if note.rank == Rank::Risk && note.impact != Some(Impact::Down) {
-            let text =
-                if screen.has_others() { format!("{group}: {}.", note.text) } else { sentence::statement(&note.text) };
+            // The notes of several steps name their services.
+            let needs_group = screen.clusters().len() > 1 || (screen.has_others() && plan.active().nth(1).is_none());
+            let text = if needs_group { format!("{group}: {}.", note.text) } else { sentence::statement(&note.text) };
             pane.item(StyleRole::Waiting, "!", &styled(StyleRole::Waiting, text));
         }
     }
@@ -225,7 +225,10 @@ fn add_step(pane: &mut Pane<'_>, model: &Model, screen: &PlanState, step: &Step)
         let images = match shared {
             _ if from.image == to.image => vec![("image", whole(&to.image))],
             // The table has the new tag, and the old one if there is room.
-            Some(difference) => vec![("image", whole(&to.image)), ("was", difference.from)],
+            Some(difference) => {
+                let repository = ImageRef::parse(&to.image).map(|image| clean(image.repository())).unwrap_or_default();
+                vec![("image", repository), ("was", difference.from)]
+            }
             None => vec![("image", whole(&to.image)), ("was", whole(&from.image))],
         };
         facts.extend(images.into_iter().map(|(label, image)| LabelledText::new(label, StyleRole::Dim, image)));

@@ -11,7 +11,6 @@ use pinnace_core::swarm::GroupKind;
 use pinnace_core::text::sanitize::clean;
 use pinnace_core::world::ConnectionState;
 
-use super::options;
 use crate::action::Action;
 use crate::model::Model;
 use crate::model::unavailable::Unavailable;
@@ -112,9 +111,6 @@ pub(crate) fn check_action(model: &Model, screen: &PlanState, action: Action) ->
         Action::ToggleFold if screen.chosen_option.is_some() => Ok(()),
         Action::WholeDeploy | Action::AllAtOnce | Action::Values | Action::ToggleFold | Action::MarkAll => {
             parts::check(model, screen, action)
-        }
-        Action::Options if options::offered(model, screen).is_empty() => {
-            Err(Unavailable::Obstacle("this plan has no options".to_owned()))
         }
 
         Action::EndWatch => screen.watched_change(model).map(drop),

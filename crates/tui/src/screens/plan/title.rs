@@ -8,7 +8,7 @@ use pinnace_core::world::ConnectionState;
 use super::PlanState;
 use crate::config::StyleRole;
 use crate::model::Model;
-use crate::widgets::frame::Title;
+use crate::widgets::pane::Title;
 use crate::widgets::step_table;
 use crate::widgets::styled_text::{StyledText, dotted, styled, text_width};
 

@@ -8,8 +8,8 @@ use ratatui::Frame;
 use super::ReleasesState;
 use crate::config::StyleRole;
 use crate::model::Model;
-use crate::widgets::frame::{self, Title};
-use crate::widgets::pane::Pane;
+use crate::widgets::frame;
+use crate::widgets::pane::{Pane, Title};
 use crate::widgets::styled_text::styled;
 use crate::widgets::table::{Column, Fit, Row, Table};
 

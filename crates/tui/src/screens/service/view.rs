@@ -11,11 +11,10 @@ use crate::model::service_settings::{self, ServiceSettingLine};
 use crate::model::timeline::{self, HistoryScope};
 use crate::model::{Model, tasks};
 use crate::screens::service_pane;
-use crate::widgets::frame::{self, Title};
-use crate::widgets::pane::Pane;
+use crate::widgets::pane::{Pane, Title};
 use crate::widgets::styled_text::{StyledText, styled};
 use crate::widgets::table::{Column, Fit, Row, Table};
-use crate::widgets::{task_table, timeline_table};
+use crate::widgets::{frame, task_table, timeline_table};
 
 pub(super) fn view(frame: &mut Frame<'_>, model: &Model, screen: &ServiceState) {
     let (world, panes) = (&model.clusters[screen.cluster].world, panes(model, screen));

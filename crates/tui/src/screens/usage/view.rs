@@ -9,11 +9,10 @@ use crate::config::StyleRole;
 use crate::layout::Panes;
 use crate::model::{Model, ago_in_words};
 use crate::motion::ListState;
-use crate::widgets::frame::{self, Title};
-use crate::widgets::pane::Pane;
+use crate::widgets::pane::{Pane, Title};
 use crate::widgets::styled_text::{StyledText, styled};
 use crate::widgets::table::{Column, Fit, Row, Table};
-use crate::widgets::usage;
+use crate::widgets::{frame, usage};
 
 pub(super) fn view(frame: &mut Frame<'_>, model: &Model, screen: &UsageState) {
     let (panes, list) = (screen.panes(model), &screen.list);

@@ -11,7 +11,7 @@ use crate::config::StyleRole;
 use crate::model::changes::{ChangeKey, ChangeStage, LocalChange};
 use crate::model::clusters::ClusterId;
 use crate::screens::change::{ChangeScreenState, ShownChange, shown};
-use crate::widgets::frame::Title;
+use crate::widgets::pane::Title;
 use crate::widgets::step_table::{self, StepPlace, StepStatus, StepTable};
 use crate::widgets::styled_text::{StyledText, styled, text_width};
 use crate::widgets::symbols;

@@ -30,13 +30,12 @@ use crate::model::Model;
 use crate::model::clusters::ClusterState;
 use crate::prompts::TextDialog;
 use crate::screens::pins::text::EditedPins;
-use crate::widgets::frame::{self, Title};
 use crate::widgets::image_checks::{Check, CheckedImage};
-use crate::widgets::pane::{LabelledText, Pane};
+use crate::widgets::pane::{LabelledText, Pane, Title};
 use crate::widgets::styled_text::{StyledText, styled};
 use crate::widgets::symbols::{self, ShownStatus};
 use crate::widgets::table::{Column, Fit, Row, Table};
-use crate::widgets::{finding, hint};
+use crate::widgets::{finding, frame, hint};
 
 /// The index of the column with the newer tags.
 const NEWEST: usize = 5;
