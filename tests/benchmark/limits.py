@@ -26,24 +26,25 @@ IN_USE = 150  # seconds; enough to read 50,000 tasks at the pace of later polls
 
 
 def paint_header(header: list[str], frame: bytes) -> None:
-    """Applies what a frame, which has only the cells that changed, writes into the first row."""
+    """Applies what a frame, which has only the cells that changed, writes into the first two rows, one behind the other."""
     line, column = 0, 0
     for numbers, command, text in re.findall(r"\x1b\[([0-9;?]*)([A-Za-z])([^\x1b]*)", frame.decode(errors="replace")):
         if command == "H":
             down, _, right = numbers.partition(";")
-            line, column = int(down or 1), int(right or 1) - 1
+            line = int(down or 1)
+            column = (line - 1) * SCREEN[1] + int(right or 1) - 1
         elif command == "C":
             column += int(numbers or 1)
-        elif command in "KX" and line == 1:
-            count = len(header) - column if command == "K" else int(numbers or 1)
+        elif command in "KX" and line in (1, 2):
+            count = line * SCREEN[1] - column if command == "K" else int(numbers or 1)
             header[column:column + count] = " " * count
-        if line == 1:
+        if line in (1, 2):
             header[column:column + len(text)] = text
         column += len(text)
 
 
 def checked_list(path: str) -> float:
-    header = [" "] * SCREEN[1]
+    header = [" "] * 2 * SCREEN[1]
     with Console(path) as console:
         while "checking" in "".join(header) or not COMPLETE.search("".join(header).encode()):
             frame = console.frame(console.begun + 60)
