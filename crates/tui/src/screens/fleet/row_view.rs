@@ -82,12 +82,13 @@ enum ImageForm {
 
 /// Builds the rows on the screen. No tag is cut for the name of its repository.
 pub(super) fn table(model: &Model, fleet: &FleetState, panes: &Panes) -> Table {
-    let named = table_with(model, fleet, panes, ImageForm::Named);
+    let expected = expected_widths(model, fleet);
+    let named = table_with(model, fleet, panes, &expected, ImageForm::Named);
     let is_cut = [Fit::Name, Fit::Tag].into_iter().any(|fit| named.cuts(fit, panes, model));
-    if is_cut { table_with(model, fleet, panes, ImageForm::TagAlone) } else { named }
+    if is_cut { table_with(model, fleet, panes, &expected, ImageForm::TagAlone) } else { named }
 }
 
-fn table_with(model: &Model, fleet: &FleetState, panes: &Panes, images: ImageForm) -> Table {
+fn table_with(model: &Model, fleet: &FleetState, panes: &Panes, expected: &[usize], images: ImageForm) -> Table {
     let column = |(heading, fit, order): (&str, Fit, Option<FleetOrder>)| {
         let is_sorted = order == Some(fleet.order) && fleet.order != FleetOrder::Trouble;
         Column::new(format!("{heading}{}", if is_sorted { symbols::order(fleet.order.ascends()) } else { "" }), fit)
@@ -109,7 +110,7 @@ fn table_with(model: &Model, fleet: &FleetState, panes: &Panes, images: ImageFor
         columns: COLUMNS
             .map(column)
             .into_iter()
-            .zip(expected_widths(model, fleet))
+            .zip(expected.iter().copied())
             .map(|(column, cells)| column.expecting(cells))
             .collect(),
         rows: shown.iter().map(row).collect(),
@@ -136,7 +137,7 @@ fn table_with(model: &Model, fleet: &FleetState, panes: &Panes, images: ImageFor
 
 /// Returns the widths that the columns need for a sample of all services, in the order of [`COLUMNS`].
 fn expected_widths(model: &Model, fleet: &FleetState) -> [usize; COLUMNS.len()] {
-    const SAMPLE: usize = 100;
+    const SAMPLE: usize = 40;
     let shown = model.clusters.iter().filter(|(id, _)| model.all_clusters || *id == model.active);
     let (mut name, mut cluster, mut image, mut ports) = (0, 0, 0, 0);
     for (_, state) in shown {

@@ -1,6 +1,6 @@
 //! How far a change is: the last column of each step, and the bar in the title.
 
-use pinnace_core::change::{ChangeAdvance, StepPhase, StepProgress, TaskLine, WHOLE};
+use pinnace_core::change::{ChangeAdvance, StepPhase, StepProgress, TaskLine, WHOLE, Wait};
 use pinnace_core::plan::{Impact, Plan, Step, StepAction, StepState};
 use pinnace_core::swarm::TaskState;
 use pinnace_core::text::sanitize::clean;
@@ -124,6 +124,7 @@ fn activity(planned: &Step, step: &StepProgress) -> String {
         return format!("starting on {}", clean(&task.node));
     }
     match step.steps().last() {
+        _ if step.wait == Some(Wait::MonitorPeriod) => StepPhase::Settle.label().to_owned(),
         Some((StepPhase::Verify | StepPhase::Check, ..)) | None => "checking".to_owned(),
         Some((phase, ..)) => phase.label_in(Some(planned), step.direction).to_owned(),
     }
