@@ -178,7 +178,7 @@ fn node_signs(state: &State, shown: ShownNodes) -> Option<StyledText> {
 
 /// Puts a problem with its hint on one line; if they are too long, they are cut, and the key that shows all is named.
 fn put_banner(pen: &mut LineBuilder<'_>, state: &State, banner: &Banner) {
-    pen.put(StyleRole::Error, " ! ");
+    pen.gap(1).put(StyleRole::HeaderTrouble, "!").gap(1);
     let (free, between) = (pen.room(), width(" · "));
     let key = state.model.config.keymap.keys_for(state.screen_context(), Action::Details);
     let key = key.filter(|_| width(&banner.text) + between + width(&banner.hint) > free);

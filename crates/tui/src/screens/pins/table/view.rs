@@ -120,7 +120,7 @@ fn row(model: &Model, table: &PinTable, row: &PinRow, newest: NewestPlace) -> Ro
             };
             styled(role, short_beside(pin, row.members(world).next()))
         }
-        None if table.is_edited(row) => styled(StyleRole::Added, "unpinned"),
+        None if table.is_edited(row) => styled(StyleRole::Removed, "unpinned"),
         None if shows_pin && doc.is_some_and(|doc| row.pin(doc).is_some()) => styled(StyleRole::Dim, "inherited"),
         None => offer.map(|offer| styled(StyleRole::Dim, format!("({})", name_of(offer)))).unwrap_or_default(),
     };
