@@ -30,6 +30,19 @@ pub(crate) fn wrapped(text: &str, cells: usize) -> Vec<String> {
     lines
 }
 
+/// Breaks a line of a window. What has an indent, or a label with two blanks behind it, goes on below its own beginning.
+pub(crate) fn hanging(line: &str, cells: usize) -> Vec<String> {
+    let text = line.split_once("  ").map_or(line, |(_, text)| text.trim_start());
+    let lead = &line[..line.len() - text.len()];
+    if width(lead) > cells / 3 {
+        return wrapped(line, cells);
+    }
+
+    let blanks = " ".repeat(width(lead));
+    let leads = std::iter::once(lead).chain(std::iter::repeat(blanks.as_str()));
+    leads.zip(wrapped(text, cells - width(lead))).map(|(lead, piece)| format!("{lead}{piece}")).collect()
+}
+
 /// Returns the longest prefix of the text that fits into `most` cells.
 pub(crate) fn front(text: &str, most: usize) -> String {
     let mut left = most;
@@ -132,6 +145,19 @@ mod tests {
         assert_eq!(wrapped("ghcr.io/acme/web", 14), ["ghcr.io/acme/", "web"]);
         assert_eq!(wrapped("", 4), [""]);
         assert_eq!(wrapped("日本", 1), ["日", "本"]);
+    }
+
+    #[test]
+    fn a_text_goes_on_below_its_beginning() {
+        for (line, expected) in [
+            ("one two three four", &["one two three", "four"][..]),
+            ("is  one two three", &["is  one two", "    three"]),
+            ("  one two three four", &["  one two", "  three four"]),
+            ("a long label  one two", &["a long label ", "one two"]),
+            ("", &[""]),
+        ] {
+            assert_eq!(hanging(line, 15), expected);
+        }
     }
 
     #[test]

@@ -102,6 +102,14 @@ fn complete_tag(facts: &Facts, known: &[String], text: &str, word: UnlistedWord)
     let mut images = parsed(known);
     images.retain(|image| name.is_none_or(|name| [image.name(), image.repository()].contains(&name)));
     let repositories = repositories(&images);
+    if let [repository] = Vec::from_iter(&repositories)[..]
+        && word == UnlistedWord::Tag
+        && name.is_none()
+        && !may_be_shortened(typed)
+    {
+        return Completed::Is(format!("{repository}:{typed}"));
+    }
+
     let unlisted = repositories.iter().filter(|repository| !facts.tags(repository).answered());
     let wants: BTreeSet<_> = unlisted.map(|repository| FactQuery::Tags((*repository).to_owned())).collect();
     if !wants.is_empty() {
@@ -198,7 +206,10 @@ mod tests {
         let known = || vec![format!("reg.example/api:1.0@{digest}")];
         let mut facts = Facts::default();
         let listing = [FactQuery::Tags("reg.example/api".to_owned())].into();
-        assert_eq!(complete(None, &facts, known(), "1.1", UnlistedWord::Tag), Completed::Needs(listing));
+        let unlisted = |text, word| complete(None, &facts, known(), text, word);
+        assert_eq!(unlisted("1.1", UnlistedWord::Repository), Completed::Needs(listing));
+        assert_eq!(unlisted("1.1", UnlistedWord::Tag), Completed::Is("reg.example/api:1.1".to_owned()));
+        assert!(matches!(unlisted("9fceb02", UnlistedWord::Tag), Completed::Needs(_)), "a commit may have more digits");
 
         let tags = Arc::new(Tags { names: vec!["1.0".to_owned(), "1.1".to_owned()], cut: false });
         let fact = Fact::Known { value: tags, at: Time(0), via: FactSource::Registry };

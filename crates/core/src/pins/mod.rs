@@ -35,6 +35,14 @@ pub enum PinScope {
 }
 
 impl PinScope {
+    /// Returns the name of the row that has the pin.
+    pub fn name(&self) -> &str {
+        match self {
+            Self::Group => "all",
+            Self::Member(name) | Self::Service(name) => name,
+        }
+    }
+
     /// Returns the pin as a document names it: `image`, `[node.n1]` or `[service.api]`.
     pub(crate) fn written(&self) -> String {
         let quoted = |name: &str| -> String {

@@ -175,7 +175,12 @@ fn listed(direction: Direction, steps: &[&Step], offered: CommandContext<'_>) ->
     let is_restart = |unit: &&&Step| unit.image().is_some_and(ImageStep::only_restarts);
     let restarts = steps.iter().filter(is_restart).map(|unit| unit.short_name()).collect::<Vec<_>>().join(", ");
     let again = if is_forward { "" } else { " again, with the same image" };
-    let restarts = (!restarts.is_empty()).then(|| format!("restart the tasks of {restarts}{again}"));
+    let which = match (offered.progress.held(), direction) {
+        (Some(_), Direction::Forward) => "remaining tasks",
+        (Some(_), Direction::Back) if !offered.progress.carries_beside_hold() => "canary",
+        _ => "tasks",
+    };
+    let restarts = (!restarts.is_empty()).then(|| format!("restart the {which} of {restarts}{again}"));
     let mut parts: Vec<(String, Vec<String>)> = Vec::new();
     for unit in steps.iter().filter(|unit| !is_restart(unit)) {
         let target = if let Some(revision) = unit.image().and_then(|step| revision(step, direction)) {

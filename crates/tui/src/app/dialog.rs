@@ -30,7 +30,7 @@ use crate::screens::fleet::marked_actions;
 use crate::screens::{Intent, Resolution, commands};
 use crate::widgets::line_input::{LineInput, edits_line};
 use crate::widgets::popup::{PICKS, popup_page};
-use crate::wrap::wrapped;
+use crate::wrap::hanging;
 
 /// The actions of the console that work while a dialog is open.
 const OVER_DIALOGS: [Action; 11] = [
@@ -302,7 +302,7 @@ fn slide(state: &mut State, action: Action) {
         }
         Some(Dialog::Detail(detail)) => {
             // Long lines are wrapped, so the lines are counted after wrapping.
-            let lines = detail.lines.iter().map(|line| wrapped(line, width).len()).sum();
+            let lines = detail.lines.iter().map(|line| hanging(line, width).len()).sum();
             motion::slide(&mut detail.top, action, lines, page);
         }
         _ => {}

@@ -31,6 +31,7 @@ pub(super) fn see(state: &mut State, cluster: ClusterId, seen: Vec<Observation>)
     for seen in seen {
         is_only_services &= is_about_services(&seen) || one.world.knows(&seen);
         one.recorder.registries.see(&seen);
+        one.widest.see(&one.world, &seen);
         touched.extend(one.world.apply(seen, now));
     }
 

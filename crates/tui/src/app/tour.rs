@@ -3,6 +3,7 @@
 //! A step is done when the operator performed it, in whatever way; no step is done by reading.
 
 use pinnace_core::admission::Freshness;
+use pinnace_core::finding::Severity;
 use ratatui::Frame;
 use ratatui::layout::Rect;
 
@@ -32,8 +33,11 @@ pub struct TourInstruction {
 
 /// Hides the tour, or shows it again.
 pub(super) fn toggle(model: &mut Model) {
-    if let Some(tour) = &mut model.tour {
-        tour.away = !tour.away;
+    let Some(tour) = &mut model.tour else { return };
+    tour.away = !tour.away;
+    if tour.away {
+        let key = model.key(model.focus.screen, Action::Tour);
+        model.say(Severity::Info, "the tour is hidden", format!("{key} shows it again"));
     }
 }
 

@@ -11,7 +11,7 @@ use crate::motion::ListState;
 use crate::prompts::{Confirmation, TextDialog};
 use crate::widgets::line_builder::{LineBuilder, draw, draw_lines, plain_line, select};
 use crate::widgets::popup::{note_hidden, popup_page, window, with_margins};
-use crate::wrap::{end, width, wrapped};
+use crate::wrap::{end, hanging, width};
 
 pub(crate) fn messages(frame: &mut Frame<'_>, area: Rect, model: &Model, scroll: ListState) {
     let page = popup_page(model);
@@ -41,7 +41,7 @@ pub(crate) fn messages(frame: &mut Frame<'_>, area: Rect, model: &Model, scroll:
 
 pub(crate) fn text(frame: &mut Frame<'_>, area: Rect, model: &Model, detail: &TextDialog) {
     let room = usize::from(area.width).saturating_sub(6);
-    let lines: Vec<String> = detail.lines.iter().flat_map(|line| wrapped(line, room)).collect();
+    let lines: Vec<String> = detail.lines.iter().flat_map(|line| hanging(line, room)).collect();
     let longest = lines.iter().map(|line| width(line)).max().unwrap_or(0).max(width(&detail.title) + 2);
     let inner = window(frame, area, model, &end(&detail.title, room), (longest, lines.len()));
     let style = model.theme().style(StyleRole::Text);
@@ -51,7 +51,7 @@ pub(crate) fn text(frame: &mut Frame<'_>, area: Rect, model: &Model, detail: &Te
 
 pub(crate) fn ask(frame: &mut Frame<'_>, area: Rect, model: &Model, question: &Confirmation) {
     let room = usize::from(area.width).saturating_sub(6);
-    let lines: Vec<String> = question.lines.iter().flat_map(|line| wrapped(line, room)).collect();
+    let lines: Vec<String> = question.lines.iter().flat_map(|line| hanging(line, room)).collect();
     let longest = lines.iter().map(|line| width(line)).max().unwrap_or(0).max(width(&question.title) + 2);
     let inner = window(frame, area, model, &question.title, (longest.max(40), lines.len() + 1));
     draw_lines(frame, inner, 0, lines.iter().map(|line| Line::styled(line, model.theme().style(StyleRole::Text))));

@@ -17,6 +17,7 @@ use pinnace_core::world::{ConnectionState, World};
 use crate::model::Model;
 use crate::model::changes::{ChangeKey, ChangeStage, FailedTaskLogs, LocalChange};
 use crate::model::returned::ReturnedServices;
+use crate::model::widest::WidestTexts;
 
 /// The id of a cluster. It is assigned at the start and does not change while the console runs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Default)]
@@ -151,6 +152,7 @@ pub struct ClusterState {
     pub drifted: BTreeMap<ServiceId, String>,
     /// The services that have again what was rolled back.
     pub returned: ReturnedServices,
+    pub widest: WidestTexts,
 }
 
 impl ClusterState {
@@ -188,6 +190,7 @@ impl ClusterState {
             local_changes: Vec::new(),
             failed_logs: FailedTaskLogs::default(),
             ailing: std::collections::BTreeSet::new(),
+            widest: WidestTexts::default(),
             causes: std::sync::Arc::default(),
             recorder: Recorder::default(),
             is_wanted: false,

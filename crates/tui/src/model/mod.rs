@@ -17,6 +17,7 @@ pub(crate) mod tasks;
 pub(crate) mod timeline;
 pub mod tour;
 pub mod unavailable;
+pub mod widest;
 
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;

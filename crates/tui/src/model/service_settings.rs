@@ -47,7 +47,11 @@ pub fn settings(world: &World, service: &Service) -> Vec<ServiceSettingLine> {
     let nodes: Vec<_> = world.candidates(service).iter().map(name).collect();
     let fits = if nodes.is_empty() { "none".to_owned() } else { nodes.join(", ") };
     lines.push(pair("eligible nodes", fits));
-    lines.extend(service.constraints.iter().map(|text| pair("constraint", clean(text))));
+    for constraint in &service.constraints {
+        let named = world.nodes.values().find(|node| constraint.ends_with(node.id.as_str()));
+        let host = named.map(|node| format!(" ({})", node.hostname)).unwrap_or_default();
+        lines.push(pair("constraint", clean(&format!("{constraint}{host}"))));
+    }
     lines.extend([ServiceSettingLine::Title("UPDATES"), pair("order", update_order(service))]);
     lines.extend(policy_values(service).map(|(name, text)| pair(name, text)));
     lines.extend(dangers(service).into_iter().map(ServiceSettingLine::Danger));

@@ -1,6 +1,6 @@
 //! A finding as lines: its sign, then its message and its hint as sentences. Its code is in the details.
 
-use pinnace_core::finding::{Finding, Severity};
+use pinnace_core::finding::{Code, Finding, Severity};
 use pinnace_core::text::sanitize::clean;
 use pinnace_core::text::sentence;
 
@@ -23,10 +23,17 @@ pub(crate) fn add(pane: &mut Pane<'_>, model: &Model, finding: &Finding, here: K
     pane.item(role, sign, &parts);
 }
 
-/// An info that names a risk looks like a warning.
+/// Returns the severity that a finding is shown with. An info looks like a warning if it names a risk, or an image that the version
+/// manifest does not have.
+pub(crate) fn severity(finding: &Finding) -> Severity {
+    match finding.severity {
+        Severity::Info if finding.is_risk() || finding.is(Code::DiffersFromManifest) => Severity::Warning,
+        own => own,
+    }
+}
+
 pub(crate) fn sign(finding: &Finding) -> (&'static str, StyleRole) {
-    let is_risk = finding.severity == Severity::Info && finding.is_risk();
-    symbols::severity(if is_risk { Severity::Warning } else { finding.severity })
+    symbols::severity(severity(finding))
 }
 
 pub(crate) fn statement(finding: &Finding) -> String {

@@ -20,7 +20,7 @@ use crate::model::Model;
 use crate::model::clusters::ClusterState;
 use crate::widgets::pane::Pane;
 use crate::widgets::styled_text::{StyledText, plain, styled};
-use crate::widgets::{hint, symbols};
+use crate::widgets::{finding, hint};
 
 pub(crate) const FAILED_HERE: &str = "failed or undone";
 
@@ -67,9 +67,7 @@ impl Check {
 
     /// Only an error has its hint here: the plan has those of the warnings, with the keys that they name.
     pub(crate) fn of_finding(model: &Model, finding: &Finding, lookup: Option<&LookupError>) -> Self {
-        // It stops no plan, but among checks it is not one that was passed.
-        let (sign, role) =
-            symbols::severity(if finding.is(Code::DiffersFromManifest) { Severity::Warning } else { finding.severity });
+        let (sign, role) = finding::sign(finding);
         let brief = match lookup {
             Some(why) if finding.severity != Severity::Info => why.brief().into_owned(),
             _ => brief(finding),
@@ -111,18 +109,17 @@ impl CheckedImage<'_> {
 
         let mut findings: Vec<&Finding> = findings.into_iter().collect();
         findings.sort_by_key(|finding| finding.severity);
-        let (risks, infos) = findings.split_at(findings.partition_point(|finding| finding.severity != Severity::Info));
-        let (odd, infos): (Vec<&Finding>, Vec<&Finding>) =
-            infos.iter().partition(|finding| finding.is(Code::DiffersFromManifest));
+        let (risks, infos): (Vec<&Finding>, Vec<&Finding>) =
+            findings.into_iter().partition(|finding| finding::severity(finding) != Severity::Info);
         let of_finding = |finding: &&Finding| Check::of_finding(model, finding, fact.and_then(Fact::failed));
-        let mut checks: Vec<Check> = risks.iter().chain(&odd).map(of_finding).collect();
+        let mut checks: Vec<Check> = risks.iter().map(of_finding).collect();
         match image.zip(fact) {
             Some((image, Fact::Known { value, .. })) => {
                 checks.extend(self.older(&image));
                 checks.extend(self.passed(model, &image, value));
             }
             // Any other failure has a finding.
-            Some((_, Fact::Failed { .. })) if risks.is_empty() => {
+            Some((_, Fact::Failed { .. })) if risks.iter().all(|finding| finding.severity == Severity::Info) => {
                 checks.push(Check::passed("built here", "No registry has it, but the node does."));
             }
             Some((_, Fact::Unknown | Fact::Pending)) => checks.push(Check::waiting()),

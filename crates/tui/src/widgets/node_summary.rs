@@ -92,7 +92,7 @@ fn put_dependents(summary: &mut Summary, report: &NodeReport) {
         let services =
             report.short.iter().map(|(name, running, desired)| format!("{} {running}/{desired}", clean(name)));
         let text = format!("tasks that ran here do not run elsewhere yet: {}", named(services));
-        summary.put("missing", StyleRole::Waiting, &text);
+        summary.put("not moved", StyleRole::Waiting, &text);
     }
     if !report.on_one_node.is_empty() {
         let services = report.on_one_node.iter().map(|(name, node)| clean(&format!("{name} on {node}")));

@@ -46,7 +46,11 @@ impl StepStatus {
                 // The title says it for most steps.
                 let action =
                     Some(plan.action_label(step)).filter(|label| !["update", "rollback", "redeploy"].contains(label));
-                let effect = if step.node().is_some() { step.describe_effect() } else { step.effect.moves() };
+                let effect = match step.rolling_note() {
+                    Some(_) => "rolling".to_owned(),
+                    None if step.node().is_some() => step.describe_effect(),
+                    None => step.effect.moves(),
+                };
                 let mut text = dotted([
                     (StyleRole::Warning, warning.map(image_checks::brief).unwrap_or_default()),
                     (StyleRole::Waiting, risk.to_owned()),

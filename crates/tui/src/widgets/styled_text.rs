@@ -55,3 +55,23 @@ pub(crate) fn wrapped_parts(parts: &[(StyleRole, String)], cells: usize) -> Vec<
 pub(crate) fn plain(text: &[(StyleRole, String)]) -> String {
     text.iter().map(|(_, part)| part.as_str()).collect()
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn parts_keep_their_styles_across_line_breaks() {
+        let parts = [(StyleRole::Failing, "no such image".to_owned()), (StyleRole::Dim, ", 12m ago".to_owned())];
+        let text = |role, text: &str| (role, text.to_owned());
+        assert_eq!(
+            wrapped_parts(&parts, 12),
+            [
+                vec![text(StyleRole::Failing, "no such")],
+                vec![text(StyleRole::Failing, "image"), text(StyleRole::Dim, ", 12m")],
+                vec![text(StyleRole::Dim, "ago")],
+            ]
+        );
+        assert_eq!(wrapped_parts(&[], 12), [Vec::new()]);
+    }
+}

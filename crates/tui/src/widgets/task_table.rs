@@ -43,8 +43,8 @@ pub(crate) fn row(model: &Model, world: &World, task: &Task, first: &str, node: 
 
 /// Returns the error of a task, or else the engine's message.
 fn error(task: &Task) -> StyledText {
-    // The message of a running task is `started`, and that of a ready one `prepared`.
-    if task.error.is_empty() && matches!(task.state, TaskState::Running | TaskState::Ready) {
+    // Their messages repeat the state, and the exit code of a task that was told to stop is no error.
+    if task.error.is_empty() && matches!(task.state, TaskState::Running | TaskState::Ready | TaskState::Shutdown) {
         return Vec::new();
     }
     if task.error.is_empty() {

@@ -33,6 +33,9 @@ async fn the_footer_leads_to_the_canary_and_out_of_it() {
         let before = running(&swarm, "1").await;
         let mut desk = held(&swarm).await;
         assert!(desk.lines()[23].contains("C continue  R roll back the canary"), "{}", desk.text());
+        for answer in ["C  restart the remaining tasks of web", "R  restart the canary of web again"] {
+            assert!(desk.text().contains(answer), "{}", desk.text());
+        }
         let mut other = Desk::open(&swarm.at("node-2"), (80, 24));
         other.wait("the row", 30, |text| text.contains("held, 1 of 6 new")).await;
         desk.press(key);

@@ -14,7 +14,7 @@ const HEIGHTS: [u16; 3] = [24, 40, 50];
 const STATES: [&str; 6] = ["ok", "crash-loop", "failing", "paused", "finished", "updating"];
 
 /// The keys that open each screen from the list, where the cursor is on a service that crashes.
-const SCREENS: [&str; 17] = [
+const SCREENS: [&str; 19] = [
     "",
     "tab",
     "tab enter",
@@ -32,6 +32,8 @@ const SCREENS: [&str; 17] = [
     "d",
     "h",
     "C",
+    "enter tab tab tab",
+    "home B",
 ];
 
 fn swarms() -> [(Swarm, Operator); 3] {
@@ -44,6 +46,15 @@ async fn arrive(operator: &Operator, size: (u16, u16)) -> Desk {
     desk.wait("the trouble", 10, |text| text.contains("▌") && text.contains(" attention ╮")).await;
     desk.idle(3).await;
     desk
+}
+
+/// Closes what is open, and puts the cursor on the first service in trouble.
+fn return_to_list(desk: &mut Desk) {
+    desk.press("esc esc esc");
+    while !ShownTable::of(desk).title.starts_with("╭ Services") {
+        desk.press("tab");
+    }
+    desk.press("home n");
 }
 
 /// The title, the headings and the rows of a screen's table, without its borders.
@@ -133,16 +144,50 @@ async fn no_cells_touch_no_tag_is_cut_beside_a_blank_column_and_more_room_remove
                 }
                 seen.push((size, parts));
             }
-            desk.press("esc esc");
-            while !ShownTable::of(&desk).title.starts_with("╭ Services") {
-                desk.press("tab");
-            }
             if keys == "f" {
                 desk.press("f");
             }
-            desk.press("home n");
+            return_to_list(&mut desk);
         }
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn texts_and_windows_keep_their_borders_the_header_and_the_footer() {
+    for (_swarm, operator) in swarms() {
+        let mut desk = arrive(&operator, (200, 50)).await;
+        for keys in ["l", "i", "p t", "?", ":", "D", "e", "L", "tab o"] {
+            desk.press(keys);
+            desk.idle(2).await;
+            for size in WIDTHS.into_iter().flat_map(|width| HEIGHTS.map(|height| (width, height))) {
+                desk.resize(size);
+                let (lines, text) = (desk.lines(), desk.text());
+                assert!(lines[0].contains("live") && lines[lines.len() - 1].contains("esc "), "`{keys}`:\n{text}");
+                let is_closed = |line: &String| line.ends_with(['│', '┃', '╮', '╯', '┤']);
+                let top = lines.iter().position(|line| line.contains('╭')).unwrap();
+                assert!(lines[top..lines.len() - 1].iter().all(is_closed), "`{keys}`:\n{text}");
+            }
+            return_to_list(&mut desk);
+        }
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_long_name_far_down_the_list_is_not_cut_for_the_other_columns() {
+    let long = "notifications-for-shipments-that-are-late-or-lost";
+    let service = |name: &str| format!("[[service]]\nname = '{name}'\nimage = 'r.example/app:1'\n");
+    let mut scenario =
+        "[[node]]\nname = 'prod-swarm-manager-01'\nmanager = true\n[[registry]]\nname = 'r.example'\n".to_owned();
+    scenario += "[[image]]\nref = 'r.example/app:1'\n";
+    scenario.extend((0..200).map(|at| service(&format!("app{at}"))));
+    scenario += &service(long);
+    let Terminal { swarm: _swarm, operator, .. } = Terminal::on(&scenario);
+
+    let mut desk = Desk::open(&operator, (80, 24));
+    desk.wait("the list", 10, |text| text.contains("201 services healthy")).await;
+    desk.key_in(&format!("/{long}\n"));
+    desk.idle(3).await;
+    assert!(ShownTable::of(&desk).words().iter().any(|word| word == long), "{}", desk.text());
 }
 
 #[tokio::test(start_paused = true)]
@@ -182,6 +227,22 @@ async fn all_places_give_a_service_the_same_state() {
             desk.press("esc");
         }
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_plan_says_who_stays_up_and_what_it_pins_and_its_notes_hide_no_row() {
+    let (_swarm, operator) = cluster(0, "mgr-1");
+    let mut desk = arrive(&operator, (80, 24)).await;
+    for key in ["u", "*", "enter", "down"] {
+        desk.press(key);
+        desk.idle(3).await;
+    }
+    let rows: Vec<String> = ShownTable::of(&desk).rows.iter().map(|row| row.iter().collect()).collect();
+    let has_row = |name, impact| rows.iter().any(|row| row.contains(name) && row.trim_end().ends_with(impact));
+    assert!(has_row(" docs ", "  rolling") && has_row(" backup ", "  down until it starts"), "{}", desk.text());
+
+    desk.resize((120, 40));
+    assert!(desk.text().contains("Pins of shop afterwards: shop_agent 0.5.1, "), "{}", desk.text());
 }
 
 #[tokio::test(start_paused = true)]

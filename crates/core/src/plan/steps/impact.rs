@@ -1,7 +1,7 @@
 //! What a step costs the users of its service, in a few words.
 
 use super::Step;
-use super::note::Rank;
+use super::note::{Rank, StepNote};
 
 /// The risks that are worth a place in a step's row, the worst first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -53,6 +53,12 @@ impl Step {
         }
         self.notes.iter().filter_map(|note| Impact::of_note(&note.code, note.rank)).min()
     }
+
+    /// Returns the note which says that some tasks of the service run throughout the step.
+    pub fn rolling_note(&self) -> Option<&StepNote> {
+        let note = self.notes.iter().find(|note| ["rolling", "start-first"].contains(&note.code.as_str()));
+        note.filter(|_| self.impact() != Some(Impact::Down))
+    }
 }
 
 #[cfg(test)]
@@ -88,5 +94,17 @@ mod tests {
         let steps = [step(&[unchecked]), step(&[Note::Outage]), step(&[])];
         assert_eq!(Impact::worst(&steps).as_deref(), Some("1 will be down"));
         assert_eq!(Impact::worst(&steps[2..]), None);
+    }
+
+    #[test]
+    fn a_step_is_rolling_only_if_a_note_says_so_and_none_names_an_outage() {
+        for (notes, is_rolling) in [
+            (vec![], false),
+            (vec![Note::Rolling], true),
+            (vec![Note::StartFirst], true),
+            (vec![Note::StartFirst, Note::AllAtOnce(AllAtOnceCost::Outage)], false),
+        ] {
+            assert_eq!(step(&notes).rolling_note().is_some(), is_rolling, "{notes:?}");
+        }
     }
 }

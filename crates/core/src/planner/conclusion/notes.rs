@@ -123,6 +123,8 @@ fn note_rollout(input: &Inputs<'_>, draft: &Draft<'_>, step: &mut Step, image: &
         step.note(Note::AllAtOnce(all_at_once_cost(input, service, pace, effect)));
     } else if stops_all && serves_alone {
         step.note(Note::Outage);
+    } else if serves_alone && !starts_first && effect.restarts > 0 {
+        step.note(Note::Rolling);
     }
     let way_back = Pace::toward(subject, service.policy.orders(), PaceChoice::default());
     if let Some(pace) = way_back

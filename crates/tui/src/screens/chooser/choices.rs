@@ -8,7 +8,6 @@ use pinnace_core::image::registry::{Build, Fact, FactQuery, Facts, builds_apart}
 use pinnace_core::image::typed_tag::similar_tag;
 use pinnace_core::pinning::short_forms::{self, Completed, UnlistedWord, images_of};
 use pinnace_core::pins::{MANIFEST, PinDoc};
-use pinnace_core::reference::commit::may_be_shortened;
 use pinnace_core::reference::{Digest, ImageRef, without_digest};
 use pinnace_core::swarm::GroupKey;
 use pinnace_core::swarm::id::ServiceId;
@@ -181,12 +180,6 @@ impl Choices {
                 Completed::Is(format!("{}{tag}", image.text.strip_suffix(&image.tag).unwrap_or_default()))
             }
             _ => short_forms::complete(Some(world), facts, known, &text, UnlistedWord::Tag),
-        };
-        // Only the start of a commit has to wait for the list of tags.
-        let is_plain_tag = !typed.contains(['/', ':', '@']) && !may_be_shortened(typed);
-        let completed = match (completed, &self.own_repository) {
-            (Completed::Needs(_), Some(own)) if is_plain_tag => Completed::Is(format!("{own}:{typed}")),
-            (completed, _) => completed,
         };
         let image = if let Completed::Is(image) = &completed { image.clone() } else { typed.to_owned() };
         self.typed = Some(completed);

@@ -65,7 +65,7 @@ fn group<'a>(model: &'a Model, group: &GroupKey, lines: usize) -> Pane<'a> {
     let mut pane = Pane::new(model, Title::new(clean(&group.name)).with_note(styled(StyleRole::Dim, note)));
     let doc = world.history(group).pins().ok().flatten().map(pins::read).unwrap_or_default();
     let pin = |(scope, image): (&PinScope, &String)| {
-        let name = if let PinScope::Member(name) | PinScope::Service(name) = scope { name } else { "all" };
+        let name = scope.name();
         clean(&format!("{name} {}", if image == MANIFEST { MANIFEST.to_owned() } else { short(image) }))
     };
     if !doc.pins.is_empty() {

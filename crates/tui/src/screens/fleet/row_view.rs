@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use pinnace_core::reference::{ImageRef, short};
 use pinnace_core::report::summary::{Condition, Explanation, LastChange, Summary};
-use pinnace_core::swarm::{GroupKind, HealthState, member_of};
+use pinnace_core::swarm::{GroupKind, HealthState};
 use pinnace_core::text::name_list::{counted, plural};
 use pinnace_core::text::sanitize::clean;
 use pinnace_core::world::World;
@@ -135,18 +135,15 @@ fn table_with(model: &Model, fleet: &FleetState, panes: &Panes, expected: &[usiz
     table
 }
 
-/// Returns the widths that the columns need for a sample of all services, in the order of [`COLUMNS`].
+/// Returns the widths that the columns need for all services, in the order of [`COLUMNS`].
 fn expected_widths(model: &Model, fleet: &FleetState) -> [usize; COLUMNS.len()] {
-    const SAMPLE: usize = 40;
     let shown = model.clusters.iter().filter(|(id, _)| model.all_clusters || *id == model.active);
     let (mut name, mut cluster, mut image, mut ports) = (0, 0, 0, 0);
     for (_, state) in shown {
         cluster = if fleet.is_flat(model) { cluster.max(width(state.title())).max("CLUSTER".len()) } else { 0 };
-        for service in state.world.services.values().take(SAMPLE) {
-            name = name.max(width(&member_of(service)));
-            image = image.max(width(&short(service.image())));
-            ports = if service.describe_ports(&[]).is_empty() { ports } else { "80, 443".len() };
-        }
+        name = name.max(state.widest.name);
+        image = image.max(state.widest.tag);
+        ports = if state.widest.has_ports { "80, 443".len() } else { ports };
     }
     let [indent, state, tasks, cpu, memory] = ["  ● ", "crash-loop", "TASKS", "0.25", "512 MiB"].map(width);
     let [registry, last_change] = ["tag moved", "4m ago: image, PORT"].map(width);

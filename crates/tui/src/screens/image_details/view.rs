@@ -25,7 +25,7 @@ pub(super) fn view(frame: &mut Frame<'_>, model: &Model, screen: &ImageState) {
     let top = screen.top.min(all.saturating_sub(page));
 
     let place = if all > page { format!("{}–{} of {all}", top + 1, (top + page).min(all)) } else { String::new() };
-    let title = Title::new(clean(&screen.image.text)).with_note(styled(StyleRole::Dim, place));
+    let title = Title::new(clean(screen.image.without_digest())).with_note(styled(StyleRole::Dim, place));
     frame::borders(frame, model, &panes, &title, &Title::default());
     frame::scrollbar(frame, model, list, top, all);
     for at in top..all.min(top + page) {

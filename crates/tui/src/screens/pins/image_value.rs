@@ -126,3 +126,59 @@ pub(super) fn insert(text: &mut EditedPins, image: &str) {
     // The cursor goes before the closing quote, so that typing can continue there.
     text.editor.jump(line, value.outer.start + gap.len() + image.chars().count() + 1);
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_value_at_the_cursor_is_found() {
+        // `|` marks the cursor.
+        for (line, expected) in [
+            (r#"image = "a/b:1|""#, Some((8..15, "a/b:1"))),
+            (r#"image = "a/b:1"|"#, Some((8..15, "a/b:1"))),
+            (r#"image = "|a/b:1" # why"#, Some((8..15, "a/b:1"))),
+            (r#"image = "a/b:1" |# why"#, Some((8..15, "a/b:1"))),
+            (r#"image = "a/b:1" # w|hy"#, None),
+            ("  image='a/b|'", Some((8..13, "a/b"))),
+            (r#"image = "a/b:|"#, Some((8..13, "a/b:"))),
+            (r#"image = "a/b:|1 # why"#, Some((8..14, "a/b:1"))),
+            (r#"image = "|"#, Some((8..9, ""))),
+            (r#"image = ""|"#, Some((8..10, ""))),
+            ("image = |", Some((8..8, ""))),
+            ("image =|", Some((7..7, ""))),
+            ("image = a/b|", Some((8..11, "a/b"))),
+            ("image = a/b|# why", Some((8..11, "a/b"))),
+            ("image |= \"a\"", None),
+            ("|image = \"a\"", None),
+            ("image|", None),
+            ("images = \"a|\"", None),
+            ("my_image = \"a|\"", None),
+            ("# image = \"a|\"", None),
+            ("[node.n1]|", None),
+            ("|", None),
+            ("image = \"日本|語\"", Some((8..13, "日本語"))),
+        ] {
+            let cursor = line.chars().position(|c| c == '|').unwrap();
+            let found = PinImageValue::find(&line.replace('|', ""), cursor);
+            assert_eq!(found.as_ref().map(|value| (value.outer.clone(), value.text())), expected, "{line}");
+        }
+        assert!(PinImageValue::find("image = \"a\"", 99).is_some(), "a cursor may be behind the line");
+    }
+
+    #[test]
+    fn a_port_is_no_tag() {
+        for (image, tag) in [
+            ("nginx", ""),
+            ("nginx:1", "1"),
+            ("localhost:50", ""),
+            ("10.0.0.1:5000", ""),
+            ("10.0.0.1:5000/pg", ""),
+            ("10.0.0.1:5000/pg:17.9", "17.9"),
+            ("r.io/pg:1@sha256:ab", "1@sha256:ab"),
+        ] {
+            let line = format!("image = \"{image}\"");
+            assert_eq!(&line[PinImageValue::find(&line, line.len()).unwrap().tag()], tag, "{image}");
+        }
+    }
+}

@@ -5,7 +5,9 @@ mod left_out;
 mod options;
 mod pane;
 mod parts;
+mod pin_changes;
 pub(crate) mod readiness;
+mod status;
 mod title;
 mod view;
 mod waiting;
@@ -637,7 +639,7 @@ fn details(model: &Model, screen: &PlanState) -> Option<TextDialog> {
                 .then(|| format!("         {}", hint::text(&finding.hint, &model.config.keymap, KeyContext::Plan))),
         );
     }
-    lines.extend(pane::pin_changes(plan));
+    lines.extend(pin_changes::describe(plan).map(|changes| format!("pins     {changes}")));
     lines.push(format!("plan     {}", plan.id));
     Some(TextDialog::new(clean(&step.name), lines))
 }

@@ -1,25 +1,19 @@
 //! The pane of a plan: what stands in its way, its risks, then what the selected step does. Or the checklist of its options.
 
-use std::collections::BTreeSet;
 use std::ops::Range;
 
-use pinnace_core::admission::Freshness;
 use pinnace_core::finding::{Code, Finding, Severity};
 use pinnace_core::history::describe;
-use pinnace_core::image::registry::FactQuery;
-use pinnace_core::pins::{self, PinScope};
 use pinnace_core::plan::{Detail, ImageStep, Impact, Plan, Rank, Step};
-use pinnace_core::reference::{ImageRef, image_at, without_digest};
+use pinnace_core::reference::{ImageRef, without_digest};
 use pinnace_core::settings::WriteProtection;
 use pinnace_core::swarm::Naming;
 use pinnace_core::text::name_list::plural;
 use pinnace_core::text::sanitize::clean;
 use pinnace_core::text::sentence;
-use pinnace_core::time::age;
-use pinnace_core::world::ConnectionState;
 
 use super::readiness::is_blocked;
-use super::{AcknowledgementState, PlanState, options};
+use super::{AcknowledgementState, PlanState, options, pin_changes, status};
 use crate::action::{Action, KeyContext};
 use crate::config::StyleRole;
 use crate::layout::Panes;
@@ -35,6 +29,8 @@ pub(super) struct PlanPane<'a> {
     pub chosen: Option<Range<usize>>,
     /// The place and the lines of each warning.
     pub warnings: Vec<(StepPlace, Range<usize>)>,
+    /// The number of lines that have to be read before the plan is applied. Only these take room from the table.
+    pub urgent_lines: usize,
 }
 
 impl<'a> PlanPane<'a> {
@@ -42,19 +38,21 @@ impl<'a> PlanPane<'a> {
         if let Some(at) = screen.chosen_option {
             let pane = options::pane(model, screen);
             let chosen = (at < pane.lines.len()).then(|| at..at + 1);
-            return Self { pane, chosen, warnings: Vec::new() };
+            return Self { urgent_lines: pane.lines.len(), pane, chosen, warnings: Vec::new() };
         }
         let step = screen.chosen_step();
         let name = step.map_or_else(|| clean(&screen.goal.group().name), |step| clean(step.title()));
         let pane = Pane::new(model, Title::new(name).with_note(decisions(screen)));
-        let mut page = Self { pane, chosen: None, warnings: Vec::new() };
-        if let Some((role, text)) = status(model, screen) {
+        let mut page = Self { pane, chosen: None, warnings: Vec::new(), urgent_lines: 0 };
+        if let Some((role, text)) = status::describe(model, screen) {
             page.pane.paragraph(role, text);
         }
         page.add_findings(model, screen, |finding| finding.severity != Severity::Info);
         for plan in screen.each() {
             add_risks(&mut page.pane, model, screen, plan);
         }
+        page.urgent_lines = page.pane.lines.len();
+
         if let Some(step) = step {
             add_step(&mut page.pane, model, screen, step);
         }
@@ -124,51 +122,6 @@ fn decisions(screen: &PlanState) -> StyledText {
     dotted(parts)
 }
 
-/// Says what the plans wait for, or why they cannot be applied, unless a finding does.
-fn status(model: &Model, screen: &PlanState) -> Option<(StyleRole, String)> {
-    let key = |action| model.key(KeyContext::Plan, action);
-    let worst = screen.worst(|cluster| model.clusters[cluster].world.link == ConnectionState::Live);
-    if let Some(name) = silent_cluster(model, screen) {
-        return Some((StyleRole::Waiting, format!("Cluster {name} does not answer; nothing can be applied now.")));
-    }
-    if screen.follows.is_some() {
-        return Some((StyleRole::Waiting, "Ending the watch; this plan follows …".to_owned()));
-    }
-    if screen.watched_change(model).is_ok() {
-        let text = format!(
-            "The change before it is only being watched: {} ends that, and applies this.",
-            key(Action::EndWatch)
-        );
-        return Some((StyleRole::Hint, text));
-    }
-    match &worst.fresh {
-        Freshness::Stale(moved) => {
-            Some((StyleRole::Failing, format!("Stale: {moved}. Press {} to plan again.", key(Action::Refresh))))
-        }
-        Freshness::Incomplete => {
-            let waited = worst.waits.map(|since| model.now.since(since)).filter(|waited| waited.as_secs() > 0);
-            let waited = waited.map(|waited| format!(" {}", age(waited))).unwrap_or_default();
-            Some((StyleRole::Dim, waits(worst) + &waited))
-        }
-        _ if screen.has_others() && screen.each().all(PlanState::is_left_out) => {
-            Some((StyleRole::Text, "Nothing to apply in any group.".to_owned()))
-        }
-        _ if !screen.has_others() && screen.is_left_out() && !screen.shown.plan.steps.is_empty() => {
-            Some((StyleRole::Text, sentence::statement(&screen.shown.plan.headline())))
-        }
-        _ => None,
-    }
-}
-
-/// Names a cluster of the plans that does not answer: no other obstacle matters then.
-fn silent_cluster(model: &Model, screen: &PlanState) -> Option<String> {
-    // Beside others that can be applied, a plan that is left out needs no cluster.
-    let has_work = !screen.each().all(PlanState::is_left_out);
-    let plans = screen.each().filter(|plan| !(has_work && plan.is_left_out()));
-    let mut clusters = plans.map(|plan| &model.clusters[plan.cluster]);
-    Some(clean(clusters.find(|cluster| matches!(cluster.world.link, ConnectionState::Lost { .. }))?.title()))
-}
-
 /// Adds the risks of all steps of a plan, except an outage: its row says all that there is to say.
 fn add_risks(pane: &mut Pane<'_>, model: &Model, screen: &PlanState, state: &PlanState) {
     let plan = state.in_its_turn();
@@ -208,7 +161,13 @@ fn add_step(pane: &mut Pane<'_>, model: &Model, screen: &PlanState, step: &Step)
             // A blocked step has no effect.
             _ if !entry.step.action.is_active() => continue,
             Rank::Info => StyleRole::Text,
-            Rank::Detail if is_unfolded || note.code == "restarts" => StyleRole::Dim,
+            Rank::Detail
+                if is_unfolded
+                    || note.code == "restarts"
+                    || step.rolling_note().is_some_and(|own| own.code == note.code) =>
+            {
+                StyleRole::Dim
+            }
             _ => continue,
         };
         let label = if note.rank == Rank::Reason { "why" } else { "note" };
@@ -244,16 +203,13 @@ fn notes(model: &Model, screen: &PlanState) -> Vec<String> {
         notes.push(format!("Options: {}", chosen.join(", ")));
     }
     for state in screen.each() {
-        let mut changes = pin_changes(&state.shown.plan);
-        let steps = state.shown.plan.active().count();
-        // A pin for each step is what everybody expects.
-        if steps > 0 && changes.len() <= steps + 1 {
-            continue;
-        }
-        if let Some(title) = changes.first_mut().filter(|_| screen.clusters().len() > 1) {
-            *title = format!("in {}: {title}", clean(model.clusters[state.cluster].title()));
-        }
-        notes.extend(changes);
+        let plan = &state.shown.plan;
+        let of = if screen.has_others() {
+            format!(" of {}", model.name_of(state.cluster, &plan.group))
+        } else {
+            String::new()
+        };
+        notes.extend(pin_changes::describe(plan).map(|changes| format!("Pins{of} afterwards: {changes}")));
     }
     if !screen.why.is_empty() {
         notes.push(format!("Reason: {}", clean(&screen.why)));
@@ -264,50 +220,4 @@ fn notes(model: &Model, screen: &PlanState) -> Vec<String> {
         }
     }
     notes
-}
-
-/// Lists the pins that are in force once the change is done, if they differ from the present ones.
-pub(super) fn pin_changes(plan: &Plan) -> Vec<String> {
-    const MOST: usize = 8;
-    if !plan.changes_pins() || plan.steps.is_empty() || is_blocked(plan) {
-        return Vec::new();
-    }
-    let read = |text: &Option<String>| pins::read(text.as_deref().unwrap_or_default()).pins;
-    let (before, after) = (read(&plan.pins_before), read(&plan.pins_after));
-    let keys: BTreeSet<&PinScope> = before.keys().chain(after.keys()).collect();
-    let image = |image: Option<&String>| image.map_or_else(|| "no pin".to_owned(), |image| image_at(image));
-    let changed = keys.into_iter().filter(|key| before.get(*key) != after.get(*key));
-    let mut changes: Vec<String> =
-        changed.map(|key| format!("{key}: {} → {}", image(before.get(key)), image(after.get(key)))).collect();
-    let more = changes.len().saturating_sub(MOST);
-    changes.truncate(MOST);
-    if more > 0 {
-        changes.push(format!("and {more} more"));
-    }
-    let title = if changes.is_empty() { "the pins' text changes" } else { "pins in force once the change is done:" };
-    std::iter::once(title.to_owned()).chain(changes).collect()
-}
-
-/// Describes what an incomplete plan waits for.
-fn waits(screen: &PlanState) -> String {
-    let wants = screen.queries();
-    let images: Vec<String> = wants
-        .iter()
-        .filter_map(|want| if let FactQuery::Image(image) = want { Some(image_at(image)) } else { None })
-        .collect();
-    if let Some(first) = images.first() {
-        let more = images.len() - 1;
-        let more = if more == 0 { String::new() } else { format!(" and {more} more") };
-        return format!("Asking the registry for {first}{more} …");
-    }
-    let word = match wants.iter().next() {
-        Some(FactQuery::Tasks(_)) => "past tasks",
-        Some(FactQuery::Record(_)) => "an earlier change",
-        Some(FactQuery::ImageInfo(_) | FactQuery::Date(_)) => "the versions in the images",
-        Some(FactQuery::Signature(_)) => "signatures",
-        Some(FactQuery::Secret { .. }) => "secrets and configs",
-        Some(FactQuery::Build(_) | FactQuery::Local(_) | FactQuery::Public(_)) => "what the engine says of the image",
-        _ => "the journal",
-    };
-    format!("Reading {word} …")
 }

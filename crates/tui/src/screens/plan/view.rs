@@ -44,7 +44,7 @@ impl<'a> PlanPage<'a> {
             part: screen.chosen_part().and(screen.part),
         };
         let pane = PlanPane::new(model, screen);
-        let panes = model.panes(steps.lines(), pane.pane.lines.len());
+        let panes = model.panes(steps.lines(), pane.urgent_lines);
         Self { steps, cursor, pane, panes }
     }
 }

@@ -48,6 +48,7 @@ fn one_key_puts_the_tour_away_and_takes_it_out_again() {
     for after in [false, true] {
         press(&mut state, "F");
         assert_eq!(shown(&state), after);
+        assert_eq!(lines_of(&state).join("\n").contains("F shows it again"), !after);
     }
     let mut other = scenario::night(80, 24);
     press(&mut other, "F");

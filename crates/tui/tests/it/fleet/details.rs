@@ -118,6 +118,15 @@ fn a_paused_rollout_is_named_in_the_list_and_on_the_screen_whatever_the_state() 
 }
 
 #[test]
+fn a_constraint_names_the_node_of_its_id() {
+    let web = One::new("web", "nginx:1.29", 1).up("mgr-1", 5000);
+    let web = web.with(|one| one.service.constraints = vec![format!("node.id=={}", six_nodes()[0].id)]);
+    let mut state = console(120, 40, fixture::seen(vec![web], six_nodes(), Vec::new()));
+    press(&mut state, "enter tab");
+    assert!(text(&state).contains("node.id==mgr-1-id (mgr-1)"), "{}", text(&state));
+}
+
+#[test]
 fn a_group_shows_its_pins_and_its_last_changes() {
     let seen = fixture::seen(fixture::bad_night(3), six_nodes(), Vec::new()).into_iter().chain(fixture::history());
     let mut state = console(120, 40, seen.collect());

@@ -49,3 +49,60 @@ pub fn taken<'a>(candidates: &'a [TagCandidate], typed: &str, is_complete: bool)
     let only = only_match(typed, &found.iter().map(|(_, tag)| *tag).collect::<BTreeSet<_>>())?;
     found.into_iter().find(|(_, tag)| *tag == only && (ids_in(tag).next().is_none() || names_tag(typed, tag)))
 }
+
+#[cfg(test)]
+mod tests {
+    use proptest::prelude::*;
+
+    use super::*;
+    use crate::reference::tag::constancy;
+
+    /// With few digits, many tags resemble each other.
+    const TAG: &str = "(sha-|main-)?[a1]{7,12}|1\\.[12]\\.[12](-a1)?|latest|a1";
+
+    fn candidate(tag: &str) -> TagCandidate {
+        TagCandidate {
+            text: format!("app:{tag}"),
+            tag: tag.to_owned(),
+            also: Vec::new(),
+            digest: None,
+            build: None,
+            constancy: constancy(tag),
+            moved_tag: None,
+            proposed: None,
+            here: None,
+            listed: Some(true),
+            is_elsewhere: false,
+        }
+    }
+
+    /// Returns whether a tag continues what was typed, or the two have one commit.
+    fn completes(typed: &str, tag: &str) -> bool {
+        let (own_prefix, digits) = typed.rsplit_once('-').unwrap_or(("", typed));
+        let (prefix, commit) = tag.rsplit_once('-').unwrap_or(("", tag));
+        let agrees = digits.len().min(commit.len()) >= 7 && (commit.starts_with(digits) || digits.starts_with(commit));
+        if commit.len() >= 7 { agrees && ["", prefix].contains(&own_prefix) } else { tag.starts_with(typed) }
+    }
+
+    proptest! {
+        #![proptest_config(ProptestConfig::with_cases(2000))]
+
+        #[test]
+        fn the_typed_tag_is_taken_or_its_only_completion(
+            tags in prop::collection::btree_set(TAG, 1..30),
+            typed in prop_oneof![TAG, "[a1.lt]{1,8}"],
+            is_complete: bool,
+        ) {
+            let candidates: Vec<TagCandidate> = tags.iter().map(|tag| candidate(tag)).collect();
+            let choice = taken(&candidates, &typed, is_complete).map(|(_, tag)| tag);
+            if tags.contains(&typed) {
+                prop_assert_eq!(choice, Some(typed.as_str()));
+            } else if let Some(tag) = choice {
+                let commit = tag.rsplit('-').next().unwrap_or_default();
+                let is_same_commit = |other: &str| commit.len() >= 7 && completes(commit, other);
+                let is_only = tags.iter().all(|other| other == tag || !completes(&typed, other) || is_same_commit(other));
+                prop_assert!(is_complete && completes(&typed, tag) && is_only, "{tag}");
+            }
+        }
+    }
+}

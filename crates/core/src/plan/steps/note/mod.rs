@@ -80,6 +80,7 @@ pub(crate) enum Note {
     },
     StartsFromNone(u64),
     Outage,
+    Rolling,
     StartFirst,
     TaskDowntime {
         stop: Duration,

@@ -50,7 +50,8 @@ impl Note {
             Self::Restarts { effect, restarting_on, staying_on } => restarts(*effect, restarting_on, staying_on),
             Self::StartsFromNone(count) => format!("{}, none was running", counted(*count, "task starts", "tasks start")),
             Self::Outage => "the service will be down until a new task runs".into(),
-            Self::StartFirst => "old tasks stop after new ones are running".into(),
+            Self::Rolling => "its tasks are replaced in turns, so some run at all times".into(),
+ Self::StartFirst => "old tasks stop after new ones are running".into(),
             Self::TaskDowntime { stop, pull_bytes, last_start, is_only_task } => {
                 let of = if *is_only_task { "" } else { " of each task" };
                 let took = last_start.map(|took| format!(", last time {}", age(took))).unwrap_or_default();

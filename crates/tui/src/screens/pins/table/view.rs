@@ -11,7 +11,7 @@ use std::collections::BTreeSet;
 
 use pinnace_core::finding::{Code, Finding, Severity};
 use pinnace_core::pinning::{ImageOrigin, effective};
-use pinnace_core::pins::{self, MANIFEST, PinDoc, PinScope};
+use pinnace_core::pins::{self, MANIFEST, PinDoc};
 use pinnace_core::reference::{ImageRef, short};
 use pinnace_core::report::summary::Status;
 use pinnace_core::report::updates::{Level, Offer, Unread, describe_build};
@@ -282,7 +282,7 @@ fn about(model: &Model, table: &PinTable, row: &PinRow) -> Vec<LabelledText> {
     let text = table.drafts.get(&row.group);
     match text.and_then(|text| row.pin(&text.doc).filter(|_| row.own_pin(&text.doc).is_none())) {
         Some((level, image)) => {
-            let level = if let PinScope::Member(name) = level { name } else { "all" };
+            let level = level.name();
             facts.push(LabelledText::new("pin", StyleRole::Text, clean(&format!("{}, from {level}", short(image)))));
         }
         None if text.is_some_and(|text| row.pin(&text.doc).is_none()) && model.focus.screen == KeyContext::Pins => {

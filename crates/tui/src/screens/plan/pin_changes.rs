@@ -1,0 +1,31 @@
+//! What a plan does to the pins of its group.
+
+use std::collections::BTreeSet;
+
+use pinnace_core::pins::{self, MANIFEST, PinScope};
+use pinnace_core::plan::Plan;
+use pinnace_core::reference::short;
+use pinnace_core::text::name_list::first_names;
+use pinnace_core::text::sanitize::clean;
+
+use super::readiness::is_blocked;
+
+/// Names the pins that differ once the change is done: `api 2.8.1, web unpinned`.
+pub(super) fn describe(plan: &Plan) -> Option<String> {
+    if !plan.changes_pins() || plan.steps.is_empty() || is_blocked(plan) {
+        return None;
+    }
+    let before = pins::read(plan.pins_before.as_deref().unwrap_or_default()).pins;
+    let after = pins::read(plan.pins_after.as_deref().unwrap_or_default()).pins;
+
+    let mut changes = Vec::new();
+    for scope in before.keys().chain(after.keys()).collect::<BTreeSet<&PinScope>>() {
+        match after.get(scope) {
+            pin if pin == before.get(scope) => {}
+            Some(pin) if pin == MANIFEST => changes.push(format!("{} follows the manifest", scope.name())),
+            Some(pin) => changes.push(format!("{} {}", scope.name(), short(pin))),
+            None => changes.push(format!("{} unpinned", scope.name())),
+        }
+    }
+    Some(if changes.is_empty() { "only their text changes".to_owned() } else { clean(&first_names(&changes)) })
+}

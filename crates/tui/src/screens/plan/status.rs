@@ -1,0 +1,83 @@
+//! The line that says what a plan waits for, or why it cannot be applied.
+
+use pinnace_core::admission::Freshness;
+use pinnace_core::image::registry::FactQuery;
+use pinnace_core::reference::image_at;
+use pinnace_core::text::sanitize::clean;
+use pinnace_core::text::sentence;
+use pinnace_core::time::age;
+use pinnace_core::world::ConnectionState;
+
+use super::PlanState;
+use crate::action::{Action, KeyContext};
+use crate::config::StyleRole;
+use crate::model::Model;
+
+/// Says what the plans wait for, or why they cannot be applied, unless a finding does.
+pub(super) fn describe(model: &Model, screen: &PlanState) -> Option<(StyleRole, String)> {
+    let key = |action| model.key(KeyContext::Plan, action);
+    let worst = screen.worst(|cluster| model.clusters[cluster].world.link == ConnectionState::Live);
+    if let Some(name) = silent_cluster(model, screen) {
+        return Some((StyleRole::Waiting, format!("Cluster {name} does not answer; nothing can be applied now.")));
+    }
+    if screen.follows.is_some() {
+        return Some((StyleRole::Waiting, "Ending the watch; this plan follows …".to_owned()));
+    }
+    if screen.watched_change(model).is_ok() {
+        let text = format!(
+            "The change before it is only being watched: {} ends that, and applies this.",
+            key(Action::EndWatch)
+        );
+        return Some((StyleRole::Hint, text));
+    }
+    match &worst.fresh {
+        Freshness::Stale(moved) => {
+            Some((StyleRole::Failing, format!("Stale: {moved}. Press {} to plan again.", key(Action::Refresh))))
+        }
+        Freshness::Incomplete => {
+            let waited = worst.waits.map(|since| model.now.since(since)).filter(|waited| waited.as_secs() > 0);
+            let waited = waited.map(|waited| format!(" {}", age(waited))).unwrap_or_default();
+            Some((StyleRole::Dim, waits(worst) + &waited))
+        }
+        _ if screen.has_others() && screen.each().all(PlanState::is_left_out) => {
+            Some((StyleRole::Text, "Nothing to apply in any group.".to_owned()))
+        }
+        _ if !screen.has_others() && screen.is_left_out() && !screen.shown.plan.steps.is_empty() => {
+            Some((StyleRole::Text, sentence::statement(&screen.shown.plan.headline())))
+        }
+        _ => None,
+    }
+}
+
+/// Names a cluster of the plans that does not answer: no other obstacle matters then.
+fn silent_cluster(model: &Model, screen: &PlanState) -> Option<String> {
+    // Beside others that can be applied, a plan that is left out needs no cluster.
+    let has_work = !screen.each().all(PlanState::is_left_out);
+    let plans = screen.each().filter(|plan| !(has_work && plan.is_left_out()));
+    let mut clusters = plans.map(|plan| &model.clusters[plan.cluster]);
+    Some(clean(clusters.find(|cluster| matches!(cluster.world.link, ConnectionState::Lost { .. }))?.title()))
+}
+
+/// Describes what an incomplete plan waits for.
+fn waits(screen: &PlanState) -> String {
+    let wants = screen.queries();
+    let images: Vec<String> = wants
+        .iter()
+        .filter_map(|want| if let FactQuery::Image(image) = want { Some(image_at(image)) } else { None })
+        .collect();
+    if let Some(first) = images.first() {
+        let more = images.len() - 1;
+        let more = if more == 0 { String::new() } else { format!(" and {more} more") };
+        return format!("Asking the registry for {first}{more} …");
+    }
+    let word = match wants.iter().next() {
+        Some(FactQuery::Tasks(_)) => "past tasks",
+        Some(FactQuery::Record(_)) => "an earlier change",
+        Some(FactQuery::ImageInfo(_) | FactQuery::Date(_)) => "the versions in the images",
+        Some(FactQuery::Signature(_)) => "signatures",
+        Some(FactQuery::Secret { .. }) => "secrets and configs",
+        Some(FactQuery::Build(_) | FactQuery::Local(_) | FactQuery::Public(_)) => "what the engine says of the image",
+        _ => "the journal",
+    };
+    format!("Reading {word} …")
+}
