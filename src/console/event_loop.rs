@@ -81,6 +81,13 @@ pub fn run(
         if frames.is_due(true) && perform(update::follow_up(state), state, console, &mut carry_out)?.is_break() {
             return Ok(());
         }
+        // A key that came meanwhile does not wait for a frame that its own would replace.
+        if !frames.answers_key
+            && let Some(input) = messages.try_recv_first()
+        {
+            first = Some(input);
+            continue;
+        }
         if frames.is_due(console.is_ready()) {
             if catch_up_with_size(state, console, &mut carry_out)?.is_break() {
                 return Ok(());

@@ -85,12 +85,12 @@ def key_times(program: str, path: str) -> list[float]:
     return times
 
 
-def measure_keys(name: str, path: str) -> list[str]:
+def measure_keys(name: str, path: str, most: float) -> list[str]:
     sides = {"ours": functools.partial(key_times, OPTIONS.program, path)}
     if OPTIONS.baseline:
         sides["baseline"] = functools.partial(key_times, OPTIONS.baseline, path)
     times = {side: list(itertools.chain(*turns)) for side, turns in figures.by_turns(sides).items()}
-    limit, is_kept = f"p99 at most {duration(REFRESH)}", percentile(times["ours"], 0.99) <= REFRESH
+    limit, is_kept = f"p99 at most {duration(most)}", percentile(times["ours"], 0.99) <= most
     rival, ratio = "", None
     if OPTIONS.baseline:
         rival = f"the baseline {median_and_p99(times['baseline'], duration)}"
@@ -102,9 +102,9 @@ def measure_keys(name: str, path: str) -> list[str]:
 def keys() -> list[list[str]]:
     """Keys that move the selection, beside those of an older binary."""
     rows = []
-    for services, failing, kind in ((1000, 0, "healthy"), (5000, 3, "failing")):
+    for services, failing, kind, most in ((1000, 0, "healthy", 0.008), (5000, 3, "failing", REFRESH)):
         with simulated(world(services, failing)) as (path, _):
-            rows.append(measure_keys(f"{services:,} {kind} services", path))
+            rows.append(measure_keys(f"{services:,} {kind} services", path, most))
     return rows
 
 

@@ -21,7 +21,10 @@ use crate::wrap::wrapped;
 /// Draws the whole screen.
 pub fn view(frame: &mut Frame<'_>, state: &State) {
     let (all, model) = (frame.area(), &state.model);
-    frame.buffer_mut().set_style(all, model.theme().style(StyleRole::Screen));
+    let screen = model.theme().style(StyleRole::Screen);
+    for cell in &mut frame.buffer_mut().content {
+        cell.set_style(screen);
+    }
     if !model.size.is_enough() {
         return too_small(frame, all, model.theme());
     }

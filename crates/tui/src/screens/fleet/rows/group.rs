@@ -329,7 +329,7 @@ impl Density {
 const KEPT: Duration = Duration::from_secs(3600);
 
 /// The number of services whose rows are built anew at a time, besides those on the screen: no key waits for thousands.
-const AT_A_TIME: usize = 150;
+const AT_A_TIME: usize = 50;
 
 /// The same while an operator waits for the next frame.
 const AWAITED: usize = 20;
