@@ -187,7 +187,7 @@ fn back_by_keys(lab: &Lab, old: &Image) {
     terminal.wait("the service alone", soon, |text| text.contains("1 shown"));
     terminal.press("ggG");
     terminal.press("R");
-    let stay = format!("to start, {} task", tasks.len());
+    let stay = format!("1 task restarts, {} stay", tasks.len());
     terminal.wait("the plan back", soon, |text| text.contains("preview") && text.contains(&stay));
     terminal.choose("apply");
     terminal.wait("the outcome", limit(60), |text| text.contains("Done."));

@@ -123,7 +123,7 @@ fn a_terminal_that_nobody_reads_holds_no_change_up() {
     wait_for("what somebody else brought", 60, || group.tasks().iter().all(arrived).then_some(()));
     let (mut terminal, _folder) = console(&lab, (120, 40));
     terminal.wait("first screen", SOON, |text| text.contains("╭ Services"));
-    terminal.filter(&group.name, |text| text.contains("3 shown") && text.contains("3/3"));
+    terminal.filter(&group.name, |text| text.contains("3 shown") && text.matches("1/1").count() == 3);
     terminal.press("gg");
     terminal.press("R");
     terminal.wait("the plan back", SOON, |text| text.contains("preview") && text.contains("3 services"));

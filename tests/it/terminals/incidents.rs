@@ -73,9 +73,11 @@ fn a_drain_during_a_healthy_deploy_is_told_as_a_drain() {
     let running = |image: &str| engine.running(service).iter().filter(|(_, runs)| runs == image).count();
     wait_for("the old image again", 60, || (running(&old.text) == 3).then_some(()));
 
-    // Without room for details beside the list, which also name older tasks, each with its own image and error.
     let (mut terminal, _folder) = Terminal::console(lab, (100, 24), "");
     filter(&mut terminal, &group.name, "1 shown");
+    // The pane lists the earlier deploys, each with its own image.
+    terminal.press("|");
+    terminal.wait("the list alone", limit(10), |text| !text.contains("┤\n"));
     engine.set_image(service, &new.text);
     wait_for("the first new task", 30, || (running(&new.text) > 0).then_some(()));
     let nodes = engine.get("/nodes");
@@ -99,8 +101,8 @@ fn a_drain_during_a_healthy_deploy_is_told_as_a_drain() {
     // The filter leaves the cursor on the stack or on its service, depending on whether the list was there before it. Only
     // the service has details once all is well.
     terminal.press("ggjD");
-    let image = format!("image    {}", new.text);
-    terminal.wait("the details of the service", limit(10), |text| text.contains(&image));
+    let names_image = |line: &str| line.contains(" image ") && line.contains("it/drain/app:2");
+    terminal.wait("the details of the service", limit(10), |text| text.lines().any(names_image));
     assert!(!terminal.text().contains("non-zero exit"), "{}", terminal.text());
     engine.set_availability(node, "active");
 }
