@@ -7,7 +7,7 @@ mod top;
 use std::path::PathBuf;
 
 use clap::{Arg, Command, CommandFactory as _, FromArgMatches as _, Parser, Subcommand, ValueEnum};
-pub use deploy::{DeployArgs, ProposalArgs, SetArgs, WaitArgs};
+pub use deploy::{DeployArgs, OnErrors, ProposalArgs, SetArgs, WaitArgs};
 use pinnace_core::finding::Code;
 use pinnace_core::plan::{CareOptions, PartChoice, RollbackOptions};
 use pinnace_core::planner::GUESSES;

@@ -22,7 +22,7 @@ from concurrent.futures import ThreadPoolExecutor
 sys.dont_write_bytecode = True
 
 from blind.incidents import ALONE, INCIDENTS, Truth
-from blind.stack import HANG, Json, Stack, engine, failures
+from blind.stack import HANG, Json, Stack, engine, failures, tasks
 from swarm import ApiError, say, wait_for
 
 
@@ -74,7 +74,19 @@ def why(stack: Stack, *words: str) -> subprocess.CompletedProcess[str]:
 
 def diagnosis_of(answer: str, victim: str) -> Json:
     services = json.loads(answer or "{}").get("services", [])
-    return next((service.get("diagnosis") or {} for service in services if service["name"] == victim), {})
+    service: Json = next((service for service in services if service["name"] == victim), {})
+    return service.get("diagnosis") or advice_as_diagnosis(service)
+
+
+def advice_as_diagnosis(service: Json) -> Json:
+    """A service whose tasks run has no suspects. Its next step says whom it blames."""
+    step = service.get("next")
+    if not step:
+        return {}
+    blamed = re.match(r"pinnace (?:rollback|why) (\S+)", step["command"])
+    if not blamed:
+        return {"next": step, "suspects": [{"kind": "unknown"}]}
+    return {"next": step, "suspects": [{"kind": "deploy" if blamed[1] == service["name"] else "service", "subject": blamed[1]}]}
 
 
 def evidence(stack: Stack, service: str) -> str:
@@ -83,14 +95,32 @@ def evidence(stack: Stack, service: str) -> str:
     return "\n".join([stack.docker("service", "ps", "--no-trunc", service), *logs])
 
 
-def ask(name: str, stack: Stack, folder: pathlib.Path) -> Result:
-    stack.begin()
-    truth = INCIDENTS[name](stack)
+def await_errors(stack: Stack, truth: Truth) -> None:
+    def has_erred_long() -> bool:
+        logs = [stack.docker("service", "logs", "--raw", task["ID"], check=False) for task in tasks(truth.victim, "running")]
+        return any(log.count('" 500 ') >= 20 and re.search(truth.sign, log) for log in logs)
+
+    wait_for(f"'{truth.sign}' from {truth.victim}", has_erred_long, HANG, 2)
+
+
+def await_crashes(stack: Stack, truth: Truth) -> bool:
+    """Returns whether it has waited until the engine forgot the first failure."""
     first = stack.await_failures(truth.victim, 2)
     wait_for(f"'{truth.sign}' from {truth.victim}", lambda: re.search(truth.sign, evidence(stack, truth.victim)), HANG, 2)
     is_late = truth.keeps_failing and stack.draw.random() < 0.5
     if is_late:
         wait_for("the engine to forget the first failure", lambda: first not in failures(truth.victim), HANG, 1)
+    return is_late
+
+
+def ask(name: str, stack: Stack, folder: pathlib.Path) -> Result:
+    stack.begin()
+    truth = INCIDENTS[name](stack)
+    is_late = False
+    if truth.keeps_running:
+        await_errors(stack, truth)
+    else:
+        is_late = await_crashes(stack, truth)
     answer, text = why(stack, truth.victim, "--json"), why(stack, truth.victim)
     services = [service for service in engine()("GET", "/services") if service["Spec"]["Name"] in stack.services]
     ids = [service["ID"] for service in services]

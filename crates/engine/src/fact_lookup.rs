@@ -29,6 +29,10 @@ use crate::registry::{LayerLimits, RegistryClient};
 
 /// The number of queries that run at the same time.
 const AT_ONCE: usize = 8;
+/// The same for the logs of running services, which mostly wait for their nodes.
+const LOGS_AT_ONCE: usize = 20;
+/// The longest wait for all of those.
+const LOGS_TIMEOUT: Duration = Duration::from_secs(8);
 /// The longest wait for the engine's answer about an image, so that a plan is not held up by it.
 pub(crate) const PATIENCE: Duration = Duration::from_secs(5);
 /// The longest wait for an image that is named by its digest. It was resolved before, so the answer changes no plan: a
@@ -103,8 +107,15 @@ impl Cluster {
     /// Reads what may be wrong with these services although they run, but for their usage. What cannot be read stays unknown.
     pub async fn learn_concerns(&self, services: &[ServiceId], world: &mut World) {
         let services: Vec<_> = services.iter().filter_map(|id| world.services.get(id)).collect();
-        let mut wants = running_logs::queries(world, &services);
-        wants.extend(concerns::queries(world, &services));
+        let (logs, wants) = (running_logs::queries(world, &services), concerns::queries(world, &services));
+        let reads = futures_util::stream::iter(logs).map(|want| async move { self.answer(&[want], "").await });
+        let reads = reads.buffer_unordered(LOGS_AT_ONCE).take_until(tokio::time::sleep(LOGS_TIMEOUT));
+        for answer in reads.collect::<Vec<_>>().await {
+            let Ok(Answer::Observed(all)) = answer else { continue };
+            for seen in all {
+                world.apply(seen, self.docker.clock().now());
+            }
+        }
         let _ = self.learn(&wants, world, &mut Facts::default()).await;
     }
 
@@ -245,9 +256,8 @@ impl Cluster {
                 let found = Box::pin(self.compare(query, Default::default())).await;
                 learned(FactUpdate::Comparison(query.clone(), found, self.docker.clock().now()))
             }
-            FactQuery::Postmortem { service, task, .. } => {
-                let found = Box::pin(self.postmortem(task)).await;
-                seen(Observation::Postmortem(service.clone(), Box::new(found)))
+            FactQuery::Postmortem { service, task, compared, is_new_revision, .. } => {
+                Answer::Observed(Box::pin(self.observe_log(service, task, compared, *is_new_revision)).await)
             }
             FactQuery::Usage(query) => seen(Observation::Usage(Box::new(Box::pin(self.usage(query)).await))),
             FactQuery::Checkup(task) => {
@@ -285,7 +295,7 @@ impl Cluster {
 
     /// Reads what a task has written, masked, and how it ended.
     pub async fn postmortem(&self, task: &str) -> Postmortem {
-        self.docker.postmortem(task, |lines| crate::logs::last_lines(&self.docker, task, lines)).await
+        self.docker.postmortem(task, |lines| crate::logs::last_lines(&self.docker, task, lines)).await.0
     }
 
     fn learned<T>(&self, answer: Result<T, LookupError>, via: FactSource) -> Fact<T> {

@@ -12,6 +12,7 @@ pub mod execute;
 mod fact_lookup;
 mod http;
 pub mod journal;
+pub mod logged_errors;
 pub mod logs;
 pub mod observe;
 pub mod pin_drafts;

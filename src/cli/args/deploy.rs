@@ -29,6 +29,9 @@ pub struct DeployArgs {
     pub timeout: Option<u64>,
     #[command(flatten)]
     pub verify: VerifyArgs,
+    /// What to do if the new tasks keep logging errors that the old ones did not
+    #[arg(long, value_enum, value_name = "WHAT", default_value_t)]
+    pub on_errors: OnErrors,
     /// Remove the services that are not in the file, once the rest works
     #[arg(long)]
     pub prune: bool,
@@ -49,6 +52,19 @@ pub struct DeployArgs {
     pub quiet: Option<bool>,
     #[command(flatten)]
     pub how: ProposalArgs,
+}
+
+/// The reaction to errors that are blamed on the release.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, clap::ValueEnum)]
+pub enum OnErrors {
+    /// Keep the release, and exit with 5
+    #[default]
+    Fail,
+    /// Roll the deploy back, and exit with 1
+    #[value(alias = "rollback")]
+    RollBack,
+    /// Only quote them
+    Report,
 }
 
 #[derive(Clone, clap::Args)]
@@ -159,6 +175,9 @@ pub struct WaitArgs {
     pub settle: Option<u64>,
     #[command(flatten)]
     pub verify: VerifyArgs,
+    /// What to do if the new tasks keep logging errors that the old ones did not
+    #[arg(long, value_enum, value_name = "WHAT", default_value_t)]
+    pub on_errors: OnErrors,
     /// Roll the deploy back if it fails or times out; the exit code stays 1
     #[arg(long, alias = "roll-back")]
     pub rollback: bool,

@@ -11,7 +11,6 @@ use pinnace_core::plan::{Goal, PlanKind, PlanOptions, RollbackOptions, Scope};
 use pinnace_core::swarm::GroupKey;
 use pinnace_core::text::problem::Problem;
 use pinnace_core::text::sanitize::quoted;
-
 use pinnace_core::wire::without_spec_hashes;
 use pinnace_core::world::{Observation, World, selector};
 use pinnace_engine::docker::Rotate;
@@ -22,10 +21,9 @@ use tokio::sync::mpsc;
 use super::planning::{self, PlanWithInput};
 use super::result::ChangeResult;
 use super::{outcome_text, plan_text, progress_text};
-use crate::cli::args::{OnFailureArg, PlanApplyArgs, PlanArgs, SharedApplyArgs};
+use crate::cli::args::{OnErrors, OnFailureArg, PlanApplyArgs, PlanArgs, SharedApplyArgs};
 use crate::cli::connect::cluster_guard::{admit_change, admit_journal_write, consent};
 use crate::cli::connect::session::{CliContext, Session};
-
 use crate::cli::{Exit, Failure, releases, trouble, usage};
 use crate::out::{Out, Stream};
 
@@ -196,7 +194,12 @@ pub async fn follow(
     let mode = ExecutionPolicy { step: how.step, ..default_policy(&plan.group, false) };
     let chosen = PolicyChoice { on_failure, settle_seconds: how.settle, stuck_seconds: how.stuck };
     let options = ExecuteOptions::new(session.cluster.docker.process(), &session.config.settings, mode).with(chosen);
-    let options = ExecuteOptions { is_rerun: rerun.is_some(), deadline: session.deadline, ..options };
+    let options = ExecuteOptions {
+        is_rerun: rerun.is_some(),
+        deadline: session.deadline,
+        fails_on_errors: session.on_errors == OnErrors::RollBack,
+        ..options
+    };
     session.warn_of_the_journal();
     let (orders, inbox) = mpsc::unbounded_channel();
     let (send, mut events) = mpsc::unbounded_channel();

@@ -8,12 +8,14 @@ use pinnace_core::image::registry::{FactQuery, Facts};
 use pinnace_core::plan::Plan;
 use pinnace_core::report::outcome::{EndedChange, Outcome, Verdict, running};
 use pinnace_core::swarm::Naming;
+use pinnace_core::swarm::postmortem::NewError;
 use pinnace_core::text::problem::Problem;
 use pinnace_core::wire::without_spec_hashes;
 use pinnace_engine::execute::RunOutcome;
 use serde_json::{Value, json};
 
 use crate::cli::Exit;
+use crate::cli::args::OnErrors;
 use crate::cli::connect::session::Session;
 use crate::cli::live::diagnoses;
 
@@ -54,7 +56,11 @@ impl<'a> ChangeResult<'a> {
         let running =
             if plan.deploys_file() || !json { read_running(session, plan, &progress, naming).await } else { None };
         let state = if let RunOutcome::Ended(state) = run { Some(state) } else { None };
-        let outcome = EndedChange { plan, progress: &progress, state, edited: &BTreeSet::new() }.outcome(naming);
+        let mut judged = progress.clone();
+        if session.on_errors == OnErrors::Report {
+            judged.steps.iter_mut().for_each(|step| step.new_error = None);
+        }
+        let outcome = EndedChange { plan, progress: &judged, state, edited: &BTreeSet::new() }.outcome(naming);
         Self { plan, progress, run, outcome, diagnoses, created, running }
     }
 
@@ -103,9 +109,7 @@ impl<'a> ChangeResult<'a> {
                 );
             }
             if let Some(error) = &step.new_error {
-                new_errors.push(
-                    json!({ "service": name, "text": error.text, "count": error.count, "compared": error.is_compared }),
-                );
+                new_errors.push(new_error_json(name, error));
             }
             for note in step.notes.iter().map(|note| &**note).chain(step.doubt.as_deref()) {
                 notes.push(json!({ "service": name, "note": note }));
@@ -137,4 +141,9 @@ async fn read_running(session: &Session, plan: &Plan, progress: &Progress, namin
     let histories = jobs.map(|job| FactQuery::Tasks(job.id.clone())).collect();
     session.cluster.learn(&histories, &mut world, &mut Facts::default()).await.ok()?;
     running(&world, plan, progress, naming)
+}
+
+pub(super) fn new_error_json(service: &str, error: &NewError) -> Value {
+    let NewError { text, count, is_compared, is_blamed } = error;
+    json!({ "service": service, "text": text, "count": count, "compared": is_compared, "blamed": is_blamed })
 }

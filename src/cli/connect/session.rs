@@ -22,7 +22,7 @@ use pinnace_engine::version_manifest::{CacheFolder, VersionManifestLoader};
 
 use super::clusters::{self, ClusterChoice, ClusterEndpoint, ClusterReach, TestContext, guard_of, tables};
 use super::config_files::{Configuration, config_file, named_settings, settings};
-use crate::cli::args::{CommonArgs, JournalStoreArg};
+use crate::cli::args::{CommonArgs, JournalStoreArg, OnErrors};
 use crate::cli::{Failure, usage};
 use crate::out::Out;
 
@@ -79,6 +79,7 @@ pub struct Session {
     pub is_verbose: bool,
     /// When `--timeout` is over, by the boot clock.
     pub deadline: Option<std::time::Duration>,
+    pub on_errors: OnErrors,
     pub cluster: Cluster,
     /// The state folder; `None` if there is none.
     pub state: Option<PathBuf>,
@@ -153,6 +154,7 @@ impl Session {
                     out,
                     is_verbose,
                     deadline: None,
+                    on_errors: OnErrors::default(),
                     cluster,
                     state: Some(state),
                     versions,
@@ -202,7 +204,18 @@ impl Session {
         let cluster = Cluster::new(docker, credentials).with_versions(versions.clone()).with_state(state.clone());
         let cluster = cluster.with_control_plane(config.settings.control_plane(&name));
         let cluster = if on_disk(common, &config) { cluster.with_local_journal() } else { cluster };
-        Ok(Self { name, guard, out, is_verbose: cli.common.verbose, deadline: None, cluster, state, versions, config })
+        Ok(Self {
+            name,
+            guard,
+            out,
+            is_verbose: cli.common.verbose,
+            deadline: None,
+            on_errors: OnErrors::default(),
+            cluster,
+            state,
+            versions,
+            config,
+        })
     }
 
     /// Reads the whole swarm once.

@@ -41,8 +41,8 @@ fn the_console_steps_aside_for_a_shell_and_comes_back() {
             terminal.press("\r");
         }
         terminal.wait("the service's page", SOON, |text| text.contains("s shell"));
-terminal.press("q");
-terminal.wait("the list", SOON, |text| text.contains("1 shown"));
+        terminal.press("q");
+        terminal.wait("the list", SOON, |text| text.contains("1 shown"));
         terminal.press("q");
         assert_eq!(terminal.end(SOON), 0);
         terminal.assert_given_back();

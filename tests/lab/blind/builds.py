@@ -11,6 +11,7 @@ PACKAGES = ["redis-server", "python3-redis", "nginx-light", "curl", "dash", "cor
 COMMANDS = {
     "redis": ["redis-server", "/redis.conf"],
     "api": ["python3", "-u", "/api.py"],
+    "checkout": ["python3", "-u", "/checkout.py"],
     "web": ["/web.sh"],
     "worker": ["sh", "-c", 'exec redis-cli -e -h "$QUEUE_HOST" -r -1 -i 1 lpop jobs'],
     "sync": ["sh", "-ec", 'while :; do curl -fsS -m 5 "$FEED_URL"; echo; sleep 2; done'],
@@ -30,7 +31,7 @@ def make_system(work: pathlib.Path, into: pathlib.Path) -> None:
 def push(program: str, tag: str, host: str = "", redis_conf: str = "", **build: object) -> str:
     """Returns the reference of a new image. Each tag has a digest of its own."""
     to = Registry(host or os.environ["PINNACE_LAB_REGISTRY"])
-    files = {name: (HERE / name).read_bytes() for name in ("api.py", "web.sh")}
+    files = {name: (HERE / name).read_bytes() for name in ("api.py", "checkout.py", "web.sh")}
     files["build.json"] = json.dumps({"version": tag, **build}).encode()
     files["redis.conf"] = f'protected-mode no\nsave ""\ndir /data\n{redis_conf}\n'.encode()
     settings = {"Env": ["PATH=/usr/bin:/usr/sbin"], "Cmd": COMMANDS[program]}

@@ -22,6 +22,7 @@ class Truth:
     aliases: tuple[str, ...] = ()
     keeps_failing: bool = True
     is_by_deploy: bool = False  # set if a resource is lacking since a deploy of the victim
+    keeps_running: bool = False  # set if its tasks stay up, and only log errors
 
 
 def api_with_redis(stack: Stack, deploy: Json | None = None) -> str:
@@ -211,9 +212,37 @@ def no_visible_cause(stack: Stack) -> Truth:
     return Truth(api, "unknown", "JSONDecodeError")
 
 
+def checkout_with_redis(stack: Stack) -> tuple[str, str]:
+    redis = stack.deploy("redis")
+    stack.catalog.parent.mkdir()
+    stack.catalog.write_text("[]")
+    return stack.deploy("checkout", volumes=[f"{stack.catalog.parent}:/data"]), redis
+
+
+def erring_release(stack: Stack) -> Truth:
+    checkout, _ = checkout_with_redis(stack)
+    stack.run_well(checkout)
+    stack.update(checkout, "--image", stack.image("checkout", field="region"))
+    return Truth(checkout, "deploy", "KeyError", checkout, keeps_running=True)
+
+
+def erring_for_its_server(stack: Stack) -> Truth:
+    checkout, redis = checkout_with_redis(stack)
+    stack.run_well(checkout)
+    stack.update(redis, "--image", stack.image("redis", redis_conf="port 6380"))
+    return Truth(checkout, "service", UNREACHABLE, redis, keeps_running=True)
+
+
+def erring_for_its_data(stack: Stack) -> Truth:
+    checkout, _ = checkout_with_redis(stack)
+    stack.run_well(checkout)
+    stack.catalog.write_text("[")
+    return Truth(checkout, "unknown", "JSONDecodeError", keeps_running=True)
+
+
 # Failures of other stacks would be evidence for or against the node.
 ALONE = [node_one_replica, node_two_services]
 INCIDENTS = {incident.__name__.replace("_", "-"): incident for incident in [
     deploy_image, deploy_variable, slow_leak, used_changed, used_crashing, used_scaled_to_0, used_removed, used_restarted, chain,
     across_stacks, memory_outgrown, memory_lowered, bind_source, volume_options, private_image, dropped_digest, restarts_used_up,
-    no_visible_cause, *ALONE]}
+    no_visible_cause, erring_release, erring_for_its_server, erring_for_its_data, *ALONE]}

@@ -65,6 +65,10 @@ pub struct StepProgress {
 }
 
 impl StepProgress {
+    /// Returns whether its release is blamed for the errors that its new tasks log.
+    pub fn has_erring_release(&self) -> bool {
+        self.new_error.as_ref().is_some_and(|error| error.is_blamed)
+    }
     /// Returns whether its watch is over, and was too short to prove anything.
     pub fn is_too_early(&self) -> bool {
         self.state == StepState::Done && self.doubt.is_some()

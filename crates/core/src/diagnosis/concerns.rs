@@ -1,17 +1,15 @@
-//! What is wrong with a service although its tasks run. A concern changes neither its state nor an exit code.
+//! What is wrong with a service although its tasks run. A concern does not change its state.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
+use super::erring::Erring;
 use super::model::{NextStep, Remedy};
-use super::next_step::{free_space, remedy, step};
+use super::next_step::{free_space, remedy};
 use crate::image::registry::FactQuery;
-use crate::swarm::postmortem::{RecurringError, Topic};
 use crate::swarm::{Database, HealthState, Service};
 use crate::text::{clean, join_names};
-use crate::time::{Time, span};
 use crate::world::World;
 use crate::world::exposure::{Exposure, Move};
 
@@ -141,58 +139,7 @@ fn limits(world: &World, service: &Service) -> Vec<Concern> {
 }
 
 fn errors(world: &World, service: &Service) -> Option<Concern> {
-    let error = world.recurring_error(&service.id)?;
-    let name = service.name.clone();
-    let is_down = |server: &Service| {
-        world.health(&server.id).is_some_and(|health| health.state.is_trouble() && health.running == 0)
-    };
-    let next = if error.words.topic == Topic::Disk && !world.is_sampling() {
-        remedy("measure the disks", Remedy::MeasureNodes(name))
-    } else if let Some(server) = world.named_in(service, &error.words).into_iter().find(|server| is_down(server)) {
-        step(format!("see why {} does not run", server.name), "pinnace why", &server.name)
-    } else {
-        remedy("read the log", Remedy::ReadLog(name))
-    };
-    Some(Concern::new(
-        ConcernKind::LogsErrors,
-        &format!("logs errors: {}", describe_recurring(world, service, error)),
-        next,
-    ))
-}
-
-pub(super) fn describe_recurring(world: &World, service: &Service, error: &RecurringError) -> String {
-    let read = world.running_log(&service.id).map_or(error.last, |(_, read)| read);
-    format!("{} ({})", error.words.text, describe_rate(error, read))
-}
-
-/// `read` is when the log was read.
-fn describe_rate(error: &RecurringError, read: Time) -> String {
-    let rate = match error.interval() {
-        interval if interval < Duration::from_secs(1) => {
-            format!("{} times in {}", error.count, span(error.last.since(error.first)))
-        }
-        interval => format!("about every {}", span(interval)),
-    };
-    let quiet = read.since(error.last);
-    let is_overdue = quiet > 3 * error.interval().max(Duration::from_secs(1));
-    if is_overdue { format!("{rate}, then none for {}", span(quiet)) } else { rate }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::swarm::postmortem::LastWords;
-
-    #[test]
-    fn an_error_that_is_overdue_says_so() {
-        for (count, quiet, text) in [
-            (11, 6, "about every 2 s"),
-            (11, 7, "about every 2 s, then none for 7 s"),
-            (100, 2, "100 times in 20 s"),
-            (100, 40, "100 times in 20 s, then none for 40 s"),
-        ] {
-            let error = RecurringError { words: LastWords::default(), count, first: Time(0), last: Time(20_000) };
-            assert_eq!(describe_rate(&error, error.last.after(Duration::from_secs(quiet))), text);
-        }
-    }
+    let erring = Erring::of(world, service)?;
+    let text = erring.with_origin(&format!("logs errors: {}", erring.describe()));
+    Some(Concern::new(ConcernKind::LogsErrors, &text, erring.next()))
 }

@@ -3,6 +3,7 @@
 pub mod cause;
 pub mod circumstances;
 pub mod concerns;
+pub mod erring;
 pub mod health_check;
 pub mod last_words;
 mod model;

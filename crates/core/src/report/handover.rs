@@ -11,6 +11,7 @@ use crate::change::ChangeState;
 use crate::diagnosis::cause::{diagnose, diagnose_node};
 use crate::diagnosis::circumstances::{Circumstances, absences};
 use crate::diagnosis::concerns::{self, ConcernKind};
+use crate::diagnosis::erring::Erring;
 use crate::diagnosis::running_logs;
 use crate::history::{Episode, TimelineEntry, episodes, incident_timeline, node_conditions, returned, unread};
 use crate::image::registry::{FactQuery, Facts};
@@ -324,8 +325,10 @@ fn wrong(world: &World, facts: &Facts, only: Only<'_>, period: Period) -> Vec<St
         let state = Status::of(world, service).word;
         for concern in concerns::of(world, service) {
             // The error is a line of a log too.
-            let text =
-                if concern.kind == ConcernKind::LogsErrors { "runs, and keeps logging errors" } else { &concern.text };
+            let text = match Erring::of(world, service).filter(|_| concern.kind == ConcernKind::LogsErrors) {
+                Some(erring) => erring.with_origin("runs, and keeps logging errors"),
+                None => concern.text,
+            };
             all.push(format!("{}: {state}: {text}", service.name));
         }
     }

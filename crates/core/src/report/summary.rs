@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use crate::diagnosis::cause::{Symptom, blame, causes, diagnose};
 use crate::diagnosis::concerns::{self, ConcernKind};
+use crate::diagnosis::erring::{Erring, describe_recovery};
 use crate::diagnosis::{Diagnosis, DiagnosisSuspect, SuspectKind};
 use crate::history::edit_word;
 use crate::image::registry::{Fact, Facts};
@@ -196,15 +197,16 @@ fn explain(world: &World, facts: &Facts, service: &Service, now: Time) -> Option
     }
     if let Some(concern) = concerns::despite_running(world, service) {
         // The state says already that these are errors.
-        let error = world.recurring_error(&service.id).filter(|_| concern.kind == ConcernKind::LogsErrors);
+        let erring = Erring::of(world, service).filter(|_| concern.kind == ConcernKind::LogsErrors);
         let sentence = Explanation::sentence(concern.text);
-        return Some(match error {
-            Some(error) => Explanation { brief: clean(&error.words.text), is_error: true, ..sentence },
-            None => sentence,
-        });
+        let Some(erring) = erring else { return Some(sentence) };
+        return Some(Explanation { brief: erring.with_origin(&erring.error.words.text), is_error: true, ..sentence });
     }
     let trouble = world.membership(service).and_then(|member| member.trouble);
-    trouble.map(Explanation::sentence).or_else(|| automatic_rollback(service, now))
+    trouble
+        .or_else(|| describe_recovery(world, service))
+        .map(Explanation::sentence)
+        .or_else(|| automatic_rollback(service, now))
 }
 
 /// Returns the first suspect, unless the service's own error says more.

@@ -81,8 +81,8 @@ impl Reason {
             _ if error.contains("unhealthy container") => Self::Unhealthy,
             _ if reports_exit(error) => Self::Exited,
             _ if let Some((_, reason)) = PHRASES.iter().find(|(phrase, _)| error.contains(phrase)) => *reason,
-            _ if is_failed_pull(error) => Self::Pull,
             _ if reports_full_disk(error) => Self::DiskFull,
+            _ if is_failed_pull(error) => Self::Pull,
             _ if reports_failed_start(error) => Self::NotStarted,
             _ => Self::Other,
         }
@@ -200,6 +200,8 @@ mod tests {
             ("toomanyrequests: You have reached your unauthenticated pull rate limit", Reason::Pull),
             ("denied: Your authorization token has expired. Reauthenticate and try again.", Reason::Pull),
             ("no matching manifest for linux/amd64 in the manifest list entries", Reason::Pull),
+            ("failed to register layer: write /usr/lib/x: no space left on device", Reason::DiskFull),
+            ("failed commit on ref \"layer\": no space left on device", Reason::DiskFull),
             ("short read: expected 512 bytes but got 0: unexpected EOF", Reason::Pull),
             ("invalid mount config: bind source path does not exist: /srv/v2/data", Reason::MissingBindSource),
             ("invalid pool request: Pool overlaps with other one on this address space", Reason::Network),

@@ -67,6 +67,8 @@ pub struct CommandSigns {
     pub asks_patroni: bool,
     /// Set if the command starts something else than a known database server, such as a client or a script.
     pub starts_other_program: bool,
+    /// Set if the command starts a known web server, application server or queue worker.
+    pub starts_app_server: bool,
     /// Set if the command has a program that dumps a database.
     pub dumps: bool,
     pub clustering: Option<Clustering>,

@@ -2,6 +2,7 @@
 
 mod crashes;
 mod endangered;
+mod error_onset;
 mod health;
 mod incident;
 mod jobs;
@@ -18,6 +19,8 @@ use std::time::Duration;
 
 pub use crashes::{CrashCount, CrashSeries};
 pub use endangered::{ENDANGERED_KEPT, endangered_task};
+pub use error_onset::ComparedTasks;
+pub(crate) use error_onset::ErrorOnset;
 pub use health::{Health, ReplacedImage, TaskError};
 pub(crate) use incident::Onset;
 pub use jobs::JobState;

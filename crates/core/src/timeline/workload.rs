@@ -2,7 +2,7 @@
 //! the runs tell whether a task was meant to end.
 
 use super::Setting;
-use super::limits::{LONGEST_JOB, PATIENCE, SETTLED, SHORTEST_PERIOD, UNATTENDED};
+use super::limits::{LONGEST_JOB, PATIENCE, SETTLED, SHORTEST_PERIOD, UNATTENDED, USUAL_START};
 use crate::reference::ImageRef;
 use crate::reference::product::Product;
 use crate::swarm::safety_labels::WORKLOAD_LABEL;
@@ -96,10 +96,15 @@ pub(super) fn server_sign(service: &Service, ended: &Task, tasks: &[Task], now: 
     if !service.names.ports.is_empty() {
         return Some("it publishes a port".to_owned());
     }
-    // With a command of its own, the image of a server may make a dump or a migration.
-    let image = ImageRef::parse(&ended.image).ok().filter(|_| !service.own_command);
+    // With another program, the image of a server may make a dump or a migration.
+    let command = &service.names.command;
+    let image = ImageRef::parse(&ended.image).ok().filter(|_| !command.starts_other_program);
     if let Some(product) = image.as_ref().and_then(Product::of_image) {
         return Some(format!("it runs {}", product.name));
+    }
+    // Such a program may also check its configuration, and end at once.
+    if command.starts_app_server && life >= USUAL_START {
+        return Some("its command starts a server or a worker".to_owned());
     }
     if life >= LONGEST_JOB {
         return Some(format!("it had been up for {}", span(life)));
@@ -191,6 +196,19 @@ mod tests {
         }
         let postgres = Task { image: "postgres:17".into(), ..ended(TaskState::Complete, 5, 10) };
         assert_eq!(server_sign(&plain, &postgres, &[], sample::NOW).as_deref(), Some("it runs PostgreSQL"));
-        assert_eq!(server_sign(&Service { own_command: true, ..plain.clone() }, &postgres, &[], sample::NOW), None);
+        for (starts_other_program, starts_app_server, lived, is_server) in
+            [(false, false, 5, true), (true, false, 7200, false), (true, true, 7200, true), (true, true, 5, false)]
+        {
+            let mut service = Service { own_command: true, ..plain.clone() };
+            service.names.command =
+                crate::swarm::CommandSigns { starts_other_program, starts_app_server, ..Default::default() };
+            let task = Task { image: postgres.image.clone(), ..ended(TaskState::Complete, lived, 10) };
+            assert_eq!(
+                server_sign(&service, &task, &[], sample::NOW).is_some(),
+                is_server,
+                "{:?}",
+                service.names.command
+            );
+        }
     }
 }

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use super::World;
 use crate::swarm::host_names::HostName;
-use crate::swarm::postmortem::{LastWords, Postmortem, RecurringError};
+use crate::swarm::postmortem::{LastWords, Postmortem};
 use crate::swarm::{HealthState, NodeId, Service, ServiceId, Task};
 use crate::text::join_names;
 use crate::time::Time;
@@ -15,8 +15,6 @@ use crate::timeline::Workload;
 /// The number of services in trouble from which the causes are kept for [`KEPT`], whatever is observed: no key waits for them.
 const MANY: usize = 50;
 const KEPT: Duration = Duration::from_secs(3);
-/// An error that has not come for this long, or for three of its intervals, has stopped.
-const QUIET: Duration = Duration::from_secs(60);
 
 /// The services and nodes that others fail for.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -55,8 +53,7 @@ pub(super) struct CauseTable {
     clients: OnceLock<HashMap<HostName, Vec<ServiceId>>>,
     /// The newest of each service, with the time at which it was read.
     pub postmortems: HashMap<ServiceId, (Box<Postmortem>, Time)>,
-    /// The same for tasks that run.
-    pub running_logs: HashMap<ServiceId, (Box<Postmortem>, Time)>,
+
     causes: OnceLock<Arc<Causes>>,
     outdated: Time,
 }
@@ -81,26 +78,6 @@ impl World {
 
     pub(crate) fn postmortem(&self, service: &ServiceId) -> Option<(&Postmortem, Time)> {
         self.causes.postmortems.get(service).map(|(found, read)| (&**found, *read))
-    }
-
-    pub(crate) fn running_log(&self, service: &ServiceId) -> Option<(&Postmortem, Time)> {
-        self.causes.running_logs.get(service).map(|(found, read)| (&**found, *read))
-    }
-
-    /// Returns whether the log of a running task could be read.
-    pub(crate) fn knows_running_log(&self, service: &ServiceId) -> bool {
-        self.running_log(service).is_some_and(|(found, _)| found.last_words.is_ok())
-    }
-
-    pub(crate) fn last_log_read(&self, service: &ServiceId) -> Option<Time> {
-        self.postmortem(service).into_iter().chain(self.running_log(service)).map(|(_, read)| read).max()
-    }
-
-    /// Returns the error that a running task kept writing until its log was read.
-    pub fn recurring_error(&self, service: &ServiceId) -> Option<&RecurringError> {
-        let (found, read) = self.running_log(service)?;
-        let still_runs = self.tasks(service).iter().any(|task| task.id == found.task && task.is_up());
-        found.recurring.as_ref().filter(|error| still_runs && read.since(error.last) <= QUIET.max(3 * error.interval()))
     }
 
     /// Returns whether a server is up, and has outlived any crashes.

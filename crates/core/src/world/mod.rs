@@ -13,6 +13,7 @@ mod node_uses;
 mod observation;
 mod other_edits;
 mod releases;
+mod running_logs;
 pub mod selector;
 mod service_events;
 mod services;
@@ -36,6 +37,7 @@ pub use service_events::{ServiceEvent, ServiceEventKind};
 pub use usage::MEASURED_TASKS;
 pub use vanished_groups::{VanishedGroup, vanished_groups};
 
+pub(crate) use self::running_logs::RunningLog;
 use crate::journal::{ChangeEntry, ChangeSlot, ExternalEvent, GroupHistory, UnwatchedTime, add_events};
 use crate::plan::{EditedObject, Step, Target};
 use crate::reference::Platform;
@@ -77,6 +79,7 @@ pub struct World {
     node_edits: Vec<NodeEdit>,
     health: HealthTable,
     causes: causes::CauseTable,
+    running_logs: std::collections::HashMap<ServiceId, RunningLog>,
     usage: usage::UsageTable,
     databases: databases::Databases,
     groups: BTreeMap<GroupKey, Vec<ServiceId>>,
@@ -119,8 +122,12 @@ impl World {
             Observation::Database(group, report) => touched = Some(self.take_report(group, report)),
             Observation::Postmortem(service, found) => {
                 touched = Some(vec![service.clone()]);
-                let logs = if found.is_running { &mut self.causes.running_logs } else { &mut self.causes.postmortems };
-                logs.insert(service, (found, now));
+                if found.is_running {
+                    let before = self.running_logs.remove(&service);
+                    self.running_logs.insert(service, RunningLog::new(found, now, before));
+                } else {
+                    self.causes.postmortems.insert(service, (found, now));
+                }
             }
             Observation::Usage(report) => {
                 groups.extend(report.services.iter().filter_map(|id| self.services.get(id)).map(GroupKey::of));

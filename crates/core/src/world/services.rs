@@ -98,7 +98,7 @@ impl World {
         }
         self.tasks.remove(id);
         self.causes.postmortems.remove(id);
-        self.causes.running_logs.remove(id);
+        self.running_logs.remove(id);
         self.health.remove(id);
     }
 }

@@ -71,7 +71,6 @@ pub use restore::{PartValues, SourceSpec};
 pub use rollback_pace::PacedUpdate;
 pub(crate) use service_lists::{KnownServices, ServiceList};
 pub use service_update::{ServiceRevision, SpecEditState, UpdateCredentials};
-pub(crate) use task_postmortem::to_mask;
 pub(crate) use tls::CertificatePaths;
 pub use usage::Sample;
 pub(crate) use usage::{Sampler, SamplerTask};

@@ -74,10 +74,6 @@ impl fmt::Debug for ServiceRevision {
 }
 
 impl ServiceRevision {
-    pub(crate) fn container_spec(&self) -> &Value {
-        &self.spec["TaskTemplate"]["ContainerSpec"]
-    }
-
     pub(super) fn read(body: &[u8], api: String, offset: ClockOffset) -> Option<Self> {
         let body: ServiceJson<'_> = serde_json::from_slice(body).ok()?;
         let raw = body.spec.get().to_owned();

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use pinnace_core::diagnosis::last_words::LogTail;
+use pinnace_core::diagnosis::last_words::{Activity, LogTail};
 use pinnace_core::swarm::id::NodeId;
 use pinnace_core::swarm::logs::{LogEntry, LogOrigin};
 use pinnace_core::swarm::postmortem::{Postmortem, StaleVolume};
@@ -18,8 +18,10 @@ use super::task_health::words;
 const LINES: [u32; 2] = [200, 5000];
 
 impl Docker {
+    /// Also returns what its log had besides words.
+    ///
     /// `log` reads so many of the task's last lines. Without its spec they could not be masked, and are not read.
-    pub(crate) async fn postmortem<F>(&self, id: &str, log: impl Fn(u32) -> F) -> Postmortem
+    pub(crate) async fn postmortem<F>(&self, id: &str, log: impl Fn(u32) -> F) -> (Postmortem, Option<Activity>)
     where
         F: Future<Output = Result<Vec<LogEntry>, DockerError>>,
     {
@@ -33,28 +35,33 @@ impl Docker {
             last_words: fault.map_or(Ok(None), Err),
             output: Vec::new(),
             is_running: status["State"] == "running",
-            recurring: None,
+            errors: Vec::new(),
+            earlier_interval: None,
             was_out_of_memory: None,
             stale_volume: None,
         };
         let container = status["ContainerStatus"]["ContainerID"].as_str().filter(|id| !id.is_empty());
+        let mut activity = None;
         for lines in container.into_iter().flat_map(|_| LINES) {
             let read = log(lines).await.map_err(|fault| fault.why());
-            match read
-                .and_then(|log| add_log(&mut found, &log, spec).map(|is_cut| is_cut && log.len() >= lines as usize))
-            {
-                Ok(true) => continue,
+            match read.and_then(|log| add_log(&mut found, &log, lines, spec)) {
+                Ok((own, is_mostly_trace)) => {
+                    if !activity.insert(own).is_whole() && is_mostly_trace {
+                        continue;
+                    }
+                }
                 Err(why) if found.output.is_empty() => found.last_words = Err(why),
-                _ => {}
+                Err(_) => {}
             }
             break;
         }
-        match (&mut found.recurring, &mut found.last_words) {
-            (Some(error), _) => self.find_owners(&task, &mut error.words).await,
-            (None, Ok(Some(words))) if !found.is_running => self.find_owners(&task, words).await,
-            _ => {}
+        for error in found.errors.iter_mut().filter(|error| error.recurs()) {
+            self.find_owners(&task, &mut error.words).await;
         }
         if !found.is_running {
+            if let Ok(Some(words)) = &mut found.last_words {
+                self.find_owners(&task, words).await;
+            }
             if let Some(id) = container {
                 // Only a kill is worth a login to another node.
                 let was_killed = status["ContainerStatus"]["ExitCode"] == 137;
@@ -63,7 +70,7 @@ impl Docker {
             }
             found.stale_volume = self.stale_volume(&task).await;
         }
-        found
+        (found, activity)
     }
 
     async fn stale_volume(&self, task: &Value) -> Option<StaleVolume> {
@@ -106,12 +113,12 @@ fn tried_others(error: &str, options: &BTreeMap<String, String>) -> bool {
 }
 
 /// Returns the variables and the command in the spec of a container, whose values its log may repeat.
-pub(crate) fn to_mask(spec: &Value) -> (Vec<String>, Vec<String>) {
+fn to_mask(spec: &Value) -> (Vec<String>, Vec<String>) {
     (words(&spec["Env"]), [words(&spec["Command"]), words(&spec["Args"]), words(&spec["Healthcheck"]["Test"])].concat())
 }
 
-/// Returns whether the error may be above these lines.
-fn add_log(found: &mut Postmortem, log: &[LogEntry], spec: &Value) -> Result<bool, String> {
+/// Takes in the answer to a request for so many lines. Also returns whether errors may be above them.
+fn add_log(found: &mut Postmortem, log: &[LogEntry], asked: u32, spec: &Value) -> Result<(Activity, bool), String> {
     let own: Vec<&LogEntry> = log.iter().filter(|line| line.origin != LogOrigin::Engine).collect();
     if let ([], [refusal, ..]) = (&own[..], log) {
         return Err(refusal.text.as_str().to_owned());
@@ -120,6 +127,9 @@ fn add_log(found: &mut Postmortem, log: &[LogEntry], spec: &Value) -> Result<boo
     let tail = LogTail::read(own.iter().map(|line| line.text.as_str()).collect(), &variables, &command);
     found.output = tail.output(&own);
     found.last_words = Ok(tail.last_words());
-    found.recurring = tail.recurring_error(&own).filter(|_| found.is_running);
-    Ok(tail.is_all_trace())
+    let activity = tail.activity(&own, log.len() < asked as usize);
+    if found.is_running {
+        found.errors = tail.errors(&activity);
+    }
+    Ok((activity, tail.is_mostly_trace()))
 }

@@ -10,6 +10,7 @@ use pinnace_core::plan::{Direction, Inverse, StepState};
 use super::gates::Gates;
 use super::lease::LeaseLost;
 use super::run::ChangeRun;
+use crate::logged_errors::Confirmation;
 
 /// The time limit for pruning the journal after a change; the next change prunes the rest.
 const PRUNING: Duration = Duration::from_secs(10);
@@ -49,6 +50,9 @@ impl ChangeRun {
             self.take_orders();
             let decision = next(&self.record.plan, &self.progress, self.options.mode);
             if self.relies_on_servers(&decision) && self.reopen_relapses().await? {
+                continue;
+            }
+            if Box::pin(self.fail_erring_steps(&decision)).await? {
                 continue;
             }
             match decision {
@@ -139,7 +143,8 @@ impl ChangeRun {
             labels.set_execution(None);
         })
         .await?;
-        Box::pin(self.look_for_new_errors()).await;
+        let confirmation = if state == ChangeState::Done { Confirmation::Awaited } else { Confirmation::Skipped };
+        Box::pin(self.look_for_new_errors(confirmation)).await;
         if let Some(release) = Box::pin(self.keep_release()).await {
             self.emit(ChangeEventKind::Kept { release });
         }

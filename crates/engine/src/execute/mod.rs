@@ -50,6 +50,8 @@ pub struct ExecuteOptions {
     pub is_rerun: bool,
     /// The time by the boot clock at which the way forward fails. Until then, being stuck ends nothing.
     pub deadline: Option<Duration>,
+    /// Set if a step of a deploy fails when its release is blamed for logged errors.
+    pub fails_on_errors: bool,
 }
 
 impl ExecuteOptions {
@@ -64,6 +66,7 @@ impl ExecuteOptions {
             chosen: PolicyChoice::default(),
             is_rerun: false,
             deadline: None,
+            fails_on_errors: false,
         }
     }
 

@@ -63,7 +63,7 @@ impl ChangeRun {
             self.keeper.stored().orders().iter().any(|entry| entry.order == OperatorCommand::EndWatch.label());
         if was_cut_short
             || self.progress.is_too_early()
-            || self.progress.steps.iter().any(|step| step.state == StepState::Updating)
+            || self.progress.steps.iter().any(|step| step.state == StepState::Updating || step.has_erring_release())
         {
             return None;
         }

@@ -103,12 +103,28 @@ pub(crate) async fn last_lines_within(
     most: u32,
     bytes: usize,
 ) -> Result<Vec<LogEntry>, DockerError> {
-    let range = LogRange { tail: Some(most), ..LogRange::default() };
+    read_lines(docker, task, LogRange { tail: Some(most), ..LogRange::default() }, usize::MAX, bytes).await
+}
+
+/// Reads the first lines that a task's node still has. The engine has no option for that, so the stream is closed after them.
+pub(crate) async fn first_lines(docker: &Docker, task: &str, most: usize) -> Result<Vec<LogEntry>, DockerError> {
+    read_lines(docker, task, LogRange::default(), most, EXCERPT).await
+}
+
+async fn read_lines(
+    docker: &Docker,
+    task: &str,
+    range: LogRange,
+    most: usize,
+    bytes: usize,
+) -> Result<Vec<LogEntry>, DockerError> {
     let turn = docker.log_turn(range).await;
     let read = async {
         let mut stream = docker.logs_in_turn(turn, LogTarget::Task(task), range).await?;
         let (mut joiner, mut lines) = (LineJoiner::new(bytes), Vec::new());
-        while let Some(piece) = stream.next().await {
+        while lines.len() < most
+            && let Some(piece) = stream.next().await
+        {
             joiner.push(piece?, &mut lines);
         }
         lines.extend(joiner.release(Instant::now()));

@@ -69,10 +69,16 @@ impl World {
             }
             _ => lines.push(line(began, 1, "ready to serve".to_owned())),
         }
-        // With `SIM_LOGS`, it writes that line once a second.
-        if let Some(text) = super::dependencies::variable(&task.spec, "SIM_LOGS") {
-            let seconds = (1..=ended.saturating_sub(began) / SECOND).rev().take(most);
-            lines.extend(seconds.map(|nth| line(began + nth * SECOND, 2, text.to_owned())));
+        // With `SIM_LOGS`, it writes that line once a second, until the time of `SIM_LOGS_LATER` has come.
+        let variable = |name| super::dependencies::variable(&task.spec, name);
+        let later = variable("SIM_LOGS_LATER").and_then(|text| text.split_once(' '));
+        let later = later.and_then(|(seconds, text)| Some((seconds.parse::<Nanos>().ok()?, text)));
+        if variable("SIM_LOGS").is_some() || later.is_some() {
+            let first = variable("SIM_LOGS");
+            for nth in (1..=ended.saturating_sub(began) / SECOND).rev().take(most) {
+                let text = later.filter(|(from, _)| nth >= *from).map(|(_, text)| text).or(first);
+                lines.extend(text.map(|text| line(began + nth * SECOND, 2, text.to_owned())));
+            }
         }
         lines.extend(self.samples(task, ended).into_iter().map(|(at, text)| line(at, 1, text)));
         lines.extend(task.last_words.lines().map(|text| line(ended, 2, text.to_owned())));

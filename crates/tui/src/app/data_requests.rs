@@ -79,10 +79,10 @@ pub(super) fn watch(state: &mut State, effects: &mut Vec<Effect>) {
         wants.extend(super::handover::queries(state, cluster));
 
         ask(state, cluster, &wants, effects);
+        // They get what the failing services have left of the budget.
+        let wants = super::running_services::queries(state, cluster);
+        ask(state, cluster, &wants, effects);
     }
-    // They get what the failing services have left of the budget.
-    let wants = super::running_services::queries(state);
-    ask(state, state.model.active, &wants, effects);
 }
 
 /// Returns what the diagnoses of the services in trouble need: of the selected one, of those on the screen, then of others.

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use pinnace_core::diagnosis::cause::causes;
-use pinnace_core::diagnosis::concerns;
+use pinnace_core::diagnosis::{concerns, running_logs};
 use pinnace_core::finding::Severity;
 use pinnace_core::image::registry::{FactQuery, FactUpdate, LookupError};
 use pinnace_core::swarm::GroupKey;
@@ -28,6 +28,9 @@ pub(super) fn see(state: &mut State, cluster: ClusterId, seen: Vec<Observation>)
     let now = state.model.now;
     let Some(one) = state.model.clusters.get_mut(cluster) else { return };
     let (mut touched, mut is_only_services) = (BTreeSet::new(), true);
+    let may_remove = seen.iter().any(|seen| {
+        matches!(seen, Observation::Services(_) | Observation::ServiceIds(_) | Observation::GoneServices(_))
+    });
     for seen in seen {
         is_only_services &= is_about_services(&seen) || one.world.knows(&seen);
         one.recorder.registries.see(&seen);
@@ -40,6 +43,16 @@ pub(super) fn see(state: &mut State, cluster: ClusterId, seen: Vec<Observation>)
     let candidates = known.chain(touched.iter().flat_map(|group| world.members(group)));
     let ailing = candidates.filter(|service| concerns::despite_running(world, service).is_some());
     one.ailing = ailing.map(|service| service.id.clone()).collect();
+    for service in touched.iter().flat_map(|group| world.members(group)) {
+        if running_logs::is_unchecked(world, service) {
+            one.unchecked.insert(service.id.clone());
+        } else {
+            one.unchecked.remove(&service.id);
+        }
+    }
+    if may_remove {
+        one.unchecked.retain(|id| world.services.contains_key(id));
+    }
     one.returned.update(&one.world, &touched, is_only_services);
     state.model.clusters.share_guards(cluster, &state.model.config.settings);
     state.follow_up.rows |= match (is_only_services, touched.is_empty()) {

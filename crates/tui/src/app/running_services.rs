@@ -1,4 +1,4 @@
-//! What is read of the running services in sight: their logs, their usage, and where databases ran before.
+//! What is read of running services: their logs, and of those in sight their usage and where databases ran before.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -10,29 +10,36 @@ use pinnace_core::world::{ConnectionState, MEASURED_TASKS};
 
 use crate::app::State;
 use crate::app::stack::OpenScreen;
+use crate::model::clusters::ClusterId;
 use crate::screens::fleet;
 
-/// For this long after a key, all services in sight are read. Afterwards only those with a concern are, to see it end.
+/// For this long after a key, all services in sight are measured. Afterwards only those with a concern are, to see it end.
 const WATCHED: Duration = Duration::from_secs(60);
 /// The most services that count as in sight because their group is.
 const MEMBERS: usize = 48;
 /// The most tasks that are measured outside the usage screen.
 const TASKS: usize = 12;
 
-/// Returns the queries for the active cluster. Neither the first list nor a key waits for them.
-pub(super) fn queries(state: &State) -> BTreeSet<FactQuery> {
+/// Returns the queries for a cluster. Neither the first list nor a key waits for them.
+pub(super) fn queries(state: &State, id: ClusterId) -> BTreeSet<FactQuery> {
     let model = &state.model;
-    let cluster = model.cluster();
+    let cluster = &model.clusters[id];
     let world = &cluster.world;
     if world.link != ConnectionState::Live || world.is_checking || !world.is_painted() || state.fleet.is_awaited {
         return BTreeSet::new();
     }
+    if id != model.active {
+        return running_logs::routine_queries(world, &cluster.facts, &[], model.now);
+    }
 
     let mut services = in_sight(state);
+    let mut wants = running_logs::routine_queries(world, &cluster.facts, &services, model.now);
+    if model.is_in_use() {
+        wants.extend(running_logs::close_queries(world, &cluster.facts, &services, model.now));
+    }
     if model.unused_for() >= WATCHED {
         services.retain(|service| !concerns::of(world, service).is_empty());
     }
-    let mut wants = running_logs::watch_queries(world, &cluster.facts, &services, model.now);
     wants.extend(concerns::queries(world, &services));
     if cluster.facts.has_asked_usage(world.usage_rounds()) {
         return wants;

@@ -141,6 +141,8 @@ pub struct ClusterState {
     pub failed_logs: FailedTaskLogs,
     /// The services that run with problems.
     pub ailing: std::collections::BTreeSet<pinnace_core::swarm::id::ServiceId>,
+    /// The services whose tasks run, and whose logs were not read.
+    pub unchecked: std::collections::BTreeSet<ServiceId>,
     /// The causes that the rows show.
     pub causes: std::sync::Arc<pinnace_core::world::Causes>,
     /// What is recorded of the cluster, and whether its registries answer.
@@ -190,6 +192,7 @@ impl ClusterState {
             local_changes: Vec::new(),
             failed_logs: FailedTaskLogs::default(),
             ailing: std::collections::BTreeSet::new(),
+            unchecked: std::collections::BTreeSet::new(),
             widest: WidestTexts::default(),
             causes: std::sync::Arc::default(),
             recorder: Recorder::default(),

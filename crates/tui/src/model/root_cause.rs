@@ -1,11 +1,12 @@
 //! The way back that `R` offers where another service is to blame.
 
-use pinnace_core::diagnosis::cause::{causes, root_to_mend, way_back};
+use pinnace_core::diagnosis::cause::{causes, root_to_mend, way_before_last_deploy};
+use pinnace_core::diagnosis::erring::Erring;
 use pinnace_core::history::TargetSearch;
 use pinnace_core::plan::{Goal, ReplicaTarget, Scope};
-use pinnace_core::swarm::{GroupKey, member_of};
+use pinnace_core::swarm::{GroupKey, Service, member_of};
 use pinnace_core::text::sanitize::clean;
-use pinnace_core::world::RootRemedy;
+use pinnace_core::world::{RootRemedy, World};
 
 use crate::model::Model;
 use crate::model::selection::Selection;
@@ -19,28 +20,42 @@ pub(crate) struct RootOffer {
 /// Returns the way back of the root of the selected service, or of all that fails in the selected group.
 pub(crate) fn offer(model: &Model, selection: &Selection<'_>) -> Option<RootOffer> {
     let one = model.clusters.get(selection.cluster)?;
-    let (world, roots) = (&one.world, &causes(&one.world).roots);
-    if roots.is_empty() {
-        return None;
-    }
+    let world = &one.world;
+    let (root, remedy) = server_of_erring(world, selection).or_else(|| root_of_failing(world, selection))?;
     let (group, scope) = selection.planned().ok()?;
-    let members = world.members(&group).filter(|service| scope.holds(service));
-    let mut victims =
-        members.filter(|service| world.state(&service.id).is_trouble() && !roots.contains_key(&service.id));
-    let (root, remedy) = root_to_mend(world, victims.next()?)?;
-    if !victims.all(|other| roots.get(&root.id).is_some_and(|root| root.victims.contains(&other.id))) {
-        return None;
-    }
     let its_group = GroupKey::of(root);
     let name = clean(&if its_group == group { member_of(root) } else { root.name.clone() });
     if let RootRemedy::Start(count) = remedy {
         let replicas = [(root.name.clone(), ReplicaTarget::Count(count))].into();
         return Some(RootOffer { goal: Goal::Scale { group: its_group, replicas }, name });
     }
-    if !matches!(way_back(world, &one.facts, &its_group, root), TargetSearch::Found(_) | TargetSearch::Needs(_)) {
+    if !matches!(
+        way_before_last_deploy(world, &one.facts, &its_group, root),
+        TargetSearch::Found(_) | TargetSearch::Needs(_)
+    ) {
         return None;
     }
     let scope =
         if its_group == group && scope == Scope::Group { scope } else { Scope::Services([root.name.clone()].into()) };
     Some(RootOffer { goal: Goal::Back { group: its_group, scope, to: None }, name })
+}
+
+fn server_of_erring<'a>(world: &'a World, selection: &Selection<'_>) -> Option<(&'a Service, RootRemedy)> {
+    let service = world.services.get(selection.service_id().ok()?)?;
+    Some((Erring::of(world, service)?.server_to_roll_back()?, RootRemedy::RollBack))
+}
+
+fn root_of_failing<'a>(world: &'a World, selection: &Selection<'_>) -> Option<(&'a Service, RootRemedy)> {
+    let roots = &causes(world).roots;
+    if roots.is_empty() {
+        return None;
+    }
+    let (group, scope) = selection.planned().ok()?;
+    let members =
+        world.member_ids(&group).iter().filter_map(|id| world.services.get(id)).filter(|service| scope.holds(service));
+    let mut victims =
+        members.filter(|service| world.state(&service.id).is_trouble() && !roots.contains_key(&service.id));
+    let (root, remedy) = root_to_mend(world, victims.next()?)?;
+    let is_shared = victims.all(|other| roots.get(&root.id).is_some_and(|root| root.victims.contains(&other.id)));
+    is_shared.then_some((root, remedy))
 }

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use pinnace_core::diagnosis::erring::Erring;
 use pinnace_core::history::TimelineEntry;
 use pinnace_core::reference::{short, without_digest};
 use pinnace_core::swarm::{GroupKey, ServiceMode};
@@ -28,6 +29,11 @@ pub(crate) fn of(model: &Model, screen: &dyn Screen, selection: &Selection<'_>) 
     let mut keys = urgent(model, screen, selection);
     keys.retain(|action| screen.resolve(model, selection, *action).is_ok());
     keys.truncate(URGENT);
+    let world = &model.clusters[selection.cluster].world;
+    let service = selection.service_id().ok().and_then(|id| world.services.get(id));
+    if service.and_then(|service| Erring::of(world, service)).is_some_and(|erring| erring.clears_deploy()) {
+        keys.extend([Action::Logs, Action::PickImage, Action::Pins, Action::Rollback]);
+    }
     keys.extend([Action::Rollback, Action::PickImage, Action::Pins, Action::Logs, Action::Why]);
     keys
 }

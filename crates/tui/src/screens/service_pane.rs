@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use pinnace_core::diagnosis::cause::postmortem;
 use pinnace_core::diagnosis::circumstances::Circumstances;
+use pinnace_core::diagnosis::erring::{Erring, describe_recovery, describe_silence};
 use pinnace_core::diagnosis::{Diagnosis, SuspectKind, concerns, health_check};
 use pinnace_core::history::{drift, returned};
 use pinnace_core::pins;
@@ -87,7 +88,13 @@ impl ServiceFacts {
         evidence.extend(usage::lines(model, &cluster.world, service));
         evidence.extend(circumstances(model, cluster, service, &found));
         evidence.extend(image(model, cluster, service));
-        Self { conclusion: conclusion(model, screen, &found), evidence }
+        let mut conclusion = Vec::new();
+        if let Some(erring) = Erring::of(&cluster.world, service) {
+            conclusion.extend(erring.cause().map(|cause| LabelledText::new("cause", StyleRole::Text, cause)));
+            conclusion.extend(erring.evidence().map(|counts| LabelledText::new("errors", StyleRole::Text, counts)));
+        }
+        conclusion.extend(self::conclusion(model, screen, &found));
+        Self { conclusion, evidence }
     }
 }
 
@@ -152,6 +159,9 @@ fn reported(model: &Model, cluster: &ClusterState, service: &Service, found: &Di
     for concern in concerns::of(world, service) {
         add("problem", StyleRole::Waiting, &concern.text);
     }
+    for line in describe_recovery(world, service).into_iter().chain(describe_silence(world, service)) {
+        add("log", StyleRole::Text, &line);
+    }
     if let Some(old) = old_version(world, service) {
         add("old tasks", StyleRole::Waiting, &old);
     } else if world.tasks(&service.id).iter().any(Task::is_stopping) {
@@ -207,7 +217,7 @@ fn circumstances(model: &Model, cluster: &ClusterState, service: &Service, found
     }
     let mut around = Circumstances::of(&cluster.world, &cluster.facts, service);
     around.events.retain(|event| found.suspects.first().is_none_or(|first| !event.is_told_by(first)));
-    around.recurring_error = None;
+    let mut around = Circumstances { recurring_error: None, error_evidence: None, error_cause: None, ..around };
     around.known_since.take_if(|_| around.events.is_empty());
     let possible = found.cause_lines().into_iter().filter(|(label, _)| *label == "possible");
     labelled(around.lines(model.now).into_iter().chain(possible))

@@ -74,6 +74,7 @@ pub(crate) fn counts(model: &Model, cluster: ClusterId) -> ClusterCounts {
     note(of(HealthState::Starting), "starting");
     note(world.up_again(), "up again");
     note(of(HealthState::Unknown), "not known");
+    let unchecked = model.clusters[cluster].unchecked.len();
     let mut counts = match (loud, parts.is_empty()) {
         (true, _) => {
             parts.extend(world.is_checking.then(|| "still checking".to_owned()));
@@ -85,7 +86,8 @@ pub(crate) fn counts(model: &Model, cluster: ClusterId) -> ClusterCounts {
         }
         (false, true) => {
             let stopped = of(HealthState::Stopped);
-            let healthy = format!("{} {} healthy", all - stopped, plural(all - stopped, "service"));
+            let word = if unchecked > 0 { "up" } else { "healthy" };
+            let healthy = format!("{} {} {word}", all - stopped, plural(all - stopped, "service"));
             let text = match (stopped, all - stopped) {
                 (0, _) => healthy,
                 (_, 0) => format!("{all} {} stopped", plural(all, "service")),
@@ -104,6 +106,9 @@ pub(crate) fn counts(model: &Model, cluster: ClusterId) -> ClusterCounts {
     };
     if elsewhere > 0 {
         counts.parts.push(format!("{elsewhere} {} running elsewhere", plural(elsewhere, "change")));
+    }
+    if unchecked > 0 && !world.is_checking {
+        counts.parts.push(format!("{} not read", counted(unchecked, "log")));
     }
     counts
 }

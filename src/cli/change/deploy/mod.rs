@@ -38,6 +38,7 @@ pub async fn deploy(cli: &CliContext, args: &DeployArgs) -> Result<Exit, Failure
     let docker = &session.cluster.docker.clone();
     session.deadline =
         args.timeout.map(|seconds| docker.clock().boottime().saturating_add(Duration::from_secs(seconds)));
+    session.on_errors = args.on_errors;
     // This chooses the manager, and says what is wrong with one better than Docker would.
     let world = session.world().await?;
     let input = StackInput::read(&args.stack_file, &args.env_file, &stack_file::variables());

@@ -12,16 +12,20 @@ use pinnace_core::image::registry::{FactQuery, Facts};
 use pinnace_core::plan::{Goal, PartChoice, PlanOptions, RollbackOptions, Scope};
 use pinnace_core::rollout::awaited::{AwaitedDeploy, Standing};
 use pinnace_core::swarm::id::ServiceId;
+use pinnace_core::swarm::postmortem::NewError;
 use pinnace_core::swarm::{GroupKey, Probe, ProbeAnswer, Service};
 use pinnace_core::text::grouped_as_met;
 use pinnace_core::text::name_list::join_names;
+use pinnace_core::text::sanitize::quoted;
 use pinnace_core::time::{Time, span};
 use pinnace_core::world::{World, selector};
+use pinnace_engine::logged_errors::Confirmation;
 use serde_json::json;
 
 use super::planning::{self, PlanWithInput};
+use super::result::new_error_json;
 use super::{apply, progress_text};
-use crate::cli::args::{SharedApplyArgs, WaitArgs};
+use crate::cli::args::{OnErrors, SharedApplyArgs, WaitArgs};
 use crate::cli::connect::cluster_guard::{admit_journal_write, stores_releases};
 use crate::cli::connect::session::{CliContext, Session};
 use crate::cli::live::diagnoses;
@@ -50,6 +54,8 @@ enum Outcome {
     TooEarly,
     /// Docker keeps starting a job.
     Repeats,
+    /// Its release is blamed for the errors that it logs.
+    Erring,
     #[default]
     Open,
     Failed,
@@ -60,7 +66,7 @@ impl Outcome {
         match self {
             Self::Done => "done",
             Self::TooEarly => "too-early",
-            Self::Repeats => "needs-attention",
+            Self::Repeats | Self::Erring => "needs-attention",
             Self::Open => "timed-out",
             Self::Failed => "failed",
         }
@@ -135,9 +141,17 @@ pub async fn run(cli: &CliContext, args: &WaitArgs) -> Result<Exit, Failure> {
     };
 
     let mut verified = Vec::new();
+    let mut new_errors = Vec::new();
     if outcome < Outcome::Open {
         verified = verify::run(&session, &group, sites, rows.keys().cloned().collect(), deadline, args.json).await;
+        let changed = rows.keys().filter_map(|id| world.services.get(id)).filter(|service| deploy.has_changed(service));
+        let names: Vec<String> = changed.map(|service| service.name.clone()).collect();
+        new_errors = Box::pin(session.cluster.new_errors(&names, None, Confirmation::Awaited)).await;
+        blame_errors(&mut rows, &new_errors, args.on_errors);
+        outcome = rows.values().map(|row| row.outcome).max().unwrap_or_default();
     }
+    let is_erring = new_errors.iter().any(|(_, error)| error.is_blamed);
+    let rolls_back = args.rollback || (is_erring && args.on_errors == OnErrors::RollBack);
     if !args.json {
         session.out.redraw(&Text::default());
     }
@@ -158,6 +172,7 @@ pub async fn run(cli: &CliContext, args: &WaitArgs) -> Result<Exit, Failure> {
     let ids: Vec<ServiceId> = rows.keys().cloned().collect();
     let mut report =
         json!({ "group": group, "outcome": outcome.label(), "failures": [], "recorded": [], "rollback": null });
+    report["new_errors"] = new_errors.iter().map(|(name, error)| new_error_json(name, error)).collect();
     report["verified"] = verified.iter().map(verify::Verified::to_json).collect();
     if outcome == Outcome::Failed && stores_releases(&session).await {
         // What crashes may be a release already.
@@ -191,11 +206,11 @@ pub async fn run(cli: &CliContext, args: &WaitArgs) -> Result<Exit, Failure> {
             let sign = if outcome == Outcome::Failed { Tone::Bad.of("✖ ") } else { Tone::Warning.of("! ") };
             document.paragraph(sign, Tone::Strong.of(format!("{}: ", row.name)) + Tone::Plain.prose(&row.text));
             if let Some(mut found) = diagnosis(row).cloned() {
-                found.next.take_if(|_| args.rollback);
+                found.next.take_if(|_| rolls_back);
                 diagnoses::add(&mut document, &found, &[]);
             }
         }
-        if args.rollback && outcome >= Outcome::Open && !failed.is_empty() {
+        if rolls_back && outcome >= Outcome::Open && !failed.is_empty() {
             (report["rollback"], is_back) =
                 Box::pin(roll_back(cli, &session, group.clone(), scope, failed, args)).await?;
         }
@@ -208,13 +223,35 @@ pub async fn run(cli: &CliContext, args: &WaitArgs) -> Result<Exit, Failure> {
     if args.json {
         session.out.json(&report);
     } else {
+        let mut document = Document::default();
+        for (name, error) in new_errors
+            .iter()
+            .filter(|(name, error)| !rows.values().any(|row| row.name == *name && row.text == error.describe()))
+        {
+            document.paragraph(Tone::Warning.of("  ! "), format!("{name}: {}", error.describe()));
+        }
+        session.out.print(&document);
         conclude(&session, &args.target, outcome, &rows, &verified, release, is_back);
     }
     Ok(match outcome {
         Outcome::Done => Exit::Done,
-        Outcome::TooEarly | Outcome::Repeats => Exit::Partial,
+        Outcome::TooEarly | Outcome::Repeats | Outcome::Erring => Exit::Partial,
         Outcome::Open | Outcome::Failed => Exit::Trouble,
     })
+}
+
+/// Gives the services whose release is blamed for errors the outcome that the operator has chosen for that.
+fn blame_errors(rows: &mut BTreeMap<ServiceId, Row>, errors: &[(String, NewError)], chosen: OnErrors) {
+    let outcome = match chosen {
+        OnErrors::Fail => Outcome::Erring,
+        OnErrors::RollBack => Outcome::Failed,
+        OnErrors::Report => return,
+    };
+    for row in rows.values_mut() {
+        if let Some((_, error)) = errors.iter().find(|(name, error)| *name == row.name && error.is_blamed) {
+            (row.outcome, row.text) = (outcome, error.describe());
+        }
+    }
 }
 
 fn live_line(rows: &BTreeMap<ServiceId, Row>) -> Text {
@@ -256,6 +293,10 @@ fn conclude(
         }
         Outcome::TooEarly => out.warn(&format!("too early to tell whether the deploy of {target} works"), ""),
         Outcome::Repeats => out.failure(&format!("Docker keeps repeating a job of {target}"), ""),
+        Outcome::Erring => {
+            let hint = format!("`pinnace rollback {} --last-deploy{}` undoes it", quoted(target), session.option());
+            out.failure(&format!("{target} logs errors since its deploy"), &hint);
+        }
         Outcome::Open => out.failure(&format!("the deploy of {target} timed out{back}"), ""),
         Outcome::Failed => out.failure(&format!("the deploy of {target} failed{back}"), hint),
     }

@@ -70,5 +70,5 @@ async fn log_calls(failing: usize) -> [usize; 2] {
 async fn calls_for_logs_do_not_grow_with_the_failing_services() {
     assert_eq!(log_calls(0).await, [9, 9], "one for each service that runs");
     let (few, many) = (log_calls(40).await, log_calls(160).await);
-    assert!((1..=12).contains(&many[0]) && (1..=few[1]).contains(&many[1]), "{few:?}, then {many:?}");
+    assert!((9 + 1..=9 + 12).contains(&many[0]) && (1..=few[1]).contains(&many[1]), "{few:?}, then {many:?}");
 }

@@ -3,6 +3,7 @@
 mod advice;
 mod circumstances;
 mod console;
+mod erring;
 mod hints;
 mod injection;
 mod last_words;

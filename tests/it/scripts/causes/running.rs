@@ -14,9 +14,9 @@ async fn logging(line: &str) -> Incident {
 async fn a_row_shows_errors_without_a_key_until_they_end() {
     let mut incident = logging("ERROR no such table").await;
     let mut desk = Desk::open(&incident.swarm.at("node-1"), (80, 24));
-    desk.wait("the error", 5, |text| text.contains("logs errors: ERROR no such table")).await;
+    desk.wait("the error", 5, |text| text.contains("ERROR no such table, since its deploy")).await;
     incident.edit_container("shop_docs", &json!({ "Env": [] }));
-    desk.wait("its end", 90, |text| !text.contains("logs errors")).await;
+    desk.wait("its end", 90, |text| text.contains("services healthy")).await;
 }
 
 #[tokio::test(start_paused = true)]
@@ -31,9 +31,9 @@ async fn json_lines_show_their_message_and_one_key_the_raw_line() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_large_stack_costs_twelve_logs_and_names_the_rest() {
+async fn a_large_stack_costs_sixty_logs_and_names_the_rest() {
     let mut world = SHOP.to_owned();
-    for nth in 0..30 {
+    for nth in 0..78 {
         writeln!(world, "[[service]]\nlike = 'shop'\nstack = 'big'\nname = 'big_s{nth}'").unwrap();
     }
     let incident = Incident::of(&world);

@@ -37,7 +37,7 @@ async fn trouble_in_another_cluster_is_seen_and_rolled_back_by_keys() {
         edge.deploy("shop_web", "app:nosuch");
         let given = [("prod", &here.given), ("edge", &there.given)];
         let mut desk = Desk::over(&given, size, "settle_seconds = 0\n");
-        desk.wait("the first cluster", 10, |text| text.contains("1 service healthy")).await;
+        desk.wait("the first cluster", 10, |text| text.contains("1 service up")).await;
         assert!(!desk.text().contains("nosuch"), "{}", desk.text());
         desk.press("c");
         let is_listed = |text: &str| text.contains("edge cluster") && text.contains("No such image");
@@ -60,7 +60,7 @@ async fn the_flat_list_has_the_trouble_of_all_clusters_and_names_one_that_is_sil
         edge.deploy("shop_web", "app:nosuch");
         let given = [("prod", &here.given), ("edge", &there.given)];
         let mut desk = Desk::over(&given, size, "settle_seconds = 0\n");
-        desk.wait("the first cluster", 10, |text| text.contains("1 service healthy")).await;
+        desk.wait("the first cluster", 10, |text| text.contains("1 service up")).await;
         desk.press("f");
         let has_row = |text: &str| text.lines().any(|line| line.contains("shop_web") && line.contains(" edge "));
         let is_listed =
@@ -106,7 +106,7 @@ async fn a_deleted_service_counts_in_a_cluster_whose_rows_are_not_on_the_screen(
     for key in ["", "c", "f"] {
         let (here, there) = (prod.at("node-1"), edge.at("node-1"));
         let mut desk = Desk::over(&[("prod", &here.given), ("edge", &there.given)], (120, 30), "");
-        desk.wait("the first cluster", 10, |text| text.contains("1 service healthy")).await;
+        desk.wait("the first cluster", 10, |text| text.contains("1 service up")).await;
         desk.press(key);
         desk.idle(2).await;
         desk.press("home");
@@ -150,7 +150,7 @@ fn swarms<const COUNT: usize>() -> [Swarm; COUNT] {
 async fn pick(given: &[(&str, &TestContext)], size: (u16, u16), settings: &str) -> Desk {
     let count = given.len();
     let mut desk = Desk::over(given, size, settings);
-    desk.wait("the first cluster", 10, |text| text.contains("1 service healthy")).await;
+    desk.wait("the first cluster", 10, |text| text.contains("1 service up")).await;
     desk.press("c /");
     desk.type_in("image:app:1");
     let last = format!("{} cluster  1 service found", given[count - 1].0);
@@ -229,7 +229,7 @@ async fn first_screen(count: usize, has_trouble: bool) -> FirstScreen {
     let calls = || operators.iter().map(|one| one.calls().iter().map(|call| call.path.clone()).collect()).collect();
     let began = Instant::now();
     let mut desk = Desk::over(&given, (120, 40), "");
-    desk.wait("the first cluster", 10, |text| text.contains("1 service healthy")).await;
+    desk.wait("the first cluster", 10, |text| text.contains("1 service up")).await;
     let (after, calls): (_, Vec<Vec<String>>) = (began.elapsed(), calls());
     desk.idle(60).await;
     let later = operators.iter().map(|one| one.calls().len()).collect();
@@ -299,7 +299,7 @@ async fn an_own_change_does_not_run_elsewhere_for_another_manager_of_its_swarm()
     let [prod] = swarms();
     let (one, other) = (prod.at("node-1"), prod.at("node-2"));
     let mut desk = Desk::over(&[("one", &one.given), ("other", &other.given)], (200, 60), "settle_seconds = 3600\n");
-    desk.wait("the first cluster", 10, |text| text.contains("1 service healthy")).await;
+    desk.wait("the first cluster", 10, |text| text.contains("1 service up")).await;
     desk.press("G d");
     desk.wait("the plan", 10, |text| text.contains("preview")).await;
     desk.press("w a");

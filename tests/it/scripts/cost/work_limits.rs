@@ -30,7 +30,7 @@ async fn the_checked_list_takes_five_calls_and_one_for_each_2000_tasks() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_console_that_nobody_uses_asks_twice_a_minute() {
+async fn a_console_that_nobody_uses_asks_twice_a_minute_and_for_sixty_logs() {
     let swarm = healthy(100);
     let operator = swarm.at("node-1");
     let mut desk = Desk::open(&operator, SIZE);
@@ -40,7 +40,10 @@ async fn a_console_that_nobody_uses_asks_twice_a_minute() {
     let before = operator.calls().len();
     desk.idle(300).await;
     let calls = operator.calls();
-    assert!(calls.len() - before <= 10, "in five minutes: {:?}", paths(&calls[before..]));
+    // A log is read with its task, whose spec says what to mask.
+    let (for_logs, lists): (Vec<_>, Vec<_>) = calls[before..].iter().partition(|call| call.path.contains("/tasks/"));
+    assert!(lists.len() <= 10, "in five minutes: {lists:?}");
+    assert!((5 * 60..=6 * 60).contains(&for_logs.len()), "{} logs in five or six rounds", for_logs.len());
     desk.press("down");
     assert!(desk.lines()[0].contains("live"), "{}", desk.text());
     desk.idle(11).await;

@@ -108,11 +108,34 @@ async fn the_summary_has_an_error_that_only_the_new_tasks_log() {
     let logging = |tag, line: &str| site(tag, &[&format!("SIM_LOGS={line}"), &format!("DB_PASSWORD={MARKER}")]);
     let (_swarm, operator) = deployed(&logging("1", "ERROR mail 17 bounced")).await;
     assert!(!deploy(&operator, &logging("2", "ERROR mail 18 bounced"), &[]).await.exit(0).has("logged this error"));
-    let said = deploy(&operator, &logging("3", &format!("ERROR no column total for {MARKER}")), &[]).await.exit(0);
+    let said = deploy(&operator, &logging("3", &format!("ERROR no column total for {MARKER}")), &[]).await.exit(5);
     says(&said, &["shop_web: its new tasks logged this error", "the old ones did not: ERROR no column total"]);
 
     let said = deploy(&operator, &logging("500", "ERROR no template"), &[&verify(), "--json"]).await.exit(1);
     assert_eq!(said.json()["new_errors"][0]["text"], "ERROR no template");
+}
+
+#[tokio::test(start_paused = true)]
+#[ignore = "needs docker"]
+async fn a_deploy_is_not_green_over_errors_that_came_with_it() {
+    let (good, bad) = ("SIM_LOGS=GET / 200", "SIM_LOGS=GET / 500");
+    for (variables, flags, exit, kept) in [
+        (&[bad][..], &[][..], 5, "2"),
+        (&[bad], &["--on-errors=report"], 0, "2"),
+        (&[bad], &["--on-errors=roll-back"], 1, "1"),
+        (&[bad, "SIM_LOGS_LATER=4 GET / 200"], &[], 0, "2"),
+        (&[bad, "SIM_LOGS_LATER=12 GET / 200"], &["--on-errors=roll-back"], 0, "2"),
+    ] {
+        let (swarm, operator) = deployed(&site("1", &[good])).await;
+        let said = deploy(&operator, &site("2", variables), flags).await.exit(exit);
+        assert_eq!(said.has("GET / 500"), variables.len() == 1, "{said:?}");
+        assert_eq!([tag(&swarm, "web").await, tag(&swarm, "worker").await], [kept; 2]);
+        if exit == 5 {
+            says(&said, &["logs errors since then", "`pinnace rollback shop#2"]);
+            operator.run(&["rollback", "shop#2"]).await.exit(0);
+            assert_eq!(tag(&swarm, "web").await, "1");
+        }
+    }
 }
 
 #[tokio::test(start_paused = true)]

@@ -184,7 +184,7 @@ async fn a_long_name_far_down_the_list_is_not_cut_for_the_other_columns() {
     let Terminal { swarm: _swarm, operator, .. } = Terminal::on(&scenario);
 
     let mut desk = Desk::open(&operator, (80, 24));
-    desk.wait("the list", 10, |text| text.contains("201 services healthy")).await;
+    desk.wait("the list", 10, |text| text.contains("201 services up")).await;
     desk.key_in(&format!("/{long}\n"));
     desk.idle(3).await;
     assert!(ShownTable::of(&desk).words().iter().any(|word| word == long), "{}", desk.text());

@@ -34,7 +34,7 @@ async fn a_repair_is_done_only_after_the_known_crashes() {
             assert_eq!(ask(&swarm, &["why", "s_api"]).await.has("too early to tell"), exit == 5);
             let operator = swarm.at("node-1");
             let mut desk = Desk::open(&operator, (80, 24));
-            desk.frames().await;
+            desk.idle(1).await;
             assert_eq!(desk.text().contains("1 service healthy"), exit == 0, "{}", desk.text());
             drop(desk);
             ask(&swarm, &["wait", "s"]).await.exit(exit);

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use super::chain::Chain;
 use super::trouble::Trouble;
-use crate::diagnosis::running_logs::{BUDGET, RENEWED, running_log};
+use crate::diagnosis::running_logs::{BUDGET, RENEWED, log_query, running_log};
 use crate::history::rebuilt::unread_builds;
 use crate::image::registry::{FactQuery, Facts};
 use crate::reference::without_digest;
@@ -72,8 +72,7 @@ fn open<'a>(
             now.since(read) >= RENEWED && (found.task != task.id || !task.state.is_over() || found.last_words.is_err())
         });
         if is_old || trouble.postmortem().is_none() {
-            let after = world.last_log_read(&service.id);
-            wants.insert(FactQuery::Postmortem { service: service.id.clone(), task: task.id.clone(), after });
+            wants.insert(log_query(world, service, task, false));
         }
         wants.extend((!world.knows_service_events()).then_some(FactQuery::EngineEvents));
         let mut chain = Chain::default();

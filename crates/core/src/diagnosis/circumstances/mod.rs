@@ -5,23 +5,25 @@ mod events;
 use std::collections::BTreeSet;
 use std::net::Ipv4Addr;
 
-pub use events::{Happening, absences};
 use serde::{Deserialize, Serialize};
 
 use super::cause::Trouble;
-use super::concerns::{self, ConcernKind, describe_move, describe_recurring};
+use super::concerns::{self, ConcernKind, describe_move};
+use super::erring::{Erring, describe_recovery, describe_silence};
 use super::model::{Diagnosis, NextStep, Remedy, labelled};
 use super::running_logs::{BUDGET, running_log};
 use crate::image::registry::{FactQuery, Facts};
 use crate::reference::{ImageRef, digest_of, image_at, without_digest};
 use crate::swarm::host_names::HostName;
-use crate::swarm::postmortem::{LastWords, Topic};
+use crate::swarm::postmortem::{LastWords, LoggedError, Topic};
 use crate::swarm::{GroupKey, HealthCheck, HealthState, Service, Task};
 use crate::text::clean;
 use crate::time::{Time, age, span};
 use crate::timeline::Workload;
 use crate::world::World;
 use crate::world::exposure::Exposure;
+
+pub use events::{Happening, absences};
 
 /// The most other services that are looked at.
 const NEIGHBOURS: usize = 32;
@@ -31,6 +33,10 @@ const NEIGHBOURS: usize = 32;
 pub struct Circumstances {
     /// The error that a running task keeps writing, with its rate.
     pub recurring_error: Option<String>,
+    /// The share of requests that fail, and what the previous revision logged.
+    pub error_evidence: Option<String>,
+    /// Who is blamed for that error, and why.
+    pub error_cause: Option<String>,
     /// What the hosts in its error are.
     pub hosts: Vec<String>,
     /// Where it fails, and where it works.
@@ -46,10 +52,12 @@ pub struct Circumstances {
 impl Circumstances {
     pub fn of(world: &World, facts: &Facts, service: &Service) -> Self {
         let trouble = Trouble::of(world, service);
-        let recurring = world.recurring_error(&service.id);
+        let erring = Erring::of(world, service);
+        let recurring = erring.as_ref().map(|erring| erring.error);
         let words = trouble.as_ref().and_then(Trouble::last_words).or(recurring.map(|error| &error.words));
         let named = words.map(|words| world.named_in(service, words)).unwrap_or_default();
-        let mut own = Vec::new();
+        let mut own: Vec<String> =
+            describe_silence(world, service).into_iter().chain(describe_recovery(world, service)).collect();
         if let Some(trouble) = &trouble {
             own.extend([constraints(trouble), health_check(trouble), moved_tag(facts, trouble)].into_iter().flatten());
         }
@@ -63,9 +71,11 @@ impl Circumstances {
                 }
             }
         }
-        let began = trouble.as_ref().map(|trouble| trouble.began.at).or(recurring.map(|error| error.first));
+        let began = trouble.as_ref().map(|trouble| trouble.began.at).or(recurring.map(LoggedError::since));
         Self {
-            recurring_error: recurring.map(|error| describe_recurring(world, service, error)),
+            recurring_error: erring.as_ref().map(Erring::describe),
+            error_evidence: erring.as_ref().and_then(Erring::evidence),
+            error_cause: erring.as_ref().and_then(Erring::cause),
             hosts: words.map(|words| hosts(world, service, words, &named)).unwrap_or_default(),
             places: trouble.as_ref().and_then(places).map(|places| clean(&places)),
             facts: own.iter().map(|fact| clean(fact)).collect(),
@@ -91,9 +101,10 @@ impl Circumstances {
         let is_asked = self.recurring_error.is_some() || self.places.is_some();
         events.extend(self.describe_reach(now).filter(|_| is_asked).map(|reach| format!("({reach})")));
         let facts = [&self.hosts[..], self.places.as_slice(), &self.facts].concat();
-        labelled("logging", Vec::from_iter(self.recurring_error.clone()))
+        labelled("logging", [self.recurring_error.as_slice(), self.error_evidence.as_slice()].concat())
             .chain(labelled("facts", facts))
             .chain(labelled("recently", events))
+            .chain(labelled("cause", Vec::from_iter(self.error_cause.clone())))
             .collect()
     }
 
@@ -153,12 +164,14 @@ pub fn queries<'a>(
             wants.extend((!world.knows_service_events()).then_some(FactQuery::EngineEvents));
             let words = Trouble::of(world, service).and_then(|trouble| trouble.last_words());
             let words = words.or(world.recurring_error(&service.id).map(|error| &error.words));
-            let named = words.into_iter().flat_map(|words| world.named_in(service, words)).take(2);
-            wants.extend(
-                named
-                    .filter(|server| world.is_serving(&server.id))
-                    .filter_map(|server| running_log(world, server, now)),
-            );
+            for server in words.into_iter().flat_map(|words| world.named_in(service, words)).take(2) {
+                // Its other clients say whether it fails for them too.
+                let witnesses = [server]
+                    .into_iter()
+                    .chain(world.clients_of(server).filter(|client| client.id != service.id).take(2));
+                let serving = witnesses.filter(|other| world.is_serving(&other.id));
+                wants.extend(serving.filter_map(|other| running_log(world, other, now)));
+            }
             let group = GroupKey::of(service);
             let jobs = world
                 .members(&group)

@@ -5,6 +5,8 @@ use std::sync::LazyLock;
 use regex::Regex;
 use serde_json::Value;
 
+use super::access::{self, Request};
+
 /// The most bytes of a line that are looked at.
 const READ: usize = 4000;
 /// The most bytes of a field that is shown beside the message of a structured line.
@@ -38,6 +40,7 @@ pub(super) struct Line {
     pub begins_record: bool,
     /// Set if it has words that say what is wrong, whatever its level.
     pub has_cause: bool,
+    pub request: Option<Request>,
 }
 
 impl Line {
@@ -59,6 +62,8 @@ impl Line {
 struct Patterns {
     frame: Regex,
     exception: Regex,
+    /// An exception behind a level or other words.
+    inner_exception: Regex,
     /// The first group that matches says which level it is.
     level: Regex,
     complaint: Regex,
@@ -100,6 +105,7 @@ static PATTERNS: LazyLock<Option<Patterns>> = LazyLock::new(|| {
             r"|[\w.$\\:]*(?:Error|Exception)(?:: |:?$| \[)|[a-z_][\w.]*\.[A-Z]\w+: )|\([\w:]*(?:Error|Exception)\)$"
         ))
         .ok()?,
+        inner_exception: Regex::new(r"(?-u)\b[A-Z]\w*(?:Error|Exception): |: [A-Z]\w+(?:::[A-Z]\w+)+: ").ok()?,
         level: Regex::new(&format!("(?-u){}|{}|{}|(^npm (?:error|ERR!))", level(FATAL, "F"), level(ERROR, "E"), level(LOW, "IW"))).ok()?,
         complaint: Regex::new(r"(?i-u)(?:error|exception)\b|\b(?:err|fatal|fail|failed|failure)\b").ok()?,
         cause: Regex::new(&format!(r"(?i-u)\b(?:{CAUSE})\b")).ok()?,
@@ -177,18 +183,23 @@ impl Patterns {
         // Indented text quotes things, such as the fields of an error.
         let level = self.level(&text).filter(|_| !text.starts_with(' '));
         let has_cause = self.cause.is_match(&text);
+        let request = access::read(&raw[..raw.floor_char_boundary(READ)]);
+        let is_access = request.as_ref().is_some_and(|request| !request.target.is_empty());
         let severity = match level {
             _ if is_exception => Severity::Fatal,
+            // The words of a path say nothing.
+            None | Some(Severity::Harmless) if is_access => level.unwrap_or(Severity::Plain),
             _ if self.pointer.is_match(&text) => Severity::ExitNotice,
             _ if !has_cause && self.exit_notice.is_match(&text) => Severity::ExitNotice,
             Some(Severity::Fatal) => Severity::Fatal,
             _ if self.fallback.is_match(&text) => Severity::Harmless,
+            Some(Severity::Harmless) if self.inner_exception.is_match(&text) => Severity::Error,
             Some(Severity::Complaint) if !has_cause => Severity::Plain,
             Some(level) => level,
             None if has_cause || self.complaint.is_match(&text) => Severity::Complaint,
             None => Severity::Plain,
         };
-        Line { begins_record: time > 0 || level.is_some() || is_exception, text, fields, severity, has_cause }
+        Line { begins_record: time > 0 || level.is_some() || is_exception, text, fields, severity, has_cause, request }
     }
 }
 
@@ -272,6 +283,10 @@ mod tests {
             (r#"{"level":50,"msg":"no luck"}"#, Some(Error)),
             ("dial tcp 10.0.1.2:5433: connect: connection refused", Some(Complaint)),
             ("listening on :8080", Some(Plain)),
+            ("pid=1 tid=gnq WARN: NoMethodError: undefined method update_all", Some(Error)),
+            ("pid=1 tid=gnq WARN: Sequel::NoMatchingRow: no row", Some(Error)),
+            (r#"{"level":"warn","msg":"job raised","error":"TypeError: x is null"}"#, Some(Error)),
+            (r#"10.0.1.4 - - "GET /error/missing HTTP/1.1" 200 30"#, Some(Plain)),
             (r#"{"level":"info","msg":"0 failed"}"#, Some(Harmless)),
             ("WARN request failed with ERROR, will retry", Some(Harmless)),
             ("error loading .env file, using the environment", Some(Harmless)),

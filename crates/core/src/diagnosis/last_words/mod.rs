@@ -1,21 +1,24 @@
 //! Reads the log of a task: the excerpt that says why it ended, or the error that it keeps writing. All that leaves here is masked.
 
+mod access;
+mod activity;
 mod excerpt;
 mod line;
-mod recurring;
 mod topic;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
 
 use line::{Line, Severity};
-pub use line::{is_error, json_message, timestamp_length};
 
 use crate::swarm::host_names::{HostName, host_words, variable_words};
 use crate::swarm::logs::LogEntry;
-use crate::swarm::postmortem::{LastWords, OutputLine, RecurringError, Topic};
+use crate::swarm::postmortem::{LastWords, LoggedError, OutputLine, Topic};
 use crate::text::mask::Mask;
 use crate::text::sanitize::without_middle;
-use crate::time::Time;
+
+pub use activity::Activity;
+pub use line::{is_error, json_message, timestamp_length};
 
 /// The most bytes that are kept of a line; its middle goes.
 const LENGTH: usize = 400;
@@ -23,6 +26,8 @@ const LENGTH: usize = 400;
 const OUTPUT: usize = 16;
 /// The most lines in which the mask looks for secrets that others may repeat.
 const SEARCHED: usize = 200;
+/// The most kinds of errors that are kept of a running task.
+const KINDS: usize = 8;
 
 /// The end of the log of a task.
 pub struct LogTail<'a> {
@@ -42,10 +47,9 @@ impl<'a> LogTail<'a> {
         Self { lines: line::read(&raw), raw, variables, command, mask }
     }
 
-    /// Returns whether a stack trace fills it, so that its error is further up.
-    pub fn is_all_trace(&self) -> bool {
-        self.lines.iter().flatten().all(|line| line.severity == Severity::ExitNotice || !line.begins_record)
-            && self.lines.iter().flatten().count() < self.lines.len() / 10
+    /// Returns whether stack traces fill most of it, so that errors may be further up.
+    pub fn is_mostly_trace(&self) -> bool {
+        self.lines.iter().flatten().count() < self.lines.len() / 4
     }
 
     fn masked(&self, line: &str) -> String {
@@ -63,31 +67,35 @@ impl<'a> LogTail<'a> {
     }
 
     /// `entries` are those that it was read from.
-    pub fn recurring_error(&self, entries: &[&LogEntry]) -> Option<RecurringError> {
-        self.most_frequent(self.timed(entries))
+    pub fn activity(&self, entries: &[&LogEntry], is_whole: bool) -> Activity {
+        let lines = self.lines.iter().zip(entries).enumerate();
+        Activity::new(lines.filter_map(|(place, (line, entry))| Some((place, line.as_ref()?, entry.at?))), is_whole)
     }
 
-    /// Like [`Self::recurring_error`], among the errors that the `old` log lacks. One that has not come `lately` was a part of the start.
-    pub fn new_error(&self, entries: &[&LogEntry], old: &LogTail<'_>, lately: Time) -> Option<RecurringError> {
-        let known = old.lines.iter().flatten().filter(|line| recurring::tells_of_error(line));
-        let known: BTreeSet<String> = known.map(Line::pattern).collect();
-        let recent = self.timed(entries).filter(|(line, at)| *at >= lately && recurring::tells_of_error(line));
-        let new = &recent.map(|(line, _)| line.pattern()).collect::<BTreeSet<_>>() - &known;
-        self.most_frequent(self.timed(entries).filter(|(line, _)| new.contains(&line.pattern())))
+    /// Lists the errors in its own activity. As after a crash, the most severe line says most.
+    pub fn errors(&self, activity: &Activity) -> Vec<LoggedError> {
+        let errors = activity.errors().into_iter();
+        let mut errors: Vec<_> =
+            errors.filter_map(|(place, error)| Some((place, self.lines[place].as_ref()?, error))).collect();
+        errors.sort_by_key(|(place, line, error)| Reverse((error.recurs(), line.severity, error.count, *place)));
+        errors.truncate(KINDS);
+        errors
+            .into_iter()
+            .map(|(place, line, error)| LoggedError { words: self.words_at(place, line), ..error })
+            .collect()
     }
 
-    fn timed<'t>(&'t self, entries: &'t [&LogEntry]) -> impl Iterator<Item = (&'t Line, Time)> {
-        self.lines.iter().zip(entries).filter_map(|(line, entry)| line.as_ref().zip(entry.at))
-    }
-
-    fn most_frequent<'t>(&self, lines: impl Iterator<Item = (&'t Line, Time)>) -> Option<RecurringError> {
-        let (line, times) = recurring::find(lines)?;
-        Some(RecurringError {
-            words: self.words(&[line], 0),
-            count: times.len(),
-            first: *times.first()?,
-            last: *times.last()?,
-        })
+    /// Returns the words of one error with its continuation. A failed request is its method, path and status.
+    fn words_at(&self, place: usize, line: &Line) -> LastWords {
+        if let Some(request) = line.request.as_ref().filter(|request| !line.is_error() && !request.target.is_empty()) {
+            let text = self.masked(&format!("{} {}", request.target, request.status));
+            // A proxy says so when its server does not answer.
+            let topic = if matches!(request.status, 502 | 504) { Topic::Connection } else { Topic::NoError };
+            return LastWords { excerpt: vec![text.clone()], text, topic, ..LastWords::default() };
+        }
+        let next = self.lines.get(place + 1).and_then(Option::as_ref);
+        let continuation = next.filter(|next| next.is_indented() || (line.text.ends_with(':') && !next.begins_record));
+        self.words(&[line].into_iter().chain(continuation).collect::<Vec<_>>(), 0)
     }
 
     /// `None` if it is empty.
@@ -101,6 +109,7 @@ impl<'a> LogTail<'a> {
                 severity: Severity::Plain,
                 begins_record: true,
                 has_cause: false,
+                request: None,
             }));
         }
         let excerpt = excerpt::choose(&lines)?;
@@ -152,7 +161,11 @@ impl<'a> LogTail<'a> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::sample;
     use crate::swarm::logs::{LogOrigin, StyledText};
+    use crate::swarm::{Task, TaskState};
+    use crate::time::Time;
+    use crate::timeline::ErrorOnset;
 
     fn entries(lines: &[&str]) -> Vec<LogEntry> {
         let entry = |(text, second): (&&str, i64)| LogEntry {
@@ -249,37 +262,77 @@ mod tests {
         assert!(long.len() < 2 * LENGTH && long.ends_with(": the cause"));
     }
 
-    #[test]
-    fn an_error_is_new_if_it_goes_on_and_the_old_log_lacks_it() {
-        let (request, old_error, error) = ("GET / 200", "ERROR mail 7 bounced", "ProgrammingError: no column total");
-        for (new, expected) in [
-            ([old_error, old_error, error].repeat(4), Some(error)),
-            ([old_error, request].repeat(6), None),
-            ([[error; 3], [request; 3], [request; 3], [request; 3]].concat(), None),
-            ([[request; 10].as_slice(), &[error; 2]].concat(), None),
-            (["GET / 500"].repeat(12), Some("GET / 500")),
-        ] {
-            let (entries, old) = (entries(&new), LogTail::read(vec![request, "ERROR mail 3 bounced"], &[], &[]));
-            let found = LogTail::read(new, &[], &[]).new_error(&Vec::from_iter(&entries), &old, Time(6000));
-            assert_eq!(found.as_ref().map(|error| error.words.text.as_str()), expected);
-        }
+    fn read(lines: &[&str]) -> (Activity, Vec<LoggedError>) {
+        let (entries, tail) = (entries(lines), LogTail::read(lines.to_vec(), &[], &[]));
+        let activity = tail.activity(&Vec::from_iter(&entries), true);
+        let errors = tail.errors(&activity);
+        (activity, errors)
     }
 
     #[test]
-    fn an_error_recurs_from_its_third_time() {
+    fn the_most_severe_error_that_recurs_comes_first() {
+        let flask = [
+            "ERROR in app: Exception on /pay [POST]",
+            "Traceback (most recent call last):",
+            "KeyError: 'tax'",
+            "POST /pay 500",
+        ];
         for (cycle, times, expected) in [
             (&["INFO GET / 200", "ERROR order 17: no tax rate"][..], 3, Some("ERROR order 17: no tax rate")),
             (&["ERROR order 17: no tax rate"], 2, None),
-            (&["\"GET / HTTP/1.1\" 502 157"], 9, Some("\"GET / HTTP/1.1\" 502 157")),
+            (&["10.0.1.4 - - \"GET /?a=b HTTP/1.1\" 502 157"], 9, Some("GET / 502")),
             (&["\"GET / HTTP/1.1\" 200 502", "WARN slow query failed once"], 9, None),
+            (&flask, 3, Some("KeyError: 'tax'")),
         ] {
-            let lines = cycle.repeat(times);
-            let entries = entries(&lines);
-            let found = LogTail::read(lines, &[], &[]).recurring_error(&Vec::from_iter(&entries));
+            let found = read(&cycle.repeat(times)).1.into_iter().find(LoggedError::recurs);
             assert_eq!(
                 found.as_ref().map(|error| (&*error.words.text, error.count)),
                 expected.map(|text| (text, times))
             );
+        }
+    }
+
+    #[test]
+    fn only_requests_to_the_same_path_end_its_errors() {
+        for (later, quiet) in [("GET /up 200", 0), ("GET /pay 200", 9)] {
+            let lines = [vec!["GET /pay 500"; 3], vec![later; 9]].concat();
+            assert_eq!(read(&lines).1[0].quiet.as_secs(), quiet, "{later}");
+        }
+    }
+
+    #[test]
+    fn ids_and_times_make_no_other_kind() {
+        let lines = [
+            "[Fri Jan 01 23:59] ERROR tid=gnq mail to a@b 7 bounced",
+            "[Sat Feb 02 00:01] ERROR tid=xkw mail to c@d 8 bounced",
+        ];
+        assert_eq!(read(&lines).1.iter().map(|error| error.count).collect::<Vec<_>>(), [2]);
+    }
+
+    #[test]
+    fn logs_of_two_revisions_say_when_an_error_began() {
+        use ErrorOnset::{Later, Older, PossiblyWithDeploy, WithDeploy};
+        let (job, error, good, bad, health) =
+            ("job 7 done", "ERROR no column", "GET /o/1 200", "GET /o/2 500", "GET /up 200");
+        let log = |parts: &[(&'static str, usize)]| {
+            parts.iter().flat_map(|(line, times)| vec![*line; *times]).collect::<Vec<_>>()
+        };
+        for (new, old, expected) in [
+            (log(&[("ready", 1), (error, 9)]), log(&[(job, 60)]), WithDeploy),
+            (log(&[("ready", 1), (error, 9)]), log(&[(job, 30), (error, 1), (job, 30)]), Older),
+            (log(&[("ready", 1), (error, 9)]), log(&[(job, 3)]), PossiblyWithDeploy),
+            (log(&[(job, 90), (error, 9)]), log(&[(job, 60)]), Later),
+            (log(&[(error, 4), (job, 90), (error, 9)]), log(&[(job, 60)]), Later),
+            (log(&[(health, 90), (bad, 9)]), log(&[(good, 60)]), WithDeploy),
+            (log(&[(good, 90), (bad, 9)]), log(&[(good, 60)]), Later),
+            (log(&[(bad, 9)]), log(&[(health, 60)]), PossiblyWithDeploy),
+        ] {
+            let task = sample::task("t", &sample::service("web", "r/web:1"), "a", TaskState::Running, 0);
+            let task = Task { created: Some(Time(0)), since: Some(Time(0)), ..task };
+            let (activity, mut errors) = read(&new);
+            let past = activity.past(&errors[0], &task, Some(&activity), Some((&task, &read(&old).0)));
+            errors[0].past = Some(past);
+            assert_eq!(ErrorOnset::of(&errors[0]), expected, "{new:?} after {old:?}");
         }
     }
 }

@@ -57,6 +57,12 @@ pub enum FactQuery {
         task: String,
         /// When the one before was read, which makes a renewal another query.
         after: Option<Time>,
+        /// Set if it is the turn of a service of which no trouble is known. These have a budget of their own.
+        is_routine: bool,
+        /// The errors of a running task whose past is known.
+        compared: Vec<crate::swarm::postmortem::ErrorKind>,
+        /// Set if a silence of the task may be news.
+        is_new_revision: bool,
     },
     /// The id and the digests of the image that a task runs on the connected node, by the task's id.
     Build(String),

@@ -22,6 +22,14 @@ use crate::time::Time;
 /// The delay before a failed query about the swarm, or a comparison, is sent again.
 const PAUSE: Duration = Duration::from_secs(10);
 
+/// The last query for a log of a service.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+struct AskedLog {
+    at: Time,
+    after: Option<Time>,
+    is_routine: bool,
+}
+
 /// A query about images with its new state, usually an answer.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum FactUpdate {
@@ -116,7 +124,7 @@ pub struct Facts {
     /// The health checks of tasks, kept like the comparisons.
     checkups: BTreeMap<String, (Option<Checkup>, Option<Time>)>,
     /// When the postmortem of each service was asked for last, and after which one.
-    postmortems: BTreeMap<ServiceId, (Time, Option<Time>)>,
+    postmortems: BTreeMap<ServiceId, AskedLog>,
     /// The round of the last query for usage.
     usage_round: Option<u64>,
     control_plane: Option<ControlPlaneSettings>,
@@ -321,9 +329,18 @@ impl Facts {
         of(&self.builds, task)
     }
 
-    /// Counts the postmortems that were asked for in the last seconds.
+    /// Counts the logs that were asked for out of turn in the last seconds.
     pub(crate) fn recent_postmortems(&self, now: Time) -> usize {
-        self.postmortems.values().filter(|(asked, _)| now.since(*asked) < PAUSE).count()
+        self.postmortems.values().filter(|asked| !asked.is_routine && now.since(asked.at) < PAUSE).count()
+    }
+
+    /// Counts the logs that were asked for in their turn after a time.
+    pub(crate) fn routine_logs_after(&self, time: Time) -> usize {
+        self.postmortems.values().filter(|asked| asked.is_routine && asked.at > time).count()
+    }
+
+    pub(crate) fn log_asked(&self, service: &ServiceId) -> Option<Time> {
+        Some(self.postmortems.get(service)?.at)
     }
 
     pub fn has_asked_usage(&self, round: u64) -> bool {
@@ -460,7 +477,9 @@ impl Facts {
                 FactQuery::Build(task) => drop(self.builds.insert(task, Fact::Pending)),
                 FactQuery::Login(host) => drop(self.logins.insert(host, Fact::Pending)),
                 FactQuery::Comparison(query) => self.comparisons.entry(query).or_default().1 = None,
-                FactQuery::Postmortem { service, after, .. } => drop(self.postmortems.insert(service, (now, after))),
+                FactQuery::Postmortem { service, after, is_routine, .. } => {
+                    self.postmortems.insert(service, AskedLog { at: now, after, is_routine });
+                }
                 FactQuery::Usage(query) => self.usage_round = Some(query.round),
                 FactQuery::Checkup(task) => self.checkups.entry(task).or_default().1 = None,
                 FactQuery::Database(query) => drop(self.databases.insert(query, None)),
@@ -510,7 +529,7 @@ impl Facts {
                 self.comparisons.get(query).is_none_or(|(_, at)| at.is_some_and(|at| now.since(at) >= PAUSE))
             }
             FactQuery::Postmortem { service, after, .. } => {
-                self.postmortems.get(service).is_none_or(|(_, asked)| asked != after)
+                self.postmortems.get(service).is_none_or(|asked| asked.after != *after)
             }
             FactQuery::Checkup(task) => {
                 self.checkups.get(task).is_none_or(|(_, at)| at.is_some_and(|at| now.since(at) >= PAUSE))

@@ -4,12 +4,12 @@ mod running;
 
 use std::collections::BTreeSet;
 
-pub use running::running;
-
-use crate::change::{ChangeState, Progress};
+use crate::change::{ChangeState, Progress, StepProgress};
 use crate::plan::{NodeAction, ObjectStep, Plan, PlanKind, Step, StepState};
 use crate::swarm::Naming;
 use crate::text::{clean, join_names};
+
+pub use running::running;
 
 /// The most services that a sentence names.
 const NAMED: usize = 4;
@@ -24,7 +24,7 @@ pub enum Verdict {
     /// It failed, and no service keeps an edit of it.
     Failed,
     Partial,
-    /// All of it is applied, but something is wrong that no rollback would mend.
+    /// All of it is applied, but something is wrong.
     NeedsAttention,
     /// A canary waits for the operator.
     Held,
@@ -84,6 +84,7 @@ impl EndedChange<'_> {
             None if self.progress.held().is_some() && self.progress.lost.is_none() => Verdict::Held,
             None => Verdict::Unfinished,
             Some(ChangeState::Done) if self.repeated_job().is_some() => Verdict::NeedsAttention,
+            Some(ChangeState::Done) if self.erring().is_some() => Verdict::NeedsAttention,
             Some(ChangeState::Done) if self.progress.is_too_early() => Verdict::TooEarly,
             Some(ChangeState::Done) => Verdict::Done,
             Some(_) if self.only_sites_fail_as_before() => Verdict::NeedsAttention,
@@ -91,6 +92,11 @@ impl EndedChange<'_> {
             Some(ChangeState::RolledBackByUser) => Verdict::Undone,
             Some(_) => Verdict::Failed,
         }
+    }
+
+    /// Returns the step whose release is blamed for the errors of its new tasks.
+    fn erring(&self) -> Option<usize> {
+        self.progress.steps.iter().position(StepProgress::has_erring_release)
     }
 
     fn repeated_job(&self) -> Option<usize> {
@@ -136,6 +142,9 @@ impl EndedChange<'_> {
                     "the {noun} is applied, but Docker keeps repeating the job {}",
                     self.plan.steps[at].named(naming)
                 )
+            }
+            Verdict::NeedsAttention if let Some(at) = self.erring() => {
+                format!("the {noun} is applied, but {} logs errors since then", self.plan.steps[at].named(naming))
             }
             Verdict::NeedsAttention => format!("the {noun} is applied, but the site still fails, as it did before"),
             Verdict::Held => "the canary runs, and the other tasks wait for your decision".to_owned(),

@@ -33,6 +33,24 @@ const SERVERS: [&str; 24] = [
     "start-single-node",
     "run.sh",
 ];
+const APP_SERVERS: [&str; 16] = [
+    "apache2-foreground",
+    "caddy",
+    "daphne",
+    "gunicorn",
+    "haproxy",
+    "httpd",
+    "hypercorn",
+    "nginx",
+    "php-fpm",
+    "puma",
+    "sidekiq",
+    "supervisord",
+    "traefik",
+    "unicorn",
+    "uvicorn",
+    "uwsgi",
+];
 const DUMPS: [&str; 5] = ["pg_dump", "pg_dumpall", "mysqldump", "mariadb-dump", "mongodump"];
 /// The words after which a shell takes the next one for a program.
 const STARTERS: [&str; 7] = ["-c", "-ec", "-ce", "exec", "&&", "&", "docker-entrypoint.sh"];
@@ -70,6 +88,7 @@ fn of_command(texts: &[&str]) -> CommandSigns {
         starts_patroni: has(&["patroni"]),
         asks_patroni: false,
         dumps: has(&DUMPS),
+        starts_app_server: programs.clone().any(|word| APP_SERVERS.contains(&file_name(word))),
         // An entrypoint hands options to its server.
         starts_other_program: !first.starts_with('-') && !programs.any(|word| SERVERS.contains(&file_name(word))),
         clustering: if has(&["--sentinel", "redis-sentinel", "valkey-sentinel"]) {

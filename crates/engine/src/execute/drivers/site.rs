@@ -10,6 +10,7 @@ use pinnace_core::text::sanitize::quoted;
 use super::spec_edit::watch::{Observer, Posted, Watch, WatchEnd};
 use super::{Begun, Driver};
 use crate::execute::run::{ChangeRun, Turn};
+use crate::logged_errors::Confirmation;
 use crate::sites::{SiteCheck, SiteStanding};
 
 pub(super) struct SiteDriver;
@@ -56,7 +57,7 @@ impl Observer for SiteCheck {
             SiteStanding::Failed(problem) => WatchEnd::Failed(problem),
         };
         // The rollback is about to stop the tasks that may say why.
-        Box::pin(run.look_for_new_errors()).await;
+        Box::pin(run.look_for_new_errors(Confirmation::Skipped)).await;
         Some(end)
     }
 

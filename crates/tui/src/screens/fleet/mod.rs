@@ -28,6 +28,7 @@ use pinnace_core::plan::Scope;
 use pinnace_core::report::summary::Condition;
 use pinnace_core::swarm::id::{NodeId, ServiceId};
 use pinnace_core::swarm::{GroupKey, Node};
+use pinnace_core::text::name_list::counted;
 use pinnace_core::time::Time;
 use pinnace_core::world::ConnectionState;
 use ratatui::Frame;
@@ -283,7 +284,13 @@ impl Screen for FleetState {
                 local_if(has_any, action, Unavailable::NoFilter)
             }
             Action::NextTrouble | Action::PreviousTrouble => {
-                local_if(has_trouble(model, self), action, Unavailable::NothingWrong)
+                let why = match model.cluster().unchecked.len() {
+                    0 => Unavailable::NothingWrong,
+                    count => {
+                        Unavailable::Obstacle(format!("no known problems, but {} not read yet", counted(count, "log")))
+                    }
+                };
+                local_if(has_trouble(model, self), action, why)
             }
             Action::Mark | Action::MarkAll => marks::is_possible(model, self, action).map(|()| Intent::Local(action)),
             Action::AllClusters | Action::FlatList if model.clusters.count() < 2 => {

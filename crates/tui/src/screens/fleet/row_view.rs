@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use pinnace_core::reference::{ImageRef, short};
-use pinnace_core::report::summary::{Condition, Explanation, LastChange, Summary};
+use pinnace_core::report::summary::{Condition, Explanation, LastChange, Status, Summary};
 use pinnace_core::swarm::{GroupKind, HealthState};
 use pinnace_core::text::name_list::{counted, plural};
 use pinnace_core::text::sanitize::clean;
@@ -98,6 +98,7 @@ fn table_with(model: &Model, fleet: &FleetState, panes: &Panes, expected: &[usiz
     let view = |placed: &PlacedRow<'_>| RowView {
         model,
         world: &model.clusters[placed.cluster].world,
+        has_unchecked: !model.clusters[placed.cluster].unchecked.is_empty(),
         images,
         room: panes.room(),
     };
@@ -153,6 +154,8 @@ fn expected_widths(model: &Model, fleet: &FleetState) -> [usize; COLUMNS.len()] 
 struct RowView<'a> {
     model: &'a Model,
     world: &'a World,
+    /// Set if the log of some service of the cluster was not read.
+    has_unchecked: bool,
     images: ImageForm,
     room: usize,
 }
@@ -171,14 +174,21 @@ impl RowView<'_> {
     }
 
     fn left_out(&self, services: usize, place: &str) -> Row {
-        let state = if self.world.is_checking { "still checking" } else { "all healthy" };
+        let state = if self.world.is_checking {
+            "still checking"
+        } else if self.has_unchecked {
+            "all up"
+        } else {
+            "all healthy"
+        };
         let text = format!("{services} more {}{place}, {state}", plural(services, "service"));
         let status = ShownStatus::of(self.world, HealthState::Ok.into());
         Row::line([styled(StyleRole::Text, "  "), status.before(StyleRole::Dim, text)].concat())
     }
 
     fn group(&self, row: &GroupRow) -> Row {
-        let status = ShownStatus::of(self.world, row.status);
+        let is_unread = row.has_unchecked && row.status.condition == Condition::Ok && !self.world.is_checking;
+        let status = ShownStatus::of(self.world, if is_unread { UNREAD } else { row.status });
         let fold = if row.cluster.is_some() { " " } else { symbols::fold(row.open) };
         let mut name = styled(StyleRole::Dim, format!("{fold} "));
         let own = clean(&row.group.name);
@@ -305,6 +315,8 @@ impl RowView<'_> {
     }
 }
 
+/// The state of a folded group whose tasks run, until all its logs were read.
+const UNREAD: Status = Status { condition: Condition::Unknown, word: "unread" };
 const GONE: &str = "the swarm no longer has this service";
 
 /// Names the cluster of a row in a flat list.

@@ -193,6 +193,8 @@ pub struct GroupRow {
     pub drifted: usize,
     /// The number of services that have again what was rolled back.
     pub returned: usize,
+    /// Set if the log of a running service was not read.
+    pub has_unchecked: bool,
     /// The description of the group's unfinished change, if it has one.
     pub unfinished: Option<String>,
     /// True if the cluster does not answer, so that all this is as it was last known.

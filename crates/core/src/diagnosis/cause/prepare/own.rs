@@ -53,6 +53,11 @@ pub(in crate::diagnosis::cause) fn failure<'a>(trouble: &Trouble<'a>) -> Option<
         topic: trouble.topic(),
         uptime: trouble.run_of(task)?.uptime.at_most,
         lacked_image: task.lacked_its_image(),
+        is_disk_full: task
+            .node
+            .as_ref()
+            .and_then(|node| trouble.world.node_usage(node))
+            .is_some_and(|usage| usage.disk().is_at_limit),
         has_memory_limit: trouble.service.memory_limit.is_some(),
         was_out_of_memory: postmortem.and_then(|found| found.was_out_of_memory),
         has_ended: trouble.health.state == HealthState::Paused

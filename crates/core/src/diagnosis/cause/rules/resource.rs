@@ -11,6 +11,7 @@ use crate::timeline::limits::SETTLED;
 const KILLED: i64 = 137;
 
 #[derive(Clone, Copy, Default)]
+#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub(in crate::diagnosis::cause) struct FailureFacts<'a> {
     /// The engine's error.
     pub error: &'a str,
@@ -19,6 +20,8 @@ pub(in crate::diagnosis::cause) struct FailureFacts<'a> {
     pub topic: Topic,
     pub uptime: Duration,
     pub lacked_image: bool,
+    /// Set if the disk of its node was measured, and is full.
+    pub is_disk_full: bool,
     /// Set if only the paused rollout is left of the failure: a later task has lasted on the same node.
     pub has_ended: bool,
     pub has_memory_limit: bool,
@@ -37,6 +40,8 @@ impl<'a> FailureFacts<'a> {
             {
                 (Cause::Volume(volume), Link::Proven)
             }
+            // Up to Docker 29.5, every failed pull is reported as "No such image".
+            _ if self.lacked_image && self.is_disk_full => (Cause::Disk, Link::Named),
             _ if self.lacked_image => (Cause::Image, Link::Proven),
             Reason::PortTaken => (Cause::Port, Link::Proven),
             _ if self.was_out_of_memory == Some(true) => (Cause::Memory, Link::Proven),
@@ -85,6 +90,10 @@ mod tests {
         for (row, (facts, link)) in [
             (plain, None),
             (FailureFacts { error: "mkdir /x: no space left on device", ..plain }, Some(Link::Proven)),
+            (
+                FailureFacts { error: "No such image: a", lacked_image: true, is_disk_full: true, ..plain },
+                Some(Link::Named),
+            ),
             (FailureFacts { topic: Topic::Disk, ..plain }, Some(Link::Named)),
             (FailureFacts { lacked_image: true, ..plain }, Some(Link::Proven)),
             (FailureFacts { lacked_image: true, has_ended: true, ..plain }, None),

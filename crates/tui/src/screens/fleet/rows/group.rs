@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use pinnace_core::diagnosis::cause::causes;
 use pinnace_core::diagnosis::concerns;
+use pinnace_core::diagnosis::running_logs::is_unchecked;
 use pinnace_core::history::{drift, returned};
 use pinnace_core::journal::ChangeEntry;
 use pinnace_core::pins::{self, PinDoc};
@@ -199,6 +200,7 @@ impl<'a> GroupMembers<'a> {
             images: images.into_iter().map(str::to_owned).collect(),
             drifted: self.services.iter().filter(has_drifted).count(),
             returned: self.services.iter().filter(|member| member.has_returned).count(),
+            has_unchecked: self.services.iter().any(|member| is_unchecked(view.world, member.service)),
             unfinished: view.world.history(key).unfinished().map(changes::describe),
             is_old: is_old(view.world),
             cluster: view.flat.map(clean),

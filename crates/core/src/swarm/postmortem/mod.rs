@@ -1,9 +1,13 @@
 //! What a task left behind, or has written so far. It is kept in memory only.
 
+mod logged_error;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
 use std::time::Duration;
 
+pub use self::logged_error::{ErrorKind, ErrorPast, LoggedError};
+pub(crate) use self::logged_error::{RECURRING, Requests, Stretch};
 use super::host_names::{HostName, HostNames, host_words};
 use crate::swarm::id::{NodeId, ServiceId};
 use crate::time::Time;
@@ -19,8 +23,10 @@ pub struct Postmortem {
     /// The end of its log, masked like the last words.
     pub output: Vec<OutputLine>,
     pub is_running: bool,
-    /// Only of a task that runs.
-    pub recurring: Option<RecurringError>,
+    /// Only of a task that runs; the one that says most comes first.
+    pub errors: Vec<LoggedError>,
+    /// Set if it has logged nothing since its start, and the task before the deploy wrote a line at this interval.
+    pub earlier_interval: Option<Duration>,
     /// `None` if its container cannot be read: only the engine of its node has it.
     pub was_out_of_memory: Option<bool>,
     pub stale_volume: Option<StaleVolume>,
@@ -42,21 +48,6 @@ pub struct StaleVolume {
     pub is_certain: bool,
 }
 
-/// An error that a program keeps writing.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct RecurringError {
-    pub words: LastWords,
-    pub count: usize,
-    pub first: Time,
-    pub last: Time,
-}
-
-impl RecurringError {
-    pub(crate) fn interval(&self) -> Duration {
-        self.last.since(self.first) / u32::try_from(self.count.saturating_sub(1).max(1)).unwrap_or(u32::MAX)
-    }
-}
-
 /// An error that the new tasks of a service keep writing, masked.
 #[derive(Clone, Default, PartialEq, Eq, derive_more::Debug)]
 #[debug("..")]
@@ -65,6 +56,8 @@ pub struct NewError {
     pub count: usize,
     /// Set if the logs of old tasks were read, and lack it.
     pub is_compared: bool,
+    /// Set if the release is blamed for it.
+    pub is_blamed: bool,
 }
 
 impl NewError {

@@ -1,0 +1,81 @@
+//! Who is blamed for an error that a running service keeps logging.
+
+use crate::timeline::ErrorOnset;
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Blame {
+    Release,
+    PossiblyRelease,
+    /// A service that it uses.
+    Server,
+    /// The error began clearly after the deploy.
+    Later,
+    /// The previous revision logged it too.
+    Older,
+    /// A few errors among many good requests prove nothing.
+    Rare,
+    Unknown,
+}
+
+/// What is known of the server that an error is about.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum ServerState {
+    Down,
+    /// It has just changed or restarted, or fails for others too.
+    Suspect,
+    /// There is none, or nothing speaks against it.
+    Clear,
+}
+
+#[derive(Clone, Copy)]
+pub(super) struct Signs {
+    pub onset: ErrorOnset,
+    /// Set if the error names a variable that the deploy changed.
+    pub names_own_change: bool,
+    pub server: ServerState,
+    /// Set if it is about its node, or about a host whose state is not known.
+    pub may_be_elsewhere: bool,
+}
+
+pub(super) fn decide(signs: Signs) -> Blame {
+    match signs.onset {
+        _ if signs.server == ServerState::Down => Blame::Server,
+        ErrorOnset::WithDeploy if signs.names_own_change => Blame::Release,
+        _ if signs.server == ServerState::Suspect => Blame::Server,
+        ErrorOnset::WithDeploy if !signs.may_be_elsewhere => Blame::Release,
+        ErrorOnset::WithDeploy | ErrorOnset::PossiblyWithDeploy => Blame::PossiblyRelease,
+        ErrorOnset::Later => Blame::Later,
+        ErrorOnset::Older => Blame::Older,
+        ErrorOnset::Rare => Blame::Rare,
+        ErrorOnset::Unknown => Blame::Unknown,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_an_error_that_came_with_the_deploy_and_has_no_other_suspect_blames_it() {
+        let new = Signs {
+            onset: ErrorOnset::WithDeploy,
+            names_own_change: false,
+            server: ServerState::Clear,
+            may_be_elsewhere: false,
+        };
+        for (signs, expected) in [
+            (new, Blame::Release),
+            (Signs { server: ServerState::Down, names_own_change: true, ..new }, Blame::Server),
+            (Signs { server: ServerState::Suspect, ..new }, Blame::Server),
+            (Signs { server: ServerState::Suspect, names_own_change: true, ..new }, Blame::Release),
+            (Signs { may_be_elsewhere: true, ..new }, Blame::PossiblyRelease),
+            (Signs { onset: ErrorOnset::PossiblyWithDeploy, names_own_change: true, ..new }, Blame::PossiblyRelease),
+            (Signs { onset: ErrorOnset::Later, names_own_change: true, ..new }, Blame::Later),
+            (Signs { onset: ErrorOnset::Later, server: ServerState::Suspect, ..new }, Blame::Server),
+            (Signs { onset: ErrorOnset::Older, ..new }, Blame::Older),
+            (Signs { onset: ErrorOnset::Rare, ..new }, Blame::Rare),
+        ] {
+            assert_eq!(decide(signs), expected, "{:?}", signs.onset);
+        }
+    }
+}

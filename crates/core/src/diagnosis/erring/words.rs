@@ -1,0 +1,134 @@
+//! The words for a service that logs errors, has stopped to, or is silent.
+
+use super::servers::{ServerSign, SuspectServer};
+use super::{Blame, Erring};
+use crate::diagnosis::next_step::{remedy, step};
+use crate::diagnosis::{NextStep, Remedy};
+use crate::history::Write;
+use crate::swarm::Service;
+use crate::swarm::postmortem::{Stretch, Topic};
+use crate::text::clean;
+use crate::text::name_list::counted;
+use crate::time::span;
+use crate::world::World;
+
+impl Erring<'_> {
+    /// Quotes the error, with its rate and for how long it has come.
+    pub(crate) fn describe(&self) -> String {
+        let error = self.error;
+        let is_known = error.past.is_some_and(|past| past.began.is_some());
+        let lasted = span(error.last.since(error.since()));
+        format!(
+            "{} ({}, for {}{lasted})",
+            error.words.text,
+            error.describe_rate(),
+            if is_known { "" } else { "at least " }
+        )
+    }
+
+    /// Adds to a text where the errors come from, if that is known.
+    pub(crate) fn with_origin(&self, text: &str) -> String {
+        clean(&match (&self.server, self.blame) {
+            (Some(server), _) => format!("{text}, likely because of {}", server.service.name),
+            (_, Blame::Release) => format!("{text}, since its deploy"),
+            (_, Blame::PossiblyRelease) => format!("{text}, possibly since its deploy"),
+            (_, Blame::Later) => format!("{text}, began later than its deploy"),
+            (_, Blame::Older) => format!("{text}, older than its deploy"),
+            _ => text.to_owned(),
+        })
+    }
+
+    /// Says what share of the requests fails, and what the previous revision logged.
+    pub fn evidence(&self) -> Option<String> {
+        let now = self.error.requests;
+        let mut parts = Vec::from_iter(now.map(|now| format!("{} of {} such requests fail.", now.failed, now.all)));
+        if let Some(past) = self.error.past.filter(|_| self.deploy.is_some()) {
+            parts.push(match past.before {
+                None => "No log from before the deploy is left.".to_owned(),
+                Some(Stretch { requests: Some(then), .. }) if now.is_some() => {
+                    format!("Before the deploy: {} of {}.", then.failed, then.all)
+                }
+                Some(Stretch { errors: 0, duration, .. }) => {
+                    format!("Before the deploy: not once in {}.", span(duration))
+                }
+                Some(Stretch { errors, duration, .. }) => {
+                    format!("Before the deploy: {} in {}.", counted(errors, "time"), span(duration))
+                }
+            });
+        }
+        (!parts.is_empty()).then(|| parts.join(" "))
+    }
+
+    /// Says who is blamed, and why.
+    pub fn cause(&self) -> Option<String> {
+        if let Some(SuspectServer { service, sign }) = &self.server {
+            let what = match sign {
+                ServerSign::Down => "does not run".to_owned(),
+                ServerSign::Changed(write) => format!("changed{} when the errors began", write.describe(" its")),
+                ServerSign::Restarted => "restarted when the errors began".to_owned(),
+                ServerSign::FailsForOthers(other) => format!("fails for {} too", other.name),
+                ServerSign::LogsErrors => "has logged errors since the same time".to_owned(),
+            };
+            return Some(clean(&format!("likely: {} {what}.", service.name)));
+        }
+
+        let deploy = self.deploy.as_ref()?;
+        let own = format!("its own deploy{}", deploy.describe(", which changed its"));
+        Some(clean(&match self.blame {
+            Blame::Release => format!("likely: {own}. The errors began with it."),
+            Blame::PossiblyRelease => format!("not known. Possibly {own}; the logs do not prove it."),
+            Blame::Later => {
+                let clean_start = span(self.error.past?.start.duration);
+                format!("not its last deploy: that ran for {clean_start} or more without this error.")
+            }
+            Blame::Older => "not its last deploy: the previous revision logged this error too.".to_owned(),
+            Blame::Rare => "not known. So few errors do not speak against its last deploy.".to_owned(),
+            Blame::Server | Blame::Unknown => return None,
+        }))
+    }
+
+    pub(crate) fn next(&self) -> NextStep {
+        let name = self.service.name.clone();
+        match (&self.server, &self.deploy) {
+            (Some(SuspectServer { service, sign }), _) => match sign {
+                ServerSign::Changed(write) => roll_back(&format!("roll {} back", service.name), service, write),
+                ServerSign::Down => {
+                    step(format!("see why {} does not run", service.name), "pinnace why", &service.name)
+                }
+                _ => step(format!("look at {}", service.name), "pinnace why", &service.name),
+            },
+            (None, Some(write)) if self.blame == Blame::Release => roll_back("roll it back", self.service, write),
+            _ if self.error.words.topic == Topic::Disk && !self.world.is_sampling() => {
+                remedy("measure the disks", Remedy::MeasureNodes(name))
+            }
+            _ => remedy("read the log", Remedy::ReadLog(name)),
+        }
+    }
+}
+
+/// A service whose tasks run gets only its image back, unless the command asks for more.
+fn roll_back(text: &str, service: &Service, write: &Write<'_>) -> NextStep {
+    let mut next = remedy(text, Remedy::RollBack(service.name.clone()));
+    if !write.edits.is_empty() {
+        next.command += " --last-deploy";
+    }
+    next
+}
+
+/// Says for how long a service has not logged the error that it kept logging.
+pub fn describe_recovery(world: &World, service: &Service) -> Option<String> {
+    let stopped = world.stopped_error(&service.id)?;
+    let lead = if stopped.quiet > stopped.error.telling_pause() { "recovered: " } else { "" };
+    Some(format!("{lead}no error for {}; before, {}", span(stopped.quiet), stopped.error.describe_rate()))
+}
+
+/// Says that a service has logged nothing since its deploy, although it did before.
+pub fn describe_silence(world: &World, service: &Service) -> Option<String> {
+    let interval = world.running_log(&service.id)?.found.earlier_interval?;
+    let rate = if interval.as_secs() == 0 {
+        "several lines a second".to_owned()
+    } else {
+        format!("a line about every {}", span(interval))
+    };
+    Some(format!("it has logged nothing since it started; before the deploy, {rate}"))
+}

@@ -1,0 +1,93 @@
+//! The last reading of the log of each running service, and the errors that go on or have stopped.
+
+use std::time::Duration;
+
+use super::World;
+use crate::swarm::ServiceId;
+use crate::swarm::postmortem::{LoggedError, Postmortem};
+use crate::time::Time;
+use crate::timeline::ErrorOnset;
+use crate::timeline::limits::RECENT;
+
+/// By how much the clock of a node may differ from ours.
+const CLOCK_ERROR: Duration = Duration::from_secs(60);
+
+#[derive(Clone, Debug)]
+pub(crate) struct RunningLog {
+    pub found: Box<Postmortem>,
+    pub read: Time,
+    /// The error that went on at an earlier reading, also in another task.
+    earlier: Option<LoggedError>,
+}
+
+impl RunningLog {
+    /// Adds a reading to what the one before has found out.
+    pub(super) fn new(mut found: Box<Postmortem>, read: Time, before: Option<Self>) -> Self {
+        let Some(before) = before else { return Self { found, read, earlier: None } };
+        let earlier = before.ongoing().cloned().or(before.earlier);
+        if found.task == before.found.task {
+            for error in &mut found.errors {
+                let Some(known) = before.found.errors.iter().find(|known| known.kind == error.kind) else { continue };
+                error.past = error.past.or(known.past);
+                if known.last == error.last && error.requests.is_none() {
+                    error.quiet = error.quiet.max(known.quiet + read.since(before.read));
+                }
+            }
+        }
+        Self { found, read, earlier }
+    }
+
+    fn quiet(&self, error: &LoggedError) -> Duration {
+        let by_our_clock = self.read.since(error.last);
+        if by_our_clock > CLOCK_ERROR { by_our_clock } else { error.quiet }
+    }
+
+    /// Iterates over the errors that recur and have not stopped.
+    pub(crate) fn all_ongoing(&self) -> impl Iterator<Item = &LoggedError> {
+        self.found.errors.iter().filter(|error| error.recurs() && self.quiet(error) <= error.telling_pause())
+    }
+
+    /// A new error matters more than one that the service has always logged.
+    fn ongoing(&self) -> Option<&LoggedError> {
+        self.all_ongoing().min_by_key(|error| ErrorOnset::of(error))
+    }
+}
+
+/// An error that has not come for a time.
+pub(crate) struct StoppedError<'a> {
+    pub error: &'a LoggedError,
+    pub quiet: Duration,
+}
+
+impl World {
+    /// `None` also if the task that was read no longer runs.
+    pub(crate) fn running_log(&self, service: &ServiceId) -> Option<&RunningLog> {
+        self.running_logs.get(service).filter(|log| self.running_tasks(service).any(|task| task.id == log.found.task))
+    }
+
+    /// Returns whether the log of a running task could be read.
+    pub(crate) fn knows_running_log(&self, service: &ServiceId) -> bool {
+        self.running_log(service).is_some_and(|log| log.found.last_words.is_ok())
+    }
+
+    pub(crate) fn last_log_read(&self, service: &ServiceId) -> Option<Time> {
+        self.postmortem(service).map(|(_, read)| read).max(self.running_logs.get(service).map(|log| log.read))
+    }
+
+    /// Returns the error that a running task kept writing until its log was read.
+    pub fn recurring_error(&self, service: &ServiceId) -> Option<&LoggedError> {
+        self.running_log(service)?.ongoing()
+    }
+
+    /// Returns the error that a service logged until a few minutes ago, unless one goes on.
+    pub(crate) fn stopped_error(&self, service: &ServiceId) -> Option<StoppedError<'_>> {
+        let log = self.running_log(service).filter(|log| log.found.last_words.is_ok() && log.ongoing().is_none())?;
+        let error = log.earlier.as_ref().or_else(|| log.found.errors.iter().find(|error| error.recurs()))?;
+        let task = self.running_tasks(service).find(|task| task.id == log.found.task)?;
+
+        let latest = log.found.errors.iter().find(|own| own.kind == error.kind).map(|own| own.last);
+        let last = latest.unwrap_or_default().max(error.last);
+        let quiet = log.read.since(task.since.unwrap_or(last).max(last));
+        (log.read.since(last) < RECENT).then_some(StoppedError { error, quiet })
+    }
+}

@@ -1,0 +1,188 @@
+//! Releases that keep running and log errors, and innocent deploys before the same errors.
+
+use super::*;
+use crate::scripts::keys::Desk;
+use crate::scripts::random::number;
+use crate::scripts::random::sequence::Dice;
+
+const DOCS: &str = "shop_docs";
+const JOB: &str = "INFO job 17 done";
+const DEFECT: &str = "TypeError: Cannot read properties of undefined";
+/// Without its time, it no longer is the value of the variable that makes the simulator log it.
+const REFUSED: &str = "2026-01-01 10:00:00 ERROR redis refused the connection";
+const SERVED: &str = r#"10.0.1.4 - - "POST /checkout?id=7 HTTP/1.1" 200 30"#;
+const FAILED: &str = r#"10.0.1.4 - - "POST /checkout?id=7 HTTP/1.1" 500 30"#;
+
+impl Incident {
+    /// Deploys a revision that logs a line each second, and from some second of its tasks on another one.
+    fn release(&mut self, tag: &str, line: &str, later: Option<(u64, &str)>) {
+        let later = later.map(|(second, line)| format!("SIM_LOGS_LATER={second} {line}"));
+        let variables: Vec<String> = [format!("SIM_LOGS={line}")].into_iter().chain(later).collect();
+        let (_, image) = self.swarm.image(&format!("app:{tag}"));
+        self.edit_container(DOCS, &json!({ "Image": image, "Env": variables }));
+    }
+
+    async fn after_release(line: &str, seconds: u64) -> Self {
+        let mut incident = Self::of(SHOP);
+        incident.release(GOOD, line, None);
+        pass(seconds).await;
+        incident
+    }
+
+    /// Returns the cause that `why` names, and the command that it advises.
+    async fn advice(&self) -> [String; 2] {
+        let view = self.swarm.at("node-1").run(&["why", DOCS, "--json"]).await.exit(0).json();
+        let service = &view["services"][0];
+        [&service["circumstances"]["error_cause"], &service["next"]["command"]]
+            .map(|text| text.as_str().unwrap_or_default().to_owned())
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_previous_revision_and_the_first_requests_decide() {
+    for (before, seconds, first, later, cause, command) in [
+        (JOB, 600, DEFECT, None, "likely: its own deploy", "pinnace rollback shop_docs --last-deploy"),
+        (SERVED, 600, FAILED, None, "likely: its own deploy", "pinnace rollback shop_docs --last-deploy"),
+        (JOB, 600, JOB, Some((90, DEFECT)), "not its last deploy: that ran for", "pinnace logs"),
+        (SERVED, 600, SERVED, Some((90, FAILED)), "not its last deploy: that ran for", "pinnace logs"),
+        (DEFECT, 600, DEFECT, None, "not its last deploy: the previous revision", "pinnace logs"),
+        (JOB, 7, DEFECT, None, "not known. Possibly its own deploy", "pinnace logs"),
+        (
+            JOB,
+            600,
+            "2026-01-01 10:00:00 ERROR the payment provider timed out",
+            None,
+            "not known. Possibly",
+            "pinnace logs",
+        ),
+    ] {
+        // Two hours later, the beginning is further back than the lines that are searched.
+        for late in [180, 7200] {
+            let mut incident = Incident::after_release(before, seconds).await;
+            incident.release(ALSO_GOOD, first, later);
+            pass(late).await;
+            let advice = incident.advice().await;
+            assert!(advice[0].starts_with(cause) && advice[1].starts_with(command), "{advice:?}\n{}", incident.story);
+        }
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_advised_rollback_ends_the_errors() {
+    let mut incident = Incident::after_release(SERVED, 600).await;
+    incident.release(ALSO_GOOD, FAILED, None);
+    pass(120).await;
+    let operator = incident.swarm.at("node-1");
+    insta::assert_snapshot!(operator.run(&["why", DOCS]).await.out);
+
+    let [_, command] = incident.advice().await;
+    operator.run(&command.split(' ').skip(1).take(3).collect::<Vec<_>>()).await.exit(0);
+    assert_eq!(incident.advice().await, ["", ""]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_server_that_changed_is_blamed_although_its_client_changed_too() {
+    let mut incident = Incident::after_release(JOB, 600).await;
+    incident.deploy(REDIS, DEAF);
+    incident.release(ALSO_GOOD, REFUSED, None);
+    pass(120).await;
+    let [cause, command] = incident.advice().await;
+    assert!(
+        cause.starts_with("likely: shop_redis changed") && command.starts_with("pinnace rollback shop_redis"),
+        "{cause} {command}"
+    );
+}
+
+#[tokio::test(start_paused = true)]
+async fn one_key_rolls_the_release_back_and_the_row_says_that_it_helped() {
+    let mut incident = Incident::after_release(SERVED, 600).await;
+    incident.release(ALSO_GOOD, FAILED, None);
+    pass(120).await;
+    let mut desk = Desk::open(&incident.swarm.at("node-1"), (80, 24));
+    desk.wait("the blame", 5, |text| text.contains("POST /checkout 500, since its deploy")).await;
+    desk.wait("the key", 5, |text| text.contains("Before the deploy: 0 of") && text.contains("\n R roll back")).await;
+    desk.press("R");
+    desk.wait("the plan", 10, |text| text.contains("a apply")).await;
+    desk.press("a");
+    desk.wait("the end", 60, |text| text.contains("Done.")).await;
+    desk.press("esc");
+    desk.wait("the recovery", 10, |text| text.contains("recovered: no error for")).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn errors_that_stop_are_over_within_seconds() {
+    let mut incident = Incident::after_release(JOB, 600).await;
+    incident.release(ALSO_GOOD, DEFECT, Some((40, JOB)));
+    pass(30).await;
+    let mut desk = Desk::open(&incident.swarm.at("node-1"), (80, 24));
+    desk.wait("the errors", 5, |text| text.contains(DEFECT)).await;
+    desk.wait("the recovery", 30, |text| text.contains("recovered: no error for")).await;
+    assert!(!incident.swarm.at("node-1").run(&["report"]).await.has("keeps logging"));
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_rollback_of_a_cleared_deploy_is_not_among_the_first_keys() {
+    let mut incident = Incident::after_release(JOB, 600).await;
+    incident.release(ALSO_GOOD, JOB, Some((90, DEFECT)));
+    pass(180).await;
+    let mut desk = Desk::open(&incident.swarm.at("node-1"), (80, 24));
+    desk.wait("the verdict", 5, |text| text.contains("not its last deploy")).await;
+    assert!(desk.lines()[23].starts_with(" l logs  I image  p pins  R"), "{}", desk.text());
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_worker_that_is_silent_since_its_deploy_is_a_fact() {
+    let mut incident = Incident::after_release(JOB, 600).await;
+    incident.edit_container(DOCS, &json!({ "Env": [] }));
+    pass(120).await;
+    let said = incident.swarm.at("node-1").run(&["why", DOCS]).await.exit(0);
+    assert!(said.has("logged nothing since it started") && !said.has("rollback"), "{said:?}");
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_console_reads_every_log_and_calls_none_healthy_before() {
+    for (services, title) in [(50, "59 services healthy"), (100, "109 services up · 49 logs not read")] {
+        let mut world = SHOP.to_owned();
+        for nth in 0..services {
+            writeln!(world, "[[service]]\nlike = 'shop'\nstack = 's{}'\nname = 's{}_{nth}'", nth / 10, nth / 10)
+                .unwrap();
+        }
+        let incident = Incident::of(&world);
+        let mut desk = Desk::open(&incident.swarm.at("node-1"), (80, 24));
+        desk.wait("the first round", 5, |text| text.contains(title)).await;
+        assert_eq!(desk.text().contains(" unread "), services > 60, "{}", desk.text());
+        desk.wait("the others", 150, |text| text.contains("services healthy")).await;
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn wait_is_not_green_over_errors_that_came_with_the_deploy() {
+    for (flag, exit, is_kept) in [("fail", 5, true), ("report", 0, true), ("roll-back", 1, false)] {
+        let mut incident = Incident::after_release(SERVED, 600).await;
+        incident.release(ALSO_GOOD, FAILED, None);
+        let operator = incident.swarm.at("node-1");
+        let said = operator.run(&["wait", "shop", "--on-errors", flag]).await.exit(exit);
+        assert!(said.has("POST /checkout 500"), "{said:?}");
+        assert_eq!(incident.advice().await[1].contains("rollback"), is_kept, "{said:?}");
+        if exit == 5 {
+            assert!(said.err.contains("`pinnace rollback shop --last-deploy"), "{said:?}");
+            operator.run(&["rollback", "shop", "--last-deploy"]).await.exit(0);
+            assert_eq!(incident.advice().await, ["", ""]);
+        }
+    }
+}
+
+/// `PINNACE_SEQUENCES=1000` plays more.
+#[tokio::test(start_paused = true)]
+async fn no_innocent_deploy_is_blamed_and_a_guilty_one_is() {
+    for seed in 0..number("PINNACE_SEQUENCES").unwrap_or(24) {
+        let mut dice = Dice(seed);
+        let (good, bad) = dice.one(&[(JOB, DEFECT), (SERVED, FAILED), ("ERROR mail 7 bounced", DEFECT)]);
+        let mut incident = Incident::after_release(good, dice.one(&[60, 600, 7200])).await;
+        let onset = dice.one(&[Some(0), Some(0), Some(45), Some(120), Some(900), None]);
+        incident.release(ALSO_GOOD, good, onset.map(|second| (second, bad)));
+        pass(onset.unwrap_or(0) + dice.one(&[30, 120, 600])).await;
+        let advice = incident.advice().await;
+        assert_eq!(advice[1].contains("rollback"), onset == Some(0), "seed {seed}: {advice:?}\n{}", incident.story);
+    }
+}
