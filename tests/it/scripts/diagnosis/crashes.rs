@@ -43,16 +43,22 @@ async fn a_crowded_list_keeps_the_exit_code() {
     let mut world = WORLD.to_owned();
     world.extend((0..30).map(|number| {
         format!(
-            "\n[[service]]\nname = 'crowd-{number}'\nimage = '{HUB}/app:loops'\n\
+            "\n[[service]]\nname = 'crowd-with-long-names-{number}'\nimage = '{HUB}/app:loops'\n\
              spec.TaskTemplate.RestartPolicy = {{ Condition = 'any', Delay = 500000000 }}\n"
         )
     }));
     let swarm = Swarm::of(&world);
     let mut desk = Desk::open(&swarm.at("node-1"), (80, 24));
     let rows = |text: &str| -> Vec<String> {
-        text.lines().filter(|line| line.contains("crowd-") && line.contains("crashes in")).map(str::to_owned).collect()
+        text.lines()
+            .filter(|line| line.contains("crowd-") && line.contains(" crash-loop  "))
+            .map(str::to_owned)
+            .collect()
     };
     desk.wait("crashes in the rows themselves", 60, |text| rows(text).len() >= 10).await;
     let text = desk.text();
-    assert!(rows(&text).iter().all(|row| row.contains("exit 1") && !row.contains('…')), "{text}");
+    assert!(
+        rows(&text).iter().all(|row| (row.contains("exit 1") || row.contains("code 1")) && !row.contains('…')),
+        "{text}"
+    );
 }

@@ -263,9 +263,12 @@ async fn holds(case: &'static Case) {
     desk.wait(&format!("{message}; {hint}, whole"), 60, whole).await;
     if matches!(case.at, At::Plan | At::Back) && case.weight != "info" {
         let beginning = squeezed(&message.chars().take(12).collect::<String>());
-        let is_on_top = |text: &str| squeezed(&text.lines().take(10).collect::<String>()).contains(&beginning);
+        let is_on_top = |text: &str| {
+            let pane = text.lines().skip_while(|line| !line.starts_with('├'));
+            squeezed(&pane.take(7).collect::<String>()).contains(&beginning)
+        };
         desk.resize((80, 24));
-        desk.wait(&format!("{message}, in the first ten lines"), 60, is_on_top).await;
+        desk.wait(&format!("{message}, at the top of the pane"), 60, is_on_top).await;
     }
     if !case.fine.is_empty() {
         let told = set.told(case, case.fine, 2).await;
