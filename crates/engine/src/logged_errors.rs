@@ -5,10 +5,10 @@ use std::time::Duration;
 use futures_util::FutureExt as _;
 use pinnace_core::diagnosis::erring::Erring;
 use pinnace_core::diagnosis::last_words::{Activity, LogTail};
-use pinnace_core::swarm::Task;
 use pinnace_core::swarm::id::ServiceId;
 use pinnace_core::swarm::logs::{LogEntry, LogOrigin};
 use pinnace_core::swarm::postmortem::{ErrorKind, LoggedError, NewError, Postmortem};
+use pinnace_core::swarm::{Service, Task};
 use pinnace_core::time::Time;
 use pinnace_core::timeline::ComparedTasks;
 use pinnace_core::world::{Observation, World};
@@ -23,6 +23,8 @@ const SEARCHED_LINES: u32 = 5000;
 const COMPARED_LINES: u32 = 1000;
 /// The longest wait for an error to come again, before a release is blamed for it.
 const LONGEST_CONFIRMATION: Duration = Duration::from_secs(20);
+/// An error of this age came while a task was watched, and not with its start.
+const JUST_NOW: Duration = Duration::from_secs(8);
 
 /// Whether an error has to come once more before it counts against a release.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -100,38 +102,32 @@ impl Cluster {
         all_up: Option<Time>,
         confirmation: Confirmation,
     ) -> Vec<(String, NewError)> {
-        let Some(world) = self.world_with_logs(names).boxed().await else { return Vec::new() };
-        let mut found = Vec::new();
-        let mut pause = Duration::ZERO;
-        for service in names.iter().filter_map(|name| world.service_named(name)) {
-            let Some(erring) = Erring::of(&world, service).filter(|erring| Some(erring.error.last) >= all_up) else {
-                continue;
-            };
-            let Some(error) = erring.as_new_error() else { continue };
-            if error.is_blamed {
-                pause = pause.max(erring.error.telling_pause());
-            }
-            found.push((service.name.clone(), error));
+        if names.is_empty() {
+            return Vec::new();
         }
-        if pause.is_zero() || confirmation == Confirmation::Skipped {
-            return found.into_iter().map(|(name, error)| (name, NewError { is_blamed: false, ..error })).collect();
-        }
+        let Some(first) = self.world_with_logs(names).boxed().await else { return Vec::new() };
+        let looked = self.docker.clock().now();
+        let services = || names.iter().filter_map(|name| first.service_named(name));
+        let pause = services().filter_map(|service| pause_to_confirm(&first, service, looked)).max();
+        let Some(pause) = pause.filter(|_| confirmation == Confirmation::Awaited) else {
+            let erring = services().filter_map(|service| Some((service, Erring::of(&first, service)?)));
+            let lasting = erring.filter(|(_, erring)| Some(erring.error.last) >= all_up);
+            return lasting
+                .filter_map(|(service, erring)| {
+                    Some((service.name.clone(), NewError { is_blamed: false, ..erring.as_new_error()? }))
+                })
+                .collect();
+        };
 
         // A program may log errors while it warms up.
-        let looked = self.docker.clock().now();
-        tokio::time::sleep(pause.min(LONGEST_CONFIRMATION)).await;
-        let later = self.world_with_logs(names).boxed().await.unwrap_or_default();
-        let confirmed = |name: &str| {
-            let before = world.recurring_error(&world.service_named(name)?.id)?;
-            let erring = Erring::of(&later, later.service_named(name)?)?;
-            let goes_on = erring.error.last > before.last
-                && erring.error.last.since(before.last) * 2 >= self.docker.clock().now().since(looked);
-            erring.as_new_error().filter(|_| goes_on)
+        tokio::time::sleep(pause).await;
+        let second = self.world_with_logs(names).boxed().await.unwrap_or_default();
+        let confirmed = |service: &Service| {
+            let erring = Erring::of(&second, second.service_named(&service.name)?)?;
+            let goes_on = erring.error.last.since(first.last_logged_error(&service.id).unwrap_or(looked)) >= pause / 2;
+            Some((service.name.clone(), erring.as_new_error().filter(|_| goes_on)?))
         };
-        found
-            .into_iter()
-            .filter_map(|(name, error)| Some((name.clone(), if error.is_blamed { confirmed(&name)? } else { error })))
-            .collect()
+        services().filter_map(confirmed).collect()
     }
 
     /// Reads the swarm, the logs of some services, and what may explain their errors.
@@ -151,4 +147,14 @@ fn activity(read: Result<Vec<LogEntry>, DockerError>, asked: u32) -> Option<Acti
     let log = read.ok().filter(|log| log.iter().all(|line| line.origin != LogOrigin::Engine))?;
     let tail = LogTail::read(log.iter().map(|line| line.text.as_str()).collect(), &[], &[]);
     Some(tail.activity(&Vec::from_iter(&log), log.len() < asked as usize))
+}
+
+/// Returns how long to wait for further errors of a service: it is blamed for one, or has just logged too few to tell.
+fn pause_to_confirm(world: &World, service: &Service, now: Time) -> Option<Duration> {
+    match Erring::of(world, service) {
+        Some(erring) => {
+            erring.as_new_error()?.is_blamed.then(|| erring.error.telling_pause().min(LONGEST_CONFIRMATION))
+        }
+        None => (now.since(world.last_logged_error(&service.id)?) < JUST_NOW).then_some(LONGEST_CONFIRMATION),
+    }
 }

@@ -198,9 +198,9 @@ fn explain(world: &World, facts: &Facts, service: &Service, now: Time) -> Option
     if let Some(concern) = concerns::despite_running(world, service) {
         // The state says already that these are errors.
         let erring = Erring::of(world, service).filter(|_| concern.kind == ConcernKind::LogsErrors);
-        let sentence = Explanation::sentence(concern.text);
-        let Some(erring) = erring else { return Some(sentence) };
-        return Some(Explanation { brief: erring.with_origin(&erring.error.words.text), is_error: true, ..sentence });
+        let Some(erring) = erring else { return Some(Explanation::sentence(concern.text)) };
+        let error = &erring.error.words.text;
+        return Some(Explanation { brief: clean(error), full: erring.with_origin(error), is_error: true, at: None });
     }
     let trouble = world.membership(service).and_then(|member| member.trouble);
     trouble

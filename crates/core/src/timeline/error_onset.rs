@@ -1,6 +1,8 @@
 //! When a logged error began, against the deploy of its revision. The tasks that the deploy replaced are the control group.
 
-use super::limits::{RECENT, SETTLED, USUAL_START};
+use std::time::Duration;
+
+use super::limits::{PATIENCE, RECENT, SETTLED, USUAL_START};
 use crate::swarm::Task;
 use crate::swarm::postmortem::{LoggedError, Stretch};
 
@@ -32,11 +34,13 @@ impl ErrorOnset {
             return Self::Older;
         }
 
-        // Without an access log, a start cannot be told from work.
-        let after_start = Stretch { duration: past.start.duration.saturating_sub(USUAL_START), ..past.start };
-        let was_well = would_show(error, after_start);
-        let is_long_after = error.requests.is_none() && past.start.duration > RECENT;
-        if is_long_after || (was_well && past.has_worked && past.start.duration > USUAL_START) {
+        // A silent start says nothing: the program may not have been ready.
+        let excused = if past.has_worked { Duration::ZERO } else { USUAL_START };
+        let was_well =
+            would_show(error, Stretch { duration: past.start.duration.saturating_sub(excused), ..past.start });
+        // A leak of connections or memory often takes a minute.
+        let has_proven_itself = was_well && past.has_worked && past.start.duration > PATIENCE;
+        if has_proven_itself || (error.requests.is_none() && past.start.duration > RECENT) {
             return Self::Later;
         }
 
@@ -97,8 +101,6 @@ impl<'a> ComparedTasks<'a> {
 
 #[cfg(test)]
 mod tests {
-    use std::time::Duration;
-
     use super::*;
     use crate::sample;
     use crate::swarm::postmortem::{ErrorPast, Requests};
@@ -123,7 +125,9 @@ mod tests {
             ("logged before", line.clone(), lasting(2, 0), false, Some(lasting(600, 1)), Older),
             ("no old task", line.clone(), lasting(2, 0), false, None, PossiblyWithDeploy),
             ("a brief old task", line.clone(), lasting(2, 0), false, Some(lasting(12, 0)), PossiblyWithDeploy),
-            ("after some jobs", line.clone(), lasting(90, 0), true, Some(lasting(600, 0)), Later),
+            ("after many jobs", line.clone(), lasting(200, 0), true, Some(lasting(600, 0)), Later),
+            ("after some jobs", line.clone(), lasting(20, 0), true, Some(lasting(600, 0)), PossiblyWithDeploy),
+            ("like a leak", line.clone(), lasting(50, 0), true, Some(lasting(600, 0)), PossiblyWithDeploy),
             ("after a silence", line.clone(), lasting(90, 0), false, Some(lasting(600, 0)), PossiblyWithDeploy),
             ("after hours", line.clone(), lasting(7200, 0), false, Some(lasting(600, 0)), Later),
             (
@@ -138,7 +142,7 @@ mod tests {
             ("far more", status(41, 44), serving(2, 0, 1), true, Some(serving(600, 2, 180)), WithDeploy),
             ("as many", status(10, 44), serving(2, 0, 1), true, Some(serving(600, 30, 180)), Older),
             ("no old request", status(41, 44), serving(2, 0, 0), true, Some(serving(600, 0, 0)), PossiblyWithDeploy),
-            ("later requests", status(41, 44), serving(90, 0, 30), true, Some(serving(600, 0, 180)), Later),
+            ("later requests", status(41, 44), serving(200, 0, 30), true, Some(serving(600, 0, 180)), Later),
             ("soon after", status(41, 44), serving(20, 0, 30), true, Some(serving(600, 0, 180)), PossiblyWithDeploy),
             ("few requests", status(3, 190), serving(2, 0, 9), true, Some(serving(600, 0, 900)), Rare),
         ] {

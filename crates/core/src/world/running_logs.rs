@@ -79,6 +79,11 @@ impl World {
         self.running_log(service)?.ongoing()
     }
 
+    /// Returns when a running task last logged any error, also a single one.
+    pub fn last_logged_error(&self, service: &ServiceId) -> Option<Time> {
+        self.running_log(service)?.found.errors.iter().map(|error| error.last).max()
+    }
+
     /// Returns the error that a service logged until a few minutes ago, unless one goes on.
     pub(crate) fn stopped_error(&self, service: &ServiceId) -> Option<StoppedError<'_>> {
         let log = self.running_log(service).filter(|log| log.found.last_words.is_ok() && log.ongoing().is_none())?;

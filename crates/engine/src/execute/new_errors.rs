@@ -16,10 +16,6 @@ impl ChangeRun {
         let mut steps = self.steps_in(|state| state == StepState::Done);
         steps.retain(|(_, step)| step.settles() && step.rolls_out() && step.effect.restarts + step.effect.starts > 0);
         let names: Vec<String> = steps.iter().map(|(_, step)| step.name.clone()).collect();
-        if names.is_empty() {
-            return;
-        }
-
         let all_up = self.progress.all_up_since(&self.record.plan);
         for (name, error) in self.cluster.new_errors(&names, all_up, confirmation).await {
             if let Some((unit, _)) = steps.iter().find(|(_, step)| step.name == name) {

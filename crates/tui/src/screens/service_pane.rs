@@ -6,8 +6,9 @@ use std::time::Duration;
 
 use pinnace_core::diagnosis::cause::postmortem;
 use pinnace_core::diagnosis::circumstances::Circumstances;
+use pinnace_core::diagnosis::concerns::{self, ConcernKind};
 use pinnace_core::diagnosis::erring::{Erring, describe_recovery, describe_silence};
-use pinnace_core::diagnosis::{Diagnosis, SuspectKind, concerns, health_check};
+use pinnace_core::diagnosis::{Diagnosis, SuspectKind, health_check};
 use pinnace_core::history::{drift, returned};
 use pinnace_core::pins;
 use pinnace_core::reference::{apart, digest_of, short, without_digest};
@@ -88,12 +89,12 @@ impl ServiceFacts {
         evidence.extend(usage::lines(model, &cluster.world, service));
         evidence.extend(circumstances(model, cluster, service, &found));
         evidence.extend(image(model, cluster, service));
-        let mut conclusion = Vec::new();
+        let mut conclusion = conclusion(model, screen, &found);
         if let Some(erring) = Erring::of(&cluster.world, service) {
-            conclusion.extend(erring.cause().map(|cause| LabelledText::new("cause", StyleRole::Text, cause)));
-            conclusion.extend(erring.evidence().map(|counts| LabelledText::new("errors", StyleRole::Text, counts)));
+            conclusion.splice(..0, erring.cause().map(|cause| LabelledText::new("cause", StyleRole::Text, cause)));
+            conclusion.push(LabelledText::new("logging", StyleRole::Waiting, clean(&erring.describe())));
+            conclusion.extend(erring.evidence().map(|counts| LabelledText::new("", StyleRole::Text, counts)));
         }
-        conclusion.extend(self::conclusion(model, screen, &found));
         Self { conclusion, evidence }
     }
 }
@@ -156,7 +157,7 @@ fn reported(model: &Model, cluster: &ClusterState, service: &Service, found: &Di
     let world = &cluster.world;
     let mut facts = Vec::new();
     let mut add = |label, role, text: &str| facts.push(LabelledText::new(label, role, clean(text)));
-    for concern in concerns::of(world, service) {
+    for concern in concerns::of(world, service).iter().filter(|concern| concern.kind != ConcernKind::LogsErrors) {
         add("problem", StyleRole::Waiting, &concern.text);
     }
     for line in describe_recovery(world, service).into_iter().chain(describe_silence(world, service)) {

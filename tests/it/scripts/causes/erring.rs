@@ -43,8 +43,8 @@ async fn the_previous_revision_and_the_first_requests_decide() {
     for (before, seconds, first, later, cause, command) in [
         (JOB, 600, DEFECT, None, "likely: its own deploy", "pinnace rollback shop_docs --last-deploy"),
         (SERVED, 600, FAILED, None, "likely: its own deploy", "pinnace rollback shop_docs --last-deploy"),
-        (JOB, 600, JOB, Some((90, DEFECT)), "not its last deploy: that ran for", "pinnace logs"),
-        (SERVED, 600, SERVED, Some((90, FAILED)), "not its last deploy: that ran for", "pinnace logs"),
+        (JOB, 600, JOB, Some((150, DEFECT)), "likely not its last deploy", "pinnace logs"),
+        (SERVED, 600, SERVED, Some((150, FAILED)), "likely not its last deploy", "pinnace logs"),
         (DEFECT, 600, DEFECT, None, "not its last deploy: the previous revision", "pinnace logs"),
         (JOB, 7, DEFECT, None, "not known. Possibly its own deploy", "pinnace logs"),
         (
@@ -91,6 +91,35 @@ async fn a_server_that_changed_is_blamed_although_its_client_changed_too() {
         cause.starts_with("likely: shop_redis changed") && command.starts_with("pinnace rollback shop_redis"),
         "{cause} {command}"
     );
+
+    let mut desk = Desk::open(&incident.swarm.at("node-1"), (120, 40));
+    desk.wait("the blame", 10, |text| text.contains("likely because of shop_redis")).await;
+    desk.key_in("/docs\n");
+    desk.press("end");
+    desk.wait("the key", 10, |text| text.contains(" R roll back redis")).await;
+    desk.press("R");
+    desk.wait("the plan", 10, |text| text.contains("Roll back shop_redis")).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_server_is_blamed_if_it_changes_or_stops_after_an_innocent_deploy() {
+    for (stops, line, command) in [
+        (false, "JsonException: no decimal at $.amount", "pinnace rollback shop_redis"),
+        (true, REFUSED, "pinnace why shop_redis"),
+    ] {
+        let mut incident = Incident::after_release(JOB, 600).await;
+        let variables = [format!("SIM_LOGS={JOB}"), format!("SIM_LOGS_LATER=20 {line}"), "CACHE=redis:6379".to_owned()];
+        incident.edit_container(DOCS, &json!({ "Env": variables }));
+        pass(18).await;
+        if stops {
+            incident.scale(REDIS, 0)
+        } else {
+            incident.deploy(REDIS, GOOD)
+        }
+        pass(120).await;
+        let advice = incident.advice().await;
+        assert!(advice[1].starts_with(command), "{advice:?}");
+    }
 }
 
 #[tokio::test(start_paused = true)]
@@ -100,7 +129,7 @@ async fn one_key_rolls_the_release_back_and_the_row_says_that_it_helped() {
     pass(120).await;
     let mut desk = Desk::open(&incident.swarm.at("node-1"), (80, 24));
     desk.wait("the blame", 5, |text| text.contains("POST /checkout 500, since its deploy")).await;
-    desk.wait("the key", 5, |text| text.contains("Before the deploy: 0 of") && text.contains("\n R roll back")).await;
+    desk.wait("the key", 5, |text| text.contains("affected paths fail") && text.contains("\n R roll back")).await;
     desk.press("R");
     desk.wait("the plan", 10, |text| text.contains("a apply")).await;
     desk.press("a");
@@ -123,7 +152,7 @@ async fn errors_that_stop_are_over_within_seconds() {
 #[tokio::test(start_paused = true)]
 async fn the_rollback_of_a_cleared_deploy_is_not_among_the_first_keys() {
     let mut incident = Incident::after_release(JOB, 600).await;
-    incident.release(ALSO_GOOD, JOB, Some((90, DEFECT)));
+    incident.release(ALSO_GOOD, JOB, Some((150, DEFECT)));
     pass(180).await;
     let mut desk = Desk::open(&incident.swarm.at("node-1"), (80, 24));
     desk.wait("the verdict", 5, |text| text.contains("not its last deploy")).await;
@@ -179,7 +208,7 @@ async fn no_innocent_deploy_is_blamed_and_a_guilty_one_is() {
         let mut dice = Dice(seed);
         let (good, bad) = dice.one(&[(JOB, DEFECT), (SERVED, FAILED), ("ERROR mail 7 bounced", DEFECT)]);
         let mut incident = Incident::after_release(good, dice.one(&[60, 600, 7200])).await;
-        let onset = dice.one(&[Some(0), Some(0), Some(45), Some(120), Some(900), None]);
+        let onset = dice.one(&[Some(0), Some(0), Some(20), Some(45), Some(150), Some(900), None]);
         incident.release(ALSO_GOOD, good, onset.map(|second| (second, bad)));
         pass(onset.unwrap_or(0) + dice.one(&[30, 120, 600])).await;
         let advice = incident.advice().await;

@@ -23,7 +23,7 @@ async fn a_row_shows_errors_without_a_key_until_they_end() {
 async fn json_lines_show_their_message_and_one_key_the_raw_line() {
     let incident = logging(r#"{"level":50,"time":1,"pid":7,"msg":"cart is gone","order":12}"#).await;
     let mut desk = Desk::open(&incident.swarm.at("node-1"), (120, 40));
-    desk.wait("the row", 5, |text| text.contains("logs errors")).await;
+    desk.wait("the row", 5, |text| text.contains("cart is gone")).await;
     desk.press("l");
     desk.wait("the message", 10, |text| text.contains("ERROR cart is gone  order=12") && !text.contains("pid")).await;
     desk.press("J");

@@ -140,6 +140,15 @@ async fn a_deploy_is_not_green_over_errors_that_came_with_it() {
 
 #[tokio::test(start_paused = true)]
 #[ignore = "needs docker"]
+async fn a_deploy_waits_for_more_if_its_watch_ends_with_an_error() {
+    let (_swarm, operator) = deployed(&site("1", &["SIM_LOGS=job 1 done"])).await;
+    tokio::time::sleep(std::time::Duration::from_secs(600)).await;
+    let said = deploy(&operator, &site("2", &["SIM_LOGS_LATER=9 KeyError: 'tax'"]), &[]).await.exit(5);
+    says(&said, &["KeyError: 'tax'"]);
+}
+
+#[tokio::test(start_paused = true)]
+#[ignore = "needs docker"]
 async fn a_probe_sends_the_host_that_it_names() {
     let file = |tag, host: &str| {
         let labels = json!({ "labels": { "pinnace.probe": format!("http://{host}:8000/up") } });

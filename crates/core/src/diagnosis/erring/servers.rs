@@ -2,9 +2,9 @@
 
 use crate::history::Write;
 use crate::swarm::postmortem::{LoggedError, Topic};
-use crate::swarm::{GroupKey, Service};
+use crate::swarm::{GroupKey, HealthState, Service};
 use crate::time::Time;
-use crate::timeline::limits::{PATIENCE, USUAL_START};
+use crate::timeline::limits::{CERTAIN_DEPLOY, PATIENCE, USUAL_START};
 use crate::world::World;
 
 /// The most services that are looked at.
@@ -38,6 +38,7 @@ pub(super) fn suspect<'a>(world: &'a World, client: &'a Service, error: &LoggedE
     let found = servers
         .into_iter()
         .find_map(|service| Some(SuspectServer { service, sign: sign(world, client, service, error)? }));
+    let found = found.or_else(|| changed_in_between(world, client, error));
     if found.is_some() || !error.is_status {
         return found;
     }
@@ -54,9 +55,20 @@ pub(super) fn suspect<'a>(world: &'a World, client: &'a Service, error: &LoggedE
     Some(SuspectServer { service, sign: ServerSign::LogsErrors })
 }
 
+/// Finds a server that was changed after the client's own deploy, and just before its errors. Its new answers may break the client
+/// without any error about a connection.
+fn changed_in_between<'a>(world: &'a World, client: &'a Service, error: &LoggedError) -> Option<SuspectServer<'a>> {
+    let past = error.past.filter(|past| past.began.is_some() && !error.words.topic.is_own())?;
+    let earliest = past.deployed.after(CERTAIN_DEPLOY).max(error.since().before(PATIENCE));
+    world.used_by(client).take(NEIGHBOURS).find_map(|service| {
+        let write = Write::last(world, service).filter(|write| (earliest..=error.since()).contains(&write.at))?;
+        Some(SuspectServer { service, sign: ServerSign::Changed(write) })
+    })
+}
+
 fn sign<'a>(world: &'a World, client: &Service, server: &'a Service, error: &LoggedError) -> Option<ServerSign<'a>> {
     let health = world.health(&server.id)?;
-    if health.state.is_trouble() && health.running == 0 {
+    if (health.state.is_trouble() || health.state == HealthState::Stopped) && health.running == 0 {
         return Some(ServerSign::Down);
     }
 

@@ -2,7 +2,7 @@
 
 use super::servers::{ServerSign, SuspectServer};
 use super::{Blame, Erring};
-use crate::diagnosis::next_step::{remedy, step};
+use crate::diagnosis::next_step::{advice, remedy, step};
 use crate::diagnosis::{NextStep, Remedy};
 use crate::history::Write;
 use crate::swarm::Service;
@@ -10,11 +10,12 @@ use crate::swarm::postmortem::{Stretch, Topic};
 use crate::text::clean;
 use crate::text::name_list::counted;
 use crate::time::span;
+use crate::timeline::limits::SETTLED;
 use crate::world::World;
 
 impl Erring<'_> {
     /// Quotes the error, with its rate and for how long it has come.
-    pub(crate) fn describe(&self) -> String {
+    pub fn describe(&self) -> String {
         let error = self.error;
         let is_known = error.past.is_some_and(|past| past.began.is_some());
         let lasted = span(error.last.since(error.since()));
@@ -32,7 +33,7 @@ impl Erring<'_> {
             (Some(server), _) => format!("{text}, likely because of {}", server.service.name),
             (_, Blame::Release) => format!("{text}, since its deploy"),
             (_, Blame::PossiblyRelease) => format!("{text}, possibly since its deploy"),
-            (_, Blame::Later) => format!("{text}, began later than its deploy"),
+            (_, Blame::Later) => format!("{text}, from well after its deploy"),
             (_, Blame::Older) => format!("{text}, older than its deploy"),
             _ => text.to_owned(),
         })
@@ -41,7 +42,9 @@ impl Erring<'_> {
     /// Says what share of the requests fails, and what the previous revision logged.
     pub fn evidence(&self) -> Option<String> {
         let now = self.error.requests;
-        let mut parts = Vec::from_iter(now.map(|now| format!("{} of {} such requests fail.", now.failed, now.all)));
+        let mut parts = Vec::from_iter(
+            now.map(|now| format!("{} of {} requests to the affected paths fail.", now.failed, now.all)),
+        );
         if let Some(past) = self.error.past.filter(|_| self.deploy.is_some()) {
             parts.push(match past.before {
                 None => "No log from before the deploy is left.".to_owned(),
@@ -76,10 +79,18 @@ impl Erring<'_> {
         let own = format!("its own deploy{}", deploy.describe(", which changed its"));
         Some(clean(&match self.blame {
             Blame::Release => format!("likely: {own}. The errors began with it."),
-            Blame::PossiblyRelease => format!("not known. Possibly {own}; the logs do not prove it."),
+            Blame::PossiblyRelease => {
+                match self.error.past.filter(|past| past.is_start_whole && past.start.duration >= SETTLED) {
+                    Some(past) => format!(
+                        "not known. Possibly {own}, but the errors began {} after its start.",
+                        span(past.start.duration)
+                    ),
+                    None => format!("not known. Possibly {own}; the logs do not prove it."),
+                }
+            }
             Blame::Later => {
                 let clean_start = span(self.error.past?.start.duration);
-                format!("not its last deploy: that ran for {clean_start} or more without this error.")
+                format!("likely not its last deploy: that ran for {clean_start} or more without this error.")
             }
             Blame::Older => "not its last deploy: the previous revision logged this error too.".to_owned(),
             Blame::Rare => "not known. So few errors do not speak against its last deploy.".to_owned(),
@@ -98,6 +109,12 @@ impl Erring<'_> {
                 _ => step(format!("look at {}", service.name), "pinnace why", &service.name),
             },
             (None, Some(write)) if self.blame == Blame::Release => roll_back("roll it back", self.service, write),
+            _ if let Some((_, host)) = self.error.words.addresses.iter().find(|(host, name)| {
+                name.contains('.') && self.world.answering(self.service, *host).next().is_none()
+            }) =>
+            {
+                advice(format!("check {host}, which is outside the swarm"))
+            }
             _ if self.error.words.topic == Topic::Disk && !self.world.is_sampling() => {
                 remedy("measure the disks", Remedy::MeasureNodes(name))
             }

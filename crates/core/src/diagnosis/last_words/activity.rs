@@ -130,7 +130,7 @@ impl Activity {
             began: is_beginning.then_some(oldest),
             oldest,
             before: before.map(|(task, log)| Stretch {
-                errors: log.records.iter().filter(|record| record.is_error && record.kind == error.kind).count(),
+                errors: log.count_after_start(error.kind),
                 duration: log
                     .records
                     .first()
@@ -156,13 +156,23 @@ impl Activity {
             duration: end.since(started),
             requests: error.requests.map(|_| requests(clean, &routes).unwrap_or_default()),
         };
-        past.has_worked = error.requests.is_some() || repeats_work(clean, started.after(USUAL_START));
+        past.has_worked = error.requests.is_some() || repeats_work(clean);
         // A log that was rotated begins long after its task.
         past.is_start_whole = onset.is_some() && started.since(past.deployed) < RECENT;
         if onset.is_some() {
             (past.began, past.oldest) = (past.is_start_whole.then_some(end), end);
         }
         past
+    }
+
+    /// Counts the errors of a kind, unless they all were a part of a start that the task has outlived.
+    fn count_after_start(&self, kind: ErrorKind) -> usize {
+        let errors: Vec<&Record> =
+            self.records.iter().filter(|record| record.is_error && record.kind == kind).collect();
+        let Some((first, last_error)) = self.records.first().zip(errors.last()) else { return 0 };
+        let was_start =
+            self.is_whole && last_error.at.since(first.at) < SETTLED && self.end().since(last_error.at) > END_OF_SERIES;
+        if was_start { 0 } else { errors.len() }
     }
 
     fn end(&self) -> Time {
@@ -214,11 +224,11 @@ fn requests(records: &[Record], routes: &BTreeSet<u64>) -> Option<Requests> {
     counted
 }
 
-/// Returns whether some record that is no error came again and again after a time.
-fn repeats_work(records: &[Record], after: Time) -> bool {
-    let mut counts: BTreeMap<ErrorKind, usize> = BTreeMap::new();
-    for record in records.iter().filter(|record| !record.is_error && record.at > after) {
-        *counts.entry(record.kind).or_default() += 1;
+/// Returns whether some record came again and again, for longer than a start repeats itself.
+fn repeats_work(records: &[Record]) -> bool {
+    let mut times: BTreeMap<ErrorKind, Vec<Time>> = BTreeMap::new();
+    for record in records {
+        times.entry(record.kind).or_default().push(record.at);
     }
-    counts.into_values().any(|count| count >= RECURRING)
+    times.into_values().any(|times| times.len() >= RECURRING && times[times.len() - 1].since(times[0]) >= SETTLED)
 }

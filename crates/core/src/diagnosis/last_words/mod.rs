@@ -321,11 +321,13 @@ mod tests {
             (log(&[("ready", 1), (error, 9)]), log(&[(job, 60)]), WithDeploy),
             (log(&[("ready", 1), (error, 9)]), log(&[(job, 30), (error, 1), (job, 30)]), Older),
             (log(&[("ready", 1), (error, 9)]), log(&[(job, 3)]), PossiblyWithDeploy),
-            (log(&[(job, 90), (error, 9)]), log(&[(job, 60)]), Later),
-            (log(&[(error, 4), (job, 90), (error, 9)]), log(&[(job, 60)]), Later),
+            (log(&[(job, 200), (error, 9)]), log(&[(job, 60)]), Later),
+            (log(&[(error, 4), (job, 200), (error, 9)]), log(&[(job, 60)]), Later),
             (log(&[(health, 90), (bad, 9)]), log(&[(good, 60)]), WithDeploy),
-            (log(&[(good, 90), (bad, 9)]), log(&[(good, 60)]), Later),
+            (log(&[(good, 200), (bad, 9)]), log(&[(good, 60)]), Later),
             (log(&[(bad, 9)]), log(&[(health, 60)]), PossiblyWithDeploy),
+            (log(&[(job, 20), (error, 9)]), log(&[(job, 60)]), PossiblyWithDeploy),
+            (log(&[("ready", 1), (error, 9)]), log(&[(error, 1), (job, 90)]), WithDeploy),
         ] {
             let task = sample::task("t", &sample::service("web", "r/web:1"), "a", TaskState::Running, 0);
             let task = Task { created: Some(Time(0)), since: Some(Time(0)), ..task };

@@ -176,6 +176,8 @@ impl RowView<'_> {
     fn left_out(&self, services: usize, place: &str) -> Row {
         let state = if self.world.is_checking {
             "still checking"
+        } else if self.world.count(HealthState::Stopped) > 0 {
+            "none failing"
         } else if self.has_unchecked {
             "all up"
         } else {
