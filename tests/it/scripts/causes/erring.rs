@@ -112,9 +112,9 @@ async fn a_server_is_blamed_if_it_changes_or_stops_after_an_innocent_deploy() {
         incident.edit_container(DOCS, &json!({ "Env": variables }));
         pass(18).await;
         if stops {
-            incident.scale(REDIS, 0)
+            incident.scale(REDIS, 0);
         } else {
-            incident.deploy(REDIS, GOOD)
+            incident.deploy(REDIS, GOOD);
         }
         pass(120).await;
         let advice = incident.advice().await;
