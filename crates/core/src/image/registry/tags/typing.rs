@@ -55,26 +55,9 @@ mod tests {
     use proptest::prelude::*;
 
     use super::*;
-    use crate::reference::tag::constancy;
 
     /// With few digits, many tags resemble each other.
     const TAG: &str = "(sha-|main-)?[a1]{7,12}|1\\.[12]\\.[12](-a1)?|latest|a1";
-
-    fn candidate(tag: &str) -> TagCandidate {
-        TagCandidate {
-            text: format!("app:{tag}"),
-            tag: tag.to_owned(),
-            also: Vec::new(),
-            digest: None,
-            build: None,
-            constancy: constancy(tag),
-            moved_tag: None,
-            proposed: None,
-            here: None,
-            listed: Some(true),
-            is_elsewhere: false,
-        }
-    }
 
     /// Returns whether a tag continues what was typed, or the two have one commit.
     fn completes(typed: &str, tag: &str) -> bool {
@@ -93,7 +76,7 @@ mod tests {
             typed in prop_oneof![TAG, "[a1.lt]{1,8}"],
             is_complete: bool,
         ) {
-            let candidates: Vec<TagCandidate> = tags.iter().map(|tag| candidate(tag)).collect();
+            let candidates: Vec<TagCandidate> = tags.iter().map(|tag| TagCandidate::listed(format!("app:{tag}"), tag)).collect();
             let choice = taken(&candidates, &typed, is_complete).map(|(_, tag)| tag);
             if tags.contains(&typed) {
                 prop_assert_eq!(choice, Some(typed.as_str()));
