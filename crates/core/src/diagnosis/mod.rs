@@ -13,3 +13,6 @@ pub mod running_logs;
 pub mod spread;
 
 pub use model::{Diagnosis, DiagnosisSuspect, NextStep, Remedy, SuspectKind};
+
+/// The most other services that are looked at for one service.
+const NEIGHBOURS: usize = 32;

@@ -30,7 +30,7 @@ pub(crate) enum ErrorOnset {
 impl ErrorOnset {
     pub(crate) fn of(error: &LoggedError) -> Self {
         let Some(past) = &error.past else { return Self::Unknown };
-        if past.before.is_some_and(|before| was_logged(error, before)) {
+        if past.before.read().is_some_and(|before| was_logged(error, before)) {
             return Self::Older;
         }
 
@@ -46,7 +46,8 @@ impl ErrorOnset {
 
         if is_rare(error) {
             Self::Rare
-        } else if past.is_start_whole && !was_well && past.before.is_some_and(|before| would_show(error, before)) {
+        } else if past.is_start_whole && !was_well && past.before.read().is_some_and(|before| would_show(error, before))
+        {
             Self::WithDeploy
         } else {
             Self::PossiblyWithDeploy
@@ -103,7 +104,7 @@ impl<'a> ComparedTasks<'a> {
 mod tests {
     use super::*;
     use crate::sample;
-    use crate::swarm::postmortem::{ErrorPast, Requests};
+    use crate::swarm::postmortem::{ErrorPast, PreviousLog, Requests};
     use crate::time::Time;
 
     fn lasting(seconds: u64, errors: usize) -> Stretch {
@@ -146,6 +147,7 @@ mod tests {
             ("soon after", status(41, 44), serving(20, 0, 30), true, Some(serving(600, 0, 180)), PossiblyWithDeploy),
             ("few requests", status(3, 190), serving(2, 0, 9), true, Some(serving(600, 0, 900)), Rare),
         ] {
+            let before = before.map_or(PreviousLog::Gone, PreviousLog::Read);
             let past = ErrorPast { start, is_start_whole: true, has_worked, before, ..ErrorPast::default() };
             assert_eq!(ErrorOnset::of(&LoggedError { past: Some(past), ..error.clone() }), expected, "{case}");
             let unread = LoggedError { past: Some(ErrorPast { is_start_whole: false, ..past }), ..error };

@@ -9,8 +9,9 @@ use std::time::Duration;
 use arcstr::ArcStr;
 
 use super::endangered::{ENDANGERED_KEPT, endangered_task, has_failed_since};
-use super::limits::{SLACK, USUAL_START};
-use super::{Clue, CrashCount, Setting, Timeline};
+use super::limits::{SETTLED, SLACK, USUAL_START};
+use super::standing::Sign;
+use super::{Clue, ComparedTasks, CrashCount, Setting, Timeline};
 use crate::swarm::{Service, Task, TaskState, UntouchedHash, tasks_by_slot};
 use crate::time::Time;
 
@@ -122,6 +123,15 @@ impl TaskLog {
         }
     }
 
+    /// Takes in for how long the last task of the revision before that of this one has logged, unless it failed.
+    pub(crate) fn credit_task_before(&mut self, task: &str, uptime: Duration) {
+        let before = ComparedTasks::of(task, &self.tasks).and_then(|tasks| tasks.before);
+        if let Some(task) = before.filter(|task| task.state == TaskState::Shutdown && uptime >= SETTLED) {
+            let sign = Sign::Lasted { uptime, is_proven: true };
+            remember(&mut self.remembered, task, Clue { at: task.since, sign });
+        }
+    }
+
     /// Replaces the list, and remembers what the next one no longer shows.
     fn replace(&mut self, service: &Service, mut next: Vec<Task>, setting: Setting<'_>) {
         next.shrink_to_fit();
@@ -134,14 +144,8 @@ impl TaskLog {
         }
         let timeline = Timeline::new(service, &before, Setting { listed_at, ..setting });
         for (task, clue) in timeline.clues().into_iter().filter(|(task, _)| is_gone(task)) {
-            let clue = RememberedClue { image: task.image.clone(), template: task.rest.clone(), clue };
-            if !self.remembered.iter().any(|known| known.covers(&clue)) {
-                self.remembered.retain(|known| !clue.covers(known));
-                self.remembered.reserve_exact(1);
-                self.remembered.push(clue);
-            }
+            remember(&mut self.remembered, task, clue);
         }
-        self.remembered.drain(..self.remembered.len().saturating_sub(CLUES));
 
         // While an engine starts, its tasks can be missing for a moment. So crashes are counted up to a time, not one by one.
         let crashed = timeline.runs.iter().filter(|run| run.has_crashed()).map(|run| run.task);
@@ -201,6 +205,16 @@ impl TaskLog {
                 self.last_start = task.since.zip(known.since).map(|(up, began)| up.since(began));
             }
         }
+    }
+}
+
+fn remember(remembered: &mut Vec<RememberedClue>, task: &Task, clue: Clue) {
+    let clue = RememberedClue { image: task.image.clone(), template: task.rest.clone(), clue };
+    if !remembered.iter().any(|known| known.covers(&clue)) {
+        remembered.retain(|known| !clue.covers(known));
+        remembered.drain(..remembered.len().saturating_sub(CLUES - 1));
+        remembered.reserve_exact(1);
+        remembered.push(clue);
     }
 }
 

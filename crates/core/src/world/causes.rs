@@ -65,6 +65,12 @@ impl CauseTable {
     }
 }
 
+pub(crate) enum UnknownHost<'a> {
+    Outside(&'a str),
+    /// A name without a domain is meant to be that of a service.
+    Missing(&'a str),
+}
+
 impl World {
     pub(super) fn outdate_causes(&mut self, is_answer: bool, now: Time) {
         if is_answer || self.troubled() < MANY || now.since(self.causes.outdated) >= KEPT {
@@ -122,6 +128,14 @@ impl World {
             .iter()
             .filter_map(move |network| self.directory().get(&(HostName::of(network), name)));
         found.flatten().filter_map(|id| self.services.get(id))
+    }
+
+    /// Lists the hosts in the error of a client that no service answers to.
+    pub(crate) fn unknown_hosts<'a>(&self, client: &Service, words: &'a LastWords) -> Vec<UnknownHost<'a>> {
+        let unknown = words.addresses.iter().filter(|(host, _)| self.answering(client, *host).next().is_none());
+        unknown
+            .map(|(_, name)| if name.contains('.') { UnknownHost::Outside(name) } else { UnknownHost::Missing(name) })
+            .collect()
     }
 
     /// Returns the services that the error of a client names. Unless that is about a peer, `worker` may be just a word.

@@ -23,6 +23,7 @@ mod vanished_groups;
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 pub use call_health::{AnswerTimes, CallHealth, FailedWrite, SlowAnswers};
+pub(crate) use causes::UnknownHost;
 pub use causes::{Causes, Root, RootRemedy};
 pub use connection::{ConnectionState, EngineInfo};
 pub use databases::Membership;
@@ -123,8 +124,7 @@ impl World {
             Observation::Postmortem(service, found) => {
                 touched = Some(vec![service.clone()]);
                 if found.is_running {
-                    let before = self.running_logs.remove(&service);
-                    self.running_logs.insert(service, RunningLog::new(found, now, before));
+                    self.take_running_log(service, found, now);
                 } else {
                     self.causes.postmortems.insert(service, (found, now));
                 }

@@ -24,11 +24,14 @@ impl RunningLog {
     /// Adds a reading to what the one before has found out.
     pub(super) fn new(mut found: Box<Postmortem>, read: Time, before: Option<Self>) -> Self {
         let Some(before) = before else { return Self { found, read, earlier: None } };
-        let earlier = before.ongoing().cloned().or(before.earlier);
+        let earlier = before.ongoing().or(before.earlier.as_ref()).cloned();
         if found.task == before.found.task {
             for error in &mut found.errors {
                 let Some(known) = before.found.errors.iter().find(|known| known.kind == error.kind) else { continue };
-                error.past = error.past.or(known.past);
+                // An error that has stopped and comes again has a new beginning.
+                if before.goes_on(known) {
+                    error.past = error.past.or(known.past);
+                }
                 if known.last == error.last && error.requests.is_none() {
                     error.quiet = error.quiet.max(known.quiet + read.since(before.read));
                 }
@@ -42,9 +45,13 @@ impl RunningLog {
         if by_our_clock > CLOCK_ERROR { by_our_clock } else { error.quiet }
     }
 
+    fn goes_on(&self, error: &LoggedError) -> bool {
+        error.recurs() && self.quiet(error) <= error.telling_pause()
+    }
+
     /// Iterates over the errors that recur and have not stopped.
     pub(crate) fn all_ongoing(&self) -> impl Iterator<Item = &LoggedError> {
-        self.found.errors.iter().filter(|error| error.recurs() && self.quiet(error) <= error.telling_pause())
+        self.found.errors.iter().filter(|error| self.goes_on(error))
     }
 
     /// A new error matters more than one that the service has always logged.
@@ -60,6 +67,18 @@ pub(crate) struct StoppedError<'a> {
 }
 
 impl World {
+    pub(super) fn take_running_log(&mut self, service: ServiceId, found: Box<Postmortem>, now: Time) {
+        // Docker does not keep when a replaced task started. Its log does, and so it proves that revision.
+        let came_with_deploy = found.errors.iter().find(|error| ErrorOnset::of(error) == ErrorOnset::WithDeploy);
+        if let Some(previous) = came_with_deploy.and_then(|error| error.past?.before.read())
+            && let Some(log) = self.tasks.get_mut(&service)
+        {
+            log.credit_task_before(&found.task, previous.duration);
+        }
+        let before = self.running_logs.remove(&service);
+        self.running_logs.insert(service, RunningLog::new(found, now, before));
+    }
+
     /// `None` also if the task that was read no longer runs.
     pub(crate) fn running_log(&self, service: &ServiceId) -> Option<&RunningLog> {
         self.running_logs.get(service).filter(|log| self.running_tasks(service).any(|task| task.id == log.found.task))
@@ -94,5 +113,36 @@ impl World {
         let last = latest.unwrap_or_default().max(error.last);
         let quiet = log.read.since(task.since.unwrap_or(last).max(last));
         (log.read.since(last) < RECENT).then_some(StoppedError { error, quiet })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::swarm::postmortem::ErrorPast;
+
+    #[test]
+    fn an_error_keeps_its_past_only_while_it_goes_on() {
+        let reading = |last: i64, quiet: u64, past| {
+            let quiet = Duration::from_secs(quiet);
+            let errors = vec![LoggedError { count: 5, last: Time(last), quiet, past, ..LoggedError::default() }];
+            Box::new(Postmortem {
+                task: "t".into(),
+                created: None,
+                node: None,
+                last_words: Ok(None),
+                output: Vec::new(),
+                is_running: true,
+                errors,
+                earlier_interval: None,
+                was_out_of_memory: None,
+                stale_volume: None,
+            })
+        };
+        for (quiet, is_kept) in [(1, true), (30, false)] {
+            let first = RunningLog::new(reading(0, quiet, Some(ErrorPast::default())), Time(30_000), None);
+            let second = RunningLog::new(reading(40_000, 0, None), Time(40_000), Some(first));
+            assert_eq!(second.found.errors[0].past.is_some(), is_kept, "quiet for {quiet} s");
+        }
     }
 }

@@ -10,7 +10,7 @@ use pinnace_core::plan::{Direction, Inverse, StepState};
 use super::gates::Gates;
 use super::lease::LeaseLost;
 use super::run::ChangeRun;
-use crate::logged_errors::Confirmation;
+use crate::deploy_errors::Confirmation;
 
 /// The time limit for pruning the journal after a change; the next change prunes the rest.
 const PRUNING: Duration = Duration::from_secs(10);

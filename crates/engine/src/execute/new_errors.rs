@@ -6,7 +6,7 @@ use pinnace_core::text::problem::Problem;
 
 use super::lease::LeaseLost;
 use super::run::ChangeRun;
-use crate::logged_errors::Confirmation;
+use crate::deploy_errors::Confirmation;
 
 impl ChangeRun {
     pub(super) async fn look_for_new_errors(&mut self, confirmation: Confirmation) {

@@ -31,10 +31,9 @@ pub(crate) fn of(model: &Model, screen: &dyn Screen, selection: &Selection<'_>) 
     keys.truncate(URGENT);
     let world = &model.clusters[selection.cluster].world;
     let service = selection.service_id().ok().and_then(|id| world.services.get(id));
-    if service.and_then(|service| Erring::of(world, service)).is_some_and(|erring| erring.clears_deploy()) {
-        keys.extend([Action::Logs, Action::PickImage, Action::Pins, Action::Rollback]);
-    }
-    keys.extend([Action::Rollback, Action::PickImage, Action::Pins, Action::Logs, Action::Why]);
+    let is_cleared = service.and_then(|service| Erring::of(world, service)).is_some_and(|error| error.clears_deploy());
+    let (first, later) = if is_cleared { (Action::Logs, Action::Rollback) } else { (Action::Rollback, Action::Logs) };
+    keys.extend([first, Action::PickImage, Action::Pins, later, Action::Why]);
     keys
 }
 

@@ -7,7 +7,7 @@ use std::time::Duration;
 use pinnace_core::diagnosis::cause::postmortem;
 use pinnace_core::diagnosis::circumstances::Circumstances;
 use pinnace_core::diagnosis::concerns::{self, ConcernKind};
-use pinnace_core::diagnosis::erring::{Erring, describe_recovery, describe_silence};
+use pinnace_core::diagnosis::erring::{Erring, describe_quiet};
 use pinnace_core::diagnosis::{Diagnosis, SuspectKind, health_check};
 use pinnace_core::history::{drift, returned};
 use pinnace_core::pins;
@@ -160,7 +160,7 @@ fn reported(model: &Model, cluster: &ClusterState, service: &Service, found: &Di
     for concern in concerns::of(world, service).iter().filter(|concern| concern.kind != ConcernKind::LogsErrors) {
         add("problem", StyleRole::Waiting, &concern.text);
     }
-    for line in describe_recovery(world, service).into_iter().chain(describe_silence(world, service)) {
+    for line in describe_quiet(world, service) {
         add("log", StyleRole::Text, &line);
     }
     if let Some(old) = old_version(world, service) {
@@ -216,9 +216,8 @@ fn circumstances(model: &Model, cluster: &ClusterState, service: &Service, found
     if !found.is_wrong && concerns::of(&cluster.world, service).is_empty() {
         return Vec::new();
     }
-    let mut around = Circumstances::of(&cluster.world, &cluster.facts, service);
+    let mut around = Circumstances::of(&cluster.world, &cluster.facts, service).beside_running_log();
     around.events.retain(|event| found.suspects.first().is_none_or(|first| !event.is_told_by(first)));
-    let mut around = Circumstances { recurring_error: None, error_evidence: None, error_cause: None, ..around };
     around.known_since.take_if(|_| around.events.is_empty());
     let possible = found.cause_lines().into_iter().filter(|(label, _)| *label == "possible");
     labelled(around.lines(model.now).into_iter().chain(possible))

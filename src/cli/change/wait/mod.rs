@@ -19,7 +19,7 @@ use pinnace_core::text::name_list::join_names;
 use pinnace_core::text::sanitize::quoted;
 use pinnace_core::time::{Time, span};
 use pinnace_core::world::{World, selector};
-use pinnace_engine::logged_errors::Confirmation;
+use pinnace_engine::deploy_errors::Confirmation;
 use serde_json::json;
 
 use super::planning::{self, PlanWithInput};
@@ -46,6 +46,8 @@ struct Row {
     probed: Probed,
     /// Set if its rollout stopped through no fault of its revision, which a rollback would mark as failed.
     is_paused: bool,
+    /// Set if its text is the error that it logs.
+    tells_error: bool,
 }
 
 #[derive(Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
@@ -224,10 +226,8 @@ pub async fn run(cli: &CliContext, args: &WaitArgs) -> Result<Exit, Failure> {
         session.out.json(&report);
     } else {
         let mut document = Document::default();
-        for (name, error) in new_errors
-            .iter()
-            .filter(|(name, error)| !rows.values().any(|row| row.name == *name && row.text == error.describe()))
-        {
+        let is_told = |name: &str| rows.values().any(|row| row.name == name && row.tells_error);
+        for (name, error) in new_errors.iter().filter(|(name, _)| !is_told(name)) {
             document.paragraph(Tone::Warning.of("  ! "), format!("{name}: {}", error.describe()));
         }
         session.out.print(&document);
@@ -249,7 +249,9 @@ fn blame_errors(rows: &mut BTreeMap<ServiceId, Row>, errors: &[(String, NewError
     };
     for row in rows.values_mut() {
         if let Some((_, error)) = errors.iter().find(|(name, error)| *name == row.name && error.is_blamed) {
-            (row.outcome, row.text) = (outcome, error.describe());
+            row.outcome = outcome;
+            row.text = error.describe();
+            row.tells_error = true;
         }
     }
 }

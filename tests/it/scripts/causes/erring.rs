@@ -36,6 +36,12 @@ impl Incident {
         [&service["circumstances"]["error_cause"], &service["next"]["command"]]
             .map(|text| text.as_str().unwrap_or_default().to_owned())
     }
+
+    async fn follow_advice(&self) -> Said {
+        let [_, command] = self.advice().await;
+        let words: Vec<&str> = command.split(' ').skip(1).take_while(|word| *word != "-H").collect();
+        self.swarm.at("node-1").run(&words).await
+    }
 }
 
 #[tokio::test(start_paused = true)]
@@ -75,9 +81,19 @@ async fn the_advised_rollback_ends_the_errors() {
     let operator = incident.swarm.at("node-1");
     insta::assert_snapshot!(operator.run(&["why", DOCS]).await.out);
 
-    let [_, command] = incident.advice().await;
-    operator.run(&command.split(' ').skip(1).take(3).collect::<Vec<_>>()).await.exit(0);
+    incident.follow_advice().await.exit(0);
     assert_eq!(incident.advice().await, ["", ""]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_log_of_a_short_revision_proves_it_for_the_advised_rollback() {
+    for (good, bad) in [(SERVED, FAILED), (JOB, DEFECT)] {
+        let mut incident = Incident::after_release(good, 90).await;
+        incident.release(ALSO_GOOD, bad, None);
+        pass(60).await;
+        incident.follow_advice().await.exit(0);
+        assert_eq!(incident.advice().await, ["", ""]);
+    }
 }
 
 #[tokio::test(start_paused = true)]
@@ -119,6 +135,7 @@ async fn a_server_is_blamed_if_it_changes_or_stops_after_an_innocent_deploy() {
         pass(120).await;
         let advice = incident.advice().await;
         assert!(advice[1].starts_with(command), "{advice:?}");
+        assert!(incident.follow_advice().await.exit(stops.into()).has(REDIS));
     }
 }
 

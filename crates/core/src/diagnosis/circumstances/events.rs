@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
-use super::NEIGHBOURS;
 use crate::diagnosis::DiagnosisSuspect;
+use crate::diagnosis::NEIGHBOURS;
 use crate::history::Write;
 use crate::reference::{ImageRef, apart};
 use crate::swarm::{GroupKey, Node, Service};

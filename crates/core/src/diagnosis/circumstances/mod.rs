@@ -7,9 +7,10 @@ use std::net::Ipv4Addr;
 
 use serde::{Deserialize, Serialize};
 
+use super::NEIGHBOURS;
 use super::cause::Trouble;
 use super::concerns::{self, ConcernKind, describe_move};
-use super::erring::{Erring, describe_recovery, describe_silence};
+use super::erring::{Erring, describe_quiet};
 use super::model::{Diagnosis, NextStep, Remedy, labelled};
 use super::running_logs::{BUDGET, running_log};
 use crate::image::registry::{FactQuery, Facts};
@@ -20,13 +21,10 @@ use crate::swarm::{GroupKey, HealthCheck, HealthState, Service, Task};
 use crate::text::clean;
 use crate::time::{Time, age, span};
 use crate::timeline::Workload;
-use crate::world::World;
 use crate::world::exposure::Exposure;
+use crate::world::{UnknownHost, World};
 
 pub use events::{Happening, absences};
-
-/// The most other services that are looked at.
-const NEIGHBOURS: usize = 32;
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
@@ -37,6 +35,8 @@ pub struct Circumstances {
     pub error_evidence: Option<String>,
     /// Who is blamed for that error, and why.
     pub error_cause: Option<String>,
+    /// That its errors have stopped, or that it is silent since its deploy.
+    pub quiet: Vec<String>,
     /// What the hosts in its error are.
     pub hosts: Vec<String>,
     /// Where it fails, and where it works.
@@ -56,8 +56,7 @@ impl Circumstances {
         let recurring = erring.as_ref().map(|erring| erring.error);
         let words = trouble.as_ref().and_then(Trouble::last_words).or(recurring.map(|error| &error.words));
         let named = words.map(|words| world.named_in(service, words)).unwrap_or_default();
-        let mut own: Vec<String> =
-            describe_silence(world, service).into_iter().chain(describe_recovery(world, service)).collect();
+        let mut own = Vec::new();
         if let Some(trouble) = &trouble {
             own.extend([constraints(trouble), health_check(trouble), moved_tag(facts, trouble)].into_iter().flatten());
         }
@@ -76,6 +75,7 @@ impl Circumstances {
             recurring_error: erring.as_ref().map(Erring::describe),
             error_evidence: erring.as_ref().and_then(Erring::evidence),
             error_cause: erring.as_ref().and_then(Erring::cause),
+            quiet: describe_quiet(world, service),
             hosts: words.map(|words| hosts(world, service, words, &named)).unwrap_or_default(),
             places: trouble.as_ref().and_then(places).map(|places| clean(&places)),
             facts: own.iter().map(|fact| clean(fact)).collect(),
@@ -94,6 +94,12 @@ impl Circumstances {
         Self { recurring_error: None, hosts: Vec::new(), ..self }
     }
 
+    /// Leaves out what its running tasks log, or have stopped logging.
+    #[must_use]
+    pub fn beside_running_log(self) -> Self {
+        Self { recurring_error: None, error_evidence: None, error_cause: None, quiet: Vec::new(), ..self }
+    }
+
     /// Returns it as labelled lines. One without a label continues the line before.
     pub fn lines(&self, now: Time) -> Vec<(&'static str, String)> {
         let mut events: Vec<String> = self.events.iter().map(|event| event.describe(now)).collect();
@@ -102,6 +108,7 @@ impl Circumstances {
         events.extend(self.describe_reach(now).filter(|_| is_asked).map(|reach| format!("({reach})")));
         let facts = [&self.hosts[..], self.places.as_slice(), &self.facts].concat();
         labelled("logging", [self.recurring_error.as_slice(), self.error_evidence.as_slice()].concat())
+            .chain(labelled("log", self.quiet.clone()))
             .chain(labelled("facts", facts))
             .chain(labelled("recently", events))
             .chain(labelled("cause", Vec::from_iter(self.error_cause.clone())))
@@ -256,11 +263,10 @@ fn hosts(world: &World, client: &Service, words: &LastWords, named: &[&Service])
                 .map(|words| format!("{} logs: {}", server.name, words.text)),
         );
     }
-    for (_, name) in words.addresses.iter().filter(|(host, _)| world.answering(client, *host).next().is_none()) {
-        facts.push(if name.contains('.') {
-            format!("{name} is outside the swarm")
-        } else {
-            format!("no service in its networks has the name {name}")
+    for host in world.unknown_hosts(client, words) {
+        facts.push(match host {
+            UnknownHost::Outside(name) => format!("{name} is outside the swarm"),
+            UnknownHost::Missing(name) => format!("no service in its networks has the name {name}"),
         });
     }
     facts.iter().take(3).map(|fact| clean(fact)).collect()

@@ -15,7 +15,7 @@ use crate::timeline::ErrorOnset;
 use crate::timeline::limits::{RECENT, SLACK};
 use crate::world::World;
 
-pub use self::words::{describe_recovery, describe_silence};
+pub use self::words::{describe_quiet, describe_recovery};
 
 pub struct Erring<'a> {
     world: &'a World,
@@ -69,7 +69,7 @@ impl<'a> Erring<'a> {
         (ErrorOnset::of(self.error) != ErrorOnset::Older).then(|| NewError {
             text: self.error.words.text.clone(),
             count: self.error.count,
-            is_compared: self.error.past.is_some_and(|past| past.before.is_some_and(|before| before.errors == 0)),
+            is_compared: self.error.past.is_some_and(|past| past.before.read().is_some_and(|log| log.errors == 0)),
             is_blamed: self.blame == Blame::Release,
         })
     }

@@ -1,14 +1,12 @@
 //! The server that may be why a running service logs errors.
 
+use crate::diagnosis::NEIGHBOURS;
 use crate::history::Write;
 use crate::swarm::postmortem::{LoggedError, Topic};
 use crate::swarm::{GroupKey, HealthState, Service};
 use crate::time::Time;
 use crate::timeline::limits::{CERTAIN_DEPLOY, PATIENCE, USUAL_START};
 use crate::world::World;
-
-/// The most services that are looked at.
-const NEIGHBOURS: usize = 32;
 
 pub(super) struct SuspectServer<'a> {
     pub service: &'a Service,
@@ -58,7 +56,7 @@ pub(super) fn suspect<'a>(world: &'a World, client: &'a Service, error: &LoggedE
 /// Finds a server that was changed after the client's own deploy, and just before its errors. Its new answers may break the client
 /// without any error about a connection.
 fn changed_in_between<'a>(world: &'a World, client: &'a Service, error: &LoggedError) -> Option<SuspectServer<'a>> {
-    let past = error.past.filter(|past| past.began.is_some() && !error.words.topic.is_own())?;
+    let past = error.past.filter(|past| past.is_beginning && !error.words.topic.is_own())?;
     let earliest = past.deployed.after(CERTAIN_DEPLOY).max(error.since().before(PATIENCE));
     world.used_by(client).take(NEIGHBOURS).find_map(|service| {
         let write = Write::last(world, service).filter(|write| (earliest..=error.since()).contains(&write.at))?;

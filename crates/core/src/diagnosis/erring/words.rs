@@ -6,18 +6,18 @@ use crate::diagnosis::next_step::{advice, remedy, step};
 use crate::diagnosis::{NextStep, Remedy};
 use crate::history::Write;
 use crate::swarm::Service;
-use crate::swarm::postmortem::{Stretch, Topic};
+use crate::swarm::postmortem::{PreviousLog, Stretch, Topic};
 use crate::text::clean;
 use crate::text::name_list::counted;
 use crate::time::span;
 use crate::timeline::limits::SETTLED;
-use crate::world::World;
+use crate::world::{UnknownHost, World};
 
 impl Erring<'_> {
     /// Quotes the error, with its rate and for how long it has come.
     pub fn describe(&self) -> String {
         let error = self.error;
-        let is_known = error.past.is_some_and(|past| past.began.is_some());
+        let is_known = error.past.is_some_and(|past| past.is_beginning);
         let lasted = span(error.last.since(error.since()));
         format!(
             "{} ({}, for {}{lasted})",
@@ -47,14 +47,15 @@ impl Erring<'_> {
         );
         if let Some(past) = self.error.past.filter(|_| self.deploy.is_some()) {
             parts.push(match past.before {
-                None => "No log from before the deploy is left.".to_owned(),
-                Some(Stretch { requests: Some(then), .. }) if now.is_some() => {
+                PreviousLog::Gone => "No log from before the deploy is left.".to_owned(),
+                PreviousLog::Unreadable => "The log from before the deploy could not be read.".to_owned(),
+                PreviousLog::Read(Stretch { requests: Some(then), .. }) if now.is_some() => {
                     format!("Before the deploy: {} of {}.", then.failed, then.all)
                 }
-                Some(Stretch { errors: 0, duration, .. }) => {
+                PreviousLog::Read(Stretch { errors: 0, duration, .. }) => {
                     format!("Before the deploy: not once in {}.", span(duration))
                 }
-                Some(Stretch { errors, duration, .. }) => {
+                PreviousLog::Read(Stretch { errors, duration, .. }) => {
                     format!("Before the deploy: {} in {}.", counted(errors, "time"), span(duration))
                 }
             });
@@ -109,9 +110,8 @@ impl Erring<'_> {
                 _ => step(format!("look at {}", service.name), "pinnace why", &service.name),
             },
             (None, Some(write)) if self.blame == Blame::Release => roll_back("roll it back", self.service, write),
-            _ if let Some((_, host)) = self.error.words.addresses.iter().find(|(host, name)| {
-                name.contains('.') && self.world.answering(self.service, *host).next().is_none()
-            }) =>
+            _ if let [UnknownHost::Outside(host), ..] =
+                self.world.unknown_hosts(self.service, &self.error.words)[..] =>
             {
                 advice(format!("check {host}, which is outside the swarm"))
             }
@@ -132,6 +132,11 @@ fn roll_back(text: &str, service: &Service, write: &Write<'_>) -> NextStep {
     next
 }
 
+/// Says that the errors of a service have stopped, and that it has been silent since its deploy.
+pub fn describe_quiet(world: &World, service: &Service) -> Vec<String> {
+    describe_recovery(world, service).into_iter().chain(describe_silence(world, service)).collect()
+}
+
 /// Says for how long a service has not logged the error that it kept logging.
 pub fn describe_recovery(world: &World, service: &Service) -> Option<String> {
     let stopped = world.stopped_error(&service.id)?;
@@ -140,7 +145,7 @@ pub fn describe_recovery(world: &World, service: &Service) -> Option<String> {
 }
 
 /// Says that a service has logged nothing since its deploy, although it did before.
-pub fn describe_silence(world: &World, service: &Service) -> Option<String> {
+fn describe_silence(world: &World, service: &Service) -> Option<String> {
     let interval = world.running_log(&service.id)?.found.earlier_interval?;
     let rate = if interval.as_secs() == 0 {
         "several lines a second".to_owned()

@@ -163,9 +163,10 @@ mod tests {
     use super::*;
     use crate::sample;
     use crate::swarm::logs::{LogOrigin, StyledText};
+    use crate::swarm::postmortem::PreviousLog;
     use crate::swarm::{Task, TaskState};
     use crate::time::Time;
-    use crate::timeline::ErrorOnset;
+    use crate::timeline::{ComparedTasks, ErrorOnset};
 
     fn entries(lines: &[&str]) -> Vec<LogEntry> {
         let entry = |(text, second): (&&str, i64)| LogEntry {
@@ -332,7 +333,9 @@ mod tests {
             let task = sample::task("t", &sample::service("web", "r/web:1"), "a", TaskState::Running, 0);
             let task = Task { created: Some(Time(0)), since: Some(Time(0)), ..task };
             let (activity, mut errors) = read(&new);
-            let past = activity.past(&errors[0], &task, Some(&activity), Some((&task, &read(&old).0)));
+            let tasks = ComparedTasks { first: &task, before: Some(&task) };
+            assert_eq!(activity.past(&errors[0], &tasks, Some(&activity), None).before, PreviousLog::Unreadable);
+            let past = activity.past(&errors[0], &tasks, Some(&activity), Some(&read(&old).0));
             errors[0].past = Some(past);
             assert_eq!(ErrorOnset::of(&errors[0]), expected, "{new:?} after {old:?}");
         }

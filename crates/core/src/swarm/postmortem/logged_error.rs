@@ -56,18 +56,33 @@ pub(crate) struct Stretch {
 pub struct ErrorPast {
     /// When the first task was created.
     pub(crate) deployed: Time,
-    /// `None` if the log does not reach back to when the error began.
-    pub(crate) began: Option<Time>,
     /// The oldest time at which the error is known.
     pub(crate) oldest: Time,
+    /// Set if the log reaches back far enough to show that the error began then.
+    pub(crate) is_beginning: bool,
     /// The start of the first task, up to the error or as far as it was read.
     pub(crate) start: Stretch,
     /// Set if that stretch is known to begin with the task and to end with the error.
     pub(crate) is_start_whole: bool,
     /// Set if the task logged its work in that stretch.
     pub(crate) has_worked: bool,
-    /// `None` if no task of the previous revision is left, or its log cannot be read.
-    pub(crate) before: Option<Stretch>,
+    pub(crate) before: PreviousLog,
+}
+
+/// The end of the log of the previous revision.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) enum PreviousLog {
+    /// Docker has no task of that revision any more.
+    #[default]
+    Gone,
+    Unreadable,
+    Read(Stretch),
+}
+
+impl PreviousLog {
+    pub(crate) fn read(self) -> Option<Stretch> {
+        if let Self::Read(stretch) = self { Some(stretch) } else { None }
+    }
 }
 
 impl LoggedError {

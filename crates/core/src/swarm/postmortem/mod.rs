@@ -7,7 +7,7 @@ use std::net::Ipv4Addr;
 use std::time::Duration;
 
 pub use self::logged_error::{ErrorKind, ErrorPast, LoggedError};
-pub(crate) use self::logged_error::{RECURRING, Requests, Stretch};
+pub(crate) use self::logged_error::{PreviousLog, RECURRING, Requests, Stretch};
 use super::host_names::{HostName, HostNames, host_words};
 use crate::swarm::id::{NodeId, ServiceId};
 use crate::time::Time;

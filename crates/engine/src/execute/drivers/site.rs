@@ -9,8 +9,8 @@ use pinnace_core::text::sanitize::quoted;
 
 use super::spec_edit::watch::{Observer, Posted, Watch, WatchEnd};
 use super::{Begun, Driver};
+use crate::deploy_errors::Confirmation;
 use crate::execute::run::{ChangeRun, Turn};
-use crate::logged_errors::Confirmation;
 use crate::sites::{SiteCheck, SiteStanding};
 
 pub(super) struct SiteDriver;

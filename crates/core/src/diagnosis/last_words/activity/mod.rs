@@ -1,14 +1,14 @@
-//! A log without its words: when it had which errors, requests and other records. Two of these can be compared.
+//! A log without its words: when it had which errors, requests and other records.
 
-use std::collections::{BTreeMap, BTreeSet};
+mod comparison;
+
+use std::collections::BTreeSet;
 use std::hash::{DefaultHasher, Hasher as _};
 use std::time::Duration;
 
 use super::line::Line;
-use crate::swarm::Task;
-use crate::swarm::postmortem::{ErrorKind, ErrorPast, LoggedError, RECURRING, Requests, Stretch};
+use crate::swarm::postmortem::{ErrorKind, LoggedError, RECURRING, Requests};
 use crate::time::Time;
-use crate::timeline::limits::{RECENT, SETTLED, USUAL_START};
 
 /// The kind of all lines that only have the status of a failed request.
 const FAILED_REQUEST: ErrorKind = ErrorKind(0);
@@ -111,86 +111,8 @@ impl Activity {
         all.split_off(start)
     }
 
-    /// Works out the past of an error in this log. `head` is the beginning of the log of the `first` task of the revision, and
-    /// `before` the end of that of the previous revision.
-    pub fn past(
-        &self,
-        error: &LoggedError,
-        first: &Task,
-        head: Option<&Self>,
-        before: Option<(&Task, &Self)>,
-    ) -> ErrorPast {
-        let since = &self.records[self.records.partition_point(|record| record.at < error.first)..];
-        let routes = failing_routes(since);
-        let oldest = self.series(error.kind).first().map_or(error.first, |record| record.at);
-        let reach = self.records.first().map_or(oldest, |record| record.at);
-        let is_beginning = self.is_whole || oldest.since(reach) > error.telling_pause();
-        let mut past = ErrorPast {
-            deployed: first.created.unwrap_or_default(),
-            began: is_beginning.then_some(oldest),
-            oldest,
-            before: before.map(|(task, log)| Stretch {
-                errors: log.count_after_start(error.kind),
-                duration: log
-                    .records
-                    .first()
-                    .zip(task.since)
-                    .map(|(start, end)| end.max(log.end()).since(start.at))
-                    .unwrap_or_default(),
-                requests: requests(&log.records, &routes),
-            }),
-            ..ErrorPast::default()
-        };
-
-        let Some((head, started)) = head.and_then(|head| Some((head, head.records.first()?.at))) else { return past };
-        // A series that ended was a part of the start.
-        let series = head.series(error.kind);
-        let goes_on =
-            series.last().is_some_and(|last| last.at >= oldest || head.end().since(last.at) <= longest_pause(&series));
-        let onset = series.first().filter(|_| goes_on);
-        let clean =
-            &head.records[..head.records.partition_point(|record| onset.is_none_or(|onset| record.line < onset.line))];
-        let end = onset.map_or(head.end(), |onset| onset.at);
-        past.start = Stretch {
-            errors: 0,
-            duration: end.since(started),
-            requests: error.requests.map(|_| requests(clean, &routes).unwrap_or_default()),
-        };
-        past.has_worked = error.requests.is_some() || repeats_work(clean);
-        // A log that was rotated begins long after its task.
-        past.is_start_whole = onset.is_some() && started.since(past.deployed) < RECENT;
-        if onset.is_some() {
-            (past.began, past.oldest) = (past.is_start_whole.then_some(end), end);
-        }
-        past
-    }
-
-    /// Counts the errors of a kind, unless they all were a part of a start that the task has outlived.
-    fn count_after_start(&self, kind: ErrorKind) -> usize {
-        let errors: Vec<&Record> =
-            self.records.iter().filter(|record| record.is_error && record.kind == kind).collect();
-        let Some((first, last_error)) = self.records.first().zip(errors.last()) else { return 0 };
-        let was_start =
-            self.is_whole && last_error.at.since(first.at) < SETTLED && self.end().since(last_error.at) > END_OF_SERIES;
-        if was_start { 0 } else { errors.len() }
-    }
-
     fn end(&self) -> Time {
         self.records.last().map(|record| record.at).unwrap_or_default()
-    }
-
-    /// Returns for how long a running task has logged nothing, if it has not since its start.
-    pub fn silence(&self, started: Time, now: Time) -> Option<Duration> {
-        let silence = now.since(started);
-        (self.is_whole && self.end().since(started) < SETTLED && silence >= USUAL_START).then_some(silence)
-    }
-
-    /// Returns the interval of its records, if it would have had several in a silence.
-    pub fn interval_within(&self, silence: Duration) -> Option<Duration> {
-        let start = self.records.first()?.at.after(SETTLED);
-        let count = self.records.iter().filter(|record| record.at > start).count();
-        let interval = self.end().since(start).checked_div(u32::try_from(count).ok()?)?;
-        (count >= RECURRING && silence > 5 * interval).then_some(interval)
     }
 }
 
@@ -222,13 +144,4 @@ fn requests(records: &[Record], routes: &BTreeSet<u64>) -> Option<Requests> {
         }
     }
     counted
-}
-
-/// Returns whether some record came again and again, for longer than a start repeats itself.
-fn repeats_work(records: &[Record]) -> bool {
-    let mut times: BTreeMap<ErrorKind, Vec<Time>> = BTreeMap::new();
-    for record in records {
-        times.entry(record.kind).or_default().push(record.at);
-    }
-    times.into_values().any(|times| times.len() >= RECURRING && times[times.len() - 1].since(times[0]) >= SETTLED)
 }

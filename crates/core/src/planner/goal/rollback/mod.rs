@@ -13,6 +13,7 @@ mod targets;
 use std::collections::BTreeSet;
 
 use crate::diagnosis::cause::is_innocent;
+use crate::diagnosis::running_logs;
 use crate::finding::{Code, Finding, Severity};
 use crate::history::{
     CandidateSource, DockerRollback, RollbackTarget, before_last_edit, claimed_by, describe_edits, evidence,
@@ -248,6 +249,10 @@ pub(crate) fn roll_back(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Ser
         return keep(input, draft, service, StepAction::Blocked, reasons);
     };
     let unknown = past.verdict == RunVerdict::NotKnown;
+    if way.revision.as_ref().map_or(unknown, |revision| revision.verdict == RunVerdict::NotKnown) {
+        // If the service logs errors, the log of the revision before may show that it worked.
+        draft.wants.extend(running_logs::queries(input.world, &[service]));
+    }
     // What the service had before is a rollback, also without proof that it ran; a pin may name what it never had.
     let is_update =
         way.source == CandidateSource::Registry || (unknown && matches!(way.source, CandidateSource::Pin(_)));
