@@ -1,12 +1,13 @@
 //! Gives a mistake in the command line the form of every other error.
 
 use clap::error::ErrorKind;
+use pinnace_core::text::passwords::without_logins;
 
 use super::Exit;
 use crate::out::Out;
 
 pub(super) fn report(error: &clap::Error, out: &Out) -> Exit {
-    let text = error.to_string();
+    let text = without_logins(&error.to_string());
     if error.kind() == ErrorKind::DisplayHelpOnMissingArgumentOrSubcommand {
         out.note(text.trim_end());
         return Exit::Usage;

@@ -16,6 +16,7 @@ use pinnace_core::finding::Finding;
 use pinnace_core::reference::digest_of;
 use pinnace_core::report::inspect::Section;
 use pinnace_core::swarm::Naming;
+use pinnace_core::text::passwords::without_logins;
 use pinnace_core::text::sanitize::{self, clean};
 use pinnace_core::time::Time;
 use pinnace_core::wire::v1::ClusterLine;
@@ -182,8 +183,10 @@ impl Out {
         self.compose(Stream::Error, |document| document.hint(0, text));
     }
 
-    /// Prints an error message and its hint to the error stream, and logs them.
+    /// Prints an error message and its hint to the error stream, and logs them. They may quote any argument.
     pub fn failure(&self, message: &str, hint: &str) {
+        let message = &without_logins(message);
+        let hint = &without_logins(hint);
         tracing::error!("{message}; hint: {hint}");
         self.compose(Stream::Error, |document| document.error(message));
         self.hint(hint);

@@ -55,9 +55,9 @@ fn sample(data: &[u8]) {
     for pair in samples.windows(2) {
         let (node, tasks) = pair[1].usage_since(&pair[0]);
         assert!(
-            [node.cpu_percent, node.memory_bytes.percent(), node.disk_bytes.percent()]
+            [node.cpu_percent, node.memory_bytes.map(pinnace_core::swarm::usage::Share::percent), node.disk_percent()]
                 .iter()
-                .all(|share| *share <= 100)
+                .all(|share| *share <= Some(100))
         );
         assert!(tasks.iter().all(|(_, usage)| usage.throttled_percent <= 100));
     }

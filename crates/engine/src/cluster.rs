@@ -34,6 +34,8 @@ pub struct Cluster {
     pub(crate) control_plane: Option<ControlPlaneSettings>,
     /// The sampler of usage that this process has started.
     pub(crate) sampler: Arc<tokio::sync::Mutex<Option<Sampler>>>,
+    /// The images of helper jobs as the settings name them, and as they are run.
+    pub(crate) helper_images: Arc<tokio::sync::Mutex<std::collections::HashMap<String, String>>>,
     registries: Arc<LazyRegistry>,
     state: Option<PathBuf>,
 }
@@ -58,6 +60,7 @@ impl Cluster {
             versions,
             control_plane: None,
             sampler: Arc::default(),
+            helper_images: Arc::default(),
             registries: Arc::new(registries),
             state: None,
         }

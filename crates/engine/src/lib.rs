@@ -11,6 +11,7 @@ pub mod deploy_errors;
 pub mod docker;
 pub mod execute;
 mod fact_lookup;
+mod helper_image;
 mod http;
 pub mod journal;
 mod logged_errors;

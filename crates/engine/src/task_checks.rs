@@ -3,7 +3,6 @@
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use pinnace_core::reference::ImageRef;
 use pinnace_core::swarm::id::ServiceId;
 use pinnace_core::swarm::logs::LogOrigin;
 use pinnace_core::swarm::{Comparison, ComparisonQuery, LogCount, Node, Probe, ProbeAnswer, Side, Task};
@@ -111,9 +110,9 @@ impl Cluster {
         let request = format!("{}{host}", probe.path.as_deref().unwrap_or("-"));
         let words = ["sh", "-c", SCRIPT, "probe", &port, &request];
         job.command = words.into_iter().chain(addresses.iter().copied()).map(str::to_owned).collect();
-        if let Ok(image) = ImageRef::parse(&image) {
-            job.login = self.credentials().header(&image).await.ok().flatten();
-        }
+        let helper = self.helper_image(&image).await;
+        job.image = Some(helper.image);
+        job.login = helper.login;
         let output = self.docker.run_job(beside, job).await.map_err(|fault| fault.why())?;
         let answer = |address: &&str| {
             let word = output

@@ -3,7 +3,6 @@
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use pinnace_core::reference::ImageRef;
 use pinnace_core::swarm::id::NodeId;
 use pinnace_core::swarm::logs::LONGEST_LINE;
 use pinnace_core::swarm::usage::{NodeUsage, TaskUsage, UsageQuery, UsageReport};
@@ -11,6 +10,7 @@ use tokio::time::{Instant, sleep};
 
 use crate::cluster::Cluster;
 use crate::docker::{DockerError, Sample, Sampler, SamplerTask};
+use crate::helper_image::HelperImage;
 use crate::logs::last_lines_within;
 
 /// The engine counts a long line once for each 16 KiB. These hold two samples of a node with 300 containers.
@@ -27,11 +27,8 @@ impl Cluster {
     pub async fn start_sampler(&self, image: &str, life: Duration) -> Result<(), DockerError> {
         let mut sampler = self.sampler.lock().await;
         if sampler.is_none() {
-            let login = match ImageRef::parse(image) {
-                Ok(image) => self.credentials().header(&image).await.ok().flatten(),
-                Err(_) => None,
-            };
-            *sampler = Some(self.docker.create_sampler(image, login.as_ref(), life).await?);
+            let HelperImage { image, login } = self.helper_image(image).await;
+            *sampler = Some(self.docker.create_sampler(&image, login.as_ref(), life).await?);
         }
         Ok(())
     }

@@ -24,6 +24,7 @@ use super::{outcome_text, plan_text, progress_text};
 use crate::cli::args::{OnErrors, OnFailureArg, PlanApplyArgs, PlanArgs, SharedApplyArgs};
 use crate::cli::connect::cluster_guard::{admit_change, admit_journal_write, consent};
 use crate::cli::connect::session::{CliContext, Session};
+use crate::cli::end_signals::EndSignals;
 use crate::cli::{Exit, Failure, releases, trouble, usage};
 use crate::out::{Out, Stream};
 
@@ -230,28 +231,15 @@ pub async fn follow(
 
 /// Orders the change to stop after the current step on the first signal, and to detach at once on the second.
 async fn stop_on_signal(out: Out, orders: mpsc::UnboundedSender<SentCommand>) {
-    use tokio::signal::unix::{SignalKind, signal};
-    let (Ok(mut term), Ok(mut hup), Ok(mut int)) =
-        (signal(SignalKind::terminate()), signal(SignalKind::hangup()), signal(SignalKind::interrupt()))
-    else {
-        std::future::pending::<()>().await;
-        return;
-    };
-    let mut next = async || {
-        Some(tokio::select! {
-            _ = term.recv() => "SIGTERM",
-            _ = hup.recv() => "SIGHUP (the terminal closed)",
-            _ = int.recv() => "SIGINT",
-        })
-    };
-    let signal = next().await;
+    let Ok(mut signals) = EndSignals::listen() else { return std::future::pending().await };
+    let signal = Some(signals.next().await);
     let echo = crate::cli::docker_cancel::note_signal();
     out.remark("stopping after the current service: the engine cannot stop within a service. A second signal detaches from the change at once");
     let _ = orders.send(SentCommand { command: OperatorCommand::Stop, signal, is_last: true });
     if let Some(echo) = echo {
-        let _ = tokio::time::timeout(echo, next()).await;
+        let _ = tokio::time::timeout(echo, signals.next()).await;
     }
-    let signal = next().await;
+    let signal = Some(signals.next().await);
     let _ = orders.send(SentCommand { command: OperatorCommand::Detach, signal, is_last: true });
     std::future::pending::<()>().await;
 }

@@ -8,9 +8,9 @@ use pinnace_core::swarm::Service;
 use pinnace_core::swarm::id::ServiceId;
 use pinnace_core::swarm::usage::{SAMPLER_MOUNT, UsageQuery};
 use pinnace_core::world::{MEASURED_TASKS, Observation, World};
-use tokio::signal::ctrl_c;
 
 use crate::cli::connect::session::Session;
+use crate::cli::end_signals::EndSignals;
 use crate::cli::{Exit, Failure, trouble};
 
 /// For how long the sampler runs if the verb is killed.
@@ -53,10 +53,13 @@ pub async fn read(session: &Session, world: &mut World, query: &UsageQuery, all_
     let image = &session.config.settings.probe_image;
     session.out.note(&format!("measuring with a temporary service: {image}, which reads {SAMPLER_MOUNT}"));
     let nodes: Vec<_> = world.nodes.values().filter(|node| node.takes_tasks()).map(|node| node.id.clone()).collect();
-    cluster.start_sampler(image, SAMPLER_LIFE).await?;
+    // From here on, no signal ends the process before the sampler is removed.
+    let mut signals =
+        EndSignals::listen().map_err(|error| trouble(format!("cannot listen for signals: {error}"), ""))?;
+    Box::pin(cluster.start_sampler(image, SAMPLER_LIFE)).await?;
     let report = tokio::select! {
         report = Box::pin(cluster.usage_of_nodes(query, &nodes)) => report.map_err(Failure::from),
-        Ok(()) = ctrl_c() => Err(trouble("interrupted before all nodes had answered", "")),
+        _ = signals.next() => Err(trouble("interrupted before all nodes had answered", "")),
     };
     if let Err(fault) = cluster.stop_sampler().await {
         session.out.warn(

@@ -179,6 +179,30 @@ fn the_whole_workflow_over_ssh() {
     assert!((1..=4).contains(&channels), "{channels} channels");
 }
 
+#[test]
+#[ignore = "belongs to `tests/run lab-more`"]
+fn the_forwardings_of_the_users_configuration_are_left_out() {
+    let lab = Lab::get();
+    let hosts = SshHosts::start(&lab, 39);
+    let (port, agents) = (hosts.path("port"), hosts.path("agents"));
+    let config = std::fs::read_to_string(hosts.path("config")).unwrap();
+    let forwardings = format!("Host mgr\nForwardAgent yes\nLocalForward {} 127.39.0.1:22\n", port.display());
+    std::fs::write(hosts.path("config"), forwardings + &config).unwrap();
+    script(
+        &hosts.path("session"),
+        &format!("echo \"agent=$SSH_AUTH_SOCK\" >>{}; exec $SSH_ORIGINAL_COMMAND", agents.display()),
+    );
+    let key = std::fs::read_to_string(hosts.path("key.pub")).unwrap();
+    std::fs::write(hosts.path("key.pub"), format!("command=\"{}\" {key}", hosts.text("session"))).unwrap();
+
+    hosts.program(&lab).run(&["journal", "check"]);
+    let sessions = std::fs::read_to_string(&agents).unwrap();
+    assert!(sessions.lines().all(|line| line == "agent=") && !port.exists(), "{sessions}");
+
+    run(Command::new(hosts.path("bin/ssh")).args(["mgr", "true"]).envs(hosts.environment()));
+    assert!(std::fs::read_to_string(&agents).unwrap().contains("agent=/") && port.exists(), "plain ssh forwards both");
+}
+
 /// Reads and follows more logs than there are channels, while other calls go on.
 #[test]
 #[ignore = "belongs to `tests/run lab-more`"]

@@ -392,3 +392,23 @@ fn no_secret_is_written_anywhere() {
         seen.0.iter().filter_map(|(place, text)| Some(format!("{place}: {}", found(text)?))).collect();
     assert!(leaks.is_empty(), "{leaks:#?}");
 }
+
+#[test]
+fn an_error_does_not_repeat_the_secrets_of_an_address() {
+    let program = Program::new(Path::new("/nonexistent"));
+    let address = "https://ci:hid/den@shop.example/up?token=hidden";
+    for args in [
+        &["deploy", "shop", address, "-c", "stack.yml"][..],
+        &["deploy", "shop", "--timeout", address],
+        &[address],
+        &["status", "--context", address],
+        &["status", "--host", "ssh://ci:hidden@shop.example"],
+        &["inspect", address],
+    ] {
+        let said = program.run(args);
+        assert!(
+            said.err.contains("shop.example") && !said.err.contains("hid") && !said.err.contains("den"),
+            "{said:?}"
+        );
+    }
+}

@@ -3,8 +3,9 @@
 use std::os::unix::net::UnixListener;
 
 use rustix::process::{Pid, Signal, kill_process};
+use swarm_sim::{Fault, PlannedFault, plan_fault};
 
-use crate::lab::{Program, wait_for};
+use crate::lab::{Engine, Program, wait_for};
 use crate::process::machine::Machine;
 use crate::process::secrets::Simulated;
 
@@ -48,5 +49,25 @@ fn dockers_cancel_stops_a_change_and_counts_once() {
         let said = running.end().json();
         assert!(said["outcome"] == "detached" && said["units"][0] == "done", "{said}");
         assert!(machine.image_of("shop_b").contains("app:1"));
+    }
+}
+
+#[test]
+fn a_signal_removes_the_sampler() {
+    for signal in [Signal::TERM, Signal::HUP, Signal::INT] {
+        let machine = Machine::start();
+        // The node never gets the image, so the command waits.
+        let host = machine.app.split('/').next().unwrap().to_owned();
+        let fault = PlannedFault { after: 0.0, fault: Fault::Unresolvable { host } };
+        machine.sim.with_faults(|world, faults| plan_fault(world, faults, fault)).unwrap();
+        let socket = machine.home.path().join("engine");
+        let program = Program::new(&socket);
+        program.configure("config.toml", &format!("probe_image = '{}:2'\n", machine.app));
+
+        let samplers = || Engine::new(&socket).list("services", &[("label", "pinnace.job")]);
+        let running = program.start(&["top", "--all-nodes"]);
+        wait_for("the sampler", 20, || samplers().pop());
+        kill_process(Pid::from_raw(running.pid()).unwrap(), signal).unwrap();
+        assert!(running.end().exit(1).err.contains("interrupted") && samplers().is_empty(), "{signal:?}");
     }
 }

@@ -75,14 +75,14 @@ impl UsageList {
     /// Puts the highest first, and what is not measured last.
     pub fn sort(&mut self, order: UsageOrder) {
         let of_task = |usage: Option<TaskUsage>| match order {
-            UsageOrder::Cpu => Some(usage?.nano_cpus),
-            UsageOrder::Memory => Some(usage?.memory_bytes),
+            UsageOrder::Cpu => usage?.nano_cpus,
+            UsageOrder::Memory => usage?.memory_bytes,
             UsageOrder::Disk | UsageOrder::Name => None,
         };
         let of_node = |usage: NodeUsage| match order {
-            UsageOrder::Cpu => Some(usage.cpu_percent),
-            UsageOrder::Memory => Some(usage.memory_bytes.percent()),
-            UsageOrder::Disk => Some(usage.disk_bytes.percent().max(usage.inodes.percent())),
+            UsageOrder::Cpu => usage.cpu_percent,
+            UsageOrder::Memory => Some(usage.memory_bytes?.percent()),
+            UsageOrder::Disk => usage.disk_percent(),
             UsageOrder::Name => None,
         };
         self.nodes.sort_by_cached_key(|row| (Reverse(row.usage.and_then(of_node)), row.hostname.clone()));

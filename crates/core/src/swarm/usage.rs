@@ -49,15 +49,15 @@ pub struct UsageReport {
     pub is_sampling: bool,
 }
 
-/// What a task uses.
+/// What a task uses; `None` where its node has no such counter.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct TaskUsage {
     /// In billionths of a CPU, as Docker's limits are.
-    pub nano_cpus: u64,
+    pub nano_cpus: Option<u64>,
     /// The share of its scheduling periods in which it had to wait for its limit.
     pub throttled_percent: u64,
     /// Without the inactive cache of files, as in `docker stats`.
-    pub memory_bytes: u64,
+    pub memory_bytes: Option<u64>,
     /// The part of that memory which caches files, and which the kernel can free.
     pub cache_bytes: u64,
 }
@@ -66,11 +66,11 @@ pub struct TaskUsage {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct NodeUsage {
     /// Of all its CPUs.
-    pub cpu_percent: u64,
-    pub memory_bytes: Share,
-    /// Of the filesystem with Docker's images and containers.
-    pub disk_bytes: Share,
-    pub inodes: Share,
+    pub cpu_percent: Option<u64>,
+    pub memory_bytes: Option<Share>,
+    /// Of the fuller one of the filesystems with Docker's images and with its other data.
+    pub disk_bytes: Option<Share>,
+    pub inodes: Option<Share>,
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -93,6 +93,12 @@ pub struct Gauge {
     pub is_at_limit: bool,
 }
 
+impl Gauge {
+    fn unknown() -> Self {
+        Self { text: "no counter".to_owned(), is_at_limit: false }
+    }
+}
+
 fn cpus(nano_cpus: u64) -> String {
     let hundredths = nano_cpus.saturating_add(CPU / 200) / (CPU / 100);
     format!("{}.{:02}", hundredths / 100, hundredths % 100)
@@ -110,19 +116,21 @@ fn bytes_of(share: Share) -> String {
 
 impl TaskUsage {
     pub fn cpu(self, limit: Option<u64>) -> Gauge {
-        let used = cpus(self.nano_cpus);
+        let Some(nano_cpus) = self.nano_cpus else { return Gauge::unknown() };
+        let used = cpus(nano_cpus);
         let Some(total) = limit else { return Gauge { text: used, is_at_limit: false } };
         let is_throttled = self.throttled_percent >= THROTTLED;
         Gauge {
             text: format!("{used} of {}{}", cpus(total), if is_throttled { ", throttled" } else { "" }),
-            is_at_limit: is_throttled && Share { used: self.nano_cpus, total }.percent() >= CPU_AT_LIMIT,
+            is_at_limit: is_throttled && Share { used: nano_cpus, total }.percent() >= CPU_AT_LIMIT,
         }
     }
 
     pub fn memory(self, limit: Option<u64>) -> Gauge {
-        let Some(total) = limit else { return Gauge { text: memory(self.memory_bytes), is_at_limit: false } };
-        let needed = Share { used: self.memory_bytes.saturating_sub(self.cache_bytes), total };
-        Gauge { text: bytes_of(Share { used: self.memory_bytes, total }), is_at_limit: needed.percent() >= MEMORY_FULL }
+        let Some(used) = self.memory_bytes else { return Gauge::unknown() };
+        let Some(total) = limit else { return Gauge { text: memory(used), is_at_limit: false } };
+        let needed = Share { used: used.saturating_sub(self.cache_bytes), total };
+        Gauge { text: bytes_of(Share { used, total }), is_at_limit: needed.percent() >= MEMORY_FULL }
     }
 
     /// Returns the higher CPU and the higher memory of two tasks. Limits hold for each task, so a sum would hide one that is at its own.
@@ -135,20 +143,28 @@ impl TaskUsage {
 
 impl NodeUsage {
     pub fn cpu(self) -> Gauge {
-        Gauge { text: format!("{} %", self.cpu_percent), is_at_limit: false }
+        let Some(percent) = self.cpu_percent else { return Gauge::unknown() };
+        Gauge { text: format!("{percent} %"), is_at_limit: false }
     }
 
     pub fn memory(self) -> Gauge {
-        Gauge { text: bytes_of(self.memory_bytes), is_at_limit: self.memory_bytes.percent() >= MEMORY_FULL }
+        let Some(memory) = self.memory_bytes else { return Gauge::unknown() };
+        Gauge { text: bytes_of(memory), is_at_limit: memory.percent() >= MEMORY_FULL }
+    }
+
+    /// Returns the higher share of bytes and inodes.
+    pub fn disk_percent(self) -> Option<u64> {
+        self.disk_bytes.map(Share::percent).max(self.inodes.map(Share::percent))
     }
 
     pub fn disk(self) -> Gauge {
-        let bytes = self.disk_bytes.percent();
-        let inodes = self.inodes.percent();
+        let Some(disk) = self.disk_bytes else { return Gauge::unknown() };
+        let bytes = disk.percent();
+        let inodes = self.inodes.map_or(0, Share::percent);
         let text = if inodes >= DISK_FULL && inodes > bytes {
             format!("{inodes} % of its inodes")
         } else {
-            format!("{bytes} % of {}", memory(self.disk_bytes.total))
+            format!("{bytes} % of {}", memory(disk.total))
         };
         Gauge { text, is_at_limit: bytes.max(inodes) >= DISK_FULL }
     }
@@ -160,15 +176,19 @@ mod tests {
 
     #[test]
     fn a_limit_is_reached_by_what_cannot_give_way() {
-        let busy = |nano_cpus, throttled_percent| TaskUsage { nano_cpus, throttled_percent, ..TaskUsage::default() };
+        let busy = |nano_cpus, throttled_percent| TaskUsage {
+            nano_cpus: Some(nano_cpus),
+            throttled_percent,
+            ..TaskUsage::default()
+        };
         let holds = |all: u64, cache: u64| TaskUsage {
-            memory_bytes: all << 20,
+            memory_bytes: Some(all << 20),
             cache_bytes: cache << 20,
             ..TaskUsage::default()
         };
         let disk = |bytes: u64, used| NodeUsage {
-            disk_bytes: Share { used: bytes << 30, total: 100 << 30 },
-            inodes: Share { used, total: 100 },
+            disk_bytes: Some(Share { used: bytes << 30, total: 100 << 30 }),
+            inodes: Some(Share { used, total: 100 }),
             ..NodeUsage::default()
         };
         for (gauge, text, is_at_limit) in [
@@ -176,6 +196,7 @@ mod tests {
             (busy(CPU / 4 - 1, 99).cpu(Some(CPU / 4)), "0.25 of 0.25, throttled", true),
             (busy(CPU / 10, 50).cpu(Some(CPU / 4)), "0.10 of 0.25, throttled", false),
             (busy(CPU / 4, 0).cpu(Some(CPU / 4)), "0.25 of 0.25", false),
+            (busy(CPU, 0).memory(Some(512 << 20)), "no counter", false),
             (holds(500, 0).memory(Some(512 << 20)), "500 of 512 MiB", true),
             (holds(500, 300).memory(Some(512 << 20)), "500 of 512 MiB", false),
             (holds(500, 0).memory(Some(1 << 30)), "500 MiB of 1 GiB", false),

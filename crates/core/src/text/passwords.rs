@@ -71,6 +71,26 @@ static PATTERNS: LazyLock<Option<Patterns>> = LazyLock::new(|| {
     })
 });
 
+/// Returns a message without the logins of the addresses in it, and without the queries of those for the web.
+pub fn without_logins(text: &str) -> String {
+    static PLACES: LazyLock<Option<Vec<Regex>>> = LazyLock::new(|| {
+        let query = r"(?i-u:https?)://[^\s?]*\?([^\s'`]+)";
+        [LOGINS[0], LOGINS[1], query].into_iter().map(|place| Regex::new(place).ok()).collect()
+    });
+    if !text.contains("://") {
+        return text.to_owned();
+    }
+    let Some(places) = &*PLACES else { return MASK.to_owned() };
+    let mut text = text.to_owned();
+    for place in places {
+        let secrets: Vec<_> = place.captures_iter(&text).filter_map(|found| Some(found.get(1)?.range())).collect();
+        for secret in secrets.into_iter().rev() {
+            text.replace_range(secret, MASK);
+        }
+    }
+    text
+}
+
 /// Returns the words of a command or a health check without their passwords.
 pub fn without_passwords(words: &[String]) -> Vec<String> {
     replace_passwords(words, &mut |_| MASK.to_owned())

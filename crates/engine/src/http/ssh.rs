@@ -27,8 +27,12 @@ use super::error::ConnectError;
 use crate::private_files::private_folder;
 
 /// Options of every `ssh`: a dead network is noticed within 15 s, also where the user's configuration does not ask for it.
-const OPTIONS: [&str; 8] = [
+/// The forwardings in that configuration are meant for the user's own sessions: a manager must not get the agent, nor this login the ports.
+const OPTIONS: [&str; 11] = [
     "-T",
+    "-a",
+    "-x",
+    "-oClearAllForwardings=yes",
     "-o",
     "ConnectTimeout=8",
     "-o",

@@ -55,12 +55,12 @@ pub(crate) fn lines(model: &Model, world: &World, service: &Service) -> Vec<Labe
 fn busiest(
     all: &[&[TaskUsage]],
     limit: Option<u64>,
-    amount: fn(&TaskUsage) -> u64,
+    amount: fn(&TaskUsage) -> Option<u64>,
     gauge: fn(TaskUsage, Option<u64>) -> Gauge,
 ) -> Option<(StyleRole, String)> {
     let series = all.iter().max_by_key(|series| series.last().map(amount))?;
     let gauge = gauge(*series.last()?, limit);
-    let amounts: Vec<u64> = series.iter().skip(series.len().saturating_sub(BARS)).map(amount).collect();
+    let amounts: Vec<u64> = series.iter().skip(series.len().saturating_sub(BARS)).filter_map(amount).collect();
     Some((role(&gauge), format!("{:BARS$} {}", sparkline(&amounts, limit), gauge.text)))
 }
 

@@ -10,29 +10,35 @@ use pinnace_core::swarm::usage::{Share, TaskUsage};
 pub use sample::Sample;
 pub(crate) use sampler::{Sampler, SamplerTask};
 
-/// What the kernel has counted of a container.
+/// What the kernel has counted of a container. It may lack a controller, as Raspberry Pi OS lacks that for memory.
 #[derive(Clone, Copy, Debug)]
 struct Counters {
-    cpu_nanos: u64,
+    cpu_nanos: Option<u64>,
     periods: u64,
     throttled_periods: u64,
-    memory: u64,
+    memory: Option<u64>,
     active_files: u64,
     inactive_files: u64,
 }
 
 impl Counters {
+    /// `None` if neither CPU nor memory is known.
     fn usage_since(self, earlier: Self, time: Duration) -> Option<TaskUsage> {
-        let spent = u128::from(self.cpu_nanos.checked_sub(earlier.cpu_nanos)?);
         let throttled = Share {
             used: self.throttled_periods.saturating_sub(earlier.throttled_periods),
             total: self.periods.saturating_sub(earlier.periods),
         };
-        Some(TaskUsage {
-            nano_cpus: (spent * 1_000_000_000).checked_div(time.as_nanos())?.try_into().ok()?,
+        let usage = TaskUsage {
+            nano_cpus: self.nano_cpus_since(earlier, time),
             throttled_percent: throttled.percent().min(100),
-            memory_bytes: self.memory.checked_sub(self.inactive_files).unwrap_or(self.memory),
+            memory_bytes: self.memory.map(|memory| memory.checked_sub(self.inactive_files).unwrap_or(memory)),
             cache_bytes: self.active_files,
-        })
+        };
+        (usage.nano_cpus.is_some() || usage.memory_bytes.is_some()).then_some(usage)
+    }
+
+    fn nano_cpus_since(self, earlier: Self, time: Duration) -> Option<u64> {
+        let spent = u128::from(self.cpu_nanos?.checked_sub(earlier.cpu_nanos?)?);
+        (spent * 1_000_000_000).checked_div(time.as_nanos())?.try_into().ok()
     }
 }

@@ -11,12 +11,18 @@ use super::Counters;
 #[derive(Clone, Debug)]
 pub struct Sample {
     /// In ticks since the machine started.
-    cpu: Share,
-    memory: Share,
-    disk: Share,
-    inodes: Share,
+    cpu: Option<Share>,
+    memory: Option<Share>,
+    /// Those of Docker's images and of its other data, which may be the same.
+    disks: Vec<Disk>,
     /// Each with the uptime at which it was read: a busy node takes a while to get through them.
     containers: BTreeMap<String, (Counters, Duration)>,
+}
+
+#[derive(Clone, Copy, Debug)]
+struct Disk {
+    bytes: Share,
+    inodes: Share,
 }
 
 #[derive(Default)]
@@ -33,14 +39,36 @@ impl Fields<'_> {
     }
 
     /// Takes the name of cgroup 1 first, and then that of cgroup 2.
-    fn counters(&self) -> Option<Counters> {
-        Some(Counters {
-            cpu_nanos: self.number("cpuacct.usage").or_else(|| self.number("usage_usec")?.checked_mul(1000))?,
+    fn counters(&self) -> Counters {
+        Counters {
+            cpu_nanos: self.number("cpuacct.usage").or_else(|| self.number("usage_usec")?.checked_mul(1000)),
             periods: self.number("nr_periods").unwrap_or(0),
             throttled_periods: self.number("nr_throttled").unwrap_or(0),
-            memory: self.number("memory.usage_in_bytes").or(self.number("memory.current"))?,
+            memory: self.number("memory.usage_in_bytes").or(self.number("memory.current")),
             active_files: self.number("total_active_file").or(self.number("active_file")).unwrap_or(0),
             inactive_files: self.number("total_inactive_file").or(self.number("inactive_file")).unwrap_or(0),
+        }
+    }
+
+    fn cpu(&self) -> Option<Share> {
+        let ticks @ [_, _, _, idle, waiting, ..] = self.numbers::<8>("cpu")?;
+        let total = ticks.into_iter().try_fold(0, u64::checked_add)?;
+        Some(Share { used: total - idle - waiting, total })
+    }
+
+    fn memory(&self) -> Option<Share> {
+        let total = self.number("MemTotal")?.checked_mul(1024)?;
+        let available = self.number("MemAvailable")?.checked_mul(1024)?;
+        Some(Share { used: total.saturating_sub(available), total })
+    }
+
+    fn disk(&self, name: &str) -> Option<Disk> {
+        let [block, blocks, free, usable, inodes, free_inodes] = self.numbers(name)?;
+        let stored = blocks.checked_sub(free)?.checked_mul(block)?;
+        Some(Disk {
+            // As in `df`, the blocks that only root may use do not count.
+            bytes: Share { used: stored, total: stored.checked_add(usable.checked_mul(block)?)? },
+            inodes: Share { used: inodes.saturating_sub(free_inodes), total: inodes },
         })
     }
 }
@@ -56,37 +84,30 @@ impl Sample {
         }
         let node = scopes.remove("node")?;
 
-        let ticks @ [_, _, _, idle, waiting, ..] = node.numbers::<8>("cpu")?;
-        let all_ticks = ticks.into_iter().try_fold(0, u64::checked_add)?;
-        let memory = node.number("MemTotal")?.checked_mul(1024)?;
-        let available = node.number("MemAvailable")?.checked_mul(1024)?;
-        let [block, blocks, free, usable, inodes, free_inodes] = node.numbers("disk")?;
-        let stored = blocks.checked_sub(free)?.checked_mul(block)?;
         let timed = |fields: &Fields<'_>| {
-            let hundredths = fields.number("uptime").or(node.number("uptime"))?;
-            Some((fields.counters()?, Duration::from_millis(hundredths.checked_mul(10)?)))
+            let hundredths = fields.number("uptime").or(node.number("uptime")).unwrap_or(0);
+            (fields.counters(), Duration::from_millis(hundredths.saturating_mul(10)))
         };
         Some(Self {
-            cpu: Share { used: all_ticks - idle - waiting, total: all_ticks },
-            memory: Share { used: memory.saturating_sub(available), total: memory },
-            // As in `df`, the blocks that only root may use do not count.
-            disk: Share { used: stored, total: stored.checked_add(usable.checked_mul(block)?)? },
-            inodes: Share { used: inodes.saturating_sub(free_inodes), total: inodes },
-            containers: scopes.iter().filter_map(|(id, fields)| Some(((*id).to_owned(), timed(fields)?))).collect(),
+            cpu: node.cpu(),
+            memory: node.memory(),
+            disks: ["disk", "data"].into_iter().filter_map(|name| node.disk(name)).collect(),
+            containers: scopes.iter().map(|(id, fields)| ((*id).to_owned(), timed(fields))).collect(),
         })
     }
 
     /// Returns what the node and its containers have used since an earlier sample.
     pub fn usage_since(&self, earlier: &Self) -> (NodeUsage, Vec<(String, TaskUsage)>) {
-        let cpu = Share {
-            used: self.cpu.used.saturating_sub(earlier.cpu.used),
-            total: self.cpu.total.saturating_sub(earlier.cpu.total),
-        };
+        let cpu = self.cpu.zip(earlier.cpu).map(|(now, before)| Share {
+            used: now.used.saturating_sub(before.used),
+            total: now.total.saturating_sub(before.total),
+        });
+        let fuller = self.disks.iter().max_by_key(|disk| disk.bytes.percent().max(disk.inodes.percent()));
         let node = NodeUsage {
-            cpu_percent: cpu.percent().min(100),
+            cpu_percent: cpu.map(|cpu| cpu.percent().min(100)),
             memory_bytes: self.memory,
-            disk_bytes: self.disk,
-            inodes: self.inodes,
+            disk_bytes: fuller.map(|disk| disk.bytes),
+            inodes: fuller.map(|disk| disk.inodes),
         };
         let tasks = self.containers.iter().filter_map(|(id, (counters, until))| {
             let (before, from) = *earlier.containers.get(id)?;
@@ -118,10 +139,18 @@ mod tests {
             let [first, second] =
                 [1, 3].map(|at| Sample::read(&line(at, &container.replace('N', &at.to_string()))).unwrap());
             let (node, tasks) = second.usage_since(&first);
-            let task = TaskUsage { nano_cpus: 100_000_000, throttled_percent: 90, memory_bytes: 700, cache_bytes: 50 };
+            let task = TaskUsage {
+                nano_cpus: Some(100_000_000),
+                throttled_percent: 90,
+                memory_bytes: Some(700),
+                cache_bytes: 50,
+            };
             assert_eq!(tasks, [("a".to_owned(), task)]);
-            assert_eq!((node.cpu_percent, node.memory_bytes.percent(), node.inodes.percent()), (25, 25, 20));
-            assert_eq!(node.disk_bytes, Share { used: 900, total: 950 });
+            assert_eq!(
+                [node.cpu_percent, node.memory_bytes.map(Share::percent), node.inodes.map(Share::percent)],
+                [25, 25, 20].map(Some)
+            );
+            assert_eq!(node.disk_bytes, Some(Share { used: 900, total: 950 }));
         }
     }
 
@@ -129,7 +158,27 @@ mod tests {
     fn a_container_that_is_read_late_has_its_own_time() {
         let first = Sample::read(&line(1, "a/uptime=200 a/usage_usec=0 a/memory.current=9")).unwrap();
         let second = Sample::read(&line(3, "a/uptime=300 a/usage_usec=250000 a/memory.current=9")).unwrap();
-        assert_eq!(second.usage_since(&first).1[0].1.nano_cpus, 250_000_000);
+        assert_eq!(second.usage_since(&first).1[0].1.nano_cpus, Some(250_000_000));
+    }
+
+    #[test]
+    fn a_missing_counter_hides_only_itself() {
+        let read = |at: u64| {
+            let line = line(at, &format!("a/usage_usec={at}00000 b/memory.current=900"));
+            Sample::read(&line.replace(" node/MemAvailable=6", "")).unwrap()
+        };
+        let (node, tasks) = read(3).usage_since(&read(1));
+        assert_eq!((node.cpu_percent, node.memory_bytes), (Some(25), None));
+        let amounts: Vec<_> = tasks.iter().map(|(_, usage)| (usage.nano_cpus, usage.memory_bytes)).collect();
+        assert_eq!(amounts, [(Some(100_000_000), None), (None, Some(900))]);
+    }
+
+    #[test]
+    fn the_fuller_of_two_disks_counts() {
+        for (data, percent) in [("10,100,1,1,50,40", 99), ("10,100,90,90,50,40", 94), ("", 94)] {
+            let sample = Sample::read(&line(1, &format!("node/data={data}"))).unwrap();
+            assert_eq!(sample.usage_since(&sample).0.disk_percent(), Some(percent), "{data}");
+        }
     }
 
     #[test]

@@ -5,6 +5,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use pinnace_core::reference::without_digest;
 use pinnace_core::swarm::id::{NodeId, ServiceId};
 use pinnace_core::swarm::reason::{Reason, reports_full_disk};
 use pinnace_core::swarm::usage::SAMPLER_MOUNT;
@@ -21,6 +22,10 @@ const SCRIPT: &str = include_str!("sampler.sh");
 const NAME: &str = "pinnace-usage-";
 /// A task that starts late, as on a node that comes back, ends this long after the sampler was made. It allows for clocks that differ.
 const LONGEST_LIFE: Duration = Duration::from_secs(590);
+/// It runs on nodes that are short of all of these. Limits reserve nothing, so it can start there.
+const CPU_LIMIT: u64 = 500_000_000;
+const MEMORY_LIMIT: u64 = 64 << 20;
+const PROCESS_LIMIT: u64 = 32;
 
 #[derive(Clone, Debug)]
 pub(crate) struct Sampler {
@@ -63,10 +68,11 @@ impl Docker {
                 "User": "65534:65534", "ReadOnly": true, "CapabilityDrop": ["ALL"], "Healthcheck": { "Test": ["NONE"] },
                 "Mounts": [{ "Type": "bind", "Source": SAMPLER_MOUNT, "Target": "/cgroup", "ReadOnly": true }],
             },
+            "Resources": { "Limits": { "NanoCPUs": CPU_LIMIT, "MemoryBytes": MEMORY_LIMIT, "Pids": PROCESS_LIMIT } },
             "LogDriver": { "Name": "json-file", "Options": { "max-size": "1m", "max-file": "2" } },
         });
         let id = self.create_job_in_mode(&name, "", template, json!({ "Global": {} }), login).await?;
-        Ok(Sampler { name, until: now.after(life), id, image: clean(image) })
+        Ok(Sampler { name, until: now.after(life), id, image: clean(without_digest(image)) })
     }
 
     pub(crate) async fn sampler_tasks(&self, sampler: &Sampler) -> Result<BTreeMap<NodeId, SamplerTask>, DockerError> {

@@ -9,7 +9,7 @@ use super::Counters;
 use crate::docker::client::{Docker, encoded};
 use crate::docker::error::DockerError;
 
-/// `None` for a container that has ended, and where the engine has no counters.
+/// The engine gives 0 for the CPU time of a container that has ended, and where it counts none.
 fn read(stats: &Value) -> Option<(Counters, jiff::Timestamp)> {
     let cpu = &stats["cpu_stats"];
     let memory = &stats["memory_stats"];
@@ -17,10 +17,10 @@ fn read(stats: &Value) -> Option<(Counters, jiff::Timestamp)> {
     let files =
         |name: &str| memory["stats"][format!("total_{name}")].as_u64().or(memory["stats"][name].as_u64()).unwrap_or(0);
     let counters = Counters {
-        cpu_nanos: cpu["cpu_usage"]["total_usage"].as_u64()?,
+        cpu_nanos: cpu["cpu_usage"]["total_usage"].as_u64().filter(|nanos| *nanos > 0),
         periods: cpu["throttling_data"]["periods"].as_u64().unwrap_or(0),
         throttled_periods: cpu["throttling_data"]["throttled_periods"].as_u64().unwrap_or(0),
-        memory: memory["usage"].as_u64()?,
+        memory: memory["usage"].as_u64(),
         active_files: files("active_file"),
         inactive_files: files("inactive_file"),
     };
