@@ -42,7 +42,9 @@ pub(super) async fn plan(
         let goal = updates::pinning(world, group, &in_force, images);
         let mut drawn = PlanWithInput::up(session, world, goal, ways).await?;
         // A moved tag, or one without a version, shows only in the image that it changes the data.
-        let is_risk = |one: &&Finding| one.is(Code::MajorJump) || one.is(Code::FamilyChange);
+        let is_risk = |one: &&Finding| {
+            [Code::MajorJump, Code::FamilyChange, Code::OneWayUpdate].into_iter().any(|code| one.is(code))
+        };
         let before = remarks.len();
         for row in &mut rows {
             let risk = drawn.draft.plan.findings.iter().filter(is_risk).find(|risk| risk.services.contains(&row.name));
@@ -65,8 +67,11 @@ fn left_out(row: &Outdated, message: String) -> Finding {
 }
 
 fn remarks(row: &Outdated, level: Level) -> Vec<Finding> {
-    let risky = row.offers.iter().filter(|offer| offer.level <= level && offer.changes_data);
-    let risky = risky.map(|offer| format!("{} is left out: it changes the data", offer.tag));
+    let risky = row.offers.iter().filter(|offer| offer.level <= level && offer.risks_data());
+    let risky = risky.map(|offer| {
+        let why = if offer.changes_data { "it changes the data" } else { "it cannot be undone; back up, then pin it" };
+        format!("{} is left out: {why}", offer.tag)
+    });
     let unknown =
         row.unknown.iter().filter(|_| level > Level::Digest).map(|why| format!("newer tags are not known: {why}"));
     // For cron, a registry that does not answer must not look like one with nothing new.

@@ -148,10 +148,15 @@ codes! {
         "Follow the product's advice in the hint, or stay on the version that runs.";
         "the upgrade notes of each product, such as PostgreSQL's \"Upgrading a PostgreSQL Cluster\"";
     OneWayUpdate = "one-way-update", "warning":
-        "The older server refuses the data once the newer one has started, and the service's update policy makes Docker return to it after a failure.";
-        "if 8.17.4 fails, Docker rolls back to 8.17.0, which may refuse the data by then";
-        "Back up, and set the service's failure action to `pause`, also in its stack file.";
+        "The older server refuses the data once the newer one has started, so the update cannot be undone.";
+        "Elasticsearch 8.17.0 refuses the data once 8.17.4 has started";
+        "Back up first. If the service's failure action is `rollback`, set it to `pause`, also in its stack file.";
         "pinnace's databases";
+    SpockSetting = "spock-setting", "warning":
+        "From PostgreSQL 15.19, 16.15, 17.11 and 18.5 on, Spock replicates only if `output_plugin_libraries` lists `spock_output`. An older server does not start with that setting. A new image alone changes no setting.";
+        "on PostgreSQL 17.11, Spock replicates only if `output_plugin_libraries` lists `spock_output`";
+        "Make the change with `--via control-plane`, which needs 0.10.1 or later. Without a control plane, edit the setting together with the image.";
+        "pgEdge's control plane, release 0.10.1; Spock's README";
     Downgrade = "downgrade", "warning; info for a rollback that does not affect the data":
         "The version, prerelease or build is older than the last one that ran healthy here. A date and a version are compared by year.";
         "17.9 is older than 17.10, which ran healthy here";
@@ -660,12 +665,12 @@ codes! {
         "its replacement runs 2.9 instead of 2.8: its rollout is paused";
         "Roll the service back first, or wait for its rollout to finish.";
         "observed on Docker Engine 28.5.2: drains spread the image of a paused rollout";
-    DataEnds = "data-ends", "warning":
+    DataEnds = "data-ends", "warning; info for a new service":
         "A database has no mount for its data, so the data ends with its task. The other members of a cluster may copy the empty one. A lone Redis, Valkey or KeyDB counts as a cache, and is spared.";
         "it seems to be a database without a mount for its data: the data ends with its task";
         "Save the data, and give the service a volume. If the data is disposable, set the service label `pinnace.data=disposable`.";
         "observed with PostgreSQL 15, and with Redis 7.0 under Sentinel";
-    DataStays = "data-stays", "warning; info for a stop, and for a rollback that risks no running database":
+    DataStays = "data-stays", "warning; info for a new service, a stop, and a rollback that risks no running database":
         "A task that may restart or start on another node writes to binds or local volumes. They stay on the node, and its replacement starts with what the other node has, such as an empty volume.";
         "writes to pgdata, which stays on mgr-3";
         "Make sure that the data is shared storage or replicated, or keep the service on its node with a constraint. If the data is disposable, set the service label `pinnace.data=disposable`.";

@@ -73,6 +73,11 @@ impl Service {
         self.safety_label(DATA_LABEL).is_some_and(|value| value.trim().eq_ignore_ascii_case(DISPOSABLE))
     }
 
+    /// Returns whether it has a mount for data that is meant to outlast its tasks.
+    pub(crate) fn keeps_data(&self) -> bool {
+        !(self.is_disposable() || (self.storage.is_empty() && self.needs.cluster_volumes.is_empty()))
+    }
+
     /// Returns whether its operator says that all nodes see the same data in its mounts.
     pub(crate) fn has_shared_data(&self) -> bool {
         self.safety_label(DATA_LABEL).is_some_and(|value| value.trim().eq_ignore_ascii_case(SHARED))

@@ -3,61 +3,77 @@
 //! Written from the facts of the version manifest of pgEdge's control plane (`github.com/pgEdge/control-plane`,
 //! `server/internal/orchestrator/swarm/version-manifest.json`).
 
+use std::collections::BTreeMap;
+
 use pinnace_core::image::registry::{POSTGRES, Stability, VersionEntry, VersionManifest, VersionManifestOrigin};
 use pinnace_core::time::Time;
 
-/// The date of the list: 2026-07-24, 00:00 UTC.
-pub(super) const AT: Time = Time(1_784_851_200_000);
-
-/// The `spock_version` of all entries.
-const SPOCK: &str = "5";
+/// The date of the list: 2026-11-23, 00:00 UTC.
+pub(super) const AT: Time = Time(1_795_392_000_000);
 
 /// PostgreSQL version, Spock version, and build of the standard image; the last entry is the default.
-const BUILDS: [(&str, &str, u8); 15] = [
+const BUILDS: [(&str, &str, u8); 21] = [
     ("16.10", "5.0.4", 3),
     ("16.11", "5.0.4", 4),
     ("16.12", "5.0.5", 1),
     ("16.13", "5.0.6", 2),
     ("16.14", "5.0.10", 1),
+    ("16.15", "5.0.13", 1),
+    ("16.16", "5.0.14", 1),
     ("17.6", "5.0.4", 3),
     ("17.7", "5.0.4", 4),
     ("17.8", "5.0.5", 1),
     ("17.9", "5.0.6", 2),
     ("17.10", "5.0.10", 1),
+    ("17.11", "5.0.13", 1),
+    ("17.12", "5.0.14", 1),
     ("18.0", "5.0.4", 3),
     ("18.1", "5.0.4", 4),
     ("18.2", "5.0.5", 1),
     ("18.3", "5.0.6", 2),
     ("18.4", "5.0.10", 1),
+    ("18.6", "5.0.13", 1),
+    ("18.7", "5.0.14", 1),
 ];
 
-/// The other components: name, repository, version.
-const OTHERS: [(&str, &str, &str); 3] =
-    [("postgrest", "postgrest", "14.5"), ("mcp", "postgres-mcp", "1.0.0"), ("rag", "rag-server", "1.0.0")];
+/// Like [`BUILDS`], for the previews.
+const PREVIEWS: [(&str, &str, u8); 3] =
+    [("16.16", "6.0.0-beta2", 1), ("17.12", "6.0.0-beta2", 1), ("18.7", "6.0.0-beta2", 1)];
+
+/// The other components: name, repository, versions, and the default among them.
+const OTHERS: [(&str, &str, [&str; 2], &str); 3] = [
+    ("postgrest", "postgrest", ["14.5", "14.10"], "14.5"),
+    ("mcp", "postgres-mcp", ["1.0.0", "1.1.0"], "1.1.0"),
+    ("rag", "rag-server", ["1.0.0", "2.0.0"], "2.0.0"),
+];
 
 /// Returns the list, with its images at `host` (`ghcr.io/pgedge`).
 pub(super) fn list(host: &str) -> VersionManifest {
     let host = host.trim_end_matches('/');
     let at_host = |image: String| if host.is_empty() { image } else { format!("{host}/{image}") };
-    let last = BUILDS.len() - 1;
-    let postgres = BUILDS.iter().enumerate().map(|(nth, (postgres, spock, build))| VersionEntry {
-        version: (*postgres).to_owned(),
-        spock: Some(SPOCK.to_owned()),
-        image: at_host(format!("pgedge-postgres:{postgres}-spock{spock}-standard-{build}")),
-        stability: Stability::Stable,
-        default: nth == last,
-    });
-    let other = |(name, repository, version): &(&str, &str, &str)| {
-        let entry = VersionEntry {
-            version: (*version).to_owned(),
-            spock: None,
-            image: at_host(format!("{repository}:{version}")),
-            stability: Stability::Stable,
-            default: true,
-        };
-        ((*name).to_owned(), vec![entry])
-    };
-    let mut components: std::collections::BTreeMap<_, _> = OTHERS.iter().map(other).collect();
-    components.insert(POSTGRES.to_owned(), postgres.collect());
+    let mut components: BTreeMap<String, Vec<VersionEntry>> = BTreeMap::new();
+
+    for (builds, stability) in [(&BUILDS[..], Stability::Stable), (&PREVIEWS, Stability::Dev)] {
+        for entry @ (postgres, spock, build) in builds {
+            components.entry(POSTGRES.to_owned()).or_default().push(VersionEntry {
+                version: (*postgres).to_owned(),
+                spock: spock.split('.').next().map(str::to_owned),
+                image: at_host(format!("pgedge-postgres:{postgres}-spock{spock}-standard-{build}")),
+                stability,
+                default: BUILDS.last() == Some(entry),
+            });
+        }
+    }
+    for (name, repository, versions, default) in OTHERS {
+        for version in versions {
+            components.entry(name.to_owned()).or_default().push(VersionEntry {
+                version: version.to_owned(),
+                spock: None,
+                image: at_host(format!("{repository}:{version}")),
+                stability: Stability::Stable,
+                default: version == default,
+            });
+        }
+    }
     VersionManifest { components, origin: VersionManifestOrigin::BuiltIn, at: Some(AT), problem: None }
 }

@@ -334,11 +334,11 @@ mod tests {
     async fn the_list_that_is_built_in() {
         let manifest = VersionManifestLoader::default().get().await.unwrap();
         assert_eq!(manifest.origin, VersionManifestOrigin::BuiltIn);
-        assert_eq!(manifest.at.unwrap().date(0), "2026-07-24");
-        assert_eq!(manifest.components[POSTGRES].len(), 15);
-        assert_eq!(manifest.default_of(POSTGRES).unwrap().label(), "18.4_5");
+        assert_eq!(manifest.at.unwrap().date(0), "2026-11-23");
+        assert_eq!(manifest.components[POSTGRES].len(), 24);
+        assert_eq!(manifest.default_of(POSTGRES).unwrap().label(), "18.7_5");
         assert_eq!(image(&manifest), "ghcr.io/pgedge/pgedge-postgres:17.9-spock5.0.6-standard-2");
-        assert_eq!(manifest.component("mcp", "latest").unwrap().image, "ghcr.io/pgedge/postgres-mcp:1.0.0");
+        assert_eq!(manifest.component("mcp", "latest").unwrap().image, "ghcr.io/pgedge/postgres-mcp:1.1.0");
         for entry in manifest.components.values().flatten() {
             let image = pinnace_core::reference::ImageRef::parse(&entry.image).unwrap();
             assert_eq!(manifest.of_image(&image).unwrap().1, entry);

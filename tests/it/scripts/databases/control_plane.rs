@@ -8,7 +8,9 @@ const NEW: &str = "17.10-spock5.0.10-standard-1";
 const OWN: &str = "17.9-spock5.0.6-custom-1";
 const OTHER: &str = "17.9-spock5.0.6-custom-2";
 /// A version that the manifest lacks.
-const UNLISTED: &str = "17.11-spock5.0.10-standard-1";
+const UNLISTED: &str = "17.13-spock5.0.10-standard-1";
+/// The first version on which Spock needs a further setting.
+const GUARDED: &str = "17.11-spock5.0.13-standard-1";
 const BAD: &str = "17.9-spock5.0.6-bad-1";
 const INSTANCES: [&str; 3] = ["postgres-n1-a", "postgres-n1-b", "postgres-n2-a"];
 const VIA: [&str; 3] = ["--via", "control-plane", "--ack"];
@@ -26,7 +28,7 @@ fn operator(version: &str, more: &str) -> Operator {
 
 fn operator_behind(version: &str, more: &str, hook: impl Fn(&Call, When) -> Act + Send + Sync + 'static) -> Operator {
     let mut text = nodes_and_registry(3);
-    for tag in [OLD, NEW, OWN, OTHER, UNLISTED, BAD] {
+    for tag in [OLD, NEW, OWN, OTHER, UNLISTED, GUARDED, BAD] {
         let _ = writeln!(
             text,
             "[[image]]\nref = '{}'\nbehaviour = '{}'",
@@ -46,9 +48,10 @@ fn operator_behind(version: &str, more: &str, hook: impl Fn(&Call, When) -> Act 
     }
     let _ = writeln!(
         text,
-        "{more}\n[control_plane]\nversion = '{version}'\nmanifest = {{ '17.9' = '{}', '17.10' = '{}' }}",
+        "{more}\n[control_plane]\nversion = '{version}'\nmanifest = {{ '17.9' = '{}', '17.10' = '{}', '17.11' = '{}' }}",
         image(OLD),
-        image(NEW)
+        image(NEW),
+        image(GUARDED)
     );
     with_manifest(Swarm::of(&text).behind("node-1", hook))
 }
@@ -165,7 +168,7 @@ async fn a_rollback_is_direct_and_one_key_makes_it_last() {
 
 #[tokio::test(start_paused = true)]
 async fn what_the_control_plane_would_refuse_or_ignore_is_not_posted() {
-    for (version, tag, why) in [("v0.9.0", OWN, "that needs 0.10"), ("v0.10.0", UNLISTED, "has no PostgreSQL 17.11")] {
+    for (version, tag, why) in [("v0.9.0", OWN, "that needs 0.10"), ("v0.10.0", UNLISTED, "has no PostgreSQL 17.13")] {
         let operator = operator(version, "");
         let said = apply(&operator, &["--pin", &image(tag)]).await.exit(1);
         says(&said, "error control-plane-refuses");
@@ -303,11 +306,30 @@ async fn the_state_of_a_database_follows_its_instances() {
 async fn a_version_that_the_built_in_manifest_lacks_is_blamed_on_its_age() {
     let operator = operator("v1.0.0", "");
     let file = operator.home().join("pins.toml");
-    std::fs::write(&file, "postgres_version = '17.12'\nspock_version = '5'\nimage = 'manifest'\n").unwrap();
+    std::fs::write(&file, "postgres_version = '17.14'\nspock_version = '5'\nimage = 'manifest'\n").unwrap();
     let said = operator.run(&["plan", "shop", "--pins", file.to_str().unwrap()]).await.exit(1);
     assert!(
-        said.has("the built-in manifest is too old: it ends at 17.10") && said.has("under `[manifest]`"),
+        said.has("the built-in manifest is too old: it ends at 17.12") && said.has("under `[manifest]`"),
         "{said:?}"
     );
-    assert!(!said.has("17.12-spock"), "{said:?}");
+    assert!(!said.has("17.14-spock"), "{said:?}");
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_version_that_needs_another_setting_leads_to_the_control_plane() {
+    let warns = async |operator: &Operator, args: &[&str]| operator.run(args).await.has("warning spock-setting");
+    let up = ["plan", "shop", "--pin", GUARDED];
+    let too_old = operator("v0.10.0", "");
+    says(&too_old.run(&[&up[..], &VIA[..2]].concat()).await, "update the control plane to 0.10.1");
+
+    let operator = operator("v0.10.1", "");
+    assert!(warns(&operator, &up).await && !warns(&operator, &["plan", "shop", "--pin", NEW]).await);
+    assert!(!apply(&operator, &up[2..]).await.exit(0).has("spock-setting"));
+    pass(600).await;
+
+    let back = operator.run(&["rollback", "shop"]).await.exit(3);
+    says(&back, "17.9 does not start if `output_plugin_libraries` is set");
+    says(&back, &format!("`pinnace apply shop --pin {} --via control-plane", image(OLD)));
+    apply(&operator, &["--pin", &image(OLD)]).await.exit(0);
+    assert_eq!(runs(&operator), [OLD; 3]);
 }

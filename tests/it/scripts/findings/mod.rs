@@ -347,6 +347,7 @@ fn no_finding_is_left_out() {
         Code::NoCanary,
         Code::LabelIgnored,
         Code::OneWayUpdate,
+        Code::SpockSetting,
         Code::BuildUnknown,
         Code::NoProbe,
         Code::MemberOrder,

@@ -30,6 +30,7 @@ mod room;
 pub mod running_image_checks;
 pub(crate) mod signatures;
 pub mod similar_stack;
+mod spock;
 pub mod stack_file;
 pub(crate) mod stakes;
 mod step_checks;

@@ -4,7 +4,7 @@ use super::image_check_input::ImageCheckReason;
 use super::planned_update::PlannedUpdate;
 use super::{
     Checked, ReplacementOrder, data_step, database_order, other_causes, planned_update, removed_secrets, replicas,
-    versions,
+    spock, versions,
 };
 use crate::finding::{Code, Finding, FindingWithoutSubject, Severity};
 use crate::history::{last_deploy_of, redone};
@@ -38,6 +38,7 @@ pub(super) fn check(input: &Inputs<'_>, draft: &Draft<'_>) -> Checked {
         }
         let Some(image) = step.image() else { continue };
         checked.findings.extend(circumstances(input, step, image, result, &loads));
+        checked.findings.extend(spock::check(input, draft, step, service));
         if input.kind == PlanKind::Pin
             && has_several
             && input.group.kind == GroupKind::Stack

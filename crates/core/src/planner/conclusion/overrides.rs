@@ -46,7 +46,7 @@ pub(super) fn apply(input: &Inputs<'_>, findings: &mut Vec<Finding>) {
 
 /// Fits them to a release, whose policies would overwrite a remedy by hand, and cannot be edited.
 fn fit_to_release(input: &Inputs<'_>, findings: &mut Vec<Finding>) {
-    const OF_POLICIES: [Code; 3] = [Code::DatabaseStartFirst, Code::DangerousPolicy, Code::OneWayUpdate];
+    const OF_POLICIES: [Code; 2] = [Code::DatabaseStartFirst, Code::DangerousPolicy];
     for finding in findings.iter_mut().filter(|finding| OF_POLICIES.iter().any(|code| finding.is(*code))) {
         let name = finding.services.first().map(|name| quoted(name)).unwrap_or_default();
         finding.hint =
@@ -68,10 +68,9 @@ fn fit_to_release(input: &Inputs<'_>, findings: &mut Vec<Finding>) {
 
 /// Fits the findings of the checks that all plans share to a stack file, which would overwrite a remedy by hand.
 fn fit_to_file(findings: &mut Vec<Finding>) {
-    const REMEDIES: [(Code, &str); 7] = [
+    const REMEDIES: [(Code, &str); 6] = [
         (Code::DatabaseStartFirst, "write `order: stop-first` under its `update_config` and `rollback_config`"),
         (Code::DangerousPolicy, "write `parallelism: 1` and `failure_action: pause` under its `update_config`"),
-        (Code::OneWayUpdate, "write `failure_action: pause` under its `update_config`"),
         (Code::NoNodeFits, "correct its `placement` in the file, or give a node what it asks for"),
         (
             Code::NoRoom,
@@ -83,7 +82,7 @@ fn fit_to_file(findings: &mut Vec<Finding>) {
         ),
         (
             Code::DataEnds,
-            "save the data first, and give it a volume; if the data is disposable, add `pinnace.data: disposable` to its `deploy.labels`",
+            "save any data that it has, and give it a volume; if the data is disposable, add `pinnace.data: disposable` to its `deploy.labels`",
         ),
     ];
     // A file changes a job in order to run it, which its row says.

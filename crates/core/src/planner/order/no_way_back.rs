@@ -2,13 +2,14 @@
 
 use crate::finding::{Code, Severity};
 use crate::plan::{NoWayBack, Note};
-use crate::planner::check::data_step::OneWay;
+use crate::planner::check::data_step::{self, OneWay};
 use crate::planner::check::image_check_input::ImageCheckReason;
 use crate::planner::{Draft, Inputs, about};
 use crate::reference::ImageRef;
-use crate::text::sanitize::quoted;
+use crate::swarm::Service;
+use crate::text::{Hint, quoted};
 
-/// Marks the steps after which the older server refuses the data, and warns where Docker would return to it.
+/// Marks the steps after which the older server refuses the data. Their warning leaves time for a backup.
 pub(crate) fn mark_one_way_updates(input: &Inputs<'_>, draft: &mut Draft<'_>) {
     if input.is_rollback() {
         return;
@@ -20,10 +21,16 @@ pub(crate) fn mark_one_way_updates(input: &Inputs<'_>, draft: &mut Draft<'_>) {
         let case = input.image_case(service, &target, ImageCheckReason::Back);
         let Some(OneWay { product, older, newer }) = OneWay::of(&case, service) else { continue };
         image.no_way_back = Some(NoWayBack::Data);
-        if image.engine_rolls_back {
+        let warning = if image.engine_rolls_back {
             let message = format!("if {newer} fails, Docker rolls back to {older}, which may refuse the data by then");
-            let hint =
-                format!("first run `docker service update --update-failure-action pause {}`", quoted(&service.name));
+            Some((message, Hint::from("back up first, and ") + stop_dockers_rollback(input, service)))
+        } else if service.keeps_data() && data_step::check(&case, service).is_none() {
+            // A step that changes the format of the data has a finding that says more.
+            Some((format!("{product} {older} refuses the data once {newer} has started"), "back up first".into()))
+        } else {
+            None
+        };
+        if let Some((message, hint)) = warning {
             draft.findings.push(about(service, Severity::Warning, Code::OneWayUpdate, message).hint(hint));
         }
         step.note(Note::OneWayUpdate {
@@ -31,5 +38,17 @@ pub(crate) fn mark_one_way_updates(input: &Inputs<'_>, draft: &mut Draft<'_>) {
             older: older.to_string(),
             newer: newer.to_string(),
         });
+    }
+}
+
+/// A stack file or a release would overwrite an edit by hand.
+fn stop_dockers_rollback(input: &Inputs<'_>, service: &Service) -> Hint {
+    let name = quoted(&service.name);
+    if input.restores_release() {
+        "restore a revision without the policy of this release: " + Hint::revisions(&name) + " lists them"
+    } else if input.deploys_file() {
+        "write `failure_action: pause` under its `update_config`".into()
+    } else {
+        format!("run `docker service update --update-failure-action pause {name}`").into()
     }
 }

@@ -42,9 +42,16 @@ pub struct Offer {
     pub commit: Option<String>,
     /// Set if its tag names a version that changes the data.
     pub changes_data: bool,
+    /// Set if the version that runs refuses the data afterwards.
+    pub is_one_way: bool,
 }
 
 impl Offer {
+    /// Returns whether it needs a backup first, so that it is never taken unasked.
+    pub fn risks_data(&self) -> bool {
+        self.changes_data || self.is_one_way
+    }
+
     fn new(level: Level, tag: &str, image: String, build: Option<&Build>) -> Self {
         let commit = build.and_then(|build| build.commit_beside(tag)).map(str::to_owned);
         Self {
@@ -54,6 +61,7 @@ impl Offer {
             built: build.and_then(|build| build.time),
             commit,
             changes_data: false,
+            is_one_way: false,
         }
     }
 
@@ -304,12 +312,20 @@ impl Outdated {
                     self.notes.push(format!("{tag} {why}"));
                 } else {
                     let changes_data = product.is_some_and(|product| changes_data(product, image, tag));
-                    if image.digest.is_some() && image.digest == facts.digest(&text) {
+                    let is_same = image.digest.is_some() && image.digest == facts.digest(&text);
+                    let is_one_way = !is_same
+                        && service.keeps_data()
+                        && product.is_some_and(|product| is_one_way(product, image, tag));
+                    if is_same {
                         self.offer_notes.push(format!("{tag} is the same image as what runs"));
-                    } else if !changes_data && product.is_some_and(|product| is_one_way(product, image, tag)) {
+                    } else if is_one_way && !changes_data {
                         self.offer_notes.push(format!("{tag} cannot be undone"));
                     }
-                    self.offers.push(Offer { changes_data, ..Offer::new(level, tag, text, build.as_ref()) });
+                    self.offers.push(Offer {
+                        changes_data,
+                        is_one_way,
+                        ..Offer::new(level, tag, text, build.as_ref())
+                    });
                     break;
                 }
             }
@@ -351,7 +367,7 @@ impl Outdated {
 
     /// Returns the largest offer up to a level that leaves the data alone.
     pub fn best(&self, most: Level) -> Option<&Offer> {
-        self.offers.iter().rfind(|offer| offer.level <= most && !offer.changes_data)
+        self.offers.iter().rfind(|offer| offer.level <= most && !offer.risks_data())
     }
 
     /// Returns the queries for the builds of its image and of its offers, where they are not counted as pulls.

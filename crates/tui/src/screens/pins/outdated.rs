@@ -103,7 +103,7 @@ impl OutdatedState {
 
     /// Lists the rows whose update is a fix or a rebuild.
     fn fixes(&self) -> impl Iterator<Item = &PinRow> {
-        let is_fix = |offer: &Offer| offer.level <= Level::Patch && !offer.changes_data;
+        let is_fix = |offer: &Offer| offer.level <= Level::Patch && !offer.risks_data();
         self.table.rows.iter().filter(move |row| self.table.offer(row).is_some_and(is_fix))
     }
 

@@ -28,7 +28,10 @@ async fn a_failed_update_stays_if_the_newer_server_has_started() {
     for ((old, new, behaviour, stays), policy) in sample::in_turns(updates, &["roll-back-all", "roll-back-unit"]) {
         let swarm = swarm(old, new, behaviour, "");
         let pin = format!("--pin={HUB}/{new}");
-        let said = swarm.at("node-1").run(&["apply", "db", &pin, "--no-pull-first", "--on-failure", policy]).await;
+        let said = swarm
+            .at("node-1")
+            .run(&["apply", "db", &pin, "--ack=one-way-update", "--no-pull-first", "--on-failure", policy])
+            .await;
         assert_eq!(swarm.spec("db").await.contains(new), stays, "{said:#?}");
         assert_eq!(said.has("not rolled back"), stays, "{said:#?}");
         if stays {
@@ -43,7 +46,7 @@ async fn another_services_failure_leaves_it() {
     let web = format!("[[service]]\nname = 'web'\nstack = 's'\nimage = '{HUB}/web:1'\npinned = true\n");
     let swarm = swarm(OLD, NEW, "sleep", &[web, image("web:1", ""), image("web:2", "behaviour = 'exit:1'")].concat());
     let pins = [format!("--pin=db={HUB}/{NEW}"), format!("--pin=web={HUB}/web:2")];
-    let said = swarm.at("node-1").run(&["apply", "s", &pins[0], &pins[1]]).await;
+    let said = swarm.at("node-1").run(&["apply", "s", &pins[0], &pins[1], "--ack=one-way-update"]).await;
     assert!(said.has("no rollback to Elasticsearch 8.17.0"), "{said:#?}");
     assert!(swarm.spec("db").await.contains(NEW) && swarm.spec("web").await.contains("web:1"), "{said:#?}");
 }
@@ -54,6 +57,20 @@ async fn dockers_own_rollback_is_warned_of() {
         let policy = format!("[service.spec.UpdateConfig]\nFailureAction = '{action}'\n");
         let said =
             swarm(OLD, NEW, "sleep", &policy).at("node-1").run(&["plan", "db", &format!("--pin={HUB}/{NEW}")]).await;
-        assert_eq!(said.has("warning one-way-update"), action == "rollback", "{said:#?}");
+        assert_eq!(said.has("Docker rolls back to 8.17.0"), action == "rollback", "{said:#?}");
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn there_is_time_for_a_backup() {
+    let swarm = swarm(OLD, NEW, "sleep", "");
+    let operator = swarm.at("node-1");
+    let said = operator.run(&["apply", "s", "--update=patch", "--ack"]).await.exit(0);
+    assert!(said.has("8.17.4 is left out: it cannot be undone"), "{said:#?}");
+    let said = operator.run(&["apply", "db", "--pin=8.17.4"]).await.exit(3);
+    assert!(said.has("warning one-way-update") && said.has("back up first"), "{said:#?}");
+    assert!(swarm.spec("db").await.contains(OLD));
+
+    operator.run(&["apply", "db", "--pin=8.17.4", "--ack=one-way-update"]).await.exit(0);
+    assert!(swarm.spec("db").await.contains(NEW));
 }

@@ -82,13 +82,13 @@ pub fn is_open(status: &Value) -> bool {
 }
 
 /// Returns whether the version of a control plane is this one or later.
-fn is_at_least(version: &str, least: [u64; 2]) -> bool {
-    Version::at_start(version.trim_start_matches('v')).is_some_and(|(version, _)| version.numbers() >= &least[..])
+fn is_at_least(version: &str, least: &[u64]) -> bool {
+    Version::at_start(version.trim_start_matches('v')).is_some_and(|(version, _)| version.numbers() >= least)
 }
 
 /// Returns whether a control plane keeps the secrets that an update omits, by its answer about its version.
 pub fn keeps_secrets(version: &Value) -> bool {
-    is_at_least(&text(&version["version"]), [0, 11])
+    is_at_least(&text(&version["version"]), &[0, 11])
 }
 
 impl ManagedDatabase {
@@ -135,12 +135,17 @@ impl ManagedDatabase {
 
     /// Returns whether it knows images in a spec. An older one accepts them, and ignores them.
     pub(crate) fn takes_images(&self) -> bool {
-        is_at_least(&self.version, [0, 10])
+        is_at_least(&self.version, &[0, 10])
+    }
+
+    /// Returns whether it sets `output_plugin_libraries` for the versions of PostgreSQL that need it.
+    pub(crate) fn allows_spock_plugin(&self) -> bool {
+        is_at_least(&self.version, &[0, 10, 1])
     }
 
     /// Returns whether it says that the database is in ill health. Before 0.11, the state is only the result of the last operation.
     pub(crate) fn is_degraded(&self) -> bool {
-        self.state == "degraded" && is_at_least(&self.version, [0, 11])
+        self.state == "degraded" && is_at_least(&self.version, &[0, 11])
     }
 
     /// Describes what the control plane is doing to the database; `None` if nothing.

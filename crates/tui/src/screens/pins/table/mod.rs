@@ -85,7 +85,7 @@ impl PinTable {
         let outdated = self.outdated(row)?;
         let chosen = self.levels.get(&outdated.service).and_then(|level| outdated.offer(*level));
         let smallest =
-            || outdated.offers.first().filter(|offer| !offer.changes_data || self.usual_level == Level::Patch);
+            || outdated.offers.first().filter(|offer| !offer.risks_data() || self.usual_level == Level::Patch);
         chosen.or_else(|| outdated.best(self.usual_level)).or_else(smallest)
     }
 

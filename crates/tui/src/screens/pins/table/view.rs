@@ -162,7 +162,7 @@ fn offers(table: &PinTable, row: &PinRow, with_levels: bool) -> StyledText {
             Level::Major if with_levels => "major ",
             _ => "",
         };
-        let role = match (offer.changes_data, is_chosen) {
+        let role = match (offer.risks_data(), is_chosen) {
             (true, _) => StyleRole::Warning,
             (_, true) => StyleRole::Accent,
             _ => StyleRole::Dim,
