@@ -13,7 +13,7 @@ from benchmark.programs import COMPLETE, Console, run
 from benchmark.swarms import Proxy, simulated
 
 TAGS = [hashlib.sha1(str(build).encode(), usedforsecurity=False).hexdigest() for build in range(1000)]
-DATES = 200
+DATES = 30
 LATENCY = 0.05
 KEYS = 200
 KEY_LIMIT = 0.008

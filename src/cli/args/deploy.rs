@@ -69,7 +69,7 @@ pub enum OnErrors {
 
 #[derive(Clone, clap::Args)]
 pub struct VerifyArgs {
-    /// Ask this address once the old tasks are gone; three answers of 200 to 399 in a row pass; can be repeated
+    /// Ask this address once the old tasks are gone; three answers of 2xx in a row pass; can be repeated
     #[arg(long, value_name = "URL")]
     verify: Vec<String>,
 }

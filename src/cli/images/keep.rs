@@ -17,7 +17,7 @@ use crate::cli::args::SurveyArgs;
 use crate::cli::connect::session::{CliContext, Session};
 use crate::cli::{Exit, Failure};
 
-/// Prints one image on each line; exit code 1 if the images of an index may be missing.
+/// Prints one image on each line; exit code 1 if some may be missing.
 pub async fn run(cli: &CliContext, asked: &SurveyArgs) -> Result<Exit, Failure> {
     let session = Session::open(cli)?;
     let mut world = session.world().await?;
@@ -25,9 +25,18 @@ pub async fn run(cli: &CliContext, asked: &SurveyArgs) -> Result<Exit, Failure> 
     let only = asked.group.as_deref().map(|name| selector::target(&world, name)).transpose()?;
     let (only, mut facts) = (only.as_ref().map(|(group, scope)| (group, scope)), Facts::default());
     session.cluster.learn(&needed_image_queries(&world, &services(&world, only)), &mut world, &mut facts).await?;
-    let released = Box::pin(released(&session, &world, only)).await?;
+    let mut gaps: Vec<String> = world.unreadable().collect();
+    let released = Box::pin(released(&session, &world, only, &mut gaps)).await?;
     let mut all = needed_images(&world, &services(&world, only), &released);
-    let gaps = add_parts(&session, &mut all, asked.details).await;
+    let of_indexes = add_parts(&session, &mut all, asked.details).await;
+    gaps.extend(of_indexes.iter().map(|gap| format!("those that an index lists are not known: {gap}")));
+    // A proxy may refuse the call, and then refuses the tags too.
+    for build in session.cluster.docker.kept_builds().await.unwrap_or_default() {
+        if only.is_none() || services(&world, only).iter().any(|service| service.name == build.service) {
+            let runs = all.get(&build.id).is_some_and(|image| image.runs);
+            all.insert(build.tag, NeededImage { runs, services: [build.service].into(), ..NeededImage::default() });
+        }
+    }
     if asked.json {
         let image = |(image, one): (&String, &NeededImage)| json!({ "image": image, "runs": one.runs, "services": one.services, "tags": one.tags });
         session
@@ -39,7 +48,7 @@ pub async fn run(cli: &CliContext, asked: &SurveyArgs) -> Result<Exit, Failure> 
         }
     }
     for gap in &gaps {
-        session.out.warn(&format!("the images that an index lists may be missing: {gap}"), "");
+        session.out.warn(&format!("images may be missing: {gap}"), "");
     }
     if !session.config.settings.trust.is_empty() {
         session.out.remark("the list has no signatures: spare those of these images too, or they count as not signed");
@@ -52,14 +61,19 @@ async fn released(
     session: &Session,
     world: &World,
     only: Option<(&GroupKey, &Scope)>,
+    gaps: &mut Vec<String>,
 ) -> Result<Vec<SpecOutline>, Failure> {
     let docker = &session.cluster.docker;
     let groups = match only {
-        _ if !world.keeps_releases() => Vec::new(),
-        Some((group, _)) => vec![docker.releases(group).await?],
-        None => docker.all_releases().await?.into_values().collect(),
+        Some((group, _)) => docker.releases(group).await.map(|releases| [(group.clone(), releases)].into()),
+        None => docker.all_releases().await,
     };
-    let services = groups.into_iter().flat_map(|releases| releases.kept).flat_map(|release| release.services);
+    // Releases may be left although their key is gone, but a swarm without any need not allow the call.
+    let groups = if world.keeps_releases() { groups? } else { groups.unwrap_or_default() };
+    for (group, releases) in &groups {
+        gaps.extend(releases.skipped.iter().map(|skipped| format!("in {group}, {skipped}")));
+    }
+    let services = groups.into_values().flat_map(|releases| releases.kept).flat_map(|release| release.services);
     let is_meant = |spec: &SpecOutline| {
         let Some((_, scope)) = only else { return true };
         scope.names(&spec.short_name, &spec.name)

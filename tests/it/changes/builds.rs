@@ -41,15 +41,20 @@ impl Stack {
         String::from_utf8(done.stdout).unwrap().trim().to_owned()
     }
 
-    /// Builds an image on the node, and returns its id.
+    /// Builds an image on the node with BuildKit, and returns its id.
     fn build(&self, image: &str, day: u32) -> String {
         self.build_with(image, &format!("ENV DAY={day}"))
     }
 
     fn build_with(&self, image: &str, instruction: &str) -> String {
         let base = self.push("base", 1).text;
-        let commit = format!("docker commit -c '{instruction}' $c {image}");
-        self.docker(&format!("docker pull -q {base} >&2; c=$(docker create {base}); {commit}; docker rm $c >&2"))
+        let folder = tempfile::tempdir().unwrap();
+        std::fs::write(folder.path().join("Dockerfile"), format!("FROM {base}\n{instruction}\n")).unwrap();
+        let (folder, socket) = (folder.path().display(), self.lab.socket(self.node));
+        let post = format!("curl -fsS --unix-socket {} -H 'Content-Type: application/x-tar'", socket.display());
+        let build =
+            format!("tar -C {folder} -c Dockerfile | {post} --data-binary @- 'http://d/build?version=2&t={image}'");
+        self.docker(&format!("docker pull -q {base} >&2; {build} >&2; docker inspect -f '{{{{.Id}}}}' {image}"))
     }
 
     fn deploy(&self, image: &str) -> Said {
@@ -85,6 +90,20 @@ impl Stack {
                 _ => None,
             }
         })
+    }
+
+    /// Kills its container, and returns the id of the image that the next one runs.
+    fn restarted_id(&self) -> String {
+        let containers = format!("docker ps -q -f name={}", self.service());
+        let killed = self.docker(&format!("docker kill $({containers})"));
+        wait_for("the next task", 60, || {
+            Some(self.docker(&containers)).filter(|now| !now.is_empty() && *now != killed)
+        });
+        self.running_id()
+    }
+
+    fn kept(&self) -> usize {
+        self.program.run(&["keep", &self.name]).out.lines().filter(|line| line.starts_with("pinnace-kept:")).count()
     }
 
     fn assert_no_drift(&self) {
@@ -156,14 +175,14 @@ fn with_a_local_image(node: usize) {
     stack.assert_no_drift();
     stack.change("rollback", &[]).exit(0);
     assert_eq!(stack.running_id(), first);
-    assert_eq!(stack.docker(&format!("docker inspect -f '{{{{.Id}}}}' {image}")), second, "no image is retagged");
+    assert_eq!(stack.docker(&format!("docker inspect -f '{{{{.Id}}}}' {image}")), second, "the builder's tag stays");
     assert!(stack.deploy(&image).has("brings-back") && stack.running_id() == first);
 
     let next = stack.build(&image, 3);
     stack.deploy(&image).exit(0);
     assert_eq!(stack.running_id(), next);
     stack.docker(&format!(
-        "docker rm $(docker ps -aq -f ancestor={first} -f status=exited) || true; docker rmi {first}"
+        "docker rm $(docker ps -aq -f ancestor={first} -f status=exited) || true; docker rmi -f {first}"
     ));
     stack.change("rollback", &[]).exit(1);
     assert_eq!(stack.running_id(), next);
@@ -180,6 +199,47 @@ fn with_a_local_image_on_the_first_node() {
 #[ignore = "belongs to `tests/run lab-more`"]
 fn with_a_local_image_on_the_third_node() {
     with_a_local_image(3);
+}
+
+fn a_later_build_takes_nothing_away(node: usize) {
+    let stack = Stack::on(node);
+    let image = format!("{}/{}/local:latest", stack.lab.registry, stack.name);
+    let first = stack.build(&image, 1);
+    assert!(stack.deploy(&image).exit(0).has("is kept as pinnace-kept:"));
+    let second = stack.build(&image, 2);
+    assert_eq!(stack.restarted_id(), second, "it still has the tag, as after Docker's own deploy");
+    stack.deploy(&image).exit(0);
+    stack.change("rollback", &[]).exit(0);
+    assert_eq!(stack.running_id(), first);
+
+    let third = stack.build(&image, 3);
+    stack.deploy(&image).exit(0);
+    let fourth = stack.build(&image, 4);
+    assert_eq!(stack.restarted_id(), third);
+    stack.deploy(&image).exit(0);
+    assert_eq!(stack.running_id(), fourth);
+    stack.change("rollback", &[]).exit(0);
+    assert_eq!((stack.running_id(), stack.kept()), (third, 4));
+
+    for day in 5..8 {
+        // An image stays while a container has it.
+        stack.docker(&format!("docker ps -aq -f name={} -f status=exited | xargs -r docker rm", stack.service()));
+        stack.build(&image, day);
+        stack.deploy(&image).exit(0);
+    }
+    assert_eq!(stack.kept(), 5);
+}
+
+#[test]
+#[ignore = "belongs to `tests/run lab-more`"]
+fn a_later_build_takes_nothing_away_on_the_first_node() {
+    a_later_build_takes_nothing_away(1);
+}
+
+#[test]
+#[ignore = "belongs to `tests/run lab-more`"]
+fn a_later_build_takes_nothing_away_on_the_third_node() {
+    a_later_build_takes_nothing_away(3);
 }
 
 #[test]

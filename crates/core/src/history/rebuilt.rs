@@ -39,16 +39,12 @@ impl Rebuilt {
         running.min_by_key(|task| task.created).or_else(|| own().max_by_key(|task| task.created))
     }
 
-    /// Compares what a node has under a name with what a service runs by it. `witnessed` are the names of its witness's image.
+    /// Compares what a node has built under a name with what a service runs by it. `witnessed` are the names of its witness's image.
     /// For a service that has an id already, it is the present build, also if that is the same.
     pub fn between(service: &Service, name: &ImageRef, local: &LocalImage, witnessed: &[String]) -> Option<Self> {
         let id = local.build.digest.clone();
         let replaced_id = witnessed.iter().find_map(|name| Digest::parse(name)).filter(|running| *running != id);
-        (local.is_built_here && (has_id(service) || replaced_id.is_some())).then(|| Self {
-            name: name.with_tag(),
-            id,
-            replaced_id,
-        })
+        (has_id(service) || replaced_id.is_some()).then(|| Self { name: name.with_tag(), id, replaced_id })
     }
 
     /// Like [`Self::between`], from what is known; [`Self::queries`] say what is missing.
@@ -56,13 +52,13 @@ impl Rebuilt {
         let name = local_name(service, world)?;
         let witnessed =
             Self::witness(service, &name, world.tasks(&service.id)).and_then(|task| facts.build(&task.id).known());
-        Self::between(service, &name, facts.built_here(&name.text)?, witnessed.map_or(&[], Vec::as_slice))
+        Self::between(service, &name, facts.local_build(&name.text)?, witnessed.map_or(&[], Vec::as_slice))
     }
 
     pub(crate) fn queries(service: &Service, world: &World, facts: &Facts) -> Option<FactQuery> {
         let name = local_name(service, world)?;
-        let query = match facts.built_here(&name.text) {
-            None => FactQuery::Local(name.text),
+        let query = match facts.local_build(&name.text) {
+            None => facts.local_build_query(&name.text),
             Some(_) => FactQuery::Build(Self::witness(service, &name, world.tasks(&service.id))?.id.clone()),
         };
         Some(query).filter(|query| !is_answered(query, facts))

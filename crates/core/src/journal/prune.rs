@@ -34,6 +34,8 @@ pub struct StoredConfig {
 pub enum JournalEntryContent {
     /// The state of one change.
     ChangeSlot(Box<ChangeSlot>),
+    /// A slot that does not say its change, so that any record of its group may be its own.
+    DamagedSlot { group_hash: String },
     /// The record of a change, or of external deploys.
     Record {
         /// The change's id, from the config's name.
@@ -58,8 +60,11 @@ impl StoredConfig {
         labels: &BTreeMap<String, String>,
         data: &[u8],
     ) -> Option<Self> {
-        let part = if name.starts_with(SLOT) {
-            JournalEntryContent::ChangeSlot(Box::new(ChangeSlot::read(id, index, created, name, labels)?))
+        let part = if let Some(place) = name.strip_prefix(SLOT) {
+            match ChangeSlot::read(id, index, created, name, labels).filter(|slot| !slot.change.is_empty()) {
+                Some(slot) => JournalEntryContent::ChangeSlot(Box::new(slot)),
+                None => JournalEntryContent::DamagedSlot { group_hash: place.split('.').next()?.to_owned() },
+            }
         } else if let Some(change) = name.strip_prefix(RECORD) {
             JournalEntryContent::Record {
                 change: change.into(),
@@ -81,10 +86,13 @@ struct DeletionChain {
 }
 
 /// All stored objects: slots by group hash and number, records and logs by change.
+#[derive(Default)]
 struct StoreIndex<'a> {
     slots: BTreeMap<&'a str, BTreeMap<u64, (&'a StoredConfig, &'a ChangeSlot)>>,
     records: BTreeMap<&'a ChangeId, (&'a StoredConfig, Option<&'a ChangeRecord>)>,
     logs: BTreeMap<&'a ChangeId, Vec<&'a StoredConfig>>,
+    /// The hashes of the groups that have a damaged slot.
+    damaged: BTreeSet<&'a str>,
 }
 
 /// Returns the ids of the objects to remove. Each inner list belongs together and is removed in its order;
@@ -98,12 +106,13 @@ struct StoreIndex<'a> {
 /// never be claimed, that is once its group has a slot newer than the record's parent. Of the external
 /// deploys, the newest of every service is kept, and 50 records per group. No wall clock decides anything.
 pub fn doomed(stored: &[StoredConfig]) -> Vec<Vec<String>> {
-    let mut store = StoreIndex { slots: BTreeMap::new(), records: BTreeMap::new(), logs: BTreeMap::new() };
+    let mut store = StoreIndex::default();
     for one in stored {
         match &one.part {
             JournalEntryContent::ChangeSlot(slot) => {
                 store.slots.entry(&slot.group_hash).or_default().insert(slot.seq, (one, slot));
             }
+            JournalEntryContent::DamagedSlot { group_hash } => _ = store.damaged.insert(group_hash),
             JournalEntryContent::Record { change, record } => {
                 store.records.insert(change, (one, record.as_deref()));
             }
@@ -203,7 +212,9 @@ impl<'a> StoreIndex<'a> {
             self.slots.values().flat_map(BTreeMap::values).map(|(_, slot)| &slot.change).collect();
         let newest = |hash: &str| self.slots.get(hash).and_then(|slots| slots.keys().next_back()).copied();
         let dead = |record: &ChangeRecord| {
-            let is_over = newest(&record.plan.group.hash()).is_some_and(|newest| newest > record.plan.parent);
+            let group = record.plan.group.hash();
+            let is_over =
+                newest(&group).is_some_and(|newest| newest > record.plan.parent) && !self.damaged.contains(&*group);
             record.v <= crate::plan::VERSION && record.plan.kind != PlanKind::ExternalDeploy && is_over
         };
         let records = self.records.iter().filter(|(change, _)| !claimed.contains(*change));
@@ -404,6 +415,10 @@ mod tests {
         shelf.put(&format!("{LOG}lost.o"), &BTreeMap::new(), 10, b"{}");
         let wanted = ["pinnace.r.first", "pinnace.r.late", "pinnace.l.lost.o"];
         assert_eq!(shelf.gone(), (vec![], wanted.map(str::to_owned).to_vec()));
+
+        let damaged = format!("{SLOT}{}.9", crate::swarm::GroupKey::parse("stack/shop").unwrap().hash());
+        shelf.put(&damaged, &BTreeMap::new(), 10, b"{}");
+        assert_eq!(shelf.gone(), (vec![], vec!["pinnace.l.lost.o".to_owned()]), "any record may be that slot's");
     }
 
     #[test]

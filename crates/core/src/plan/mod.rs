@@ -7,6 +7,7 @@ mod ended_hold;
 mod format;
 mod goal;
 mod hotfix;
+pub mod kept_build;
 mod model;
 mod options;
 mod proposal;

@@ -1,5 +1,7 @@
 //! What a stack file, a release or a hotfix would make of a group, without the values. Those stay in the engine's client that proposed it.
 
+use std::collections::BTreeMap;
+
 use serde::{Deserialize, Serialize};
 
 use super::Rebuilt;
@@ -35,6 +37,8 @@ pub struct ProposedSite {
     pub fault: Option<String>,
     /// Set if it gave a good one.
     pub has_worked: bool,
+    /// An answer that is not wrong, and says nothing about the application.
+    pub no_proof: Option<String>,
 }
 
 /// What of a release an operator wants back.
@@ -177,6 +181,9 @@ pub struct DeploySource {
     /// The services that are left as they are, whatever the files say.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub skipped: Vec<String>,
+    /// The `depends_on` of the services that have one, by whole names.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub depends_on: BTreeMap<String, Vec<String>>,
 }
 
 impl Proposal {

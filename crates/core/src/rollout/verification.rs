@@ -2,26 +2,41 @@
 
 use std::time::Duration;
 
-use crate::swarm::{Probe, ProbeAnswer};
+use crate::swarm::Probe;
 use crate::time::span;
+
+/// For how long a 404 may be a proxy's. Traefik gives it until it has seen a task, and looks every 15 s.
+const ROUTE_DISCOVERY: Duration = Duration::from_secs(30);
 
 #[derive(Clone, Debug, PartialEq, Eq, derive_more::Display)]
 pub enum SiteAnswer {
-    #[display("status {_0}")]
-    Status(u16),
+    /// `at` is the address that redirects on the same host have led to.
+    #[display("status {status}{}", at.as_ref().map(|at| format!(" at {at}")).unwrap_or_default())]
+    Status { status: u16, at: Option<String> },
+    /// With the address on another host. A proxy redirects without asking the application.
+    #[display("it redirects to {_0}")]
+    LeadsAway(String),
+    #[display("its redirects do not end")]
+    RedirectLoop,
     /// With what happened instead.
     #[display("{_0}")]
     Silent(String),
 }
 
 impl SiteAnswer {
+    /// Returns whether it shows that the application works.
+    pub fn is_proof(&self) -> bool {
+        matches!(self, Self::Status { status: 200..300, .. })
+    }
+
+    /// Returns whether nothing speaks against the application.
     pub fn passes(&self) -> bool {
-        matches!(self, Self::Status(status) if ProbeAnswer::Status(*status).passes())
+        matches!(self, Self::Status { status: 200..400, .. } | Self::LeadsAway(_))
     }
 
     /// Returns whether the request may not have reached the application. A proxy takes a while to find new tasks.
     pub fn is_unreached(&self) -> bool {
-        matches!(self, Self::Silent(_) | Self::Status(502..=504))
+        matches!(self, Self::Silent(_) | Self::Status { status: 404 | 502..=504, .. })
     }
 }
 
@@ -32,6 +47,8 @@ pub struct Verification {
     /// The last wrong status, and how often it came in a row.
     wrong: Option<(SiteAnswer, u32)>,
     wrong_since: Option<Duration>,
+    /// The time of the first 404.
+    unrouted_since: Option<Duration>,
     failing_since: Option<Duration>,
 }
 
@@ -49,7 +66,12 @@ impl Verification {
         self.good = 0;
         let failing_for = now.saturating_sub(*self.failing_since.get_or_insert(now));
         if answer.is_unreached() {
-            return (failing_for >= stuck).then(|| Err(format!("{answer}, after {}", span(failing_for))));
+            let is_over = if matches!(answer, SiteAnswer::Status { status: 404, .. }) {
+                now.saturating_sub(*self.unrouted_since.get_or_insert(now)) >= ROUTE_DISCOVERY
+            } else {
+                failing_for >= stuck
+            };
+            return is_over.then(|| Err(format!("{answer}, after {}", span(failing_for))));
         }
         let rounds = 1 + last.filter(|(last, _)| last == answer).map_or(0, |(_, rounds)| rounds);
         self.wrong = Some((answer.clone(), rounds));
@@ -69,17 +91,23 @@ mod tests {
             (&[200][..], (2, true)),
             (&[302, 200, 399], (2, true)),
             (&[0, 502, 503, 504, 200, 200, 200], (6, true)),
-            (&[404, 404, 200, 200, 200], (4, true)),
+            (&[&[404; 17][..], &[200; 3]].concat(), (19, true)),
+            (&[&[502; 20][..], &[404; 15], &[200; 3]].concat(), (37, true)),
+            (&[404], (30, false)),
+            (&[&[404; 15][..], &[500; 3]].concat(), (17, false)),
             (&[500], (2, false)),
             (&[502, 502, 400, 400, 400], (4, false)),
             (&[200, 500], (11, false)),
-            (&[500, 404], (10, false)),
+            (&[500, 403], (10, false)),
             (&[502], (60, false)),
             (&[0, 200, 200], (60, false)),
         ] {
             let mut verification = Verification::default();
             let result = answers.iter().cycle().zip(0..100).find_map(|(status, second)| {
-                let answer = if *status == 0 { SiteAnswer::Silent(String::new()) } else { SiteAnswer::Status(*status) };
+                let answer = match *status {
+                    0 => SiteAnswer::Silent(String::new()),
+                    status => SiteAnswer::Status { status, at: None },
+                };
                 let result = verification.take(&answer, Duration::from_secs(second), Duration::from_secs(60))?;
                 Some((second, result.is_ok()))
             });

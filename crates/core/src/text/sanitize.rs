@@ -235,7 +235,7 @@ pub fn json(text: &str) -> String {
 }
 
 /// Keeps so many bytes of a text, half of them from each end.
-pub(crate) fn without_middle(mut text: String, most: usize) -> String {
+pub fn without_middle(mut text: String, most: usize) -> String {
     if text.len() > most {
         text.replace_range(text.floor_char_boundary(most / 2)..text.floor_char_boundary(text.len() - most / 2), "…");
     }

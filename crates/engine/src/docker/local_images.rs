@@ -1,7 +1,7 @@
 //! The images of the connected engine. The swarm has only the text of a spec; the engine of a node knows the build.
 
 use pinnace_core::history::rebuilt::is_bound_to;
-use pinnace_core::image::registry::{Build, LocalImage};
+use pinnace_core::image::registry::{Build, LocalImage, LocalOrigin};
 use pinnace_core::plan::Rebuilt;
 use pinnace_core::reference::{Digest, ImageRef};
 use pinnace_core::swarm::Service;
@@ -17,7 +17,7 @@ const TASK: &str = "com.docker.swarm.task.id";
 const MOST: usize = 200;
 
 impl Docker {
-    async fn image_json(&self, reference: &str) -> Result<Option<Value>, DockerError> {
+    pub(super) async fn image_json(&self, reference: &str) -> Result<Option<Value>, DockerError> {
         match self.get("reading an image", &format!("/images/{reference}/json")).await {
             Err(DockerError::Http { status: 404, message, .. }) if message.contains("No such image") => Ok(None),
             read => read.map(Some),
@@ -33,7 +33,7 @@ impl Docker {
             .ok_or_else(|| DockerError::bad("reading an image", "it has no id"))?;
         let created = image["Created"].as_str().and_then(Time::parse);
         let build = Build::new(id, created, |key| image["Config"]["Labels"][key].as_str());
-        Ok(Some(LocalImage { is_built_here: is_built_here(&image), build }))
+        Ok(Some(LocalImage { origin: origin(&image), build }))
     }
 
     /// Lists the tags under which this engine has built images for a repository, the newest last.
@@ -48,7 +48,7 @@ impl Docker {
             if self
                 .local_image(image["Id"].as_str().unwrap_or_default())
                 .await?
-                .is_some_and(|local| local.is_built_here)
+                .is_some_and(|local| local.origin != LocalOrigin::Registry)
             {
                 let names = Vec::<String>::deserialize(&image["RepoTags"]).unwrap_or_default();
                 let names = names.iter().filter_map(|name| ImageRef::parse(name).ok());
@@ -69,16 +69,15 @@ impl Docker {
         Ok([id.to_string()].into_iter().chain(digests).collect())
     }
 
-    /// Returns what this engine has built under a name, if it is the only node for a service.
+    /// Returns what this engine has built under a name, or may have, if it is the only node for a service.
     pub(super) async fn built_for(
         &self,
         service: &Service,
         name: &ImageRef,
     ) -> Result<Option<LocalImage>, DockerError> {
         // A proxy may refuse the call, and the image then counts as any other.
-        let Some(local) = self.local_image(&name.text).await.ok().flatten().filter(|local| local.is_built_here) else {
-            return Ok(None);
-        };
+        let local = self.local_image(&name.text).await.ok().flatten();
+        let Some(local) = local.filter(|local| local.origin != LocalOrigin::Registry) else { return Ok(None) };
         let (info, nodes) = tokio::try_join!(self.info(), self.nodes())?;
         Ok(is_bound_to(&info.engine.node, service, nodes.iter()).then_some(local))
     }
@@ -95,19 +94,39 @@ impl Docker {
             Some(task) => self.build_of(&task.id).await?,
             None => Vec::new(),
         };
-        Ok(Rebuilt::between(service, name, local, &witnessed))
+        if let Some(rebuilt) = Rebuilt::between(service, name, local, &witnessed) {
+            return Ok(Some(rebuilt));
+        }
+
+        // A task that started again has taken the new build by its tag. The way back leads to the one that was deployed.
+        let started = tasks.iter().filter(|task| service.is_revision_of(task) && task.container.is_some());
+        let Some(first) = started.min_by_key(|task| task.created).filter(|task| task.state.is_over()) else {
+            return Ok(None);
+        };
+        let Some(rebuilt) = Rebuilt::between(service, name, local, &self.build_of(&first.id).await?) else {
+            return Ok(None);
+        };
+        let Some(deployed) = &rebuilt.replaced_id else { return Ok(None) };
+        Ok(self.local_image(deployed.as_str()).await?.map(|_| rebuilt))
     }
 }
 
-/// The classic store gives a digest only to what was pulled or pushed. containerd's gives one to every image: there, only what
-/// `docker commit` or the classic builder made has a parent, and since API 1.53 builds and pulls are on record.
-fn is_built_here(image: &Value) -> bool {
+/// The classic store gives a digest only to what was pulled or pushed. containerd's gives one to every image, and has builds and pulls
+/// on record since API 1.53. Before that, a parent or the annotations of an exporter show some of the images that were not pulled.
+fn origin(image: &Value) -> LocalOrigin {
     let has = |list: &Value| list.as_array().is_some_and(|list| !list.is_empty());
     if image["Descriptor"].is_null() {
-        return image.get("RepoTags").is_some() && !has(&image["RepoDigests"]);
+        let is_built = image.get("RepoTags").is_some() && !has(&image["RepoDigests"]);
+        return if is_built { LocalOrigin::Built } else { LocalOrigin::Registry };
     }
     let has_parent = image["Parent"].as_str().is_some_and(|parent| !parent.is_empty());
-    (has_parent || has(&image["Identity"]["Build"])) && !has(&image["Identity"]["Pull"])
+    if has(&image["Identity"]["Pull"]) {
+        LocalOrigin::Registry
+    } else if has_parent || has(&image["Identity"]["Build"]) || image["Descriptor"]["annotations"].is_object() {
+        LocalOrigin::Built
+    } else {
+        LocalOrigin::Unknown
+    }
 }
 
 #[cfg(test)]
@@ -118,17 +137,19 @@ mod tests {
 
     #[test]
     fn an_image_was_built_here_only_if_its_store_says_so() {
+        use LocalOrigin::{Built, Registry, Unknown};
         let of_containerd = |parent: &str, identity: Value| json!({ "RepoTags": ["a:1"], "RepoDigests": ["a@sha256:1"], "Descriptor": {}, "Parent": parent, "Identity": identity });
         for (image, expected) in [
-            (json!({ "RepoTags": ["a:1"], "RepoDigests": [] }), true),
-            (json!({ "RepoTags": ["a:1"], "RepoDigests": ["b@sha256:1"] }), false),
-            (json!({}), false),
-            (of_containerd("", Value::Null), false),
-            (of_containerd("sha256:2", Value::Null), true),
-            (of_containerd("", json!({ "Build": [{}] })), true),
-            (of_containerd("", json!({ "Build": [{}], "Pull": [{}] })), false),
+            (json!({ "RepoTags": ["a:1"], "RepoDigests": [] }), Built),
+            (json!({ "RepoTags": ["a:1"], "RepoDigests": ["b@sha256:1"] }), Registry),
+            (json!({}), Registry),
+            (of_containerd("", Value::Null), Unknown),
+            (json!({ "Descriptor": { "annotations": { "config.digest": "sha256:3" } } }), Built),
+            (of_containerd("sha256:2", Value::Null), Built),
+            (of_containerd("", json!({ "Build": [{}] })), Built),
+            (of_containerd("", json!({ "Build": [{}], "Pull": [{}] })), Registry),
         ] {
-            assert_eq!(is_built_here(&image), expected, "{image}");
+            assert_eq!(origin(&image), expected, "{image}");
         }
     }
 }

@@ -72,11 +72,15 @@ impl Docker {
 
     /// Reads the services that pass some filters, with their specs.
     pub(super) async fn specs(&self, wanted: &[(&str, &[&str])]) -> Result<Vec<ServiceRevision>, DockerError> {
+        Ok(self.spec_listing(wanted).await?.items.into_iter().filter(|now| !is_own(&now.service)).collect())
+    }
+
+    pub(super) async fn spec_listing(
+        &self,
+        wanted: &[(&str, &[&str])],
+    ) -> Result<ApiListing<ServiceRevision>, DockerError> {
         let (body, api) = self.get_with_api(SERVICES, &format!("/services?{}", filters(wanted))).await?;
-        let read = listing(SERVICES, &body, |raw| {
-            ServiceRevision::read(raw.get().as_bytes(), api.clone(), self.clock_offset())
-        })?;
-        Ok(read.items.into_iter().filter(|now| !is_own(&now.service)).collect())
+        listing(SERVICES, &body, |raw| ServiceRevision::read(raw.get().as_bytes(), api.clone(), self.clock_offset()))
     }
 
     pub(super) async fn specs_of(&self, group: &GroupKey) -> Result<Vec<ServiceRevision>, DockerError> {

@@ -152,6 +152,10 @@ impl ChangeRun {
         self.log_locally(LoggedEventKind::End { state }).await;
         let _ = self.cluster.journal.put_log(&self.record.change, &self.keeper.stored().owner, &self.log).await;
         let _ = tokio::time::timeout(PRUNING, self.cluster.journal.prune()).await;
+        if state == ChangeState::Done {
+            let _ =
+                tokio::time::timeout(PRUNING, Box::pin(self.cluster.docker.prune_kept_builds(&self.record.plan))).await;
+        }
         Ok(RunOutcome::Ended(state))
     }
 

@@ -4,6 +4,7 @@
 
 mod connector;
 mod error;
+pub(crate) mod location;
 mod pool;
 mod proxy;
 mod request_log;

@@ -47,6 +47,19 @@ impl Site {
         let uri = uri.filter(|uri| uri.host().is_some_and(|host| !host.is_empty())).ok_or("it has no valid host")?;
         Ok(Self { name: format!("{scheme}://{host}{}", uri.path()), uri, login: login.and_then(basic) })
     }
+
+    /// Returns the site that a `Location` header leads to. The login goes along only to the same server, or to its usual port for TLS.
+    pub(crate) fn redirected(&self, location: &HeaderValue) -> Option<Self> {
+        let next = Self::read(&super::location::join(&self.uri, location)?.to_string()).ok()?;
+        let is_same_server = next.uri.scheme() == self.uri.scheme() && next.uri.port() == self.uri.port();
+        let is_upgrade = next.uri.scheme_str() == Some("https") && next.uri.port().is_none();
+        let keeps_login = self.has_host_of(&next) && (is_same_server || is_upgrade);
+        Some(Self { login: self.login.clone().filter(|_| keeps_login), ..next })
+    }
+
+    pub(crate) fn has_host_of(&self, other: &Self) -> bool {
+        self.uri.host().zip(other.uri.host()).is_some_and(|(own, other)| own.eq_ignore_ascii_case(other))
+    }
 }
 
 fn basic(login: &str) -> Option<HeaderValue> {
@@ -75,6 +88,20 @@ impl NamedSites {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_login_follows_a_redirect_only_to_its_own_server() {
+        for (from, location, name, keeps_login) in [
+            ("http://ci:pw@a/up", "/login?next=hidden", "http://a/login", true),
+            ("http://ci:pw@a:8080/up", "https://A/up", "https://A/up", true),
+            ("https://ci:pw@a/up", "http://a/up", "http://a/up", false),
+            ("https://ci:pw@a/up", "https://a:8443/up", "https://a:8443/up", false),
+            ("https://ci:pw@a/up", "https://hidden@b/up", "https://b/up", false),
+        ] {
+            let next = Site::read(from).unwrap().redirected(&HeaderValue::from_static(location)).unwrap();
+            assert_eq!((next.name.as_str(), next.login.is_some()), (name, keeps_login), "{from} {location}");
+        }
+    }
 
     #[test]
     fn only_a_request_has_the_secrets() {

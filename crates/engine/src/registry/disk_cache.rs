@@ -1,4 +1,4 @@
-//! The manifests and configurations of images on this machine's disk. They are addressed by content and never change, and
+//! The manifests and configurations of images on this machine's disk, and the dates of commits' tags. They do not change, and
 //! Docker Hub counts each GET of a manifest as a pull (docs.docker.com, "Docker Hub pull usage and limits").
 //!
 //! The cache says what an object is, never that a registry still has it. A file that cannot be used counts as absent.
@@ -11,7 +11,7 @@ use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 
-use pinnace_core::reference::{Digest, ImageRef};
+use pinnace_core::reference::ImageRef;
 use pinnace_core::text::hash::hex;
 use sha2::{Digest as _, Sha256};
 use tokio::task::spawn_blocking;
@@ -50,8 +50,8 @@ impl DiskCache {
     }
 
     /// Returns the text that is stored for an object of an image's repository, if it is undamaged.
-    pub(super) async fn get(&self, image: &ImageRef, digest: &Digest) -> Option<String> {
-        let name = file_name(image, digest);
+    pub(super) async fn get(&self, image: &ImageRef, key: &str) -> Option<String> {
+        let name = file_name(image, key);
         let path = self.folder.as_ref()?.join(&name);
         let stored = self.on_disk(move || read_own_text(&path, LARGEST + BLOCK)).await?.ok()?;
         let (sum, text) = stored.split_once('\n')?;
@@ -59,10 +59,10 @@ impl DiskCache {
     }
 
     /// Stores the text for an object of an image's repository.
-    pub(super) async fn put(&self, image: &ImageRef, digest: &Digest, text: &str) {
+    pub(super) async fn put(&self, image: &ImageRef, key: &str, text: &str) {
         let is_wanted = !self.is_read_only.load(Ordering::Relaxed) && text.len() as u64 <= LARGEST;
         let Some(folder) = self.folder.clone().filter(|_| is_wanted) else { return };
-        let name = file_name(image, digest);
+        let name = file_name(image, key);
         let stored = format!("{}\n{text}", checksum(&name, text));
         let size = (stored.len() as u64).next_multiple_of(BLOCK);
         let left = |room: u64| Some(room.checked_sub(size).unwrap_or(MOST / 8 - size));
@@ -93,8 +93,8 @@ impl DiskCache {
 }
 
 /// Returns the name of an object's file. Another release may read other things from a configuration, so it has its own files.
-fn file_name(image: &ImageRef, digest: &Digest) -> String {
-    hex(&Sha256::digest(format!("{} {}/{}@{digest}", env!("CARGO_PKG_VERSION"), image.host, image.path)))
+fn file_name(image: &ImageRef, key: &str) -> String {
+    hex(&Sha256::digest(format!("{} {}/{}@{key}", env!("CARGO_PKG_VERSION"), image.host, image.path)))
 }
 
 fn checksum(name: &str, text: &str) -> String {
@@ -138,7 +138,7 @@ mod tests {
         }
         let cache = DiskCache::new(Some(folder.path().to_owned()));
         let image = ImageRef::parse("r.example/app").unwrap();
-        let digest = Digest::parse(&format!("sha256:{:064}", 1)).unwrap();
+        let digest = format!("sha256:{:064}", 1);
         cache.put(&image, &digest, "{}").await;
         assert_eq!(cache.get(&image, &digest).await.as_deref(), Some("{}"));
         let removed: Vec<u64> = (0..=40).filter(|at| !path(*at).exists()).collect();

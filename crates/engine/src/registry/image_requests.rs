@@ -20,9 +20,9 @@ use super::http::{HttpResponse, StreamedResponse};
 use super::image_config::ParsedImageConfig;
 use super::manifest_parser::Manifest;
 use super::rate_limit_headers::allowance;
-use super::redirects::join;
 use super::{RegistryClientInner, auth, image_config, manifest_parser};
 use crate::credentials::RegistryCredential;
+use crate::http::location::join;
 use crate::lock;
 
 /// The size limit of a manifest or a config, in bytes: the minimum that the distribution-spec asks registries to
@@ -397,7 +397,7 @@ impl RegistryClientInner {
         let read = cell.get_or_try_init(|| async {
             let body = if let ManifestAnswer::Body(body) = answer {
                 body
-            } else if let Some(text) = self.disk.get(image, digest).await
+            } else if let Some(text) = self.disk.get(image, digest.as_str()).await
                 // Cleanups of untagged manifests delete those of an index that still has its tag.
                 && (matches!(answer, ManifestAnswer::Exists) || self.has_manifest(image, digest).await?)
             {
@@ -407,7 +407,7 @@ impl RegistryClientInner {
                 self.get_checked(image, &path, &manifest_parser::accepted(), digest, MOST).await?
             };
             if let Ok(text) = str::from_utf8(&body) {
-                self.disk.put(image, digest, text).await;
+                self.disk.put(image, digest.as_str(), text).await;
             }
             Ok(Arc::new(manifest_parser::read(&body)))
         });
@@ -429,14 +429,14 @@ impl RegistryClientInner {
     ) -> Result<Arc<ParsedImageConfig>, LookupError> {
         let cell = lock(&self.configs).entry(digest.clone()).or_default().clone();
         let read = cell.get_or_try_init(|| async {
-            let stored = self.disk.get(image, digest).await.and_then(|text| serde_json::from_str(&text).ok());
+            let stored = self.disk.get(image, digest.as_str()).await.and_then(|text| serde_json::from_str(&text).ok());
             if let Some(stored) = stored.filter(ParsedImageConfig::is_complete) {
                 return Ok(Arc::new(stored));
             }
             let body = self.get_checked(image, &format!("blobs/{digest}"), "*/*", digest, MOST).await?;
             let config = image_config::read(&body);
             if let Ok(text) = serde_json::to_string(&config) {
-                self.disk.put(image, digest, &text).await;
+                self.disk.put(image, digest.as_str(), &text).await;
             }
             Ok(Arc::new(config))
         });

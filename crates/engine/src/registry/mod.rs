@@ -20,7 +20,6 @@ mod image_requests;
 mod layers;
 mod manifest_parser;
 mod rate_limit_headers;
-mod redirects;
 mod retry_after;
 mod rootfs;
 mod single_flight;
@@ -29,12 +28,15 @@ mod tls;
 mod url_downloader;
 
 #[cfg(test)]
+mod redirect_tests;
+#[cfg(test)]
 mod test_server;
 
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
+use pinnace_core::image::registry::tags::is_commit_tag;
 use pinnace_core::image::registry::{
     Build, FileEntry, ImageInfo, LayerReadProgress, LookupError, PackageList, RateLimit, ResolvedImage, Tags,
 };
@@ -145,12 +147,25 @@ impl RegistryClient {
         self.mirrored(image, ask).await
     }
 
-    /// Reads the build of one of many images.
+    /// Reads the build of one of many images. That of a digest or of a commit's tag is read only once on this machine.
     pub(crate) async fn build(&self, image: &ImageRef) -> Result<Build, LookupError> {
+        let lasting =
+            image.digest.as_ref().map(Digest::as_str).or(image.tag.as_deref().filter(|tag| is_commit_tag(tag)));
+        let key = lasting.map(|name| format!("build of {name}"));
+        if let Some(key) = &key
+            && let Some(build) = self.0.disk.get(image, key).await.and_then(|text| serde_json::from_str(&text).ok())
+        {
+            return Ok(build);
+        }
+
         let describe = |image: ImageRef| async move { self.0.in_time(&image.host, self.0.describe(&image)).await };
         let about =
             self.0.background.run(&image.host, self.0.policy.limits.at_once, self.mirrored(image, describe)).await?;
-        Ok(Build::stated_by(&about))
+        let build = Build::stated_by(&about);
+        if let Some((key, text)) = key.zip(serde_json::to_string(&build).ok()) {
+            self.0.disk.put(image, &key, &text).await;
+        }
+        Ok(build)
     }
 
     /// Reads what may be signatures of a digest, from the first mirror that has any, else from the registry.

@@ -11,7 +11,7 @@ use tokio::time::Instant;
 
 use super::RegistryClientInner;
 use super::error::web_page;
-use super::redirects::join;
+use crate::http::location::join;
 
 /// The requested page size. Registries may return fewer names.
 const PAGE: usize = 1000;

@@ -9,7 +9,7 @@ use tokio::time::timeout;
 use super::connection_policy::RegistryLimits;
 use super::error::{RegistryConnectError, RegistryHttpError, status_line};
 use super::http::{RegistryHttpClient, RegistryTransport};
-use super::redirects::join;
+use crate::http::location::join;
 
 /// The maximum number of redirects per download.
 const HOPS: usize = 5;

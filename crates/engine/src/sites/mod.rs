@@ -12,14 +12,16 @@ use pinnace_core::swarm::{NodeState, Task};
 use pinnace_core::text::hint::Hint;
 use pinnace_core::text::problem::Problem;
 
+use self::request::REQUEST_TIMEOUT;
 use crate::docker::Docker;
 pub use crate::http::{NamedSites, Site};
 
 impl NamedSites {
     /// Returns the clearest wrong answer, if there is one.
-    async fn ask(&self, docker: &Docker) -> SiteAnswer {
-        let answers = join_all(self.sites.iter().map(|site| request::ask(docker, site))).await;
-        let worst = answers.into_iter().min_by_key(|answer| (answer.passes(), answer.is_unreached()));
+    async fn ask(&self, docker: &Docker, limit: Duration) -> SiteAnswer {
+        let answers = join_all(self.sites.iter().map(|site| request::ask(docker, site, limit))).await;
+        let worst =
+            answers.into_iter().min_by_key(|answer| (answer.passes(), answer.is_unreached(), answer.is_proof()));
         worst.unwrap_or_else(|| SiteAnswer::Silent("no address".to_owned()))
     }
 
@@ -27,11 +29,12 @@ impl NamedSites {
     pub async fn propose(all: &[Self], docker: &Docker) -> Vec<ProposedSite> {
         docker.hold_sites(all);
         let propose = async |sites: &Self| {
-            let answers = join_all((0..Verification::ROUNDS).map(|_| sites.ask(docker))).await;
+            let answers = join_all((0..Verification::ROUNDS).map(|_| sites.ask(docker, REQUEST_TIMEOUT))).await;
             ProposedSite {
                 name: sites.name.clone(),
                 fault: answers.iter().find(|answer| !answer.passes()).map(ToString::to_string),
                 has_worked: answers.iter().any(SiteAnswer::passes),
+                no_proof: answers.iter().find(|answer| answer.passes() && !answer.is_proof()).map(ToString::to_string),
             }
         };
         join_all(all.iter().map(propose)).await
@@ -39,11 +42,13 @@ impl NamedSites {
 }
 
 pub enum SiteStanding {
-    /// With what is still missing.
-    Open(String),
-    /// With the answer that has yet to become good.
-    Fails(String),
+    /// With a good answer, which has to repeat. That takes only seconds, so no timeout ends it.
+    Confirms(String),
+    /// With what it waits for: old tasks, or an answer that has yet to become good.
+    Waits(String),
     Passed(String),
+    /// With the answer, which says nothing about the application.
+    Unverified(String),
     Failed(Problem),
 }
 
@@ -61,33 +66,38 @@ pub struct SiteCheck {
 impl SiteCheck {
     /// The pause between two looks.
     pub const PAUSE: Duration = Duration::from_secs(1);
+    /// The time that a request gets at the deadline.
+    const LAST_REQUEST: Duration = Duration::from_secs(2);
 
     pub fn new(sites: NamedSites, stack: String, services: Vec<ServiceId>) -> Self {
         Self { sites, stack, services, began: None, verification: Verification::default() }
     }
 
-    /// Looks once. Old tasks get the `stuck` time to end, and so does a site that cannot be reached.
-    pub async fn look(&mut self, docker: &Docker, stuck: Duration) -> SiteStanding {
+    /// Looks once. Old tasks get the `stuck` time to end, and so does a site that cannot be reached. No request lasts long beyond the
+    /// `deadline`.
+    pub async fn look(&mut self, docker: &Docker, stuck: Duration, deadline: Option<Duration>) -> SiteStanding {
         let now = docker.clock().boottime();
         if now < *self.began.get_or_insert(now) + stuck && self.has_old_tasks(docker).await {
-            return SiteStanding::Open("it is asked once the old tasks have stopped".to_owned());
+            return SiteStanding::Waits("it is asked once the old tasks have stopped".to_owned());
         }
         self.services.clear();
-        let answer = self.sites.ask(docker).await;
+        let left = deadline.map_or(REQUEST_TIMEOUT, |deadline| deadline.saturating_sub(now));
+        let answer = self.sites.ask(docker, left.clamp(Self::LAST_REQUEST, REQUEST_TIMEOUT)).await;
         match self.verification.take(&answer, docker.clock().boottime(), stuck) {
+            Some(Ok(())) if !answer.is_proof() => SiteStanding::Unverified(format!("not verified: {answer}")),
             Some(Ok(())) => {
                 SiteStanding::Passed(format!("answered {} times in a row ({answer})", Verification::ROUNDS))
             }
             Some(Err(why)) if answer.is_unreached() => SiteStanding::Failed(Problem::new(
                 why,
-                "check that the proxy shares a network with the service, and uses its port",
+                "check that the page exists, and that the proxy has a route to the service's network and port",
             )),
             Some(Err(why)) => SiteStanding::Failed(Problem::new(
                 why,
                 Hint::logs(&self.stack) + " shows what the services have logged",
             )),
-            None if answer.passes() => SiteStanding::Open(format!("{answer}, which has to repeat")),
-            None => SiteStanding::Fails(answer.to_string()),
+            None if answer.passes() => SiteStanding::Confirms(format!("{answer}, which has to repeat")),
+            None => SiteStanding::Waits(answer.to_string()),
         }
     }
 

@@ -1,21 +1,27 @@
-//! One request to a site, made from this machine as a user would: with the system's certificates and the environment's proxy.
+//! The requests to a site, made from this machine as a user would: with the system's certificates and the environment's proxy.
 
 use std::sync::{Arc, LazyLock};
 use std::time::Duration;
 
 use bytes::Bytes;
 use futures_util::FutureExt as _;
-use http::header::{ACCEPT, AUTHORIZATION, PROXY_AUTHORIZATION, USER_AGENT};
+use http::header::{ACCEPT, AUTHORIZATION, LOCATION, PROXY_AUTHORIZATION, USER_AGENT};
+use http::response::Parts;
 use http::{HeaderValue, Request, Uri};
 use http_body_util::Full;
 use pinnace_core::rollout::SiteAnswer;
-use pinnace_core::text::sanitize::clean;
+use pinnace_core::text::sanitize::{clean, without_middle};
+use pinnace_core::time::span;
 
 use super::Site;
 use crate::docker::{Docker, EngineAddress};
 use crate::http::{ConnectError, Connection, Connector, Proxies, Trust, client_config, deepest, find, pool};
 
-const PATIENCE: Duration = Duration::from_secs(10);
+pub(super) const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
+/// The most redirects that are followed.
+const REDIRECTS: usize = 10;
+/// The most bytes that are shown of an address to which a site redirects.
+const LONGEST_NAME: usize = 200;
 
 static TRUST: LazyLock<Trust> = LazyLock::new(Trust::of_system);
 
@@ -23,13 +29,40 @@ async fn dial(uri: &Uri) -> Result<Connection, ConnectError> {
     let tls = client_config(Some(TRUST.clone()), None);
     let tls = tls.map_err(|error| ConnectError::Settings { address: "the site".to_owned(), why: error.to_string() })?;
     match Proxies::from_env().to(uri)? {
-        Some(proxy) => proxy.connect(uri, &tls, PATIENCE).await,
+        Some(proxy) => proxy.connect(uri, &tls, REQUEST_TIMEOUT).await,
         None => Connector::Net { tls: Some(Arc::new(tls)), limit: None }.connect(uri).await,
     }
 }
 
+/// Asks a site, and follows its redirects on the same host, within `limit`.
+pub(super) async fn ask(docker: &Docker, site: &Site, limit: Duration) -> SiteAnswer {
+    let answer = tokio::time::timeout(limit, follow(docker, site.clone())).await;
+    answer.unwrap_or_else(|_| SiteAnswer::Silent(format!("no answer in {}", span(limit))))
+}
+
+async fn follow(docker: &Docker, mut site: Site) -> SiteAnswer {
+    let mut at = None;
+    for _ in 0..=REDIRECTS {
+        let answer = match request(docker, &site).await {
+            Ok(answer) => answer,
+            Err(why) => return SiteAnswer::Silent(at.map_or_else(|| why.clone(), |at| format!("at {at}: {why}"))),
+        };
+        let location = answer.headers.get(LOCATION).filter(|_| answer.status.is_redirection());
+        let Some(next) = location.and_then(|location| site.redirected(location)) else {
+            return SiteAnswer::Status { status: answer.status.as_u16(), at };
+        };
+        let name = without_middle(clean(&next.name), LONGEST_NAME);
+        if !site.has_host_of(&next) {
+            return SiteAnswer::LeadsAway(name);
+        }
+        site = next;
+        at = Some(name);
+    }
+    SiteAnswer::RedirectLoop
+}
+
 /// Each request has a connection of its own, so that a load balancer may choose another task. Nothing of it is logged.
-pub(super) async fn ask(docker: &Docker, site: &Site) -> SiteAnswer {
+async fn request(docker: &Docker, site: &Site) -> Result<Parts, String> {
     // The sites of a swarm in this process are in it too.
     let simulated = if let EngineAddress::Memory(open) = &docker.endpoint().host {
         Some(Connector::Memory(Arc::clone(open)))
@@ -57,15 +90,14 @@ pub(super) async fn ask(docker: &Docker, site: &Site) -> SiteAnswer {
     {
         headers.extend(proxy.login.map(|login| (PROXY_AUTHORIZATION, login)));
     }
-    match tokio::time::timeout(PATIENCE, pool(connect, PATIENCE).request(request)).await {
-        Ok(Ok(answer)) => SiteAnswer::Status(answer.status().as_u16()),
-        Ok(Err(error)) => SiteAnswer::Silent(clean(&match find::<ConnectError>(&error) {
+    match pool(connect, REQUEST_TIMEOUT).request(request).await {
+        Ok(answer) => Ok(answer.into_parts().0),
+        Err(error) => Err(clean(&match find::<ConnectError>(&error) {
             Some(failed @ (ConnectError::Refused { .. } | ConnectError::Handshake { .. })) => {
                 format!("{failed}: {}", deepest(failed))
             }
             Some(failed) => failed.to_string(),
             None => format!("no answer: {}", deepest(&error)),
         })),
-        Err(_) => SiteAnswer::Silent(format!("no answer in {} s", PATIENCE.as_secs())),
     }
 }

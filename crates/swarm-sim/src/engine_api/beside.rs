@@ -15,6 +15,11 @@ use crate::{Sim, control_plane_api};
 pub(super) fn at_port(sim: &Sim, asked: &HttpRequest) -> Option<ResponseResult> {
     let authority = asked.header("host")?;
     let (host, port) = authority.rsplit_once(':')?;
+    if let Some(location) = sim.with(|world| world.redirect(host, port, &asked.path)) {
+        let mut answer = respond(308, "text/plain", full_body(String::new()));
+        answer.headers_mut().insert(http::header::LOCATION, location.parse().ok()?);
+        return Some(Ok(answer));
+    }
     let answer = sim.with(|world| match port {
         "3000" => Some(control_plane_api::answer(world, asked)),
         _ => host.starts_with("10.77.").then(|| world.ask_node(authority, &asked.path)),

@@ -34,6 +34,13 @@ impl World {
         }
     }
 
+    /// Returns where the task at a published port sends a request for a path. `SIM_REDIRECT` is that path, a blank, and the location.
+    pub fn redirect(&self, host: &str, port: &str, path: &str) -> Option<String> {
+        let mut running = self.tasks.values().filter(|task| task.state == TaskState::Running);
+        let task = running.find(|task| self.published_port(task, host, port).is_some())?;
+        Some(variable(&task.spec, "SIM_REDIRECT")?.strip_prefix(path)?.strip_prefix(' ')?.to_owned())
+    }
+
     /// Returns the output of a command that runs pinnace's probe; `None` for any other.
     pub(super) fn run_probe(&self, command: &Value) -> Option<String> {
         let words: Vec<&str> = command.as_array()?.iter().filter_map(Value::as_str).collect();

@@ -8,7 +8,8 @@ use crate::cli::connect::session::Session;
 /// Removes the unused configs, and names the unused secrets: nobody could read one to create it again.
 pub(super) async fn clean_up(session: &Session, rotation: &Rotation) {
     let unused = match Box::pin(session.cluster.docker.clean_up_versions(rotation)).await {
-        Ok(unused) => unused,
+        Ok(Ok(unused)) => unused,
+        Ok(Err(unread)) => return session.out.remark(&format!("old configs stay, because {unread}")),
         Err(fault) => {
             return session.out.warn(&format!("old configs stay until the next deploy: {}", fault.why()), "");
         }

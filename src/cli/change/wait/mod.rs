@@ -148,7 +148,9 @@ pub async fn run(cli: &CliContext, args: &WaitArgs) -> Result<Exit, Failure> {
         verified = verify::run(&session, &group, sites, rows.keys().cloned().collect(), deadline, args.json).await;
         let changed = rows.keys().filter_map(|id| world.services.get(id)).filter(|service| deploy.has_changed(service));
         let names: Vec<String> = changed.map(|service| service.name.clone()).collect();
-        new_errors = Box::pin(session.cluster.new_errors(&names, None, Confirmation::Awaited)).await;
+        let has_failed = verified.iter().any(|site| site.problem().is_some());
+        let confirmation = if has_failed { Confirmation::Skipped } else { Confirmation::Awaited };
+        new_errors = Box::pin(session.cluster.new_errors(&names, None, confirmation)).await;
         blame_errors(&mut rows, &new_errors, args.on_errors);
         outcome = rows.values().map(|row| row.outcome).max().unwrap_or_default();
     }
@@ -159,7 +161,7 @@ pub async fn run(cli: &CliContext, args: &WaitArgs) -> Result<Exit, Failure> {
     }
     // No service is known to be the cause of a site's failure, so all that the deploy changed go back.
     let mut blamed = Vec::new();
-    if verified.iter().any(|site| site.result.is_err()) {
+    if verified.iter().any(|site| site.problem().is_some()) {
         outcome = Outcome::Failed;
         let services = rows.keys().filter_map(|id| world.services.get(id));
         blamed.extend(
@@ -285,7 +287,7 @@ fn conclude(
         site.add_to(&mut document);
     }
     out.print(&document);
-    let hint = verified.iter().find_map(|site| site.result.as_ref().err()).map_or("", |problem| &*problem.hint);
+    let hint = verified.iter().find_map(verify::Verified::problem).map_or("", |problem| &*problem.hint);
     match outcome {
         Outcome::Done => {
             let mut document = Document::default();

@@ -16,20 +16,32 @@ use crate::out::{Document, Text, Tone};
 
 pub(super) struct Verified {
     name: String,
-    /// What it answered, or how it fails.
-    pub result: Result<String, Problem>,
+    end: SiteEnd,
+}
+
+enum SiteEnd {
+    /// With what it answered.
+    Passed(String),
+    Unverified(String),
+    Failed(Problem),
 }
 
 impl Verified {
+    pub fn problem(&self) -> Option<&Problem> {
+        if let SiteEnd::Failed(problem) = &self.end { Some(problem) } else { None }
+    }
+
     pub fn to_json(&self) -> Value {
-        let text = self.result.as_ref().unwrap_or_else(|problem| &problem.why);
-        json!({ "url": self.name, "passed": self.result.is_ok(), "text": text })
+        let (SiteEnd::Passed(text) | SiteEnd::Unverified(text) | SiteEnd::Failed(Problem { why: text, .. })) =
+            &self.end;
+        json!({ "url": self.name, "passed": matches!(self.end, SiteEnd::Passed(_)), "text": text })
     }
 
     pub fn add_to(&self, document: &mut Document) {
-        match &self.result {
-            Ok(text) => document.paragraph(Tone::Good.of("  ✓ "), format!("{}: {text}", self.name)),
-            Err(problem) => {
+        match &self.end {
+            SiteEnd::Passed(text) => document.paragraph(Tone::Good.of("  ✓ "), format!("{}: {text}", self.name)),
+            SiteEnd::Unverified(text) => document.paragraph(Tone::Warning.of("  ! "), format!("{}: {text}", self.name)),
+            SiteEnd::Failed(problem) => {
                 document.paragraph(Tone::Bad.of("✖ "), Tone::Strong.of(format!("{}: ", self.name)) + &problem.why);
             }
         }
@@ -50,14 +62,18 @@ pub(super) async fn run(
         let name = sites.name.clone();
         let mut check = SiteCheck::new(sites, quoted(&group.name), services.clone());
         let mut told = String::new();
-        let result = loop {
-            let text = match check.look(docker, stuck).await {
-                SiteStanding::Passed(text) => break Ok(text),
-                SiteStanding::Failed(problem) => break Err(problem),
-                SiteStanding::Fails(text) if docker.clock().boottime() >= deadline => {
-                    break Err(Problem::new(format!("timed out: {text}"), "wait with a longer `--timeout`"));
+        let end = loop {
+            let text = match check.look(docker, stuck, Some(deadline)).await {
+                SiteStanding::Passed(text) => break SiteEnd::Passed(text),
+                SiteStanding::Unverified(text) => break SiteEnd::Unverified(text),
+                SiteStanding::Failed(problem) => break SiteEnd::Failed(problem),
+                SiteStanding::Waits(text) if docker.clock().boottime() >= deadline => {
+                    break SiteEnd::Failed(Problem::new(
+                        format!("timed out: {text}"),
+                        "wait with a longer `--timeout`",
+                    ));
                 }
-                SiteStanding::Open(text) | SiteStanding::Fails(text) => format!("{name}: {text}"),
+                SiteStanding::Confirms(text) | SiteStanding::Waits(text) => format!("{name}: {text}"),
             };
             if !is_quiet && text != told {
                 tell(session, &text);
@@ -65,7 +81,7 @@ pub(super) async fn run(
             told = text;
             tokio::time::sleep(SiteCheck::PAUSE).await;
         };
-        Verified { name, result }
+        Verified { name, end }
     };
     join_all(sites.into_iter().map(check)).await
 }

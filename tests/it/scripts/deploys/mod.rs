@@ -6,6 +6,7 @@ mod hotfixes;
 mod kills;
 mod last_deploy;
 mod migrations;
+mod order;
 mod ordinary;
 mod pace;
 mod periodic;

@@ -92,6 +92,26 @@ async fn only_configs_that_nothing_can_go_back_to_are_removed() {
         assert_eq!(versions(&swarm, kind).await, left);
     }
 }
+
+#[tokio::test(start_paused = true)]
+#[ignore = "needs docker"]
+async fn a_release_that_cannot_be_read_may_need_any_config_or_image() {
+    let (swarm, operator) = deployed(&file("configs", 1, "1")).await;
+    run(&operator, &["releases", "enable"]).await.exit(0);
+    for content in 2..4 {
+        deploy(&operator, &file("configs", content, "1"), &["--rotate"]).await.exit(0);
+    }
+    run(&operator, &["keep"]).await.exit(0);
+    assert_eq!(swarm.ask("node-1", http::Method::DELETE, "/services/pinnace-releases", &[]).await.0, 200);
+
+    let said = deploy(&operator, &file("configs", 4, "1"), &["--rotate"]).await.exit(0);
+    says(&said, &["old configs stay, because a release cannot be read: its key is lost"]);
+    assert_eq!(versions(&swarm, "configs").await, "conf conf.v2 conf.v3 conf.v4");
+    for args in [&["keep"][..], &["keep", "shop"]] {
+        says(&run(&operator, args).await.exit(1), &["images may be missing", "its key is lost"]);
+    }
+}
+
 #[tokio::test(start_paused = true)]
 #[ignore = "needs docker"]
 async fn a_pipeline_is_not_told_that_an_edited_or_emptied_file_is_deployed() {

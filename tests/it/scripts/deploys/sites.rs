@@ -25,6 +25,7 @@ async fn a_site_decides_whether_a_deploy_stays() {
         (200, 200, 0, "2", 10..25),
         (200, 302, 0, "2", 10..25),
         (200, 500, 1, "1", 10..45),
+        (200, 404, 1, "1", 40..75),
         (200, 502, 1, "1", 70..110),
         (200, 0, 1, "1", 70..110),
         (500, 200, 0, "2", 10..25),
@@ -43,16 +44,57 @@ async fn a_site_decides_whether_a_deploy_stays() {
 async fn a_site_is_asked_also_if_nothing_changes_or_all_is_new() {
     let operator = swarm(&[], "").at("node-1");
     for _ in 0..2 {
-        let said = deploy(&operator, &answering("1", 404), &[&verify(), "--json"]).await.exit(5);
+        let said = deploy(&operator, &answering("1", 403), &[&verify(), "--json"]).await.exit(5);
         assert_eq!(
             (&said.json()["outcome"], &said.json()["failures"][0]["service"]),
             (&json!("needs-attention"), &json!(SITE))
         );
     }
-    deploy(&operator, &answering("1", 404), &[&verify(), "--dry-run", "--exit-code"]).await.exit(0);
+    deploy(&operator, &answering("1", 403), &[&verify(), "--dry-run", "--exit-code"]).await.exit(0);
     deploy(&operator, &answering("1", 200), &[&verify()]).await.exit(0);
     says(&deploy(&operator, &answering("1", 200), &[&verify()]).await.exit(0), &["nothing to do"]);
     says(&deploy(&operator, &answering("1", 200), &[&format!("--verify={MARKER}")]).await.exit(2), &["`https://`"]);
+}
+
+#[tokio::test(start_paused = true)]
+#[ignore = "needs docker"]
+async fn a_redirect_is_followed_on_its_host_and_is_no_proof_otherwise() {
+    let away = "https://login.example/start";
+    for (location, status, exit, words) in [
+        ("/home", 200, 0, "status 200 at http://10.77.0.11:8080/home"),
+        ("/home", 500, 1, "status 500 at http://10.77.0.11:8080/home"),
+        ("/up", 200, 1, "its redirects do not end"),
+        (&format!("{away}?state=secret"), 500, 0, &format!("not verified: it redirects to {away}")),
+    ] {
+        let file = site("2", &[&format!("SIM_BEHAVIOUR=answers:{status}"), &format!("SIM_REDIRECT=/up {location}")]);
+        let (_swarm, operator) = deployed(&answering("1", 200)).await;
+        let said = deploy(&operator, &file, &[&verify()]).await.exit(exit);
+        assert!(said.has(words) && !said.has("state=secret"), "{said:?}");
+
+        let (swarm, operator) = deployed(&answering("1", 200)).await;
+        docker_deploy(&swarm, &file).await;
+        let verified =
+            run(&operator, &["wait", "shop", &verify(), "--json"]).await.exit(exit).json()["verified"].take();
+        assert_eq!(verified[0]["passed"], words.starts_with("status 200"), "{verified}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+#[ignore = "needs docker"]
+async fn the_timeout_also_ends_the_wait_for_old_tasks() {
+    let file = |tag, behaviour: &str| {
+        let mut file = site(tag, &[&format!("SIM_BEHAVIOUR={behaviour}")]);
+        file["web"]["stop_grace_period"] = json!("110s");
+        file["web"]["deploy"]["update_config"] = json!({ "order": "start-first" });
+        file
+    };
+    let (swarm, operator) = deployed(&file("1", "stubborn")).await;
+    docker_deploy(&swarm, &file("2", "run")).await;
+    let said = run(&operator, &["wait", "shop", &verify(), "--timeout=40"]).await.exit(1);
+    assert!(said.took.as_secs() < 45 && said.has("timed out"), "{said:?}");
+
+    let (_swarm, operator) = deployed(&file("1", "stubborn")).await;
+    says(&deploy(&operator, &file("2", "run"), &[&verify(), "--timeout=40"]).await.exit(1), &["timed out"]);
 }
 
 #[tokio::test(start_paused = true)]
@@ -160,4 +202,12 @@ async fn a_probe_sends_the_host_that_it_names() {
         &deploy(&operator, &file("2", "shop.example"), &[]).await.exit(0),
         &["probe http://shop.example:8000/up passed"],
     );
+
+    // A node skips the pull of a digest that it has.
+    let jobs: Vec<Call> = operator
+        .writes()
+        .into_iter()
+        .filter(|call| call.path.ends_with("/services/create") && call.body.contains("pinnace.job"))
+        .collect();
+    assert!(!jobs.is_empty() && jobs.iter().all(|job| job.body.contains("/app:1@sha256:")), "{jobs:?}");
 }

@@ -128,3 +128,25 @@ async fn an_unsigned_image_that_already_runs_stops_a_deploy_as_it_stops_the_gate
     }
     assert!(operator.writes().is_empty());
 }
+
+#[tokio::test(start_paused = true)]
+#[ignore = "needs docker"]
+async fn a_new_database_without_a_safe_volume_is_named_and_needs_no_acknowledgement() {
+    let pinned = json!({ "placement": { "constraints": ["node.hostname==node-1"] } });
+    let disposable = json!({ "labels": { "pinnace.data": "disposable" } });
+    for (volumes, section, expected) in [
+        (&[][..], json!({}), Some("data-ends")),
+        (&[], disposable, None),
+        (&["uploads:/var/lib/postgresql/data"], json!({}), Some("data-stays")),
+        (&["uploads:/var/lib/postgresql/data"], pinned, None),
+    ] {
+        let operator = swarm(&[], "").at("node-1");
+        let mut file = json!({ "db": app("1", &["PGDATA=/var/lib/postgresql/data"], &section) });
+        file["db"]["volumes"] = json!(volumes);
+        let said = deploy(&operator, &file, &["--json"]).await.exit(0);
+        let findings = said.json()["plan"]["findings"].as_array().unwrap().clone();
+        let code =
+            findings.iter().filter_map(|finding| finding["code"].as_str()).find(|code| code.starts_with("data-"));
+        assert_eq!(code, expected, "{said:?}");
+    }
+}

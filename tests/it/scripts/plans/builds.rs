@@ -194,8 +194,8 @@ async fn dates_are_read_up_to_a_limit_and_the_rest_on_request() {
     let swarm = Swarm::of(&commits(260));
     let (operator, requests) = RegistryRequests::of(&swarm);
     let said = operator.run(&["outdated"]).await.exit(0);
-    assert!(said.out.contains("newest of 20") && !said.out.contains("1 up to date"), "{}", said.out);
-    assert!((200..=202).contains(&requests.take_pulls()));
+    assert!(said.out.contains("newest of 3") && !said.out.contains("1 up to date"), "{}", said.out);
+    assert!((30..=32).contains(&requests.take_pulls()));
     assert_eq!(outdated(&operator, &["--details"]).await["offers"][0]["image"], format!("{HUB}/api:{}", commit(260)));
 
     let mut desk = console(&operator).await;

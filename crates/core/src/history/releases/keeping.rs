@@ -97,8 +97,9 @@ pub fn surplus(releases: &GroupReleases, count: usize) -> Vec<u64> {
         .chain(states.iter().copied())
         .map(|release| release.number)
         .collect();
-    // One that cannot be read goes when it would have gone anyway.
-    let oldest = needed.first().filter(|_| states.len() == count);
+    // One that cannot be read goes only when it would have gone whatever it holds: it may have the last good spec of a service.
+    let has_all = releases.present.iter().all(|spec| releases.worked(&spec.name).next().is_some());
+    let oldest = needed.first().filter(|_| states.len() == count && has_all);
     let skipped = releases
         .skipped
         .iter()
@@ -197,5 +198,8 @@ mod tests {
         all.skipped = skipped.map(|(number, fault)| SkippedRelease { number, fault }).into();
         assert_eq!(next_number(&all, 8), 9);
         assert_eq!((next_number(&all, 0), surplus(&all, 2), surplus(&all, 3)), (6, vec![2], vec![]));
+
+        all.present.extend(releases("b1", "b1").present);
+        assert!(surplus(&all, 2).is_empty(), "it may have the last good spec of the other service");
     }
 }

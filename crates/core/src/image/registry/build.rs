@@ -11,7 +11,7 @@ const SOURCE: &str = "org.opencontainers.image.source";
 /// The beginning of 2013, when Docker was released. An earlier time is the fixed one of a reproducible build.
 const FIRST_TIME: Time = Time(1_356_998_400_000);
 
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub struct Build {
     /// Of an image that no registry has, its id.
     pub digest: Digest,
@@ -25,9 +25,16 @@ pub struct Build {
 /// An image that the connected engine has.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct LocalImage {
-    /// Set if it is known that no registry gave it or got it.
-    pub is_built_here: bool,
+    pub origin: LocalOrigin,
     pub build: Build,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum LocalOrigin {
+    Built,
+    /// containerd's store does not always say, before Docker 29.2.
+    Unknown,
+    Registry,
 }
 
 impl Build {

@@ -3,14 +3,14 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::build::forget_shared_commits;
-use super::{Build, Fact, FactQuery, Facts, LocalImage};
+use super::{Build, Fact, FactQuery, Facts, LocalImage, LocalOrigin};
 use crate::reference::ImageRef;
 
 impl Build {
     /// Returns the build that a reference names, as far as that was read.
     pub fn of(reference: &str, facts: &Facts) -> Option<Self> {
         let Some(digest) = facts.digest(reference) else {
-            let local = || facts.built_here(reference).map(|local| &local.build);
+            let local = || facts.local_build(reference).map(|local| &local.build);
             return facts.date(reference).known().or_else(local).cloned();
         };
         let whole = ImageRef::parse(reference).ok()?.by_digest(&digest);
@@ -51,7 +51,24 @@ pub fn builds_apart<'a>(references: impl IntoIterator<Item = &'a str>, facts: &F
 impl Facts {
     /// Returns the image that the connected engine has built under a name.
     pub(crate) fn built_here(&self, reference: &str) -> Option<&LocalImage> {
-        self.local(reference).known()?.as_ref().filter(|local| local.is_built_here)
+        self.local(reference).known()?.as_ref().filter(|local| local.origin == LocalOrigin::Built)
+    }
+
+    /// Returns also one of unknown origin, if no registry gives an image of that name.
+    pub(crate) fn local_build(&self, reference: &str) -> Option<&LocalImage> {
+        self.local(reference).known()?.as_ref().filter(|local| match local.origin {
+            LocalOrigin::Built => true,
+            LocalOrigin::Unknown => self.image(reference).failed().is_some(),
+            LocalOrigin::Registry => false,
+        })
+    }
+
+    /// Returns the next query for [`Self::local_build`], which may be answered.
+    pub(crate) fn local_build_query(&self, reference: &str) -> FactQuery {
+        match self.local(reference).known() {
+            Some(Some(local)) if local.origin == LocalOrigin::Unknown => FactQuery::Image(reference.to_owned()),
+            _ => FactQuery::Local(reference.to_owned()),
+        }
     }
 
     /// Returns whether the tags of a repository are those of the connected engine, because no registry has it.

@@ -15,7 +15,7 @@ mod version_manifest;
 pub use base_image::BaseStatus;
 pub(crate) use base_image::base_verdict;
 pub(crate) use base_image::{BASE_DIGEST, BASE_NAME, Undecided, is_layered_on, named_base, names_base};
-pub use build::{Build, LocalImage};
+pub use build::{Build, LocalImage, LocalOrigin};
 pub use fact_query::FactQuery;
 pub use facts::{FactUpdate, Facts};
 pub(crate) use facts::{built, is_answered};

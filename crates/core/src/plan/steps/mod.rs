@@ -54,6 +54,8 @@ pub struct Step {
     pub wave: Option<u32>,
     /// Only a deploy or a hotfix sets it.
     pub expects: expectation::Expectation,
+    /// Set if its node has built its image, which gets a tag of pinnace first.
+    pub keeps_build: bool,
     pub form: StepForm,
     /// Keys of the stored form that this version does not know.
     pub extra: UnknownKeys,
@@ -312,6 +314,7 @@ impl Step {
             monitor_seconds: None,
             wave: None,
             expects: expectation::Expectation::default(),
+            keeps_build: false,
             form: StepForm::Untagged,
             extra: UnknownKeys::new(),
         }

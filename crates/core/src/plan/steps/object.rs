@@ -197,7 +197,7 @@ impl Step {
         matches!(self.object(), Some(ObjectStep::CreateService { .. }))
     }
 
-    pub(crate) fn removes_service(&self) -> bool {
+    pub fn removes_service(&self) -> bool {
         matches!(self.object(), Some(ObjectStep::RemoveService { .. }))
     }
 

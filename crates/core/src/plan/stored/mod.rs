@@ -80,6 +80,8 @@ pub(super) struct Unit {
     no_way_back: Option<super::NoWayBack>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     rebuilt: Option<Box<super::Rebuilt>>,
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    keeps_build: bool,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     tasks: Vec<TaskForecast>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -228,6 +230,7 @@ impl From<&Step> for Unit {
             monitor_seconds: step.monitor_seconds,
             wave: step.wave,
             expects: step.expects.clone(),
+            keeps_build: step.keeps_build,
             rewrite: step.rewrite().cloned().map(Box::new),
             operation: step.object().cloned(),
             control_plane: step.via().cloned().map(Box::new),
@@ -325,6 +328,7 @@ impl TryFrom<Unit> for Step {
         let mut step = Self { member, hosts, notes, effect, seconds, form, extra, ..Self::new(&name, action, kind) };
         (step.monitor_seconds, step.wave) = (unit.monitor_seconds, unit.wave);
         step.expects = unit.expects;
+        step.keeps_build = unit.keeps_build;
         step.add_gates(unit.gates.unwrap_or_default());
         step.add_gates(unit.patroni.into_iter().map(PlannedGate::Patroni));
         step.add_gates(unit.care.pull.map(PlannedGate::Pull));

@@ -24,6 +24,23 @@ pub fn data_at_stake(world: &World, service: &Service) -> Vec<Finding> {
     ends.into_iter().chain(data_stays(service, exposure, &exposure.hosts(), "restart")).collect()
 }
 
+/// Returns what a new database would lose later. It has no data yet, so nothing has to be acknowledged.
+pub(crate) fn data_at_stake_later(world: &World, service: &Service) -> Option<Finding> {
+    let exposure = Exposure::of(world, service);
+    if exposure.data_ends() {
+        return Some(Finding { severity: Severity::Info, ..data_ends(service) });
+    }
+    let is_database = Database::of(service).is_some_and(|database| database.serves_data());
+    let choices = exposure.choices();
+    if !is_database || exposure.local_data().is_empty() || choices.len() < 2 {
+        return None;
+    }
+    let data = clean(&exposure.local_data().join(", "));
+    let message = format!("it writes to {data}, which stays on its first node; it may restart on {}", named(&choices));
+    let hint = "keep it on one node with a constraint, or label shared storage `pinnace.data=shared`";
+    Some(about(service, Severity::Info, Code::DataStays, message).hint(hint))
+}
+
 fn named(hosts: &BTreeSet<&str>) -> String {
     clean(&join_names(&hosts.iter().collect::<Vec<_>>(), NAMED))
 }

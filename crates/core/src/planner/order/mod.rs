@@ -4,6 +4,7 @@ mod clients;
 pub(super) mod database_members;
 mod graph;
 mod handover;
+mod kept_builds;
 mod labelled_members;
 mod no_way_back;
 pub(super) mod patroni;
@@ -24,6 +25,7 @@ pub(super) fn arrange(input: &Inputs<'_>, draft: &mut Draft<'_>) {
         draft.findings.retain(|finding| finding.services != std::slice::from_ref(service));
     }
     no_way_back::mark_one_way_updates(input, draft);
+    kept_builds::keep_local_builds(input, draft);
     precautions::add_precautions(input, draft);
     patroni::guard_members(input, draft);
     patroni_start::start_members(input, draft);

@@ -1,12 +1,13 @@
 //! Which services of a plan use which. It also has those of a stack file that get no step, since others are reached through them.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::handover;
-use crate::plan::{Stage, Step, StepAction};
+use crate::history::{CHANGES, unread};
+use crate::image::registry::FactQuery;
+use crate::plan::{DeploySource, Stage, Step, StepAction};
 use crate::planner::{Draft, Inputs};
-use crate::swarm::{Database, Service};
-use crate::timeline::Workload;
+use crate::swarm::{Database, GroupKind, Service};
 
 pub(super) struct Party<'a> {
     /// As it is afterwards.
@@ -22,7 +23,7 @@ pub(super) struct Party<'a> {
 
 impl Party<'_> {
     pub(super) fn is_job(&self) -> bool {
-        self.step.is_some_and(|step| step.expects.workload == Workload::Job)
+        self.step.is_some_and(Step::is_job)
     }
 
     pub(super) fn is_new(&self) -> bool {
@@ -39,6 +40,22 @@ impl Party<'_> {
 
     pub(super) fn used(&self) -> impl Iterator<Item = usize> {
         self.declared.iter().chain(&self.named).copied()
+    }
+}
+
+/// Docker does not keep `depends_on`, so other changes take it from the last deploy of a stack file.
+fn last_file<'a>(input: &Inputs<'a>) -> Option<&'a DeploySource> {
+    let mut sources =
+        input.history.newest_first().take(CHANGES).filter_map(|entry| entry.record.as_ref()?.plan.deploy.as_ref());
+    sources.find(|source| !source.files.is_empty() && source.release.is_none())
+}
+
+/// Returns the queries for the records in which [`last_file`] is looked for.
+pub(super) fn unread_dependencies(input: &Inputs<'_>) -> BTreeSet<FactQuery> {
+    if input.group.kind == GroupKind::Stack {
+        unread(input.history, input.history.newest_first().take(CHANGES)).into_iter().collect()
+    } else {
+        BTreeSet::new()
     }
 }
 
@@ -59,9 +76,14 @@ pub(super) fn parties<'a>(input: &Inputs<'a>, draft: &'a Draft<'_>) -> Vec<Party
         }
     }
     let removed: Vec<&Service> = handover::removed(input, draft).collect();
+    let last_file = last_file(input);
     let mut parties = Vec::new();
     for (own, (name, (service, step))) in all.into_iter().enumerate() {
-        let declared = proposed.get(name).into_iter().flat_map(|proposed| &proposed.depends_on);
+        let declared = match proposed.get(name) {
+            Some(proposed) => Some(&proposed.depends_on),
+            None => last_file.and_then(|source| source.depends_on.get(name)),
+        };
+        let declared = declared.into_iter().flatten();
         let named = service.names.hosts.iter().filter_map(|host| servers.get(&host)).flatten();
         parties.push(Party {
             service,

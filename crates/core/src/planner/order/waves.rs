@@ -1,22 +1,26 @@
-//! Which services are updated together. One that uses another waits for it, so that the other's restart is not taken for its failure.
+//! The order of services, and which are updated together. One that uses another waits for it, so that the other's restart is not taken for its failure.
 //!
 //! `depends_on` counts most, then that jobs come before the servers that exist, and last the names in variables.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::graph::{Edge, Graph};
-use super::uses::{Party, parties};
-use crate::plan::{Stage, Step};
+use super::uses::{Party, parties, unread_dependencies};
+use crate::plan::{Stage, Step, StepAction};
 use crate::planner::{Draft, Inputs};
 use crate::swarm::{Database, Service};
 use crate::timeline::Workload;
 use crate::world::exposure::{Exposure, Voters};
 
-/// Sorts the steps into waves. Those that go alone keep their order.
+/// Puts each step behind those that it waits for. In a parallel change, those of one depth form a wave, unless they go alone.
 pub(crate) fn form_waves(input: &Inputs<'_>, draft: &mut Draft<'_>) {
     let is_parallel = input.options.parallel || input.proposal.is_some() || draft.undoes_deploy;
-    if !is_parallel || !input.options.order.is_empty() || draft.is_delegated() {
+    let restarts = draft.steps.iter().filter(|step| step.action != StepAction::None && step.image().is_some()).count();
+    if (!is_parallel && restarts < 2) || !input.options.order.is_empty() || draft.is_delegated() {
         return;
+    }
+    if input.proposal.is_none() {
+        draft.wants.extend(unread_dependencies(input));
     }
     let parties = parties(input, draft);
     let alone: Vec<bool> =
@@ -37,6 +41,9 @@ pub(crate) fn form_waves(input: &Inputs<'_>, draft: &mut Draft<'_>) {
     let takers: BTreeSet<usize> = ports.iter().map(|edge| edge.from).filter(|at| !alone[*at]).collect();
     let places: BTreeMap<String, usize> = parties.iter().map(|party| party.service.name.clone()).zip(0..).collect();
     let place = |step: &Step| places.get(&step.name).copied().filter(|_| step.stage() == Stage::Services);
+    if !is_parallel {
+        return draft.sort_among(|step| Some(depths[place(step)?]));
+    }
     draft.steps.sort_by_cached_key(|step| {
         (step.stage(), place(step).map(|at| (depths[at], alone[at], takers.contains(&at))).unwrap_or_default())
     });

@@ -89,7 +89,7 @@ impl Outdated {
     /// Compares a service with what its node has built under its tag; returns whether it runs such an image.
     pub(super) fn note_rebuilt(&mut self, subject: Subject<'_>) -> bool {
         let Subject { service, world, facts, .. } = subject;
-        let Some(local) = local_name(service, world).and_then(|name| facts.built_here(&name.text)) else {
+        let Some(local) = local_name(service, world).and_then(|name| facts.local_build(&name.text)) else {
             return false;
         };
         let rebuilt = Rebuilt::of(service, world, facts).filter(|rebuilt| rebuilt.is_new_to(service));

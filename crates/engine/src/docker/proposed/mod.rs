@@ -17,6 +17,7 @@ use std::collections::BTreeMap;
 
 use base64::Engine as _;
 pub(super) use difference::changes;
+use pinnace_core::image::registry::LocalOrigin;
 use pinnace_core::plan::{Hotfix, ObjectStep, Proposal, ProposedService, Rebuilt, Resource, ServiceFate, Step};
 use pinnace_core::reference::{ImageRef, digest_of};
 use pinnace_core::swarm::id::ServiceId;
@@ -90,14 +91,15 @@ impl Docker {
             if let Some(now) = &now {
                 corrections::keep_unchanged(&mut spec, now, command.resolve_image != "never");
             }
-            let (is_local, rebuilt) = Box::pin(self.follow_local_build(&mut spec, now.as_ref())).await?;
+            let image = posted.pointer(IMAGE).and_then(Value::as_str).filter(|image| digest_of(image).is_none());
+            let failed_lookup = image.and_then(|image| writes.failed_lookups.get(image)).copied();
+            let (is_local, rebuilt) =
+                Box::pin(self.follow_local_build(&mut spec, now.as_ref(), failed_lookup.is_some())).await?;
             if let Some(now) = &now {
                 self.force_if_needed(&mut spec, now).await?;
             }
             let emptied = command.input.emptied(member, now.as_ref().map_or(&Value::Null, |now| &now.spec), &spec);
             proposal.refusals.extend(refusals::of_service(&spec, has_ingress).map(|refusal| (name.clone(), refusal)));
-            let image =
-                posted.pointer(IMAGE).and_then(Value::as_str).filter(|image| digest_of(image).is_none() && !is_local);
             let login = login.clone().filter(has_credentials);
             proposal.services.push(ProposedService {
                 names_replicas: posted.pointer(REPLICAS).is_some(),
@@ -110,7 +112,7 @@ impl Docker {
                     .collect(),
                 emptied,
                 rebuilt,
-                failed_lookup: image.and_then(|image| writes.failed_lookups.get(image)).copied(),
+                failed_lookup: failed_lookup.filter(|_| !is_local),
                 ..self.propose(now.as_ref(), spec)?
             });
             self.held().logins.extend(login.map(|login| (name.clone(), login)));
@@ -118,11 +120,12 @@ impl Docker {
         Ok(proposal)
     }
 
-    /// Gives a spec the id of its image, if its only node has built that again. Returns whether the node has built it at all, too.
+    /// Gives a spec the id of its image, if its only node has built that again. Returns whether the node is known to have built it, too.
     async fn follow_local_build(
         &self,
         spec: &mut Value,
         now: Option<&ServiceRevision>,
+        is_in_no_registry: bool,
     ) -> Result<(bool, Option<Rebuilt>), DockerError> {
         let text = |path| spec.pointer(path).and_then(Value::as_str).unwrap_or_default();
         let name = ImageRef::parse(text(STACK_IMAGE_LABEL))
@@ -130,16 +133,17 @@ impl Docker {
             .filter(|name| !name.is_id() && digest_of(text(IMAGE)).is_none());
         let Some(name) = name else { return Ok((false, None)) };
         let Some(local) = self.built_for(&self.decode(now, spec)?, &name).await? else { return Ok((false, None)) };
-        let Some(now) = now.filter(|now| {
+        let is_built = local.origin == LocalOrigin::Built;
+        let Some(now) = now.filter(|_| is_built || is_in_no_registry).filter(|now| {
             now.service.image() == text(IMAGE) || now.spec.pointer(STACK_IMAGE_LABEL) == spec.pointer(STACK_IMAGE_LABEL)
         }) else {
-            return Ok((true, None));
+            return Ok((is_built, None));
         };
         let rebuilt = self.rebuilt(&now.service, &name, &local).await?;
         if let Some(rebuilt) = &rebuilt {
             set(spec, IMAGE, Some(json!(rebuilt.id)));
         }
-        Ok((true, rebuilt))
+        Ok((is_built, rebuilt))
     }
 
     /// Until a service is created, its name stands for its id.

@@ -4,7 +4,6 @@
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
-use pinnace_core::journal::ReleaseFault;
 use pinnace_core::plan::{Resource, Rotation};
 use pinnace_core::swarm::STACK;
 use serde_json::Value;
@@ -14,7 +13,7 @@ use super::stored_form::{CREDENTIALS, ids, objects};
 use super::{Rotate, StackCommand, StackWrites};
 use crate::docker::client::filters;
 use crate::docker::spec_parts::{CONFIGS, SECRETS, set};
-use crate::docker::{Docker, DockerError};
+use crate::docker::{Docker, DockerError, UnreadSpecs};
 
 const VERSION_OF: &str = Rotation::VERSION_OF;
 const LONGEST_NAME: usize = 64;
@@ -183,22 +182,19 @@ impl Docker {
     }
 
     /// Returns those of the superseded versions that no spec, previous spec or release uses, and removes the configs among them.
-    pub async fn clean_up_versions(&self, rotation: &Rotation) -> Result<Vec<(Resource, String)>, DockerError> {
+    pub async fn clean_up_versions(
+        &self,
+        rotation: &Rotation,
+    ) -> Result<Result<Vec<(Resource, String)>, UnreadSpecs>, DockerError> {
         let mut unused = Vec::new();
         if rotation.superseded.is_empty() {
-            return Ok(unused);
+            return Ok(Ok(unused));
         }
-        let mut used = BTreeSet::new();
-        for now in self.specs(&[]).await? {
-            used.extend(now.previous_spec().iter().chain([&now.spec]).flat_map(ids));
-        }
-        for release in self.all_stored_releases().await?.values().flat_map(|releases| releases.0.values()) {
-            match &release.content {
-                Ok(content) => used.extend(content.services.iter().flat_map(|service| ids(&service.spec))),
-                Err(ReleaseFault::Newer) => return Ok(unused),
-                Err(_) => {}
-            }
-        }
+        let specs = match self.specs_in_use().await? {
+            Ok(specs) => specs,
+            Err(unread) => return Ok(Err(unread)),
+        };
+        let used: BTreeSet<String> = specs.iter().flat_map(ids).collect();
         for (kind, name) in &rotation.superseded {
             let Some(found) = self.resource(*kind, name).await? else { continue };
             let Some(id) = found["ID"].as_str().filter(|id| !used.contains(*id)) else { continue };
@@ -207,7 +203,7 @@ impl Docker {
             }
             unused.push((*kind, name.clone()));
         }
-        Ok(unused)
+        Ok(Ok(unused))
     }
 }
 

@@ -40,6 +40,10 @@ pub(crate) fn released_group(config: &str) -> Option<&str> {
     Some(config.strip_prefix(PREFIX)?.split_once('.')?.0)
 }
 
+fn group_of(config: &ConfigObject) -> Option<GroupKey> {
+    GroupKey::parse(config.labels.get(GROUP)?).filter(|group| config.name.starts_with(&prefix_of(group)))
+}
+
 fn number_of(config: &str) -> Option<u64> {
     let (_, digits) = config.strip_prefix(PREFIX)?.split_once('.')?;
     digits.parse().ok().filter(|number: &u64| number.to_string() == digits)
@@ -128,8 +132,7 @@ impl Docker {
     pub(super) async fn all_stored_releases(&self) -> Result<BTreeMap<GroupKey, StoredReleases>, DockerError> {
         let access = self.release_access().await?;
         let open = |config: ConfigObject| {
-            let group = GroupKey::parse(config.labels.get(GROUP)?)
-                .filter(|group| config.name.starts_with(&prefix_of(group)))?;
+            let group = group_of(&config)?;
             access.open(&group, config).map(|release| (group, release))
         };
         let mut all: BTreeMap<GroupKey, StoredReleases> = BTreeMap::new();
@@ -137,6 +140,17 @@ impl Docker {
             all.entry(group).or_default().0.insert(number, release);
         }
         Ok(all)
+    }
+
+    /// Opens every config that has the name of a release, also one whose label does not say its group.
+    pub(super) async fn all_release_contents(&self) -> Result<Vec<Result<ReleaseContent, ReleaseFault>>, DockerError> {
+        let access = self.release_access().await?;
+        let open = |config: ConfigObject| {
+            number_of(&config.name)?;
+            let release = group_of(&config).and_then(|group| access.open(&group, config));
+            Some(release.map_or(Err(ReleaseFault::Damaged), |(_, release)| release.content))
+        };
+        self.configs_named(&[PREFIX], open).await
     }
 
     pub async fn releases(&self, group: &GroupKey) -> Result<GroupReleases, DockerError> {

@@ -6,7 +6,7 @@ use async_trait::async_trait;
 use pinnace_core::change::{ChangeEventKind, StepPhase};
 use pinnace_core::finding::Severity;
 use pinnace_core::image::refusal;
-use pinnace_core::image::registry::LookupError;
+use pinnace_core::image::registry::{LocalOrigin, LookupError};
 use pinnace_core::plan::{CredentialOrigin, Direction, ImageStep, StepAction, StepState};
 use pinnace_core::planner::check::planned_update;
 use pinnace_core::reference::ImageRef;
@@ -78,7 +78,7 @@ impl SpecEditor for ImageStep {
         let fact = service::look_up(&run.cluster, &image).await;
         let Some(why) = fact.failed() else { return Ok(None) };
         if image.digest.is_none()
-            && matches!(run.cluster.docker.local_image(&image.text).await, Ok(Some(local)) if local.is_built_here)
+            && matches!(run.cluster.docker.local_image(&image.text).await, Ok(Some(local)) if local.origin == LocalOrigin::Built)
         {
             return Ok(None);
         }

@@ -19,8 +19,7 @@ pub(super) struct SiteDriver;
 impl Driver for SiteDriver {
     async fn begin<'a>(&'a self, run: &mut ChangeRun, turn: Turn<'a>) -> Begun<'a> {
         let Some(sites) = run.cluster.docker.proposed_sites(&turn.step.name) else {
-            run.note(turn.at, "not verified, because this command has no `--verify` for it");
-            run.emit(ChangeEventKind::Checked { unit: turn.at, text: "not verified".to_owned() });
+            leave_unverified(run, turn, "not verified, because this command has no `--verify` for it".to_owned());
             return run.mark(turn.at, StepState::Done, None).await.map(|()| None);
         };
         run.mark(turn.at, StepState::Updating, None).await?;
@@ -32,6 +31,11 @@ impl Driver for SiteDriver {
     }
 }
 
+fn leave_unverified(run: &mut ChangeRun, turn: Turn<'_>, why: String) {
+    run.note(turn.at, why);
+    run.emit(ChangeEventKind::Checked { unit: turn.at, text: "not verified".to_owned() });
+}
+
 #[async_trait]
 impl Observer for SiteCheck {
     async fn observe(&mut self, run: &mut ChangeRun, watch: &mut Watch<'_>) -> Option<WatchEnd> {
@@ -41,8 +45,8 @@ impl Observer for SiteCheck {
             watch.show(run, [], String::new(), &Verdict::Pending(wait.clone()));
             wait
         };
-        let end = match self.look(&run.cluster.docker, run.options.stuck).await {
-            SiteStanding::Open(text) => {
+        let end = match self.look(&run.cluster.docker, run.options.stuck, run.options.deadline).await {
+            SiteStanding::Confirms(text) => {
                 show(run, text);
                 return None;
             }
@@ -50,7 +54,11 @@ impl Observer for SiteCheck {
                 run.emit(ChangeEventKind::Checked { unit: watch.turn.at, text });
                 return Some(WatchEnd::Converged);
             }
-            SiteStanding::Fails(text) => {
+            SiteStanding::Unverified(text) => {
+                leave_unverified(run, watch.turn, text);
+                return Some(WatchEnd::Converged);
+            }
+            SiteStanding::Waits(text) => {
                 let wait = show(run, text);
                 run.time_out(watch.turn, Some(&wait))?
             }

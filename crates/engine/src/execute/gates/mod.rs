@@ -5,6 +5,7 @@
 mod canary;
 mod earlier_run;
 mod first_start;
+mod kept_build;
 mod leader;
 mod patroni;
 mod peers;
@@ -114,6 +115,7 @@ impl Gates {
         let mut gates: Vec<Box<dyn Gate>> = vec![
             Box::new(earlier_run::EarlierRunGate),
             Box::new(first_start::FirstStartGate),
+            Box::new(kept_build::KeptBuildGate),
             Box::new(two_servers::TwoServersGate::default()),
         ];
         gates.extend(step.gates.iter().map(gate));

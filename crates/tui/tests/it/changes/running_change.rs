@@ -331,7 +331,10 @@ fn a_pause_names_what_else_needs_attention() {
             None,
             |_| None,
         );
-        let value = Some(pinnace_core::image::registry::LocalImage { is_built_here: false, build });
+        let value = Some(pinnace_core::image::registry::LocalImage {
+            origin: pinnace_core::image::registry::LocalOrigin::Registry,
+            build,
+        });
         let learned = FactUpdate::Local(asked, Fact::Known { value, at: NOW, via: FactSource::Engine });
         send(&mut state, Msg::QueryAnswered { cluster: ClusterId::FIRST, learned });
         let text = lines_of(&state).join("\n");

@@ -6,8 +6,9 @@ use crate::image::registry::{Build, FactQuery, Facts};
 use crate::reference::ImageRef;
 use crate::reference::commit::{CommitForm, commit_in, names_version};
 
-/// The most dates that are read unasked, beside those of what ran and what is in sight.
-const UNASKED: usize = 200;
+/// The most dates of a repository that are read unasked, beside those of what ran and what is in sight. A cache in front of Docker Hub
+/// hides that each counts as a pull, of which an anonymous address has 100.
+const UNASKED: usize = 30;
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum DateReach {
@@ -96,6 +97,6 @@ fn is_kin(form: Option<&CommitForm>, tag: &str) -> bool {
     form.map_or_else(|| is_commit_tag(tag), |form| form.fits(tag))
 }
 
-pub(super) fn is_commit_tag(tag: &str) -> bool {
+pub fn is_commit_tag(tag: &str) -> bool {
     commit_in(tag).is_some() && !names_version(tag)
 }

@@ -12,7 +12,7 @@ use std::cell::LazyCell;
 use std::cmp::{Ordering, Reverse};
 use std::collections::{BTreeMap, BTreeSet};
 
-pub use commit_tags::{CommitTags, Coverage, DateReach};
+pub use commit_tags::{CommitTags, Coverage, DateReach, is_commit_tag};
 pub use typing::{matching, taken};
 
 use crate::image::registry::{Build, Facts, POSTGRES, Stability, VersionEntry, VersionManifest};

@@ -133,6 +133,8 @@ pub(crate) enum Note {
     },
     /// With the tag under which the node has built an image again.
     Rebuilt(String),
+    /// With the tag that it gets.
+    KeepsBuild(String),
     EarlierBuildGone,
     /// With the id of the build that runs.
     DockerRollsBackToTag(String),
@@ -188,6 +190,8 @@ pub(crate) enum Note {
     SiteIsAsked,
     /// With its answer.
     SiteFails(String),
+    /// With its answer.
+    SiteProvesNothing(String),
 
     // Jobs and periodic services.
     WaitsForRun,
@@ -356,6 +360,7 @@ impl Note {
             | Self::JobStays
             | Self::AlreadyFailing
             | Self::SiteFails(_)
+            | Self::SiteProvesNothing(_)
             | Self::KeptAfterOthersFail { .. }
             | Self::CanaryLosesParts(_)
             | Self::StopsRetry
@@ -376,6 +381,7 @@ impl Note {
             | Self::BuildMoved { .. }
             | Self::Commits { .. }
             | Self::Rebuilt(_)
+            | Self::KeepsBuild(_)
             | Self::TargetLastUsed(..)
             | Self::ReleaseAge(..)
             | Self::HeadStart

@@ -6,6 +6,7 @@ use super::{
     AllAtOnceCost, BuildFace, CredentialChoice, EarlyEnd, EndedSlots, FailurePolicy, Note, OrderEffect,
     RedeployedBuild, StartCount, TargetDoubt,
 };
+use crate::plan::kept_build::KEPT_BUILDS;
 use crate::plan::{NoWayBack, PaceMeans, TaskImpact, counted_replicas};
 use crate::reference::{digest_of, short};
 use crate::swarm::FailureAction;
@@ -83,6 +84,7 @@ impl Note {
             Self::Commits { address, is_back: false } => format!("the commits that it brings: {address}"),
             Self::Commits { address, is_back: true } => format!("the commits that it takes out: {address}"),
             Self::Rebuilt(tag) => format!("{tag} was built again on its node; the service gets the new build by its id"),
+            Self::KeepsBuild(tag) => format!("the build is kept as {tag}; its last {KEPT_BUILDS} stay"),
             Self::EarlierBuildGone => "no rollback is possible: the engine no longer has the image that runs".into(),
             Self::DockerRollsBackToTag(id) => format!("Docker's own rollback would start the new build again; to go back then, pin {id}"),
             Self::TargetLastUsed(target, ago) => format!("{target} was last in use {} ago", age(*ago)),
@@ -129,7 +131,7 @@ impl Note {
             }
             Self::NoWayBack(NoWayBack::Data) => "cannot be undone: once a new task has started, pinnace keeps the new image, even if it fails".into(),
             Self::NoWayBack(NoWayBack::TagMoved) => "if it fails, it keeps the digest: its tag alone would start another build".into(),
-            Self::OneWayUpdate { product, older, newer } => format!("no rollback to {product} {older} once {newer} has started: back up first"),
+            Self::OneWayUpdate { product, older, newer } => format!("no rollback to {product} {older} once {newer} has started"),
             Self::JobStays => "a job is never rolled back, even if it fails".into(),
             Self::AlreadyFailing => "it is already failing; if it still does afterwards, nothing is rolled back".into(),
             Self::KeptAfterOthersFail { is_whole_spec: true } => "once it runs, it keeps the new spec, even if another service fails".into(),
@@ -140,6 +142,7 @@ impl Note {
 
             Self::SiteIsAsked => "it has to answer once the old tasks are gone".into(),
             Self::SiteFails(answer) => format!("it fails now ({answer}); if it still does afterwards, nothing is rolled back"),
+            Self::SiteProvesNothing(answer) => format!("its answer verifies nothing ({answer}); name a page of the application"),
 
             Self::WaitsForRun => "an earlier run has not ended, and the deploy waits for it".into(),
             Self::StopsRetry => "this stops Docker's retry of the run that failed, which is running".into(),

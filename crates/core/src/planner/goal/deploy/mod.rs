@@ -21,7 +21,7 @@ use crate::plan::{
     ProposedService, Replaced, ReplicaTarget, Replicas, Rewrite, ServiceFate, Step, StepAction, StepKind, TaskImpact,
     WatchReason,
 };
-use crate::planner::check::{planned_update, replicas};
+use crate::planner::check::{planned_update, replicas, stakes};
 use crate::planner::goal::deploy::tasks::{effect_of, wanted_tasks};
 use crate::planner::goal::image::{credentials, rebuilt};
 use crate::planner::goal::pins::following_pin;
@@ -47,6 +47,9 @@ pub(crate) fn deploy(input: &Inputs<'_>, draft: &mut Draft<'_>, proposal: &Propo
     }
     for proposed in &proposal.services {
         let name = &proposed.after.name;
+        if !proposed.depends_on.is_empty() {
+            source.depends_on.insert(name.clone(), proposed.depends_on.clone());
+        }
         if input.options.left_out.contains(name) {
             continue;
         }
@@ -254,6 +257,7 @@ fn create(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service, spec: &s
     let probe = probe(input, &step, service, &mut draft.findings);
     step.add_gates(probe.map(PlannedGate::Probe));
     draft.findings.extend(jobs::doubt(service));
+    draft.findings.extend(stakes::data_at_stake_later(input.world, service));
     step.note(Note::CreatedStays);
     draft.findings.extend(ignored_labels(service, Severity::Warning));
     if let Some(nowhere) = planned_update::unplaceable(service, &input.world.nodes).filter(|_| starts > 0) {

@@ -9,8 +9,9 @@ pub(super) fn add(draft: &mut Draft<'_>, sites: &[ProposedSite]) {
     for site in sites.iter().filter(|site| !is_idle || site.fault.is_some()) {
         let mut step = Step::new(&site.name, StepAction::Update, StepKind::Object(ObjectStep::Verify));
         step.expects.was_failing = !site.has_worked;
-        step.note(match &site.fault {
-            Some(fault) if !site.has_worked => Note::SiteFails(fault.clone()),
+        step.note(match (&site.fault, &site.no_proof) {
+            (Some(fault), _) if !site.has_worked => Note::SiteFails(fault.clone()),
+            (_, Some(answer)) => Note::SiteProvesNothing(answer.clone()),
             _ => Note::SiteIsAsked,
         });
         draft.steps.push(step);

@@ -1,0 +1,90 @@
+//! Gives local builds the tags that keep them, and removes the old ones.
+
+use std::cmp::Reverse;
+use std::collections::BTreeSet;
+
+use bytes::Bytes;
+use http::Method;
+use pinnace_core::history::rebuilt::is_bound_to;
+use pinnace_core::plan::Plan;
+use pinnace_core::plan::kept_build::{KEPT_BUILDS, KEPT_REPOSITORY, kept_tag, service_of_kept_tag};
+use pinnace_core::time::Time;
+use serde::Deserialize as _;
+use serde_json::Value;
+
+use super::DockerError;
+use super::client::{Docker, encoded, filters};
+
+#[derive(Clone, Debug)]
+pub struct KeptBuild {
+    pub service: String,
+    /// With its repository.
+    pub tag: String,
+    pub id: String,
+}
+
+impl Docker {
+    /// Returns whether this engine has the image.
+    pub(crate) async fn keep_build(&self, service: &str, image: &str) -> Result<bool, DockerError> {
+        let Some(local) = self.local_image(image).await? else { return Ok(false) };
+        let id = &local.build.digest;
+        let path = format!("/images/{id}/tag?repo={KEPT_REPOSITORY}&tag={}", encoded(&kept_tag(service, id)));
+        self.write("tagging an image", Method::POST, &path, Bytes::new(), &[]).await.map(|_| true)
+    }
+
+    /// Returns whether it is known that a service can run only on this engine.
+    pub(crate) async fn is_only_node_of(&self, service: &str) -> bool {
+        let read = tokio::try_join!(self.info(), self.nodes(), self.service(service));
+        read.is_ok_and(|(info, nodes, service)| is_bound_to(&info.engine.node, &service, nodes.iter()))
+    }
+
+    /// Lists the builds that this engine keeps.
+    pub async fn kept_builds(&self) -> Result<Vec<KeptBuild>, DockerError> {
+        let path = format!("/images/json?{}", filters(&[("reference", &[KEPT_REPOSITORY])]));
+        let images: Vec<Value> = self.get("reading the images", &path).await?;
+        let mut kept = Vec::new();
+        for image in &images {
+            for tag in Vec::<String>::deserialize(&image["RepoTags"]).unwrap_or_default() {
+                let own = tag.strip_prefix(KEPT_REPOSITORY).and_then(|rest| rest.strip_prefix(':'));
+                if let Some((service, id)) = own.and_then(service_of_kept_tag).zip(image["Id"].as_str()) {
+                    kept.push(KeptBuild { service: service.to_owned(), id: id.to_owned(), tag });
+                }
+            }
+        }
+        Ok(kept)
+    }
+
+    /// Removes the old tags of the services of a change that has worked. An image goes with its last tag, unless a container has it.
+    pub(crate) async fn prune_kept_builds(&self, plan: &Plan) -> Result<(), DockerError> {
+        let steps: Vec<_> =
+            plan.active().map(|(_, step)| step).filter(|step| step.keeps_build || step.removes_service()).collect();
+        if steps.is_empty() {
+            return Ok(());
+        }
+        let kept = self.kept_builds().await?;
+        let mut old = Vec::new();
+        for step in steps {
+            let mut own = Vec::new();
+            for build in kept.iter().filter(|build| build.service == step.name) {
+                let image = self.image_json(&build.tag).await?.unwrap_or_default();
+                own.push((Reverse(image["Metadata"]["LastTagTime"].as_str().and_then(Time::parse)), build));
+            }
+            own.sort_by_key(|(tagged, _)| *tagged);
+            old.extend(own.into_iter().skip(if step.keeps_build { KEPT_BUILDS } else { 0 }).map(|(_, build)| build));
+        }
+        if old.is_empty() {
+            return Ok(());
+        }
+
+        let Ok(specs) = self.specs_in_use().await? else { return Ok(()) };
+        let used: BTreeSet<&str> =
+            specs.iter().filter_map(|spec| spec["TaskTemplate"]["ContainerSpec"]["Image"].as_str()).collect();
+        for build in old.into_iter().filter(|build| !used.contains(build.id.as_str())) {
+            let path = format!("/images/{}", build.tag);
+            if let Err(fault) = self.write("removing a tag", Method::DELETE, &path, Bytes::new(), &[]).await {
+                tracing::info!(%fault, "left for the next time");
+            }
+        }
+        Ok(())
+    }
+}

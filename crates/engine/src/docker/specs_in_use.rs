@@ -1,0 +1,37 @@
+//! All specs that something may run or return to. A clean-up removes only what none of them names.
+
+use pinnace_core::journal::ReleaseFault;
+use serde_json::Value;
+
+use super::{Docker, DockerError};
+
+/// Why not all of them are known. What cannot be read may need anything.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum UnreadSpecs {
+    #[error("a service cannot be read")]
+    Service,
+    #[error("a release cannot be read: {0}")]
+    Release(ReleaseFault),
+}
+
+impl Docker {
+    /// Lists the present and previous specs of all services, and those in releases.
+    pub(super) async fn specs_in_use(&self) -> Result<Result<Vec<Value>, UnreadSpecs>, DockerError> {
+        let services = self.spec_listing(&[]).await?;
+        if services.unreadable > 0 {
+            return Ok(Err(UnreadSpecs::Service));
+        }
+        let mut specs = Vec::new();
+        for now in services.items {
+            specs.extend(now.previous_spec());
+            specs.push(now.spec);
+        }
+        for content in self.all_release_contents().await? {
+            match content {
+                Ok(content) => specs.extend(content.services.into_iter().map(|service| service.spec)),
+                Err(fault) => return Ok(Err(UnreadSpecs::Release(fault))),
+            }
+        }
+        Ok(Ok(specs))
+    }
+}

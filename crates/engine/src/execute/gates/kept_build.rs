@@ -1,0 +1,41 @@
+//! A local build gets a tag of pinnace before a service gets it, and so does the build that it replaces.
+
+use std::time::Duration;
+
+use async_trait::async_trait;
+use pinnace_core::plan::Direction;
+use pinnace_core::reference::Digest;
+use pinnace_core::text::problem::Problem;
+
+use super::{Gate, Ruled, Ruling};
+use crate::execute::run::{ChangeRun, Turn};
+
+pub(super) struct KeptBuildGate;
+
+#[async_trait]
+impl Gate for KeptBuildGate {
+    async fn before(&mut self, run: &mut ChangeRun, turn: Turn<'_>, _: Duration) -> Ruled {
+        let Turn { at, step, direction } = turn;
+        let Some(image) = step.new_image().filter(|_| step.keeps_build && direction == Direction::Forward) else {
+            return Ok(Ruling::Pass);
+        };
+        let docker = run.cluster.docker.clone();
+        let earlier = step.image().map(|image| image.replaced_id().unwrap_or(&image.from.image));
+        if let Some(earlier) = earlier.filter(|earlier| Digest::parse(earlier).is_some()) {
+            // The plan has said if it is gone.
+            let _ = docker.keep_build(&step.name, earlier).await;
+        }
+        match docker.keep_build(&step.name, image).await {
+            Ok(true) => {}
+            Ok(false) if docker.is_only_node_of(&step.name).await => {
+                let why = "not started: its node no longer has the build; a later one may have replaced it";
+                return Ok(Ruling::Fail(Problem::new(why, "run the command again, which takes the present build")));
+            }
+            Ok(false) => run.note(at, "its build is not kept, because this manager does not have it"),
+            Err(fault) => {
+                run.note(at, format!("its build is not kept, so the next one may delete it: {}", fault.why()));
+            }
+        }
+        Ok(Ruling::Pass)
+    }
+}

@@ -1,0 +1,32 @@
+//! Changes other than deploys have the order of a deploy.
+
+use super::*;
+
+fn order(said: &Said) -> Vec<String> {
+    let steps = said.json()["units"].as_array().unwrap().clone();
+    steps
+        .iter()
+        .filter(|step| step["action"] != "none")
+        .map(|step| step["member"].as_str().unwrap().to_owned())
+        .collect()
+}
+
+#[tokio::test(start_paused = true)]
+#[ignore = "needs docker"]
+async fn pins_and_restarts_go_after_jobs_and_after_what_a_service_uses() {
+    let mut file = json!({
+        "api": server("1", &["SEARCH=http://search:9200"]), "check": job("1", 1, 0), "migrate": job("1", 1, 0),
+        "search": server("1", &[]),
+    });
+    file["check"]["depends_on"] = json!(["api", "search"]);
+    let (_swarm, operator) = deployed(&file).await;
+
+    let pins = ["api", "check", "migrate", "search"].map(|name| format!("--pin={name}=2"));
+    for options in [&[][..], &["--parallel"]] {
+        let args = [&["plan", "shop", "--json"], options, &pins.each_ref().map(String::as_str)].concat();
+        assert_eq!(order(&run(&operator, &args).await.exit(0)), ["migrate", "search", "api", "check"], "{options:?}");
+    }
+    let restart = run(&operator, &["redeploy", "shop", "--dry-run", "--json"]).await.exit(0);
+    let servers: Vec<String> = order(&restart).into_iter().filter(|name| name == "api" || name == "search").collect();
+    assert_eq!(servers, ["search", "api"]);
+}
