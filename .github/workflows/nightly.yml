@@ -28,7 +28,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        part: [lab, lab-more, clients, docs, exhaustive, cost, kills, crowd, incidents, causes, month, mesh, patroni, engines, mutations, release, install]
+        part: [lab, lab-more, clients, docs, exhaustive, cost, kills, crowd, incidents, causes, month, proxy, mesh, patroni, engines, mutations, release, install]
     runs-on: ubuntu-24.04
     timeout-minutes: 75
     # The lab needs root on Debian 12. Its engines keep their data in /tmp, which must not be an overlay.
@@ -40,7 +40,7 @@ jobs:
         with:
           persist-credentials: false
       - run: git config --global --add safe.directory '*'
-      - if: matrix.part == 'clients'
+      - if: matrix.part == 'clients' || matrix.part == 'proxy'
         uses: mamba-org/setup-micromamba@d7c9bd84e824b79d2af72a2d4196c7f4300d3476 # v3.0.0
         with:
           micromamba-version: 2.6.0-0
