@@ -12,13 +12,15 @@ struct Stack {
     node: usize,
     program: Program,
     name: String,
+    /// Set if its builds have a provenance, as those of `docker build` do. An engine before 29.2 then does not say that it built them.
+    is_attested: bool,
 }
 
 impl Stack {
     fn on(node: usize) -> Self {
         let lab = Lab::get();
         let program = lab.program(node).with("PATH", &std::env::var("PATH").unwrap());
-        Self { lab, node, program, name: name("builds") }
+        Self { lab, node, program, name: name("builds"), is_attested: false }
     }
 
     fn service(&self) -> String {
@@ -52,8 +54,9 @@ impl Stack {
         std::fs::write(folder.path().join("Dockerfile"), format!("FROM {base}\n{instruction}\n")).unwrap();
         let (folder, socket) = (folder.path().display(), self.lab.socket(self.node));
         let post = format!("curl -fsS --unix-socket {} -H 'Content-Type: application/x-tar'", socket.display());
-        let build =
-            format!("tar -C {folder} -c Dockerfile | {post} --data-binary @- 'http://d/build?version=2&t={image}'");
+        let arguments = if self.is_attested { "%22BUILDKIT_ATTEST_PROVENANCE%22:%22mode=min%22" } else { "" };
+        let url = format!("http://d/build?version=2&t={image}&buildargs=%7B{arguments}%7D");
+        let build = format!("tar -C {folder} -c Dockerfile | {post} --data-binary @- '{url}'");
         self.docker(&format!("docker pull -q {base} >&2; {build} >&2; docker inspect -f '{{{{.Id}}}}' {image}"))
     }
 
@@ -99,6 +102,8 @@ impl Stack {
         wait_for("the next task", 60, || {
             Some(self.docker(&containers)).filter(|now| !now.is_empty() && *now != killed)
         });
+        // Until a task has outlived it, the kill counts as a crash of the revision.
+        wait_for("its recovery", 120, || (self.program.run(&["status", &self.name]).code == Some(0)).then_some(()));
         self.running_id()
     }
 
@@ -201,12 +206,12 @@ fn with_a_local_image_on_the_third_node() {
     with_a_local_image(3);
 }
 
-fn a_later_build_takes_nothing_away(node: usize) {
-    let stack = Stack::on(node);
+fn a_later_build_takes_nothing_away(stack: &Stack) {
     let image = format!("{}/{}/local:latest", stack.lab.registry, stack.name);
     let first = stack.build(&image, 1);
     assert!(stack.deploy(&image).exit(0).has("is kept as pinnace-kept:"));
     let second = stack.build(&image, 2);
+    assert_eq!(stack.offers()[0]["level"], "digest");
     assert_eq!(stack.restarted_id(), second, "it still has the tag, as after Docker's own deploy");
     stack.deploy(&image).exit(0);
     stack.change("rollback", &[]).exit(0);
@@ -233,13 +238,21 @@ fn a_later_build_takes_nothing_away(node: usize) {
 #[test]
 #[ignore = "belongs to `tests/run lab-more`"]
 fn a_later_build_takes_nothing_away_on_the_first_node() {
-    a_later_build_takes_nothing_away(1);
+    a_later_build_takes_nothing_away(&Stack::on(1));
 }
 
 #[test]
 #[ignore = "belongs to `tests/run lab-more`"]
 fn a_later_build_takes_nothing_away_on_the_third_node() {
-    a_later_build_takes_nothing_away(3);
+    a_later_build_takes_nothing_away(&Stack::on(3));
+}
+
+#[test]
+#[ignore = "belongs to `tests/run lab-more`"]
+fn a_later_build_with_a_provenance_takes_nothing_away() {
+    let mut stack = Stack::on(3);
+    stack.is_attested = true;
+    a_later_build_takes_nothing_away(&stack);
 }
 
 #[test]

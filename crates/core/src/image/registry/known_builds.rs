@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::build::forget_shared_commits;
-use super::{Build, Fact, FactQuery, Facts, LocalImage, LocalOrigin};
+use super::{Build, Fact, FactQuery, Facts, LocalImage, LocalOrigin, LookupError};
 use crate::reference::ImageRef;
 
 impl Build {
@@ -49,18 +49,24 @@ pub fn builds_apart<'a>(references: impl IntoIterator<Item = &'a str>, facts: &F
 }
 
 impl Facts {
-    /// Returns the image that the connected engine has built under a name.
-    pub(crate) fn built_here(&self, reference: &str) -> Option<&LocalImage> {
-        self.local(reference).known()?.as_ref().filter(|local| local.origin == LocalOrigin::Built)
-    }
-
-    /// Returns also one of unknown origin, if no registry gives an image of that name.
+    /// Returns the image that the connected engine has built under a name. One of unknown origin counts if no registry has that name.
     pub(crate) fn local_build(&self, reference: &str) -> Option<&LocalImage> {
         self.local(reference).known()?.as_ref().filter(|local| match local.origin {
             LocalOrigin::Built => true,
-            LocalOrigin::Unknown => self.image(reference).failed().is_some(),
+            LocalOrigin::Unknown => self.is_in_no_registry(reference),
             LocalOrigin::Registry => false,
         })
+    }
+
+    /// A name without a registry goes to Docker Hub, which asks for a login if it does not know it, and may not be reachable at all.
+    fn is_in_no_registry(&self, reference: &str) -> bool {
+        match self.image(reference).failed() {
+            Some(LookupError::NotFound | LookupError::ImageId) => true,
+            Some(LookupError::Denied | LookupError::NoCredentials | LookupError::Unreachable(_)) => {
+                ImageRef::parse(reference).is_ok_and(|image| image.host == "docker.io")
+            }
+            _ => false,
+        }
     }
 
     /// Returns the next query for [`Self::local_build`], which may be answered.

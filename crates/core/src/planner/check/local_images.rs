@@ -1,5 +1,5 @@
 //! Images that are built on the nodes, and are in no registry: allowed after a separate acknowledgement (`!`, `--unverified`),
-//! unless the only node that can run one is known to have built it.
+//! unless the only node that can run one has built it.
 //!
 //! A registry answers alike for such an image and for a mistyped tag. So an image counts as local only if something says so: it
 //! ran in the service, the engine has it, or the service's present image came from no registry either.
@@ -8,7 +8,7 @@ use super::image_check_input::{ImageCheckInput, ImageCheckReason};
 use crate::finding::{Code, FindingWithoutSubject, Severity};
 use crate::history::rebuilt::is_bound_here;
 use crate::history::{describe_nodes, nodes_by_text};
-use crate::image::registry::{FactQuery, Facts, LookupError};
+use crate::image::registry::{FactQuery, Facts, LocalOrigin, LookupError};
 use crate::plan::CandidateNode;
 use crate::reference::ImageRef;
 use crate::swarm::Service;
@@ -41,15 +41,14 @@ pub(crate) fn queries(case: &ImageCheckInput<'_>, service: &Service) -> Vec<Fact
 
 /// Returns the info about an image that needs no registry, because the only node of a service has built it.
 pub(crate) fn built_here(case: &ImageCheckInput<'_>, service: &Service) -> Option<FindingWithoutSubject> {
-    let is_certain = case.facts.built_here(&case.image.text).is_some() && is_bound_here(case.world, service);
-    (is_certain && !case.facts.needs_signature(case.image)).then(|| {
-        let message = format!(
-            "{} was built on {}, the only node that can run it",
-            case.image.short(true),
-            case.world.engine.host
-        );
-        FindingWithoutSubject::new(Severity::Info, Code::NotVerified, message, "")
-    })
+    let local = case.facts.local_build(&case.image.text)?;
+    if !is_bound_here(case.world, service) || case.facts.needs_signature(case.image) {
+        return None;
+    }
+    let place = if local.origin == LocalOrigin::Built { "was built on" } else { "was found only on" };
+    let message =
+        format!("{} {place} {}, the only node that can run it", case.image.short(true), case.world.engine.host);
+    Some(FindingWithoutSubject::new(Severity::Info, Code::NotVerified, message, ""))
 }
 
 /// Returns the finding about a local image; `None` for any other.

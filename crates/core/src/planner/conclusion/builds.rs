@@ -61,7 +61,7 @@ fn want_builds(input: &Inputs<'_>, draft: &mut Draft<'_>, (from, to): (&ImageRef
     if !from.same_repository(to) || !from.names_one_build() {
         return;
     }
-    if facts.built_here(&to.text).is_some() {
+    if facts.local_build(&to.text).is_some() {
         return draft.want(input, FactQuery::Local(from.text.clone()));
     }
     let is_served = [to.text.as_str(), to.without_digest()]

@@ -120,7 +120,7 @@ impl Docker {
         Ok(proposal)
     }
 
-    /// Gives a spec the id of its image, if its only node has built that again. Returns whether the node is known to have built it, too.
+    /// Gives a spec the id of its image, if its only node has built that again. Returns whether the node has built it at all, too.
     async fn follow_local_build(
         &self,
         spec: &mut Value,
@@ -133,17 +133,19 @@ impl Docker {
             .filter(|name| !name.is_id() && digest_of(text(IMAGE)).is_none());
         let Some(name) = name else { return Ok((false, None)) };
         let Some(local) = self.built_for(&self.decode(now, spec)?, &name).await? else { return Ok((false, None)) };
-        let is_built = local.origin == LocalOrigin::Built;
-        let Some(now) = now.filter(|_| is_built || is_in_no_registry).filter(|now| {
+        if local.origin == LocalOrigin::Unknown && !is_in_no_registry {
+            return Ok((false, None));
+        }
+        let Some(now) = now.filter(|now| {
             now.service.image() == text(IMAGE) || now.spec.pointer(STACK_IMAGE_LABEL) == spec.pointer(STACK_IMAGE_LABEL)
         }) else {
-            return Ok((is_built, None));
+            return Ok((true, None));
         };
         let rebuilt = self.rebuilt(&now.service, &name, &local).await?;
         if let Some(rebuilt) = &rebuilt {
             set(spec, IMAGE, Some(json!(rebuilt.id)));
         }
-        Ok((is_built, rebuilt))
+        Ok((true, rebuilt))
     }
 
     /// Until a service is created, its name stands for its id.

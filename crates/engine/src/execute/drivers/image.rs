@@ -78,7 +78,7 @@ impl SpecEditor for ImageStep {
         let fact = service::look_up(&run.cluster, &image).await;
         let Some(why) = fact.failed() else { return Ok(None) };
         if image.digest.is_none()
-            && matches!(run.cluster.docker.local_image(&image.text).await, Ok(Some(local)) if local.origin == LocalOrigin::Built)
+            && matches!(run.cluster.docker.local_image(&image.text).await, Ok(Some(local)) if local.origin != LocalOrigin::Registry)
         {
             return Ok(None);
         }
