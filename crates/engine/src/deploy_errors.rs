@@ -4,9 +4,10 @@ use std::time::Duration;
 
 use futures_util::FutureExt as _;
 use pinnace_core::diagnosis::erring::Erring;
-use pinnace_core::swarm::Service;
+use pinnace_core::diagnosis::running_logs::lately_deployed;
 use pinnace_core::swarm::id::ServiceId;
 use pinnace_core::swarm::postmortem::NewError;
+use pinnace_core::swarm::{GroupKey, Service};
 use pinnace_core::time::Time;
 use pinnace_core::world::World;
 
@@ -14,6 +15,8 @@ use crate::cluster::Cluster;
 
 /// The longest wait for an error to come again, before a release is blamed for it.
 const LONGEST_CONFIRMATION: Duration = Duration::from_secs(20);
+/// A change, which may be a rollback, waits no longer for logs.
+const BRIEF_READING: Duration = Duration::from_secs(2);
 /// An error of this age came while a task was watched, and not with its start.
 const JUST_NOW: Duration = Duration::from_secs(8);
 
@@ -60,6 +63,13 @@ impl Cluster {
             Some((service.name.clone(), erring.as_new_error().filter(|_| goes_on)?))
         };
         services().filter_map(confirmed).collect()
+    }
+
+    /// Reads the logs of the services of a group that were deployed lately, before they are taken to work.
+    pub async fn learn_logs_of_deploys(&self, group: &GroupKey, world: &mut World) {
+        let deployed = lately_deployed(world, world.members(group));
+        let ids: Vec<ServiceId> = deployed.into_iter().map(|service| service.id.clone()).collect();
+        let _ = tokio::time::timeout(BRIEF_READING, self.learn_concerns(&ids, world).boxed()).await;
     }
 
     /// Reads the swarm, the logs of some services, and what may explain their errors.

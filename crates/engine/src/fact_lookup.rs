@@ -359,7 +359,7 @@ impl Cluster {
             && let Ok(Ok(names)) = tokio::time::timeout(PATIENCE, Box::pin(self.docker.built_tags(text))).await
             && !names.is_empty()
         {
-            return self.learned(Ok(Arc::new(Tags { names, cut: false })), FactSource::Engine);
+            return self.learned(Ok(Arc::new(Tags { names, cut: false, ..Tags::default() })), FactSource::Engine);
         }
         listed
     }

@@ -4,9 +4,10 @@ use std::time::Duration;
 
 use futures_util::FutureExt as _;
 use pinnace_core::diagnosis::last_words::{Activity, LogTail};
+use pinnace_core::swarm::Task;
 use pinnace_core::swarm::id::ServiceId;
 use pinnace_core::swarm::logs::{LogEntry, LogOrigin};
-use pinnace_core::swarm::postmortem::{ErrorKind, LoggedError, Postmortem};
+use pinnace_core::swarm::postmortem::{EarlierRun, ErrorKind, LoggedError, Postmortem};
 use pinnace_core::timeline::ComparedTasks;
 use pinnace_core::world::Observation;
 
@@ -39,9 +40,7 @@ impl Cluster {
         if let Some(activity) = activity.filter(|_| found.errors.iter().any(is_new) || silence.is_some())
             && let Ok(tasks) = docker.tasks_of(service).await
         {
-            if let Some(earlier) = ComparedTasks::of(task, &tasks) {
-                self.add_past(&mut found, activity, &earlier, silence, compared).boxed().await;
-            }
+            self.add_past(&mut found, activity, &tasks, silence, compared).boxed().await;
             seen.push(Observation::Tasks { service: service.clone(), tasks });
         }
         seen.push(Observation::Postmortem(service.clone(), Box::new(found)));
@@ -52,30 +51,71 @@ impl Cluster {
         &self,
         found: &mut Postmortem,
         tail: Activity,
-        tasks: &ComparedTasks<'_>,
+        all: &[Task],
         silence: Option<Duration>,
         compared: &[ErrorKind],
     ) {
-        let end_of = async |task: &str, lines| activity(last_lines(&self.docker, task, lines).await, lines);
-        let own = async { if tail.is_whole() { None } else { end_of(&found.task, SEARCHED_LINES).await } };
-        let before = async { end_of(&tasks.before?.id, COMPARED_LINES).await };
+        let Some(tasks) = ComparedTasks::of(&found.task, all) else { return };
+        let own = async { if tail.is_whole() { None } else { self.end_of_log(&found.task, SEARCHED_LINES).await } };
+        let before = async { self.end_of_log(&tasks.before?.id, COMPARED_LINES).await };
         let (own, before) = tokio::join!(own, before);
         let own = own.unwrap_or(tail);
 
         found.earlier_interval = before.as_ref().zip(silence).and_then(|(log, silence)| log.interval_within(silence));
-        let errors: Vec<_> =
-            found.errors.iter_mut().filter(|error| error.recurs() && !compared.contains(&error.kind)).collect();
-        if errors.is_empty() {
+        let is_new = |error: &LoggedError| error.recurs() && !compared.contains(&error.kind);
+        if !found.errors.iter().any(is_new) {
             return;
         }
-        let head = if tasks.first.id == found.task && own.is_whole() {
-            Some(own.clone())
-        } else {
-            activity(first_lines(&self.docker, &tasks.first.id, COMPARED_LINES as usize).await, COMPARED_LINES)
-        };
-        for error in errors {
-            error.past = Some(own.past(error, tasks, head.as_ref(), before.as_ref()));
+        let head = self.start_of_revision(&tasks, &found.task, &own).await;
+        for error in found.errors.iter_mut().filter(|error| is_new(error)) {
+            error.past = Some(own.past(error, &tasks, head.as_ref(), before.as_ref()));
         }
+        let has_erred = found.errors.iter().any(LoggedError::came_with_deploy);
+        found.earlier_runs = self.earlier_runs(all, tasks.before.zip(before), has_erred).await;
+    }
+
+    /// Goes back from the last task of the previous revision, for as long as each revision has brought errors of its own.
+    async fn earlier_runs<'a>(
+        &self,
+        all: &'a [Task],
+        mut earlier: Option<(&'a Task, Activity)>,
+        mut has_next_erred: bool,
+    ) -> Vec<EarlierRun> {
+        let mut runs = Vec::new();
+        while let Some((task, log)) = earlier.take() {
+            let errors = log.lasting_errors();
+            let tasks = ComparedTasks::of(&task.id, all).filter(|tasks| !errors.is_empty() && tasks.was_brief(task));
+            if let Some(tasks) = tasks
+                && let Some(before) = tasks.before
+                && let Some(control) = self.end_of_log(&before.id, COMPARED_LINES).await
+            {
+                let head = self.start_of_revision(&tasks, &task.id, &log).await;
+                let came_with_deploy = |mut error: LoggedError| {
+                    error.past = Some(log.past(&error, &tasks, head.as_ref(), Some(&control)));
+                    error.came_with_deploy()
+                };
+                if errors.into_iter().any(came_with_deploy) {
+                    runs.push(EarlierRun::Erred { task: task.id.clone(), had_new_image: task.image != before.image });
+                    earlier = Some((before, control));
+                    has_next_erred = true;
+                    continue;
+                }
+            }
+            runs.extend(has_next_erred.then(|| EarlierRun::Worked(task.id.clone())));
+        }
+        runs
+    }
+
+    async fn end_of_log(&self, task: &str, lines: u32) -> Option<Activity> {
+        activity(last_lines(&self.docker, task, lines).await, lines)
+    }
+
+    /// Reads the beginning of the log of a revision's first task, unless that is the `log` of this `task`.
+    async fn start_of_revision(&self, tasks: &ComparedTasks<'_>, task: &str, log: &Activity) -> Option<Activity> {
+        if tasks.first.id == task && log.is_whole() {
+            return Some(log.clone());
+        }
+        activity(first_lines(&self.docker, &tasks.first.id, COMPARED_LINES as usize).await, COMPARED_LINES)
     }
 }
 

@@ -9,6 +9,7 @@ use pinnace_core::plan::Scope;
 use pinnace_core::planner::check::members;
 use pinnace_core::swarm::{GroupKey, GroupKind};
 use pinnace_core::text::name_list::first_names;
+use pinnace_core::text::passwords::without_logins;
 use pinnace_core::text::sanitize::quoted;
 use pinnace_core::world::{World, selector};
 use pinnace_engine::text_files::{FileKind, name_of, read_text};
@@ -62,6 +63,10 @@ pub async fn edited(
         if image.trim().is_empty() {
             let hint = format!("write the image after `=`; `--unpin {}` clears the pin", member.unwrap_or("."));
             return Err(usage(format!("`--pin {pin}` names no image"), hint));
+        }
+        // Pins are printed and stored.
+        if without_logins(image) != image {
+            return Err(usage(format!("`--pin {pin}` has a login"), "leave it out, and run `docker login` instead"));
         }
         changes.push(PinChange { typed: format!("--pin {pin}"), key, image: Some(image.trim()) });
     }

@@ -3,14 +3,14 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
-use pinnace_core::finding::Code;
+use pinnace_core::finding::{Code, Finding};
 use pinnace_core::history::RolledBack;
 use pinnace_core::pinning::export;
 use pinnace_core::pinning::stack_file::{self, Variables};
 use pinnace_core::pins;
-use pinnace_core::plan::{Goal, Scope};
-use pinnace_core::planner::check;
+use pinnace_core::plan::{Goal, Scope, ServiceFate};
 use pinnace_core::planner::check::similar_stack::similar_stack;
+use pinnace_core::planner::{check, data_at_stake_later};
 use pinnace_core::report::updates;
 use pinnace_core::swarm::{GroupKey, GroupKind, member_of};
 use pinnace_core::text::name_list::counted;
@@ -18,7 +18,7 @@ use pinnace_core::text::sanitize::clean;
 use pinnace_core::text::saved_text::decode_exactly;
 use pinnace_core::world::World;
 use pinnace_core::world::selector::{self, NameMatchError};
-use pinnace_engine::docker::StackInput;
+use pinnace_engine::docker::{Rotate, StackCommand, StackInput};
 use pinnace_engine::shared_files::rewrite;
 use pinnace_engine::text_files::{FileKind, is_standard_stream, name_of, read_file, read_text};
 
@@ -111,6 +111,28 @@ pub async fn write(cli: &CliContext, name: &str, file: &Path, json: bool) -> Res
     Ok(if written.left.is_empty() { Exit::Done } else { Exit::Trouble })
 }
 
+/// Says what the new databases of a file would lose later. `None` without `docker`, which alone knows the specs that a file means.
+async fn new_databases(
+    session: &Session,
+    world: &World,
+    group: &GroupKey,
+    file: &Path,
+    env_files: &[PathBuf],
+) -> Option<Vec<Finding>> {
+    let command = StackCommand {
+        stack: group.name.clone(),
+        input: StackInput::read(&[file.to_owned()], env_files, &variables()).ok()?,
+        prune: false,
+        with_registry_auth: false,
+        resolve_image: "never".to_owned(),
+        rotate: Rotate::No,
+    };
+    let docker = &session.cluster.docker;
+    let proposal = docker.propose_stack(&command, docker.rehearse(&command).await.ok()?).await.ok()?;
+    let new = proposal.services.iter().filter(|service| matches!(service.fate, ServiceFate::Created(_)));
+    Some(new.filter_map(|service| data_at_stake_later(world, &service.after)).collect())
+}
+
 /// Checks the images of a stack file before its deploy; an error is exit code 1.
 pub async fn check(
     cli: &CliContext,
@@ -168,6 +190,9 @@ pub async fn check(
     }
     // This comes last, because it uses the build times that the checks of pins have read.
     found.extend(check::stack_file::check(&group, &images, &pins::read(&in_force), &world, &facts));
+    if images.iter().any(|one| world.service_named(&one.service).is_none()) && !is_standard_stream(file) {
+        found.extend(Box::pin(new_databases(&session, &world, &group, file, env_files)).await.unwrap_or_default());
+    }
     let images: Vec<_> = images.into_iter().map(|one| one.image).collect();
     let trust = session.config.settings.trust.iter().map(|rule| Coverage::of(rule, &images)).collect();
     let checked = Checked { what: counted(images.len(), "image"), trust };

@@ -71,7 +71,8 @@ async fn released(
     // Releases may be left although their key is gone, but a swarm without any need not allow the call.
     let groups = if world.keeps_releases() { groups? } else { groups.unwrap_or_default() };
     for (group, releases) in &groups {
-        gaps.extend(releases.skipped.iter().map(|skipped| format!("in {group}, {skipped}")));
+        let faults: BTreeSet<String> = releases.skipped.iter().map(|skipped| skipped.fault.to_string()).collect();
+        gaps.extend(faults.iter().map(|fault| format!("a release of {group} cannot be read: {fault}")));
     }
     let services = groups.into_values().flat_map(|releases| releases.kept).flat_map(|release| release.services);
     let is_meant = |spec: &SpecOutline| {

@@ -17,7 +17,10 @@ pub async fn keep(
     watched: &BTreeSet<String>,
 ) -> Option<KeptRelease> {
     let docker = &session.cluster.docker;
-    let capture = Capture::of(world, group, world.heard?.before(session.config.settings.settle()), watched)?;
+    let since = world.heard?.before(session.config.settings.settle());
+    let mut world = world.clone();
+    Box::pin(session.cluster.learn_logs_of_deploys(group, &mut world)).await;
+    let capture = Capture::of(&world, group, since, watched)?;
     Box::pin(docker.keep_release(&capture)).await.unwrap_or_else(|error| {
         session.out.warn(&format!("{group}: {error}"), "");
         None

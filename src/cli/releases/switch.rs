@@ -23,6 +23,8 @@ pub(super) async fn enable(
     json: bool,
 ) -> Result<Exit, Failure> {
     admit_journal_write(session, cluster).await?;
+    // A new key opens none of the releases that a lost one has left.
+    super::warn_of_loss(session, None).await;
     let Some(keep) = session.cluster.docker.enable_releases(keep).await? else {
         let hint = format!("if nothing needs it, remove it: `docker service rm {KEY_SERVICE}`");
         return Err(trouble(format!("a service {KEY_SERVICE} exists, and has no key"), hint));

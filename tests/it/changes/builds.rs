@@ -43,7 +43,7 @@ impl Stack {
         String::from_utf8(done.stdout).unwrap().trim().to_owned()
     }
 
-    /// Builds an image on the node with BuildKit, and returns its id.
+    /// Builds an image on the node with `BuildKit`, and returns its id.
     fn build(&self, image: &str, day: u32) -> String {
         self.build_with(image, &format!("ENV DAY={day}"))
     }

@@ -395,7 +395,8 @@ fn no_secret_is_written_anywhere() {
 
 #[test]
 fn an_error_does_not_repeat_the_secrets_of_an_address() {
-    let program = Program::new(Path::new("/nonexistent"));
+    let simulated = Simulated::start();
+    let program = Program::new(&simulated.socket());
     let address = "https://ci:hid/den@shop.example/up?token=hidden";
     for args in [
         &["deploy", "shop", address, "-c", "stack.yml"][..],
@@ -404,6 +405,8 @@ fn an_error_does_not_repeat_the_secrets_of_an_address() {
         &["status", "--context", address],
         &["status", "--host", "ssh://ci:hidden@shop.example"],
         &["inspect", address],
+        &["inspect", "ci:hidden@shop.example:5000/app:1"],
+        &["plan", "shop_a", "--json", "--pin", "ci:hidden@shop.example/app:1"],
     ] {
         let said = program.run(args);
         assert!(

@@ -34,6 +34,12 @@ pub fn queries(world: &World, services: &[&Service]) -> BTreeSet<FactQuery> {
     running.into_iter().filter_map(|service| running_log(world, service, None)).collect()
 }
 
+/// Lists the running services that were deployed so lately that their logs bear on whether their revisions work.
+pub fn lately_deployed<'a>(world: &World, services: impl IntoIterator<Item = &'a Service>) -> Vec<&'a Service> {
+    let now = world.heard.unwrap_or_default();
+    services.into_iter().filter(|service| runs(world, service) && is_new_revision(service, now)).collect()
+}
+
 /// Returns the queries of a console for the services whose turn it is. Half of a round is for those in sight and the latest deploys;
 /// the others go by the age of their last reading.
 pub fn routine_queries<'a>(

@@ -99,9 +99,16 @@ impl Finding {
     /// Returns whether it is shown as a risk, also where it needs no acknowledgement.
     pub fn is_risk(&self) -> bool {
         self.severity != Severity::Info
-            || [Code::DataStays, Code::SharedStorage, Code::NameShared, Code::UnsetVariable, Code::ManagerMajority]
-                .into_iter()
-                .any(|code| self.is(code))
+            || [
+                Code::DataEnds,
+                Code::DataStays,
+                Code::SharedStorage,
+                Code::NameShared,
+                Code::UnsetVariable,
+                Code::ManagerMajority,
+            ]
+            .into_iter()
+            .any(|code| self.is(code))
     }
 
     /// Returns whether a plan shows it above its services: it questions the plan as a whole.

@@ -756,7 +756,7 @@ pub(super) mod tests {
         tale.change(20, &pinned("1.3.0-std-1"), StepState::Done, None);
         let names =
             ["1.2.0-std-1", "1.3.0-std-1", "1.3.0-std-2", "1.4.0-std-1", "1.4.0-alpine3-20260101", "latest", "1.4"];
-        let tags = Tags { names: names.map(str::to_owned).to_vec(), cut: false };
+        let tags = Tags { names: names.map(str::to_owned).to_vec(), cut: false, ..Tags::default() };
         let known = |value| Fact::Known { value, at: sample::NOW, via: FactSource::Registry };
         let mut facts = Facts::default();
         facts.take(FactUpdate::Tags("r/web".into(), known(std::sync::Arc::new(tags))));

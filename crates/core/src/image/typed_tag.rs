@@ -63,7 +63,7 @@ mod tests {
     const LONG: &str = "b200851439af03ccdcda9df1b5ee28a0f9b367b8";
 
     fn list(names: &str, cut: bool) -> Tags {
-        Tags { names: names.split(' ').map(|name| name.replace("LONG", LONG)).collect(), cut }
+        Tags { names: names.split(' ').map(|name| name.replace("LONG", LONG)).collect(), cut, ..Tags::default() }
     }
 
     #[test]
@@ -96,7 +96,7 @@ mod tests {
             typed in "a[a1]{4,9}",
             cut: bool,
         ) {
-            let listed = Tags { names: tags.iter().cloned().collect(), cut };
+            let listed = Tags { names: tags.iter().cloned().collect(), cut, ..Tags::default() };
             let taken = TypedTag::read(&typed, [], Some(&listed)).tag();
             let commit = |tag: &str| tag.trim_start_matches("sha-").to_owned();
             let is_alike = |one: &str, other: &str| commit(one).starts_with(&commit(other)) || commit(other).starts_with(&commit(one));

@@ -211,7 +211,7 @@ mod tests {
         assert_eq!(unlisted("1.1", UnlistedWord::Tag), Completed::Is("reg.example/api:1.1".to_owned()));
         assert!(matches!(unlisted("9fceb02", UnlistedWord::Tag), Completed::Needs(_)), "a commit may have more digits");
 
-        let tags = Arc::new(Tags { names: vec!["1.0".to_owned(), "1.1".to_owned()], cut: false });
+        let tags = Arc::new(Tags { names: vec!["1.0".to_owned(), "1.1".to_owned()], cut: false, ..Tags::default() });
         let fact = Fact::Known { value: tags, at: Time(0), via: FactSource::Registry };
         facts.take(FactUpdate::Tags("reg.example/api".to_owned(), fact));
         for (text, word, expected) in [

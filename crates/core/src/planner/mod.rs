@@ -16,7 +16,7 @@ mod order;
 use std::collections::BTreeSet;
 
 pub use check::nodes::{REJOIN, removal_obstacle};
-pub use check::stakes::data_at_stake;
+pub use check::stakes::{data_at_stake, data_at_stake_later};
 pub use conclusion::overrides::GUESSES;
 pub(crate) use drain_forecast::{DrainForecast, queries as drain_queries, tasks_on};
 pub use freshness::moved;
@@ -694,7 +694,11 @@ mod tests {
         world.apply(Observation::SomeServices(vec![service.clone()]), sample::NOW);
         world.apply(Observation::Tasks { service: service.id, tasks: Vec::new() }, sample::NOW);
         let mut facts = facts(&[("r.io/pg:1.4.0-std-1", "4")]);
-        let tags = crate::image::registry::Tags { names: vec!["1.4.0-std-1".into()], cut: false };
+        let tags = crate::image::registry::Tags {
+            names: vec!["1.4.0-std-1".into()],
+            cut: false,
+            ..crate::image::registry::Tags::default()
+        };
         let tags = Fact::Known { value: std::sync::Arc::new(tags), at: sample::NOW, via: FactSource::Registry };
         facts.take(FactUpdate::Tags("r.io/pg".into(), tags));
         let to = Some(RollbackChoice::Image("1.4.0-std-1".into()));

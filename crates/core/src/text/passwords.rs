@@ -75,9 +75,10 @@ static PATTERNS: LazyLock<Option<Patterns>> = LazyLock::new(|| {
 pub fn without_logins(text: &str) -> String {
     static PLACES: LazyLock<Option<Vec<Regex>>> = LazyLock::new(|| {
         let query = r"(?i-u:https?)://[^\s?]*\?([^\s'`]+)";
-        [LOGINS[0], LOGINS[1], query].into_iter().map(|place| Regex::new(place).ok()).collect()
+        let before_registry = r"[[:word:]]:([^\s/]+)@[[:word:].-]+(?::[0-9]+)?/";
+        [LOGINS[0], LOGINS[1], before_registry, query].into_iter().map(|place| Regex::new(place).ok()).collect()
     });
-    if !text.contains("://") {
+    if !text.contains("://") && !text.contains('@') {
         return text.to_owned();
     }
     let Some(places) = &*PLACES else { return MASK.to_owned() };

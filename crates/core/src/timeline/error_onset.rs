@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use super::limits::{PATIENCE, RECENT, SETTLED, USUAL_START};
+use super::limits::{PATIENCE, RECENT, SETTLED, UNATTENDED, USUAL_START};
 use crate::swarm::Task;
 use crate::swarm::postmortem::{LoggedError, Stretch};
 
@@ -55,6 +55,12 @@ impl ErrorOnset {
     }
 }
 
+impl LoggedError {
+    pub fn came_with_deploy(&self) -> bool {
+        ErrorOnset::of(self) == ErrorOnset::WithDeploy
+    }
+}
+
 fn was_logged(error: &LoggedError, stretch: Stretch) -> bool {
     match (error.requests, stretch.requests) {
         (Some(now), Some(then)) if error.is_status && then.failed > 0 => {
@@ -97,6 +103,11 @@ impl<'a> ComparedTasks<'a> {
         let before = started().filter(|other| !is_same(other)).max_by_key(|other| other.created);
         let own = started().filter(is_same).filter(|own| before.is_none_or(|before| own.created > before.created));
         Some(Self { first: own.min_by_key(|own| own.created).unwrap_or(task), before })
+    }
+
+    /// Returns whether the revision was replaced so soon after its deploy that the next one may be an attempt to fix it.
+    pub fn was_brief(&self, last: &Task) -> bool {
+        self.first.created.zip(last.since).is_some_and(|(deployed, replaced)| replaced.since(deployed) < UNATTENDED)
     }
 }
 

@@ -9,9 +9,10 @@ use std::time::Duration;
 use arcstr::ArcStr;
 
 use super::endangered::{ENDANGERED_KEPT, endangered_task, has_failed_since};
-use super::limits::{SETTLED, SLACK, USUAL_START};
+use super::limits::{SLACK, UNATTENDED, USUAL_START};
 use super::standing::Sign;
-use super::{Clue, ComparedTasks, CrashCount, Setting, Timeline};
+use super::{Clue, CrashCount, Setting, Timeline};
+use crate::swarm::postmortem::EarlierRun;
 use crate::swarm::{Service, Task, TaskState, UntouchedHash, tasks_by_slot};
 use crate::time::Time;
 
@@ -123,11 +124,15 @@ impl TaskLog {
         }
     }
 
-    /// Takes in for how long the last task of the revision before that of this one has logged, unless it failed.
-    pub(crate) fn credit_task_before(&mut self, task: &str, uptime: Duration) {
-        let before = ComparedTasks::of(task, &self.tasks).and_then(|tasks| tasks.before);
-        if let Some(task) = before.filter(|task| task.state == TaskState::Shutdown && uptime >= SETTLED) {
-            let sign = Sign::Lasted { uptime, is_proven: true };
+    /// Takes in what the log of a replaced task shows. Docker keeps neither when it started, nor whether it worked.
+    pub(crate) fn note_earlier_run(&mut self, run: &EarlierRun) {
+        let (id, sign) = match run {
+            EarlierRun::Worked(task) => (task, Sign::Seen),
+            EarlierRun::Erred { task, had_new_image } => {
+                (task, Sign::Failed { needed: UNATTENDED, blames_image: *had_new_image })
+            }
+        };
+        if let Some(task) = self.tasks.iter().find(|task| task.id == *id && task.state == TaskState::Shutdown) {
             remember(&mut self.remembered, task, Clue { at: task.since, sign });
         }
     }

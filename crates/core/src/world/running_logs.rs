@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use super::World;
 use crate::swarm::ServiceId;
-use crate::swarm::postmortem::{LoggedError, Postmortem};
+use crate::swarm::postmortem::{EarlierRun, LoggedError, Postmortem};
 use crate::time::Time;
 use crate::timeline::ErrorOnset;
 use crate::timeline::limits::RECENT;
@@ -26,6 +26,9 @@ impl RunningLog {
         let Some(before) = before else { return Self { found, read, earlier: None } };
         let earlier = before.ongoing().or(before.earlier.as_ref()).cloned();
         if found.task == before.found.task {
+            if found.earlier_runs.is_empty() {
+                found.earlier_runs.clone_from(&before.found.earlier_runs);
+            }
             for error in &mut found.errors {
                 let Some(known) = before.found.errors.iter().find(|known| known.kind == error.kind) else { continue };
                 // An error that has stopped and comes again has a new beginning.
@@ -68,12 +71,8 @@ pub(crate) struct StoppedError<'a> {
 
 impl World {
     pub(super) fn take_running_log(&mut self, service: ServiceId, found: Box<Postmortem>, now: Time) {
-        // Docker does not keep when a replaced task started. Its log does, and so it proves that revision.
-        let came_with_deploy = found.errors.iter().find(|error| ErrorOnset::of(error) == ErrorOnset::WithDeploy);
-        if let Some(previous) = came_with_deploy.and_then(|error| error.past?.before.read())
-            && let Some(log) = self.tasks.get_mut(&service)
-        {
-            log.credit_task_before(&found.task, previous.duration);
+        if let Some(log) = self.tasks.get_mut(&service) {
+            found.earlier_runs.iter().for_each(|run| log.note_earlier_run(run));
         }
         let before = self.running_logs.remove(&service);
         self.running_logs.insert(service, RunningLog::new(found, now, before));
@@ -96,6 +95,16 @@ impl World {
     /// Returns the error that a running task kept writing until its log was read.
     pub fn recurring_error(&self, service: &ServiceId) -> Option<&LoggedError> {
         self.running_log(service)?.ongoing()
+    }
+
+    /// Returns whether a running task keeps logging an error that came with its revision, or with one that this failed to fix.
+    pub(crate) fn errs_since_deploy(&self, service: &ServiceId) -> bool {
+        let Some(log) = self.running_log(service) else { return false };
+        match log.ongoing().map(ErrorOnset::of) {
+            Some(ErrorOnset::WithDeploy) => true,
+            Some(ErrorOnset::Older) => matches!(log.found.earlier_runs.first(), Some(EarlierRun::Erred { .. })),
+            _ => false,
+        }
     }
 
     /// Returns when a running task last logged any error, also a single one.
@@ -135,6 +144,7 @@ mod tests {
                 is_running: true,
                 errors,
                 earlier_interval: None,
+                earlier_runs: Vec::new(),
                 was_out_of_memory: None,
                 stale_volume: None,
             })

@@ -37,6 +37,7 @@ impl Docker {
             is_running: status["State"] == "running",
             errors: Vec::new(),
             earlier_interval: None,
+            earlier_runs: Vec::new(),
             was_out_of_memory: None,
             stale_volume: None,
         };

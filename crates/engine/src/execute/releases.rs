@@ -24,7 +24,8 @@ async fn capture(
     if !cluster.docker.keeps_releases() || plan.kind == PlanKind::Nodes {
         return Ok(None);
     }
-    let world = cluster.world().await?;
+    let mut world = cluster.world().await?;
+    cluster.learn_logs_of_deploys(&plan.group, &mut world).await;
     // A long watch of this change's own steps says nothing against what was there before.
     Ok(Capture::of(&world, &plan.group, cluster.docker.clock().now().before(settle.min(SETTLED)), watched))
 }

@@ -51,11 +51,23 @@ impl DiskCache {
 
     /// Returns the text that is stored for an object of an image's repository, if it is undamaged.
     pub(super) async fn get(&self, image: &ImageRef, key: &str) -> Option<String> {
-        let name = file_name(image, key);
-        let path = self.folder.as_ref()?.join(&name);
-        let stored = self.on_disk(move || read_own_text(&path, LARGEST + BLOCK)).await?.ok()?;
-        let (sum, text) = stored.split_once('\n')?;
-        (sum == checksum(&name, text)).then(|| text.to_owned())
+        self.get_all(image, [key]).await.pop()?
+    }
+
+    /// Like [`Self::get`] for each key; empty if the disk does not answer.
+    pub(super) async fn get_all(
+        &self,
+        image: &ImageRef,
+        keys: impl IntoIterator<Item = impl AsRef<str>>,
+    ) -> Vec<Option<String>> {
+        let Some(folder) = self.folder.clone() else { return Vec::new() };
+        let names: Vec<String> = keys.into_iter().map(|key| file_name(image, key.as_ref())).collect();
+        let read = move |name: &String| {
+            let stored = read_own_text(&folder.join(name), LARGEST + BLOCK).ok()?;
+            let (sum, text) = stored.split_once('\n')?;
+            (sum == checksum(name, text)).then(|| text.to_owned())
+        };
+        self.on_disk(move || names.iter().map(read).collect()).await.unwrap_or_default()
     }
 
     /// Stores the text for an object of an image's repository.

@@ -8,6 +8,7 @@ mod attachments;
 mod auth;
 mod background;
 mod connection_policy;
+mod dates;
 mod decompress;
 mod disk_cache;
 mod engine_fallback_resolver;
@@ -36,7 +37,6 @@ use std::collections::HashMap;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use pinnace_core::image::registry::tags::is_commit_tag;
 use pinnace_core::image::registry::{
     Build, FileEntry, ImageInfo, LayerReadProgress, LookupError, PackageList, RateLimit, ResolvedImage, Tags,
 };
@@ -149,22 +149,14 @@ impl RegistryClient {
 
     /// Reads the build of one of many images. That of a digest or of a commit's tag is read only once on this machine.
     pub(crate) async fn build(&self, image: &ImageRef) -> Result<Build, LookupError> {
-        let lasting =
-            image.digest.as_ref().map(Digest::as_str).or(image.tag.as_deref().filter(|tag| is_commit_tag(tag)));
-        let key = lasting.map(|name| format!("build of {name}"));
-        if let Some(key) = &key
-            && let Some(build) = self.0.disk.get(image, key).await.and_then(|text| serde_json::from_str(&text).ok())
-        {
+        if let Some(build) = self.0.disk.build(image).await {
             return Ok(build);
         }
-
         let describe = |image: ImageRef| async move { self.0.in_time(&image.host, self.0.describe(&image)).await };
         let about =
             self.0.background.run(&image.host, self.0.policy.limits.at_once, self.mirrored(image, describe)).await?;
         let build = Build::stated_by(&about);
-        if let Some((key, text)) = key.zip(serde_json::to_string(&build).ok()) {
-            self.0.disk.put(image, &key, &text).await;
-        }
+        self.0.disk.put_build(image, &build).await;
         Ok(build)
     }
 
@@ -232,7 +224,8 @@ impl RegistryClient {
             let inner = self.0.clone();
             self.0.lists.join(format!("{}/{}", image.host, image.path), async move { inner.list(&image).await })
         };
-        self.mirrored(image, list).await
+        let tags = self.mirrored(image, list).await?;
+        Ok(self.0.disk.with_dates(image, tags).await)
     }
 
     /// Lists the paths of an image's file system, with all layers applied, sorted. Nothing is stored: layers are

@@ -214,7 +214,7 @@ mod tests {
             let registry = fake.registry(CredentialStore::default());
             let repository = image("reg.example/a/pg:17");
             let (one, two) = tokio::join!(registry.tags(&repository), registry.tags(&repository));
-            assert_eq!(one, Ok(Tags { names: all.clone(), cut: false }), "{form}");
+            assert_eq!(one, Ok(Tags { names: all.clone(), cut: false, ..Tags::default() }), "{form}");
             assert_eq!(two, one);
             let asked = fake.lines();
             assert_eq!(asked.len(), 3, "two that ask at once ask once: {asked:?}");
@@ -229,7 +229,7 @@ mod tests {
             page(&["1".into(), "1".into(), "a b".into(), "\u{1b}[31m".into(), "x@y".into(), "v2_".into()])
         });
         let tags = fake.registry(CredentialStore::default()).tags(&image("reg.example/pg")).await.unwrap();
-        assert_eq!(tags, Tags { names: vec!["1".into(), "v2_".into()], cut: false });
+        assert_eq!(tags, Tags { names: vec!["1".into(), "v2_".into()], cut: false, ..Tags::default() });
         for empty in [r#"{"name":"a","tags":null}"#, r#"{"name":"a"}"#, r#"{"tags":[]}"#] {
             let registry = Fake::new(move |_| status(200).body(empty)).registry(CredentialStore::default());
             assert_eq!(registry.tags(&image("reg.example/pg")).await, Ok(Tags::default()));
@@ -300,7 +300,7 @@ mod tests {
     async fn a_registry_that_takes_no_such_page_is_asked_without() {
         let fake = Fake::new(|came| if query(came, "n").is_some() { status(400) } else { page(&["a".into()]) });
         let tags = fake.registry(CredentialStore::default()).tags(&image("10.0.0.1:5000/pg")).await.unwrap();
-        assert_eq!(tags, Tags { names: vec!["a".into()], cut: false });
+        assert_eq!(tags, Tags { names: vec!["a".into()], cut: false, ..Tags::default() });
     }
 
     #[tokio::test]

@@ -16,6 +16,13 @@ use self::request::REQUEST_TIMEOUT;
 use crate::docker::Docker;
 pub use crate::http::{NamedSites, Site};
 
+/// The time that a request gets, however little is left.
+const SHORTEST_REQUEST: Duration = Duration::from_secs(2);
+
+fn request_limit(available: Option<Duration>) -> Duration {
+    available.unwrap_or(REQUEST_TIMEOUT).clamp(SHORTEST_REQUEST, REQUEST_TIMEOUT)
+}
+
 impl NamedSites {
     /// Returns the clearest wrong answer, if there is one.
     async fn ask(&self, docker: &Docker, limit: Duration) -> SiteAnswer {
@@ -25,11 +32,12 @@ impl NamedSites {
         worst.unwrap_or_else(|| SiteAnswer::Silent("no address".to_owned()))
     }
 
-    /// Asks them before a deploy, and keeps their addresses for its steps.
-    pub async fn propose(all: &[Self], docker: &Docker) -> Vec<ProposedSite> {
+    /// Asks them before a deploy, and keeps their addresses for its steps. A site that hangs leaves most of the time to the deploy.
+    pub async fn propose(all: &[Self], docker: &Docker, deadline: Option<Duration>) -> Vec<ProposedSite> {
         docker.hold_sites(all);
+        let limit = request_limit(deadline.map(|deadline| deadline.saturating_sub(docker.clock().boottime()) / 10));
         let propose = async |sites: &Self| {
-            let answers = join_all((0..Verification::ROUNDS).map(|_| sites.ask(docker, REQUEST_TIMEOUT))).await;
+            let answers = join_all((0..Verification::ROUNDS).map(|_| sites.ask(docker, limit))).await;
             ProposedSite {
                 name: sites.name.clone(),
                 fault: answers.iter().find(|answer| !answer.passes()).map(ToString::to_string),
@@ -66,8 +74,6 @@ pub struct SiteCheck {
 impl SiteCheck {
     /// The pause between two looks.
     pub const PAUSE: Duration = Duration::from_secs(1);
-    /// The time that a request gets at the deadline.
-    const LAST_REQUEST: Duration = Duration::from_secs(2);
 
     pub fn new(sites: NamedSites, stack: String, services: Vec<ServiceId>) -> Self {
         Self { sites, stack, services, began: None, verification: Verification::default() }
@@ -81,8 +87,7 @@ impl SiteCheck {
             return SiteStanding::Waits("it is asked once the old tasks have stopped".to_owned());
         }
         self.services.clear();
-        let left = deadline.map_or(REQUEST_TIMEOUT, |deadline| deadline.saturating_sub(now));
-        let answer = self.sites.ask(docker, left.clamp(Self::LAST_REQUEST, REQUEST_TIMEOUT)).await;
+        let answer = self.sites.ask(docker, request_limit(deadline.map(|deadline| deadline.saturating_sub(now)))).await;
         match self.verification.take(&answer, docker.clock().boottime(), stuck) {
             Some(Ok(())) if !answer.is_proof() => SiteStanding::Unverified(format!("not verified: {answer}")),
             Some(Ok(())) => {

@@ -255,7 +255,7 @@ fn query_answer(condition: Condition, cluster: ClusterId, want: FactQuery) -> Op
         FactQuery::ImageInfo(image) => scenario::image_info(&image),
         FactQuery::Tags(repository) => {
             let names = ["17.8-spock5.0.5-standard-1", "17.9-spock5.0.6-standard-2", "17.10-spock5.0.10-standard-1"];
-            let value = Arc::new(Tags { names: names.map(str::to_owned).into(), cut: false });
+            let value = Arc::new(Tags { names: names.map(str::to_owned).into(), cut: false, ..Tags::default() });
             FactUpdate::Tags(repository, Fact::Known { value, at: NOW, via: FactSource::Registry })
         }
         FactQuery::Local(image) => {

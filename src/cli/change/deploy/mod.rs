@@ -9,6 +9,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use pinnace_core::admission::{Need, plan_needs};
+use pinnace_core::diagnosis::running_logs::lately_deployed;
 use pinnace_core::finding::{Code, Severity};
 use pinnace_engine::sites::NamedSites;
 
@@ -17,10 +18,11 @@ use pinnace_core::swarm::{GroupKey, member_of};
 use pinnace_core::text::fuzzy::nearest;
 use pinnace_core::text::sanitize::quoted;
 use pinnace_core::world::World;
+use pinnace_engine::deploy_errors::Confirmation;
 use pinnace_engine::docker::{NotRestorable, Rotate, StackCommand, StackInput};
 
 use self::unfinished::{Earlier, Successor, Turn};
-use crate::cli::args::{DeployArgs, PlanApplyArgs, PlanArgs, ProposalArgs, RollbackArgs, SetArgs};
+use crate::cli::args::{DeployArgs, OnErrors, PlanApplyArgs, PlanArgs, ProposalArgs, RollbackArgs, SetArgs};
 use crate::cli::change::planning::PlanWithInput;
 use crate::cli::change::progress_text::awaiting;
 use crate::cli::change::{apply, planning, scale, stack_file};
@@ -76,7 +78,8 @@ pub async fn deploy(cli: &CliContext, args: &DeployArgs) -> Result<Exit, Failure
                 writes.warnings.iter().for_each(|warning| session.out.remark(&format!("docker: {warning}")));
             });
         }
-        let sites = awaiting(&session, "the sites of `--verify`", NamedSites::propose(&sites, docker)).await;
+        let sites =
+            awaiting(&session, "the sites of `--verify`", NamedSites::propose(&sites, docker, session.deadline)).await;
         Ok(Proposal { sites, ..docker.propose_stack(&command, writes).await? })
     };
     let choices = Choices { plan: &args.how.plan(), skip: &args.skip, all_at_once: false };
@@ -224,6 +227,8 @@ where
             .all(|found| found.is(Code::ChangeUnfinished));
     let has_difference = plan.has_difference();
     let why = format!("`pinnace why {}{}` shows the cause", quoted(&plan.group.name), session.option());
+    let is_repeated = !has_difference && !how.dry_run && plan.deploys_file() && plan.restored_release().is_none();
+    let group = plan.group.clone();
     let failing = plan.deploy.as_ref().map(|source| source.failing.join(", ")).unwrap_or_default();
     Ok(match apply::show_or_apply(session, drawn, &how.apply, how.dry_run, None, how.json).await? {
         Exit::Done if how.exit_code && needs_decision => Exit::Choice,
@@ -233,11 +238,28 @@ where
             old_versions::clean_up(session, &rotation).await;
             Exit::Done
         }
+        Exit::Done if is_repeated => return Box::pin(look_for_errors(session, &world, &group)).await,
         Exit::Trouble if how.exit_code && is_only_busy => Exit::Choice,
         Exit::Trouble if !failing.is_empty() => {
             return Err(trouble(format!("still failing since an earlier deploy: {failing}"), why));
         }
         exit => exit,
+    })
+}
+
+/// To repeat a deploy whose release is blamed for errors is no success.
+async fn look_for_errors(session: &Session, world: &World, group: &GroupKey) -> Result<Exit, Failure> {
+    if session.on_errors == OnErrors::Report {
+        return Ok(Exit::Done);
+    }
+    let deployed = lately_deployed(world, world.members(group));
+    let names: Vec<String> = deployed.into_iter().map(|service| service.name.clone()).collect();
+    let errors = session.cluster.new_errors(&names, None, Confirmation::Awaited).await;
+    let Some((name, error)) = errors.iter().find(|(_, error)| error.is_blamed) else { return Ok(Exit::Done) };
+    Err(Failure {
+        message: format!("{name} still logs errors since an earlier deploy: {}", error.text),
+        hint: format!("`pinnace why {}{}` says what to do", quoted(name), session.option()),
+        exit: Exit::Partial,
     })
 }
 

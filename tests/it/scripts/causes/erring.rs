@@ -97,6 +97,27 @@ async fn the_log_of_a_short_revision_proves_it_for_the_advised_rollback() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_rollback_passes_over_a_release_that_logged_errors_too() {
+    for (second_error, keeps_releases) in [("KeyError: 'tax'", false), ("KeyError: 'tax'", true), (DEFECT, false)] {
+        let mut incident = Incident::after_release(JOB, 600).await;
+        let operator = incident.swarm.at("node-1");
+        if keeps_releases {
+            operator.run(&["releases", "enable"]).await.exit(0);
+        }
+        incident.release(ALSO_GOOD, DEFECT, None);
+        pass(400).await;
+        operator.run(&["record"]).await;
+        incident.release(DEAF, second_error, None);
+        pass(60).await;
+
+        let said = operator.run(&["rollback", DOCS, "--last-deploy"]).await.exit(0);
+        assert!(incident.swarm.spec(DOCS).await.contains(GOOD), "{said:#?}");
+        assert_eq!(incident.advice().await, ["", ""], "{said:#?}");
+        assert!(!operator.run(&["releases", "shop"]).await.has(ALSO_GOOD));
+    }
+}
+
+#[tokio::test(start_paused = true)]
 async fn a_server_that_changed_is_blamed_although_its_client_changed_too() {
     let mut incident = Incident::after_release(JOB, 600).await;
     incident.deploy(REDIS, DEAF);
@@ -121,7 +142,7 @@ async fn a_server_that_changed_is_blamed_although_its_client_changed_too() {
 async fn a_server_is_blamed_if_it_changes_or_stops_after_an_innocent_deploy() {
     for (stops, line, command) in [
         (false, "JsonException: no decimal at $.amount", "pinnace rollback shop_redis"),
-        (true, REFUSED, "pinnace why shop_redis"),
+        (true, REFUSED, "pinnace scale shop_redis=1"),
     ] {
         let mut incident = Incident::after_release(JOB, 600).await;
         let variables = [format!("SIM_LOGS={JOB}"), format!("SIM_LOGS_LATER=20 {line}"), "CACHE=redis:6379".to_owned()];
@@ -135,7 +156,7 @@ async fn a_server_is_blamed_if_it_changes_or_stops_after_an_innocent_deploy() {
         pass(120).await;
         let advice = incident.advice().await;
         assert!(advice[1].starts_with(command), "{advice:?}");
-        assert!(incident.follow_advice().await.exit(stops.into()).has(REDIS));
+        assert!(incident.follow_advice().await.exit(0).has(REDIS));
     }
 }
 

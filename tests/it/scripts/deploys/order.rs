@@ -30,3 +30,18 @@ async fn pins_and_restarts_go_after_jobs_and_after_what_a_service_uses() {
     let servers: Vec<String> = order(&restart).into_iter().filter(|name| name == "api" || name == "search").collect();
     assert_eq!(servers, ["search", "api"]);
 }
+
+#[tokio::test(start_paused = true)]
+#[ignore = "needs docker"]
+async fn a_restore_keeps_to_depends_on() {
+    let file = |tag| {
+        let mut file = json!({ "front": server(tag, &[]), "orders": server(tag, &[]) });
+        file["front"]["depends_on"] = json!(["orders"]);
+        file
+    };
+    let (_swarm, operator) = deployed(&file("1")).await;
+    run(&operator, &["releases", "enable"]).await.exit(0);
+    deploy(&operator, &file("2"), &[]).await.exit(0);
+    let restore = run(&operator, &["rollback", "shop", "--release=1", "--dry-run", "--json"]).await.exit(0);
+    assert_eq!(order(&restore), ["orders", "front"]);
+}

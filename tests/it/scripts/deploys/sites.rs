@@ -174,6 +174,7 @@ async fn a_deploy_is_not_green_over_errors_that_came_with_it() {
         assert_eq!([tag(&swarm, "web").await, tag(&swarm, "worker").await], [kept; 2]);
         if exit == 5 {
             says(&said, &["logs errors since then", "`pinnace rollback shop#2"]);
+            says(&deploy(&operator, &site("2", variables), flags).await.exit(5), &["still logs errors"]);
             operator.run(&["rollback", "shop#2"]).await.exit(0);
             assert_eq!(tag(&swarm, "web").await, "1");
         }
@@ -210,4 +211,19 @@ async fn a_probe_sends_the_host_that_it_names() {
         .filter(|call| call.path.ends_with("/services/create") && call.body.contains("pinnace.job"))
         .collect();
     assert!(!jobs.is_empty() && jobs.iter().all(|job| job.body.contains("/app:1@sha256:")), "{jobs:?}");
+}
+
+#[tokio::test(start_paused = true)]
+#[ignore = "needs docker"]
+async fn a_rollback_after_two_deploys_with_errors_reaches_what_worked() {
+    let (swarm, operator) = deployed(&site("1", &["SIM_LOGS=job 1 done"])).await;
+    for (tag, error) in [("2", "KeyError: 'tax'"), ("3", "TypeError: no number")] {
+        deploy(&operator, &site(tag, &[&format!("SIM_LOGS={error}")]), &[]).await.exit(5);
+        pass(30).await;
+    }
+    let view = run(&operator, &["why", "shop_web", "--json"]).await.json();
+    let advice = view["services"][0]["next"]["command"].as_str().unwrap();
+    let words: Vec<&str> = advice.split(' ').skip(1).take_while(|word| *word != "--context").collect();
+    let said = run(&operator, &words).await.exit(0);
+    assert_eq!(tag(&swarm, "web").await, "1", "{said:#?}");
 }

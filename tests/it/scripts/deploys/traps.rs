@@ -143,6 +143,11 @@ async fn a_new_database_without_a_safe_volume_is_named_and_needs_no_acknowledgem
         let operator = swarm(&[], "").at("node-1");
         let mut file = json!({ "db": app("1", &["PGDATA=/var/lib/postgresql/data"], &section) });
         file["db"]["volumes"] = json!(volumes);
+        let folder = tempfile::tempdir().unwrap();
+        let path = stack_file(folder.path(), &file);
+        let checked = run(&operator, &["check", "shop", "-f", path.to_str().unwrap(), "--json"]).await.exit(0);
+        assert_eq!(checked.json()["findings"][0]["code"].as_str(), expected, "{checked:?}");
+
         let said = deploy(&operator, &file, &["--json"]).await.exit(0);
         let findings = said.json()["plan"]["findings"].as_array().unwrap().clone();
         let code =

@@ -10,6 +10,7 @@ use crate::history::Write;
 use crate::swarm::host_names::HostName;
 use crate::swarm::postmortem::Topic;
 use crate::swarm::{HealthState, REPLICAS, STACK, Service, ServiceMode, has_started};
+use crate::time::Time;
 use crate::timeline::Workload;
 use crate::timeline::limits::{SLACK, USUAL_START};
 use crate::world::{RootRemedy, ServiceEventKind, World};
@@ -131,14 +132,23 @@ pub(super) fn blames_deploy(suspects: &[Suspect<'_>]) -> bool {
     suspects.iter().any(|suspect| suspect.holds() && matches!(suspect.cause, Cause::Deploy(_)))
 }
 
-fn stopped<'a>(world: &World, service: &'a Service) -> UsedService<'a> {
-    let event = world.service_events().iter().rev().find_map(|event| match event.kind {
+/// Returns from how many replicas a service was last scaled to 0, and when.
+fn last_stop(world: &World, service: &Service) -> Option<(u64, Time)> {
+    world.service_events().iter().rev().find_map(|event| match event.kind {
         ServiceEventKind::Scaled { from, to: 0 } if event.service == service.id => Some((from, event.at)),
         _ => None,
-    });
+    })
+}
+
+pub(crate) fn replicas_before_stop(world: &World, service: &Service) -> u64 {
     let before = service.previous_differs.iter().find(|part| part.path == REPLICAS).and_then(|part| part.before);
-    let remedy = Some(RootRemedy::Start(before.or(event.map(|(from, _)| from)).unwrap_or(1)));
-    UsedService { remedy, ..UsedService::of(service, Event::ScaledToZero, event.map(|(_, at)| at).or(service.updated)) }
+    before.or(last_stop(world, service).map(|(from, _)| from)).unwrap_or(1)
+}
+
+fn stopped<'a>(world: &World, service: &'a Service) -> UsedService<'a> {
+    let remedy = Some(RootRemedy::Start(replicas_before_stop(world, service)));
+    let at = last_stop(world, service).map(|(_, at)| at).or(service.updated);
+    UsedService { remedy, ..UsedService::of(service, Event::ScaledToZero, at) }
 }
 
 /// Returns the deploy or the restart with which the tasks of a running service began.

@@ -8,9 +8,10 @@ use super::prepare;
 use super::rules::node;
 use super::suspect::{Cause, Event, Suspect, decide};
 use super::trouble::Trouble;
-use crate::history::{TargetSearch, has_own_trouble, whole_way_back, widen_to_last_deploy};
+use crate::history::{TargetSearch, has_gone_back, has_own_trouble, revisions, whole_way_back, widen_to_last_deploy};
 use crate::image::registry::Facts;
 use crate::swarm::{GroupKey, GroupKind, NodeId, Service, ServiceId};
+use crate::timeline::RunVerdict;
 use crate::world::{Causes, Root, RootRemedy, World};
 
 /// The most services that are compared.
@@ -52,6 +53,20 @@ pub(crate) fn breaks_others(world: &World, service: &Service) -> bool {
     causes(world).roots.get(&service.id).is_some_and(|root| root.remedy == Some(RootRemedy::RollBack))
 }
 
+/// Returns whether a service has to go back to what worked although its tasks may look healthy: it breaks others, or its deploy
+/// brought errors, and the revision before it failed too.
+pub(crate) fn fails_although_running(world: &World, service: &Service) -> bool {
+    if breaks_others(world, service) {
+        return true;
+    }
+    if !world.errs_since_deploy(&service.id) {
+        return false;
+    }
+    let group = GroupKey::of(service);
+    let all = revisions(world, &group, service);
+    all.get(1).is_some_and(|before| before.verdict == RunVerdict::FailedHere) && !has_gone_back(world, &group, service)
+}
+
 /// Returns all suspects, those that hold first.
 pub(super) fn rank<'a>(trouble: &Trouble<'a>) -> Vec<Suspect<'a>> {
     decided(Chain::default().suspects(trouble), trouble, causes(trouble.world))
@@ -73,7 +88,7 @@ pub fn root_to_mend<'a>(world: &'a World, victim: &'a Service) -> Option<(&'a Se
 
 /// Finds the default rollback target of a service.
 pub fn way_back(world: &World, facts: &Facts, group: &GroupKey, service: &Service) -> TargetSearch {
-    whole_way_back(world, facts, group, service, breaks_others(world, service))
+    whole_way_back(world, facts, group, service, fails_although_running(world, service))
 }
 
 /// Finds the target that the console offers: for a healthy service, all that its last deploy replaced.
@@ -85,7 +100,7 @@ pub fn way_before_last_deploy(world: &World, facts: &Facts, group: &GroupKey, se
 /// A failing service goes to what worked, whatever changed last. The other parts of a pgEdge database belong to its control plane.
 pub(crate) fn may_undo_last_deploy(world: &World, service: &Service) -> bool {
     !has_own_trouble(world, service)
-        && !breaks_others(world, service)
+        && !fails_although_running(world, service)
         && GroupKey::of(service).kind != GroupKind::Database
 }
 

@@ -2,11 +2,12 @@
 
 use super::servers::{ServerSign, SuspectServer};
 use super::{Blame, Erring};
+use crate::diagnosis::cause::replicas_before_stop;
 use crate::diagnosis::next_step::{advice, remedy, step};
 use crate::diagnosis::{NextStep, Remedy};
-use crate::history::Write;
-use crate::swarm::Service;
+use crate::history::{Write, has_gone_back};
 use crate::swarm::postmortem::{PreviousLog, Stretch, Topic};
+use crate::swarm::{GroupKey, HealthState, Service};
 use crate::text::clean;
 use crate::text::name_list::counted;
 use crate::time::span;
@@ -104,11 +105,21 @@ impl Erring<'_> {
         match (&self.server, &self.deploy) {
             (Some(SuspectServer { service, sign }), _) => match sign {
                 ServerSign::Changed(write) => roll_back(&format!("roll {} back", service.name), service, write),
+                ServerSign::Down if self.world.state(&service.id) == HealthState::Stopped => remedy(
+                    format!("start {} again", service.name),
+                    Remedy::Start(service.name.clone(), replicas_before_stop(self.world, service)),
+                ),
                 ServerSign::Down => {
                     step(format!("see why {} does not run", service.name), "pinnace why", &service.name)
                 }
                 _ => step(format!("look at {}", service.name), "pinnace why", &service.name),
             },
+            (None, _)
+                if self.blame == Blame::Release
+                    && has_gone_back(self.world, &GroupKey::of(self.service), self.service) =>
+            {
+                remedy("choose an earlier revision", Remedy::ChooseRevision(name))
+            }
             (None, Some(write)) if self.blame == Blame::Release => roll_back("roll it back", self.service, write),
             _ if let [UnknownHost::Outside(host), ..] =
                 self.world.unknown_hosts(self.service, &self.error.words)[..] =>

@@ -431,7 +431,17 @@ impl Facts {
             FactUpdate::Signature(query, fact) => drop(self.signatures.insert(query, fact)),
             FactUpdate::ImageInfo(reference, fact) => drop(self.abouts.insert(reference, fact)),
             FactUpdate::Packages(reference, fact) => drop(self.packages.insert(reference, fact)),
-            FactUpdate::Tags(repository, fact) => drop(self.tags.insert(repository, fact)),
+            FactUpdate::Tags(repository, fact) => {
+                if let Fact::Known { value: tags, at, via } = &fact {
+                    for (tag, build) in &tags.dated {
+                        self.dates.insert(
+                            format!("{repository}:{tag}"),
+                            Fact::Known { value: build.clone(), at: *at, via: *via },
+                        );
+                    }
+                }
+                self.tags.insert(repository, fact);
+            }
             FactUpdate::Engine(reference, fact) => drop(self.engine.insert(reference, fact)),
             FactUpdate::Versions(fact) => (self.versions, self.renews_versions) = (fact, false),
             FactUpdate::Build(task, fact) => drop(self.builds.insert(task, fact)),

@@ -132,4 +132,10 @@ pub struct Tags {
     pub names: Vec<String>,
     /// True if the registry has more tags than were read.
     pub cut: bool,
+    /// The builds of the commits' tags that this machine has read before.
+    #[serde(skip)]
+    pub dated: Vec<(String, Build)>,
+    /// The commits' tags without a date that have appeared since this machine first listed the repository.
+    #[serde(skip)]
+    pub added: Vec<String>,
 }

@@ -25,10 +25,12 @@ pub fn data_at_stake(world: &World, service: &Service) -> Vec<Finding> {
 }
 
 /// Returns what a new database would lose later. It has no data yet, so nothing has to be acknowledged.
-pub(crate) fn data_at_stake_later(world: &World, service: &Service) -> Option<Finding> {
+pub fn data_at_stake_later(world: &World, service: &Service) -> Option<Finding> {
     let exposure = Exposure::of(world, service);
     if exposure.data_ends() {
-        return Some(Finding { severity: Severity::Info, ..data_ends(service) });
+        let message = data_ends(service).message;
+        let hint = format!("give it a volume, or label it `{DATA_LABEL}={DISPOSABLE}`");
+        return Some(about(service, Severity::Info, Code::DataEnds, message).hint(hint));
     }
     let is_database = Database::of(service).is_some_and(|database| database.serves_data());
     let choices = exposure.choices();

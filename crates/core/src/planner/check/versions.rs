@@ -110,7 +110,8 @@ fn older(case: &ImageCheckInput<'_>, service: &Service) -> Option<FindingWithout
     if by_product && data_step::check(case, service).is_some() {
         return None;
     }
-    let ran = evidence(case.world, case.group, service, &before.text).ran_healthy();
+    let ran = evidence(case.world, case.group, service, &before.text).ran_healthy()
+        && !case.world.errs_since_deploy(&service.id);
     let known = if ran { "which ran healthy here" } else { "which this service had" };
     let resolved = case.fact().map_or_else(|| case.image.text.clone(), |fact| case.image.pinned(&fact.digest));
     let (new, old) = apart(&resolved, &before.text);

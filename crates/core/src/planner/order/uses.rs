@@ -79,7 +79,7 @@ pub(super) fn parties<'a>(input: &Inputs<'a>, draft: &'a Draft<'_>) -> Vec<Party
     let last_file = last_file(input);
     let mut parties = Vec::new();
     for (own, (name, (service, step))) in all.into_iter().enumerate() {
-        let declared = match proposed.get(name) {
+        let declared = match proposed.get(name).filter(|_| !input.restores_release()) {
             Some(proposed) => Some(&proposed.depends_on),
             None => last_file.and_then(|source| source.depends_on.get(name)),
         };

@@ -27,9 +27,20 @@ pub struct Postmortem {
     pub errors: Vec<LoggedError>,
     /// Set if it has logged nothing since its start, and the task before the deploy wrote a line at this interval.
     pub earlier_interval: Option<Duration>,
+    /// What the logs say of the revisions that its own has replaced, the newest first.
+    pub earlier_runs: Vec<EarlierRun>,
     /// `None` if its container cannot be read: only the engine of its node has it.
     pub was_out_of_memory: Option<bool>,
     pub stale_volume: Option<StaleVolume>,
+}
+
+/// The last task of a revision, by its id.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum EarlierRun {
+    /// It did the work at which the next revision failed.
+    Worked(String),
+    /// It logged errors from its deploy on, and was replaced soon.
+    Erred { task: String, had_new_image: bool },
 }
 
 #[derive(Clone, PartialEq, Eq, derive_more::Debug)]

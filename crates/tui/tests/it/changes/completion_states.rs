@@ -44,7 +44,7 @@ pub fn manifest(state: &mut State) -> Vec<Effect> {
 }
 
 pub fn tags(state: &mut State, repository: &str, names: &str) -> Vec<Effect> {
-    let tags = Tags { names: names.split_whitespace().map(str::to_owned).collect(), cut: false };
+    let tags = Tags { names: names.split_whitespace().map(str::to_owned).collect(), cut: false, ..Tags::default() };
     let fact = known(state, Arc::new(tags), FactSource::Registry);
     learn(state, FactUpdate::Tags(repository.into(), fact))
 }

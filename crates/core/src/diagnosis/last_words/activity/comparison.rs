@@ -61,6 +61,12 @@ impl Activity {
         past
     }
 
+    /// Lists the errors that recurred until the end of the log, without their words.
+    pub fn lasting_errors(&self) -> Vec<LoggedError> {
+        let errors = self.errors().into_iter().map(|(_, error)| error);
+        errors.filter(|error| error.recurs() && error.quiet <= error.telling_pause()).collect()
+    }
+
     /// Sums up the log of a task that has ended.
     fn stretch(&self, task: &Task, kind: ErrorKind, routes: &BTreeSet<u64>) -> Stretch {
         let lived = self.records.first().zip(task.since).map(|(start, end)| end.max(self.end()).since(start.at));

@@ -31,7 +31,8 @@ impl Coverage {
     }
 }
 
-/// The commit tags that matter to a service, as references. The last listed comes first: some registries list in the order of pushes.
+/// The commit tags that matter to a service, as references. New ones come first, and then the last listed: some
+/// registries list in the order of pushes.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct CommitTags {
     repository: String,
@@ -49,8 +50,11 @@ impl CommitTags {
             return Self::default();
         }
         let repository = running.repository().to_owned();
-        let own = listed.iter().rev().filter(|name| is_kin(form.as_ref(), name) && !super::is_attachment(name));
-        Self { references: own.map(|name| format!("{repository}:{name}")).collect(), repository, form }
+        let added: BTreeSet<&String> = facts.tags(&repository).known().iter().flat_map(|tags| &tags.added).collect();
+        let mut own: Vec<&String> =
+            listed.iter().rev().filter(|name| is_kin(form.as_ref(), name) && !super::is_attachment(name)).collect();
+        own.sort_by_key(|name| !added.contains(name));
+        Self { references: own.into_iter().map(|name| format!("{repository}:{name}")).collect(), repository, form }
     }
 
     /// Returns the queries for their dates that are not answered.

@@ -92,6 +92,9 @@ pub(crate) fn back(input: &Inputs<'_>, draft: &mut Draft<'_>, scope: &Scope, to:
     for service in input.members_in(scope).filter(|service| service.has_scheduler()) {
         draft.wants.extend(unread_history(input, service));
     }
+    // If a service logs errors, the logs of the revisions before it show which of them worked.
+    let deployed = running_logs::lately_deployed(input.world, input.members_in(scope));
+    draft.wants.extend(running_logs::queries(input.world, &deployed));
     let mut dead_ends = Vec::new();
     let mut ways = match to {
         Some(RollbackChoice::Change(change)) => before_change(input, draft, scope, change),
@@ -249,10 +252,6 @@ pub(crate) fn roll_back(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Ser
         return keep(input, draft, service, StepAction::Blocked, reasons);
     };
     let unknown = past.verdict == RunVerdict::NotKnown;
-    if way.revision.as_ref().map_or(unknown, |revision| revision.verdict == RunVerdict::NotKnown) {
-        // If the service logs errors, the log of the revision before may show that it worked.
-        draft.wants.extend(running_logs::queries(input.world, &[service]));
-    }
     // What the service had before is a rollback, also without proof that it ran; a pin may name what it never had.
     let is_update =
         way.source == CandidateSource::Registry || (unknown && matches!(way.source, CandidateSource::Pin(_)));

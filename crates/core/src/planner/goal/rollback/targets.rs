@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use super::dead_ends::{DeadEnd, DeadEndCause};
 use super::{Targets, edits, in_scope, periodic};
-use crate::diagnosis::cause::{breaks_others, is_innocent, root_to_mend, way_back};
+use crate::diagnosis::cause::{fails_although_running, is_innocent, root_to_mend, way_back};
 use crate::finding::{Code, Severity};
 use crate::history::{
     NewestDeploy, RollbackTarget, TargetSearch, Together, before_last_deploy, has_own_trouble, image_way_back,
@@ -144,7 +144,7 @@ fn of_failing_or_newest(
     let services = in_scope(input, scope);
     let is_alone = services.len() == 1;
     let roots: Vec<_> =
-        services.iter().filter(|service| breaks_others(input.world, service)).map(|root| root.id.clone()).collect();
+        services.iter().filter(|service| fails_although_running(world, service)).map(|root| root.id.clone()).collect();
     let fails = |service: &&Service| {
         if roots.contains(&service.id) {
             return true;
