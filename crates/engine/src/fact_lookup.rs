@@ -219,6 +219,17 @@ impl Cluster {
     /// # Errors
     /// Fails if the cluster does not answer; the failure of a registry is a fact.
     pub(crate) async fn answer(&self, wants: &[FactQuery], swarm: &str) -> Result<Answer, DockerError> {
+        loop {
+            let logins = self.credentials().login_count();
+            let answer = self.answer_once(wants, swarm).await;
+            // A refusal from before a login must not arrive after the answer that the login got.
+            if self.credentials().login_count() == logins {
+                return answer;
+            }
+        }
+    }
+
+    async fn answer_once(&self, wants: &[FactQuery], swarm: &str) -> Result<Answer, DockerError> {
         let changes =
             wants.iter().filter_map(|want| if let FactQuery::Record(id) = want { Some(id.clone()) } else { None });
         let services =

@@ -2,23 +2,23 @@
 
 use std::convert::Infallible;
 use std::io;
-use std::sync::Arc;
+use std::sync::{Arc, Once};
 
 use bytes::Bytes;
 use http_body_util::Full;
 use hyper::body::Incoming;
 use hyper::{Request, Response};
 use hyper_util::rt::TokioIo;
-use pinnace_core::image::registry::LookupError;
+use pinnace_core::image::registry::{FactQuery, Facts, LookupError};
 use pinnace_engine::cluster::Cluster;
-use pinnace_engine::credentials::{CredentialStore, Redacted};
+use pinnace_engine::credentials::{CredentialStore, Redacted, RegistryCredential};
 use pinnace_engine::docker::{Docker, Endpoint, EngineAddress};
 use pinnace_engine::registry::{ConnectionPolicy, RegistryClient, RegistryTransport};
 
 const SECRET: &str = "Zx9~qwV#2p";
 
-/// Returns a cluster with a registry that requires a login and an engine that does not exist.
-fn cluster() -> Cluster {
+/// Returns a cluster with a registry that requires a login and an engine that does not exist. `meanwhile` runs when that is asked.
+fn cluster(meanwhile: impl Fn(&RegistryClient) + Send + Sync + 'static) -> Cluster {
     let dial = RegistryTransport::Memory(Arc::new(|_| {
         let (ours, theirs) = tokio::io::duplex(64 * 1024);
         let service = hyper::service::service_fn(|request: Request<Incoming>| async move {
@@ -33,14 +33,19 @@ fn cluster() -> Cluster {
         tokio::spawn(hyper::server::conn::http1::Builder::new().serve_connection(TokioIo::new(theirs), service));
         Ok(ours)
     }));
-    let host = EngineAddress::Memory(Arc::new(|_| Err(io::Error::other("no engine"))));
+    let registry = RegistryClient::over(dial, ConnectionPolicy::default(), CredentialStore::default());
+    let shared = registry.clone();
+    let host = EngineAddress::Memory(Arc::new(move |_| {
+        meanwhile(&shared);
+        Err(io::Error::other("no engine"))
+    }));
     let docker = Docker::new(Endpoint { name: "none".into(), host }, false).unwrap();
-    Cluster::over(docker, RegistryClient::over(dial, ConnectionPolicy::default(), CredentialStore::default()))
+    Cluster::over(docker, registry)
 }
 
 #[tokio::test]
 async fn the_registry_is_shown_it_from_then_on() {
-    let cluster = cluster();
+    let cluster = cluster(|_| {});
     let why = async |cluster: &Cluster| cluster.image("reg.example/pg:1").await.failed().cloned();
     assert_eq!(why(&cluster).await, Some(LookupError::NoCredentials));
     cluster.login("reg.example", "ops".into(), Redacted::new("wrong")).await;
@@ -51,4 +56,16 @@ async fn the_registry_is_shown_it_from_then_on() {
         Some(LookupError::NotFound),
         "let in at once: the refusal before is not held against it"
     );
+}
+
+#[tokio::test]
+async fn a_refusal_that_a_login_has_overtaken_is_not_the_answer() {
+    let once = Once::new();
+    let cluster = cluster(move |registry| {
+        let login = RegistryCredential::Basic { user: "ops".into(), password: Redacted::new(SECRET) };
+        once.call_once(|| registry.login("reg.example", login));
+    });
+    let mut facts = Facts::default();
+    cluster.learn_all(&mut facts, |_| [FactQuery::Image("reg.example/pg:1".into())].into()).await;
+    assert_eq!(facts.image("reg.example/pg:1").failed(), Some(&LookupError::NotFound));
 }

@@ -11,6 +11,7 @@ use std::collections::HashMap;
 use std::fmt;
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
@@ -89,6 +90,7 @@ struct CredentialStoreInner {
     /// What `DOCKER_AUTH_CONFIG` says.
     variable: Option<ConfigResult>,
     logins: Mutex<HashMap<String, RegistryCredential>>,
+    login_count: AtomicU64,
     /// The answers so far, by host and source.
     read: Mutex<HashMap<(String, CredentialLocation), Arc<CachedCredential>>>,
     path: Option<std::ffi::OsString>,
@@ -171,6 +173,11 @@ impl CredentialStore {
     /// Keeps a login in memory for the life of this process; it takes precedence over credentials on disk.
     pub fn login(&self, host: &str, secret: RegistryCredential) {
         lock(&self.0.logins).insert(host_of(host).to_owned(), secret);
+        self.0.login_count.fetch_add(1, Ordering::SeqCst);
+    }
+
+    pub(crate) fn login_count(&self) -> u64 {
+        self.0.login_count.load(Ordering::SeqCst)
     }
 
     /// Returns the credentials for all repositories of a registry's host (`ghcr.io`, `docker.io`, `10.77.0.1:5001`);

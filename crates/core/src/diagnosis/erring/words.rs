@@ -149,7 +149,7 @@ pub fn describe_quiet(world: &World, service: &Service) -> Vec<String> {
 }
 
 /// Says for how long a service has not logged the error that it kept logging.
-pub fn describe_recovery(world: &World, service: &Service) -> Option<String> {
+pub(crate) fn describe_recovery(world: &World, service: &Service) -> Option<String> {
     let stopped = world.stopped_error(&service.id)?;
     let lead = if stopped.quiet > stopped.error.telling_pause() { "recovered: " } else { "" };
     Some(format!("{lead}no error for {}; before, {}", span(stopped.quiet), stopped.error.describe_rate()))
