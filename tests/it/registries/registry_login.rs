@@ -2,7 +2,7 @@
 
 use std::convert::Infallible;
 use std::io;
-use std::sync::{Arc, Once};
+use std::sync::{Arc, OnceLock};
 
 use bytes::Bytes;
 use http_body_util::Full;
@@ -17,30 +17,34 @@ use pinnace_engine::registry::{ConnectionPolicy, RegistryClient, RegistryTranspo
 
 const SECRET: &str = "Zx9~qwV#2p";
 
-/// Returns a cluster with a registry that requires a login and an engine that does not exist. `meanwhile` runs when that is asked.
-fn cluster(meanwhile: impl Fn(&RegistryClient) + Send + Sync + 'static) -> Cluster {
-    let dial = RegistryTransport::Memory(Arc::new(|_| {
+/// Returns a cluster with a registry that requires a login and an engine that does not exist. `meanwhile` runs before
+/// the registry refuses a password.
+fn cluster(meanwhile: impl Fn(&RegistryClient) + Clone + Send + Sync + 'static) -> Cluster {
+    let client = Arc::new(OnceLock::new());
+    let shared = Arc::clone(&client);
+    let dial = RegistryTransport::Memory(Arc::new(move |_| {
+        let (meanwhile, shared) = (meanwhile.clone(), shared.clone());
         let (ours, theirs) = tokio::io::duplex(64 * 1024);
-        let service = hyper::service::service_fn(|request: Request<Incoming>| async move {
+        let service = hyper::service::service_fn(move |request: Request<Incoming>| {
             // Basic authentication with user `ops` and the password above.
             let is_known = request.headers().get("authorization").is_some_and(|it| it == "Basic b3BzOlp4OX5xd1YjMnA=");
+            if !is_known && request.headers().contains_key("authorization") {
+                meanwhile(shared.get().unwrap());
+            }
             let digest = format!("sha256:{}", "1".repeat(64));
             let build = Response::builder().header("docker-content-digest", digest);
             let build = if is_known { build.status(404) } else { build.status(401) };
             let build = build.header("www-authenticate", "Basic realm=\"r\"");
-            Ok::<_, Infallible>(build.body(Full::new(Bytes::new())).unwrap())
+            std::future::ready(Ok::<_, Infallible>(build.body(Full::new(Bytes::new())).unwrap()))
         });
         tokio::spawn(hyper::server::conn::http1::Builder::new().serve_connection(TokioIo::new(theirs), service));
         Ok(ours)
     }));
-    let registry = RegistryClient::over(dial, ConnectionPolicy::default(), CredentialStore::default());
-    let shared = registry.clone();
-    let host = EngineAddress::Memory(Arc::new(move |_| {
-        meanwhile(&shared);
-        Err(io::Error::other("no engine"))
-    }));
+    let host = EngineAddress::Memory(Arc::new(|_| Err(io::Error::other("no engine"))));
     let docker = Docker::new(Endpoint { name: "none".into(), host }, false).unwrap();
-    Cluster::over(docker, registry)
+    let registry =
+        client.get_or_init(|| RegistryClient::over(dial, ConnectionPolicy::default(), CredentialStore::default()));
+    Cluster::over(docker, registry.clone())
 }
 
 #[tokio::test]
@@ -59,12 +63,12 @@ async fn the_registry_is_shown_it_from_then_on() {
 }
 
 #[tokio::test]
-async fn a_refusal_that_a_login_has_overtaken_is_not_the_answer() {
-    let once = Once::new();
-    let cluster = cluster(move |registry| {
+async fn an_answer_is_asked_for_again_if_a_login_came_meanwhile() {
+    let cluster = cluster(|registry| {
         let login = RegistryCredential::Basic { user: "ops".into(), password: Redacted::new(SECRET) };
-        once.call_once(|| registry.login("reg.example", login));
+        registry.login("reg.example", login);
     });
+    cluster.login("reg.example", "ops".into(), Redacted::new("wrong")).await;
     let mut facts = Facts::default();
     cluster.learn_all(&mut facts, |_| [FactQuery::Image("reg.example/pg:1".into())].into()).await;
     assert_eq!(facts.image("reg.example/pg:1").failed(), Some(&LookupError::NotFound));
