@@ -87,7 +87,7 @@ fn send(inbox: &MsgSender, cluster: ClusterId, news: News) {
         News::Pinged { host, down } => Msg::RegistryPinged { cluster, host, down },
         News::Unanswered { wants, fault } => {
             for want in wants {
-                inbox.send(Msg::QueryFailed { cluster, want, why: fault.to_string() });
+                inbox.send(Msg::QueryFailed { cluster, want });
             }
             notice(Severity::Warning, fault.to_string(), fault.hint())
         }

@@ -30,6 +30,7 @@ pub mod text_files;
 mod usage;
 pub mod version_manifest;
 pub mod watch;
+mod watched_times;
 
 use std::sync::{Mutex, MutexGuard, PoisonError};
 

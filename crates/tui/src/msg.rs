@@ -76,8 +76,6 @@ pub enum Msg {
         cluster: ClusterId,
         /// The unanswered query.
         want: FactQuery,
-        /// The cause.
-        why: String,
     },
     /// A report of the reader of a log.
     Log {

@@ -8,9 +8,8 @@ use super::read;
 /// The modules that each one uses, with the places where it does.
 type Graph = BTreeMap<Name, BTreeMap<Name, Vec<String>>>;
 
-/// Down to `depth`, a module counts with all that is below it. With 1: if one screen uses a dialog, no dialog may use any
-/// screen.
-fn graph(modules: &Modules, depth: usize) -> Graph {
+/// Among its siblings, a module counts with all that is below it: if one screen uses a dialog, no dialog may use any screen.
+fn graph(modules: &Modules) -> Graph {
     let mut graph = Graph::new();
     for (name, module) in &modules.0 {
         // A single name is local, or its import is a mention already.
@@ -22,9 +21,8 @@ fn graph(modules: &Modules, depth: usize) -> Graph {
             };
             // Parent and child have no segment in which they differ.
             let Some(fork) = name.iter().zip(owner).position(|(ours, theirs)| ours != theirs) else { continue };
-            let cut = |name: &[String]| if fork <= depth { &name[1..=fork] } else { &name[1..] }.to_vec();
             let place = format!("{}:{}: {}", module.file, mention.line, path[1..].join("::"));
-            graph.entry(cut(name)).or_default().entry(cut(owner)).or_default().push(place);
+            graph.entry(name[1..=fork].to_vec()).or_default().entry(owner[1..=fork].to_vec()).or_default().push(place);
         }
     }
     graph
@@ -48,8 +46,8 @@ fn circle_from<'g>(start: &'g Name, graph: &'g Graph) -> Option<Vec<&'g Name>> {
 }
 
 /// Describes circles, the shortest first, until none is left: each by its modules, and by the places of its weakest link.
-fn circles(modules: &Modules, depth: usize) -> Vec<String> {
-    let (mut graph, mut found) = (graph(modules, depth), Vec::new());
+fn circles(modules: &Modules) -> Vec<String> {
+    let (mut graph, mut found) = (graph(modules), Vec::new());
     while let Some(circle) = graph.keys().filter_map(|start| circle_from(start, &graph)).min_by_key(Vec::len) {
         let names: Vec<_> = circle.iter().map(|name| name.join("::")).collect();
         let weakest = circle.windows(2).min_by_key(|link| graph[link[0]][link[1]].len()).unwrap();
@@ -60,17 +58,21 @@ fn circles(modules: &Modules, depth: usize) -> Vec<String> {
     found
 }
 
-fn assert_no_circles(folder: &str, depth: usize) {
+fn assert_no_circles(folder: &str) {
     let modules = Modules::of(&[("crate", folder)], read);
-    assert!(graph(&modules, depth).values().any(|used| used.len() > 3), "{folder} was read");
-    let found = circles(&modules, depth);
+    assert!(graph(&modules).values().any(|used| used.len() > 3), "{folder} was read");
+    let found = circles(&modules);
     assert!(found.is_empty(), "{folder} has circles:\n{}", found.join("\n"));
 }
 
 #[test]
-fn core_and_engine_have_no_circles_of_modules() {
-    assert_no_circles("crates/core/src", 0);
-    assert_no_circles("crates/engine/src", 0);
+fn core_has_no_circles_of_modules() {
+    assert_no_circles("crates/core/src");
+}
+
+#[test]
+fn the_engine_has_no_circles_of_modules() {
+    assert_no_circles("crates/engine/src");
 }
 
 /// The subjects of core, from the bottom.
@@ -133,36 +135,31 @@ fn a_planted_import_from_above_is_found() {
 
 #[test]
 fn the_front_ends_have_no_circles_of_modules() {
-    assert_no_circles("src", 1);
+    assert_no_circles("src");
 }
 
-/// Screens, dialogs, widgets and the model count as wholes, and so does each screen among the others.
 #[test]
 fn the_parts_of_the_console_have_no_circles() {
-    assert_no_circles("crates/tui/src", 2);
+    assert_no_circles("crates/tui/src");
 }
 
 #[test]
 fn planted_circles_are_found() {
-    let of = |depth, files: &[(&str, &str)]| circles(&Modules::planted(files), depth);
+    let of = |files: &[(&str, &str)]| circles(&Modules::planted(files));
     let b = ("b.rs", "use crate::a;\nfn f() { format!(\"{}\", super::a::g()); }");
-    let two = of(0, &[("lib.rs", "mod a; mod b;"), ("a.rs", "\nuse crate::b::X;"), b]);
+    let two = of(&[("lib.rs", "mod a; mod b;"), ("a.rs", "\nuse crate::b::X;"), b]);
     assert_eq!(two, ["a → b → a\n    src/a.rs:2: b::X"]);
     let in_macro = ("a.rs", "fn f() { vec![(crate::b::X); 2]; }");
-    assert_eq!(of(0, &[("lib.rs", "mod a; mod b;"), in_macro, b]).len(), 1);
+    assert_eq!(of(&[("lib.rs", "mod a; mod b;"), in_macro, b]).len(), 1);
     let in_tests = ("a.rs", "#[cfg(test)] mod tests { use crate::b::X; }");
-    assert!(of(0, &[("lib.rs", "mod a; mod b;"), in_tests, b]).is_empty());
+    assert!(of(&[("lib.rs", "mod a; mod b;"), in_tests, b]).is_empty());
 
-    let room = |depth, inner, far| {
+    let room = |inner, far| {
         let room = ("room/mod.rs", "mod door; mod inner; use inner::X; pub use inner::Y as Z;");
-        of(
-            depth,
-            &[("lib.rs", "mod far; mod room;"), room, ("room/door.rs", ""), ("room/inner.rs", inner), ("far.rs", far)],
-        )
+        of(&[("lib.rs", "mod far; mod room;"), room, ("room/door.rs", ""), ("room/inner.rs", inner), ("far.rs", far)])
     };
-    let exported = room(0, "use crate::far::F;", "use crate::room::Z;");
-    assert_eq!(exported, ["far → room::inner → far\n    src/far.rs:1: room::inner::Y"]);
-    assert!(room(0, "use super::W;", "").is_empty(), "parent and child are one thing");
-    let by_folders = [0, 1].map(|depth| room(depth, "use crate::far::F;", "use crate::room::door::D;").len());
-    assert_eq!(by_folders, [0, 1]);
+    let exported = room("use crate::far::F;", "use crate::room::Z;");
+    assert_eq!(exported, ["far → room → far\n    src/far.rs:1: room::inner::Y"]);
+    assert!(room("use super::W;", "").is_empty(), "parent and child are one thing");
+    assert_eq!(room("use crate::far::F;", "use crate::room::door::D;").len(), 1, "through two children of one folder");
 }

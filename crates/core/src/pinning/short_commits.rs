@@ -3,7 +3,7 @@
 use super::covered_by;
 use crate::history::replaced_targets;
 use crate::image::registry::Facts;
-use crate::image::typed_tag::TypedTag;
+use crate::image::registry::typed_tag::TypedTag;
 use crate::pins::{self, PinDoc, PinScope};
 use crate::reference::ImageRef;
 use crate::reference::commit::may_be_shortened;

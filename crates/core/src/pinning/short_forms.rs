@@ -4,8 +4,8 @@
 use std::collections::BTreeSet;
 
 use crate::history::earlier;
+use crate::image::registry::typed_tag::TypedTag;
 use crate::image::registry::{FactQuery, Facts};
-use crate::image::typed_tag::TypedTag;
 use crate::pins::{MANIFEST, PinScope, covers};
 use crate::reference::commit::{is_short_form, may_be_shortened};
 use crate::reference::{Digest, ImageRef, digest_of, is_shown_as, with_short_digest};

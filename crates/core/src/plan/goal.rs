@@ -5,6 +5,8 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
+use super::PlanOptions;
+use super::RollbackOptions;
 use super::scope::Scope;
 use super::{NodeAction, NodeLabels, Proposal};
 use crate::pins::PinScope;
@@ -165,4 +167,12 @@ pub enum DriftResolution {
     Back,
     /// An update of the pins to what runs; no service is touched.
     Accept,
+}
+
+impl PlanOptions {
+    /// Returns the options with which the console opens a plan.
+    pub fn offered_for(goal: &Goal) -> Self {
+        let last_deploy = matches!(goal, Goal::Back { to: None, .. });
+        Self { rollback: RollbackOptions { last_deploy, ..RollbackOptions::default() }, ..Self::default() }
+    }
 }

@@ -8,7 +8,6 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
-use super::Goal;
 use crate::swarm::{EditableFields, Service, ServiceId, SpecField, TaskPair, shared_database};
 
 /// The operator's options for a plan. They are part of its input: other options give another plan.
@@ -48,13 +47,7 @@ pub struct PlanOptions {
     pub follows_unfinished: bool,
 }
 
-impl PlanOptions {
-    /// Returns the options with which the console opens a plan.
-    pub fn offered_for(goal: &Goal) -> Self {
-        let last_deploy = matches!(goal, Goal::Back { to: None, .. });
-        Self { rollback: RollbackOptions { last_deploy, ..RollbackOptions::default() }, ..Self::default() }
-    }
-}
+impl PlanOptions {}
 
 /// The operator's choice of precautions; `None` leaves one to the service.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]

@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::image::registry::FactQuery;
 use crate::plan::{OtherInstances, TaskFate, TaskForecast};
-use crate::planner::goal::image::matches_target;
+use crate::planner::task_match::matches_target;
 use crate::swarm::{
     GroupKey, HealthState, Node, NodeId, NodeLoads, NodeState, OwnTasks, ROLE, Service, ServiceId, ServiceMode, Task,
     TaskState, UpdateState, is_postgres, listed, member_of, satisfies, share_slot,

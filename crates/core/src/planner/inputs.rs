@@ -11,8 +11,6 @@ use crate::plan::{
     DriftResolution, EndedHold, Goal, Plan, PlanKind, PlanOptions, Proposal, RollbackChoice, Scope, Step,
     UpdateOrderOption, forbids_start_first, needs_stop_first,
 };
-use crate::planner::check::image_check_input::{ImageCheckInput, ImageCheckReason};
-use crate::reference::ImageRef;
 use crate::swarm::{ChangeId, GroupKey, GroupKind, Node, NodeNames, Service, member_of};
 use crate::time::Time;
 use crate::world::World;
@@ -89,15 +87,6 @@ impl<'a> Inputs<'a> {
     /// Creates a finding about the group as a whole.
     pub(super) fn finding(&self, severity: Severity, code: Code, message: impl Into<String>) -> Finding {
         Finding::new(severity, code, self.group.to_string(), message)
-    }
-
-    pub(super) fn image_case(
-        &self,
-        service: &'a Service,
-        image: &'a ImageRef,
-        by: ImageCheckReason<'a>,
-    ) -> ImageCheckInput<'a> {
-        ImageCheckInput { group: self.group, services: vec![service], world: self.world, facts: self.facts, image, by }
     }
 
     pub(super) fn restores_release(&self) -> bool {

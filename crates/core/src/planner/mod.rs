@@ -11,7 +11,9 @@ mod freshness;
 mod goal;
 mod inputs;
 mod interruptions;
+mod object_steps;
 mod order;
+mod task_match;
 
 use std::collections::BTreeSet;
 

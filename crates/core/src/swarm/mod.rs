@@ -23,6 +23,7 @@ mod ports;
 pub mod postmortem;
 mod probe;
 pub mod reason;
+mod resources;
 pub(crate) mod rollout_end;
 pub mod safety_labels;
 pub mod secret_reference;
@@ -54,14 +55,12 @@ pub use health_state::HealthState;
 pub(crate) use id::{ChangeId, NodeId, ServiceId};
 pub(crate) use manager_votes::ManagerVotes;
 pub use naming::Naming;
-pub use placement::{
-    EnginePlugin, NodeDescription, NodeLoads, OwnTasks, Refusal, ResourceKind, Resources, Shortage, TaskNeeds,
-    candidates,
-};
+pub use placement::{NodeLoads, OwnTasks, Refusal, candidates};
 pub(crate) use placement::{admits, admitted_platforms, compared_value, impossible, listed, satisfies};
 pub(crate) use ports::PortClaims;
 pub use ports::{Port, PublishMode, PublishedPort};
 pub use probe::{Probe, ProbeAnswer};
+pub use resources::{EnginePlugin, NodeDescription, ResourceKind, Resources, Shortage, TaskNeeds};
 use serde::{Deserialize, Serialize};
 pub use spec_difference::SpecDifference;
 pub use spec_names::{Clustering, CommandSigns, NameList, SpecNames};
@@ -286,6 +285,12 @@ pub struct EditableFields {
 }
 
 impl EditableFields {
+    /// Returns the same fields with the force counter incremented, so that the tasks restart.
+    pub(crate) fn with_restart(&self) -> Self {
+        let force = SpecField { value: Some((self.force_count() + 1).into()), ..self.force.clone() };
+        Self { force, ..self.clone() }
+    }
+
     /// Returns the number of forced updates until then.
     pub(crate) fn force_count(&self) -> u64 {
         self.force.value.as_ref().and_then(serde_json::Value::as_u64).unwrap_or(0)

@@ -6,8 +6,8 @@ use pinnace_core::change::{ChangeEventKind, OperatorCommand, Wait};
 use pinnace_core::plan::{Direction, GateWait};
 use pinnace_core::text::problem::Problem;
 
-use super::drivers::spec_edit::watch::WatchEnd;
 use super::run::{ChangeRun, Turn};
+use crate::execute::watch::WatchEnd;
 
 impl ChangeRun {
     /// Returns the time for which the tasks of a step have to stay up.

@@ -4,6 +4,7 @@
 mod concurrent_checks;
 mod deadline;
 mod drivers;
+mod edited_object;
 mod event_log;
 mod failed_output;
 mod gates;
@@ -11,11 +12,13 @@ mod jobs;
 mod lease;
 mod main_loop;
 mod new_errors;
+mod pull_failures;
 mod relapse;
 mod releases;
 mod resume;
 mod run;
 mod start;
+mod watch;
 
 use std::time::Duration;
 

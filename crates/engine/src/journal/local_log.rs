@@ -246,7 +246,7 @@ impl LocalLog {
 }
 
 /// Runs disk access on another thread: disks stall, and the threads that handle keys and sockets must not.
-pub(super) async fn off_thread<T: Send + 'static>(
+pub(crate) async fn off_thread<T: Send + 'static>(
     work: impl FnOnce() -> Result<T, LocalLogError> + Send + 'static,
 ) -> Result<T, LocalLogError> {
     spawn_blocking(work).await.unwrap_or(Err(LocalLogError::Ending))

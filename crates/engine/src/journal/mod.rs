@@ -9,7 +9,7 @@ mod file_store;
 mod local_log;
 mod object_store;
 mod store;
-mod watched_times;
 
+pub(crate) use local_log::off_thread;
 pub use local_log::{LoadedLog, LocalLog, LocalLogError};
 pub use store::{ClaimResult, Journal, Liveness, is_given_up};

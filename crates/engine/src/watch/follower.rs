@@ -100,7 +100,7 @@ impl<'a> Follower<'a> {
             News::Unanswered { wants, fault } => {
                 tracing::info!("{fault}; hint: {}", fault.hint());
                 for want in wants {
-                    self.facts.fail(want, LookupError::Unreachable(fault.to_string()), now);
+                    self.facts.fail(&want, now);
                 }
             }
             News::Pinged { host, down } => drop(registries.note(&mut self.facts, &host, now, down.as_deref())),

@@ -111,10 +111,10 @@ pub(super) fn pinged(state: &mut State, cluster: ClusterId, host: &str, down: Op
 }
 
 /// Notes that a query got no answer.
-pub(super) fn failed(model: &mut Model, cluster: ClusterId, want: FactQuery, why: String) {
+pub(super) fn failed(model: &mut Model, cluster: ClusterId, want: &FactQuery) {
     let now = model.now;
     if let Some(one) = model.clusters.get_mut(cluster) {
-        one.facts.fail(want, LookupError::Unreachable(why), now);
+        one.facts.fail(want, now);
     }
 }
 

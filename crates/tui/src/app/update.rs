@@ -106,7 +106,7 @@ pub fn take_in(state: &mut State, mut stamped: ArrivedMsg) -> Vec<Effect> {
         Msg::Observed { cluster, seen } => see(state, cluster, seen),
         Msg::QueryAnswered { cluster, learned } => learn(state, cluster, learned),
         Msg::RegistryPinged { cluster, host, down } => pinged(state, cluster, &host, down.as_deref()),
-        Msg::QueryFailed { cluster, want, why } => failed(&mut state.model, cluster, want, why),
+        Msg::QueryFailed { cluster, want } => failed(&mut state.model, cluster, &want),
         Msg::TaskOutput { task, lines } => {
             state.model.output.extend(state.followed.1.contains(&task).then_some((task, lines)));
         }

@@ -242,7 +242,7 @@ fn query_answer(condition: Condition, cluster: ClusterId, want: FactQuery) -> Op
             FactQuery::Engine(image) => FactUpdate::Engine(image, Fact::Failed { why: why(), at: NOW }),
             FactQuery::Local(image) => FactUpdate::Local(image, Fact::Failed { why: why(), at: NOW }),
             FactQuery::Versions => FactUpdate::Versions(Fact::Failed { why: why(), at: NOW }),
-            want => return Some(Msg::QueryFailed { cluster, want, why: "mgr-1: connection reset by peer".into() }),
+            want => return Some(Msg::QueryFailed { cluster, want }),
         };
         return Some(Msg::QueryAnswered { cluster, learned });
     }

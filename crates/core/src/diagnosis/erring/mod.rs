@@ -15,8 +15,7 @@ use crate::timeline::ErrorOnset;
 use crate::timeline::limits::{RECENT, SLACK};
 use crate::world::World;
 
-pub use self::words::describe_quiet;
-pub(crate) use self::words::describe_recovery;
+pub use self::words::{describe_quiet, describe_recovery};
 
 pub struct Erring<'a> {
     world: &'a World,

@@ -26,14 +26,11 @@
 //! image-spec.
 
 mod glob;
-mod judge;
 mod read;
 
 use std::collections::BTreeMap;
 
 pub use glob::Glob;
-pub(crate) use judge::violations;
-pub use judge::{ContractViolation, PlatformImage};
 pub use read::{ContractError, read};
 
 use crate::reference::Platform;
@@ -160,6 +157,7 @@ impl Contracts {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::image::contract_check::{ContractViolation, PlatformImage, violations};
     use crate::image::registry::{FileEntry, FileKind, ImageConfig, ImageInfo, ImageLayer, IndexEntry};
     use crate::reference::{Digest, ImageRef};
 

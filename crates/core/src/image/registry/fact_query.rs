@@ -2,6 +2,7 @@
 //!
 //! Each query has one state, its [`Fact`](super::Fact) in [`Facts`](super::Facts): unknown, asked, known or failed.
 
+use crate::reference::tag::constancy;
 use crate::swarm::secret_reference::SecretKind;
 use crate::swarm::{ChangeId, GroupKey, ServiceId};
 use crate::time::Time;
@@ -99,15 +100,68 @@ impl FactQuery {
         )
     }
 
-    /// Returns the image or repository about which a registry is asked; `None` if no registry answers the query.
-    pub(super) fn registry_reference(&self) -> Option<&str> {
+    /// Returns the image or the repository that the query is about.
+    pub(super) fn reference(&self) -> Option<&str> {
         match self {
             Self::Image(reference)
             | Self::Digest(reference)
             | Self::ImageInfo(reference)
+            | Self::Date(reference)
             | Self::Packages(reference)
-            | Self::Tags(reference) => Some(reference),
+            | Self::Tags(reference)
+            | Self::Engine(reference)
+            | Self::Local(reference) => Some(reference),
+            Self::Signature(query) => Some(&query.image),
             _ => None,
         }
     }
+
+    /// Returns whether a registry answers it, and not in the background.
+    pub(super) fn is_awaited_from_registry(&self) -> bool {
+        matches!(self, Self::Image(_) | Self::Digest(_) | Self::ImageInfo(_) | Self::Packages(_) | Self::Tags(_))
+    }
+
+    pub(super) fn expiry(&self) -> Expiry {
+        match self {
+            Self::Image(reference) | Self::Engine(reference) | Self::Date(reference) if reference.contains('@') => {
+                Expiry::Never
+            }
+            Self::Date(reference) if reference.rsplit(':').next().is_some_and(|tag| !constancy(tag).floats()) => {
+                Expiry::Never
+            }
+            Self::ImageInfo(_) | Self::Packages(_) | Self::Signature(_) => Expiry::Never,
+            Self::Image(_)
+            | Self::Engine(_)
+            | Self::Date(_)
+            | Self::Digest(_)
+            | Self::Tags(_)
+            | Self::Versions
+            | Self::Login(_)
+            | Self::Database(_) => Expiry::AtRefresh,
+            Self::Build(_) | Self::Local(_) | Self::Public(_) | Self::Secret { .. } => Expiry::AtNextPlan,
+            Self::Comparison(_) | Self::Checkup(_) => Expiry::AfterPause,
+            Self::Postmortem { .. }
+            | Self::Usage(_)
+            | Self::Tasks(_)
+            | Self::Record(_)
+            | Self::Journal
+            | Self::ExternalDeploys(_)
+            | Self::Releases { .. }
+            | Self::Network(_)
+            | Self::EngineEvents => Expiry::WithWorld,
+        }
+    }
+}
+
+/// When the answer to a query is no longer valid.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Expiry {
+    /// It is about one build. Only a failure is forgotten.
+    Never,
+    AtRefresh,
+    AtNextPlan,
+    /// It is read again every few seconds, and stays until then.
+    AfterPause,
+    /// The world holds the answer, and knows whether that is current.
+    WithWorld,
 }

@@ -3,6 +3,7 @@
 mod base_image;
 mod build;
 mod fact_query;
+mod fact_update;
 mod facts;
 mod image_info;
 mod known_builds;
@@ -10,6 +11,7 @@ pub(crate) mod lookup_diagnosis;
 mod lookup_error;
 pub mod signature;
 pub mod tags;
+pub mod typed_tag;
 mod version_manifest;
 
 pub use base_image::BaseStatus;
@@ -17,7 +19,8 @@ pub(crate) use base_image::base_verdict;
 pub(crate) use base_image::{BASE_DIGEST, BASE_NAME, Undecided, is_layered_on, named_base, names_base};
 pub use build::{Build, LocalImage, LocalOrigin};
 pub use fact_query::FactQuery;
-pub use facts::{FactUpdate, Facts};
+pub use fact_update::FactUpdate;
+pub use facts::Facts;
 pub(crate) use facts::{built, is_answered};
 pub use image_info::{
     BuildStep, FileEntry, FileKind, ImageConfig, ImageFilesState, ImageInfo, ImageLayer, IndexEntry, LayerReadProgress,

@@ -4,6 +4,7 @@ pub mod expectation;
 pub mod gate;
 pub mod image;
 pub mod impact;
+pub mod kept_build;
 pub mod node;
 pub mod note;
 pub mod object;

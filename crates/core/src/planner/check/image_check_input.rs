@@ -6,6 +6,7 @@ use crate::finding::{Code, Finding, FindingWithoutSubject, Severity};
 use crate::history::ran_here;
 use crate::image::registry::{Facts, ImageInfo, ResolvedImage};
 use crate::pins::PinDoc;
+use crate::planner::Inputs;
 use crate::reference::ImageRef;
 use crate::swarm::{GroupKey, Service, member_of};
 use crate::text::grouping::grouped_as_met;
@@ -88,5 +89,16 @@ impl FindingWithoutSubject {
     pub(crate) fn about(self, services: &[&Service], world: &World) -> Finding {
         let names = services.iter().map(|service| service.name.clone());
         Finding::new(self.severity, self.code, subject(services, world), self.message).hint(self.hint).on(names)
+    }
+}
+
+impl<'a> Inputs<'a> {
+    pub(in crate::planner) fn image_case(
+        &self,
+        service: &'a Service,
+        image: &'a ImageRef,
+        by: ImageCheckReason<'a>,
+    ) -> ImageCheckInput<'a> {
+        ImageCheckInput { group: self.group, services: vec![service], world: self.world, facts: self.facts, image, by }
     }
 }

@@ -1,7 +1,7 @@
 //! Checks of an image's contents: contract, command and base image.
 
 use crate::finding::{Code, Finding, FindingWithoutSubject, Severity};
-use crate::image::contract::{PlatformImage, violations};
+use crate::image::contract_check::{PlatformImage, violations};
 use crate::image::registry::{BaseStatus, Fact, FactSource, Facts, ImageInfo, base_verdict};
 use crate::planner::check::image_check_input::ImageCheckInput;
 use crate::reference::ImageRef;

@@ -15,8 +15,9 @@ use crate::plan::{
 };
 use crate::planner::check::planned_update::one_shot;
 use crate::planner::conclusion::duration::{batches, estimate, monitor_period};
-use crate::planner::goal::image::{matches_target, tasks_for};
+use crate::planner::goal::image::tasks_for;
 use crate::planner::order::precautions::pull;
+use crate::planner::task_match::matches_target;
 use crate::planner::{Draft, Inputs};
 
 use crate::reference::{ImageRef, digest_of};

@@ -13,7 +13,7 @@ use crate::planner::goal::pins::following_pin;
 use crate::planner::goal::rollback::unread_history;
 use crate::planner::{Draft, Inputs, check};
 use crate::reference::ImageRef;
-use crate::swarm::{EditableFields, Service, ServiceMode, SpecField, with_image};
+use crate::swarm::{Service, ServiceMode, with_image};
 use crate::{image, pins};
 
 pub(crate) fn redeploy(input: &Inputs<'_>, draft: &mut Draft<'_>, scope: &Scope, by: RedeployImage) {
@@ -66,10 +66,10 @@ fn redeploy_service(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service
             };
             (with_image(&service.places, &named.pinned(&now.digest), now.platforms.as_deref()), build)
         }
-        Some(_) => (with_restart(&service.places), RedeployedBuild::TagUnmoved),
+        Some(_) => (service.places.with_restart(), RedeployedBuild::TagUnmoved),
         None if by == RedeployImage::Tag => (service.places.clone(), RedeployedBuild::Unknown),
-        None if image.digest.is_none() => (with_restart(&service.places), RedeployedBuild::TagOnly),
-        None => (with_restart(&service.places), RedeployedBuild::SameDigest),
+        None if image.digest.is_none() => (service.places.with_restart(), RedeployedBuild::TagOnly),
+        None => (service.places.with_restart(), RedeployedBuild::SameDigest),
     };
     let same = keeps_build || target.image == service.image();
     let needs_registry = by == RedeployImage::Tag;
@@ -121,10 +121,4 @@ fn pin_along(input: &Inputs<'_>, draft: &mut Draft<'_>) {
     if let Some(text) = &mut draft.pins_after {
         pins::edit_as_read(text, &input.pins, edits);
     }
-}
-
-/// Returns the same fields with the force counter incremented, so that the tasks restart.
-pub(super) fn with_restart(now: &EditableFields) -> EditableFields {
-    let count = now.force_count();
-    EditableFields { force: SpecField { value: Some((count + 1).into()), ..now.force.clone() }, ..now.clone() }
 }

@@ -7,7 +7,7 @@ use super::precautions::{has_health_check, new_build};
 use super::uses::{Party, parties};
 use crate::image::registry::FactQuery;
 use crate::plan::{NeededService, Note, Stage, WatchReason};
-use crate::planner::goal::deploy::watch_step;
+use crate::planner::object_steps::watch_step;
 use crate::planner::{Draft, Inputs};
 use crate::swarm::{HealthCheck, RestartCondition};
 

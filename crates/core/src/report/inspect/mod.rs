@@ -6,7 +6,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 pub use text::{LabelledLine, LineTone, Section, file, listed};
 
-use crate::image::contract::{Contract, ContractViolation, PlatformImage, violations};
+use crate::image::contract::Contract;
+use crate::image::contract_check::{ContractViolation, PlatformImage, violations};
 use crate::image::registry::{
     BaseStatus, Fact, FactQuery, Facts, ImageFilesState, ImageInfo, IndexEntry, LookupError, ResolvedImage,
     base_verdict,

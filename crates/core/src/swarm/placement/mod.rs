@@ -4,16 +4,15 @@
 //! them on Docker Engine 28.5.2.
 
 mod constraint;
-mod resources;
 
 use std::collections::BTreeMap;
 use std::fmt;
 
 pub(crate) use constraint::compared_value;
-pub use resources::{EnginePlugin, NodeDescription, ResourceKind, Resources, Shortage, TaskNeeds};
 use serde_json::Value;
 
 use super::{EditableFields, Node, NodeId, PLATFORMS, Port, Service, ServiceId, Task, TaskState};
+use crate::swarm::{EnginePlugin, Resources, Shortage};
 use crate::text::{grouped, join_names};
 
 /// Returns the nodes that satisfy a service's constraints, ready or not.

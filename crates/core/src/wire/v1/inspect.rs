@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use crate::image::contract::ContractViolation;
+use crate::image::contract_check::ContractViolation;
 use crate::image::registry::{FileEntry, ImageConfig, ImageLayer};
 use crate::reference::{Digest, Platform};
 use crate::time::Time;

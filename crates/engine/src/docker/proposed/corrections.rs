@@ -6,7 +6,7 @@ use pinnace_core::timeline::{JobState, Timeline, Workload};
 use serde_json::{Value, json};
 
 use super::set;
-use super::stored_form::canonical;
+use crate::docker::stored_form::canonical;
 use crate::docker::{Docker, DockerError, ServiceRevision};
 
 pub(super) fn copy(spec: &mut Value, now: &Value, path: &str) {

@@ -2,7 +2,6 @@
 //! memory, where the steps find them by their hashes.
 
 mod corrections;
-mod difference;
 mod objects;
 mod refusals;
 mod release;
@@ -11,12 +10,13 @@ mod rewrite;
 mod rotation;
 mod stack_client;
 mod stack_input;
-mod stored_form;
 
 use std::collections::BTreeMap;
 
+pub(super) use crate::docker::spec_changes::changes;
+use crate::docker::stored_form::canonical;
+use crate::docker::stored_form::{as_stored, without_new_ids};
 use base64::Engine as _;
-pub(super) use difference::changes;
 use pinnace_core::image::registry::LocalOrigin;
 use pinnace_core::plan::{Hotfix, ObjectStep, Proposal, ProposedService, Rebuilt, Resource, ServiceFate, Step};
 use pinnace_core::reference::{ImageRef, digest_of};
@@ -28,8 +28,6 @@ pub use release::NotRestorable;
 use serde_json::{Value, json};
 pub use stack_client::{Rotate, StackCommand, StackError, StackWrites};
 pub use stack_input::StackInput;
-pub(super) use stored_form::canonical;
-use stored_form::{as_stored, without_new_ids};
 
 use super::client::Docker;
 use super::error::DockerError;

@@ -8,11 +8,11 @@ use pinnace_core::text::sanitize::clean;
 use serde_json::Value;
 
 use super::stack_client::MADE_UP;
-use super::stored_form::{REFERENCES, objects};
 use crate::docker::DockerError;
 use crate::docker::client::{Docker, encoded};
 use crate::docker::service_update::{ServiceRevision, UpdateCredentials};
 use crate::docker::spec_parts::set;
+use crate::docker::stored_form::{CREDENTIALS, REFERENCES, objects};
 
 pub(super) fn if_found<T>(read: Result<T, DockerError>) -> Result<Option<T>, DockerError> {
     match read {
@@ -55,7 +55,7 @@ impl Docker {
                 }
             }
         }
-        for credentials in objects(spec, super::stored_form::CREDENTIALS) {
+        for credentials in objects(spec, CREDENTIALS) {
             let name = credentials["Config"].as_str().and_then(|id| id.strip_prefix(MADE_UP));
             if let Some(name) = name
                 && let Some(found) = self.resource(Resource::Config, name).await?

@@ -6,11 +6,11 @@ use pinnace_core::plan::{LostResource, ObjectStep, Proposal, Resource};
 use serde_json::{Value, json};
 
 use super::objects::if_found;
-use super::stored_form::{REFERENCES, ids, objects};
 use crate::docker::client::encoded;
 use crate::docker::releases::StoredReleases;
 use crate::docker::releases::networks::{is_subnet_taken, lost_protection};
 use crate::docker::spec_parts::set;
+use crate::docker::stored_form::{REFERENCES, ids, objects};
 use crate::docker::{Docker, DockerError, ServiceRevision};
 
 pub(super) struct Renewal<'a> {

@@ -9,11 +9,11 @@ use pinnace_core::swarm::{
 use pinnace_core::text::hash::sorted_hash;
 use serde_json::{Value, json};
 
-use super::difference;
-use super::stored_form::{canonical, ids, without_new_ids};
 use crate::docker::restore::{SourceSpec, content};
 use crate::docker::service_update::{ServiceRevision, SpecEditState};
+use crate::docker::spec_changes;
 use crate::docker::spec_parts::{LABELS, copy_part, set};
+use crate::docker::stored_form::{canonical, ids, without_new_ids};
 use crate::docker::{Docker, DockerError, splice};
 
 /// All fields of a spec beside its name, its labels and its template; and one label.
@@ -23,7 +23,7 @@ const SETTINGS: [&str; 6] = [MODE, UPDATE_POLICY, ROLLBACK_POLICY, PORTS, "/Netw
 /// template: the engine would replace them for an empty list, or for another order of variables.
 pub(super) fn between(from: &Value, to: &mut Value, is_scheduled: bool) -> Option<Rewrite> {
     let (mut old, mut new) = (canonical(from), canonical(to));
-    let changes = Some(difference::changes(&old, &new)).filter(|changes| !changes.is_empty())?;
+    let changes = Some(spec_changes::changes(&old, &new)).filter(|changes| !changes.is_empty())?;
     let differs = |path: &&str| old.pointer(path) != new.pointer(path);
     let edit = |path: &str| SpecEdit {
         path: path.to_owned(),

@@ -9,10 +9,10 @@ use pinnace_core::swarm::STACK;
 use serde_json::Value;
 
 use super::stack_client::MADE_UP;
-use super::stored_form::{CREDENTIALS, ids, objects};
 use super::{Rotate, StackCommand, StackWrites};
 use crate::docker::client::filters;
 use crate::docker::spec_parts::{CONFIGS, SECRETS, set};
+use crate::docker::stored_form::{CREDENTIALS, ids, objects};
 use crate::docker::{Docker, DockerError, UnreadSpecs};
 
 const VERSION_OF: &str = Rotation::VERSION_OF;

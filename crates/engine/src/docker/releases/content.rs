@@ -11,10 +11,11 @@ use serde_json::Value;
 
 use super::{ReleaseKey, ReleasePlace};
 use crate::docker::json_decoder;
-use crate::docker::proposed::{canonical, changes};
 use crate::docker::restore::content;
+use crate::docker::spec_changes::changes;
 use crate::docker::spec_fields::places_of;
 use crate::docker::spec_parts::set;
+use crate::docker::stored_form::canonical;
 
 #[derive(Serialize, Deserialize)]
 pub struct ReleaseContent {

@@ -14,13 +14,13 @@ use pinnace_core::text::hint::{Control, Hint};
 use pinnace_core::text::problem::Problem;
 use pinnace_core::text::sanitize::{clean, quoted};
 
-use super::spec_edit::watch::{Posted, converge};
 use super::{Begun, Driver, service, spec_edit};
 use crate::databases::{ControlPlane, NotAccepted};
 use crate::docker::{Docker, DockerError};
 use crate::execute::gates::Gates;
 use crate::execute::lease::LeaseLost;
 use crate::execute::run::{ChangeRun, Turn};
+use crate::execute::watch::{Posted, converge};
 
 /// The interval between two reads of a task's log.
 const LOOK: Duration = Duration::from_secs(1);

@@ -23,13 +23,17 @@ use pinnace_core::time::span;
 use pinnace_core::timeline::RepairWatch;
 
 use super::service::{self, Aim, Reading, ServiceMemory};
-use super::spec_edit::watch::{Watch, WatchEnd};
-use super::spec_edit::{self, Preparation, Revision as _, SpecEditor};
+use super::spec_edit::{self, SpecEditor};
 use crate::cluster::Cluster;
 use crate::docker::{Docker, PacedUpdate, ServiceRevision, SourceSpec, UpdateCredentials};
+use crate::execute::edited_object::Preparation;
+use crate::execute::edited_object::Revision as _;
+use crate::execute::edited_object::patiently;
 use crate::execute::gates::{Gates, Proof, Sight};
 use crate::execute::lease::LeaseLost;
+use crate::execute::pull_failures::look_up;
 use crate::execute::run::{ChangeRun, Turn};
+use crate::execute::watch::{Watch, WatchEnd};
 
 pub(crate) struct ImageMemory {
     service: ServiceMemory,
@@ -75,7 +79,7 @@ impl SpecEditor for ImageStep {
         }
         run.emit(ChangeEventKind::Phase { unit: at, phase: StepPhase::Verify, direction });
         let Ok(image) = ImageRef::parse(&self.to.image) else { return Ok(None) };
-        let fact = service::look_up(&run.cluster, &image).await;
+        let fact = look_up(&run.cluster, &image).await;
         let Some(why) = fact.failed() else { return Ok(None) };
         if image.digest.is_none()
             && matches!(run.cluster.docker.local_image(&image.text).await, Ok(Some(local)) if local.origin != LocalOrigin::Registry)
@@ -101,8 +105,7 @@ impl SpecEditor for ImageStep {
         let source = match needed {
             _ if let Some(rewrite) = &self.rewrite => {
                 let found =
-                    service::patiently("its tasks", || run.cluster.docker.rewrite_source(now, rewrite, turn.direction))
-                        .await?;
+                    patiently("its tasks", || run.cluster.docker.rewrite_source(now, rewrite, turn.direction)).await?;
                 Some(found.ok_or_else(|| {
                     Problem::new("the engine's copy of the spec from before is gone", "deploy the earlier file")
                 })?)
@@ -251,7 +254,7 @@ async fn find_copy(
 ) -> Result<SourceSpec, Problem> {
     let hint = "deploy that revision again, or correct a variable with " + Hint::set_variable();
     let gone = || Problem::new("not started: the engine's copy of the revision is gone", hint);
-    service::patiently("its tasks", || docker.find_copy(now, copy, image)).await?.ok_or_else(gone)
+    patiently("its tasks", || docker.find_copy(now, copy, image)).await?.ok_or_else(gone)
 }
 
 /// Returns why no node can run a new task: the update would only stop the old one.

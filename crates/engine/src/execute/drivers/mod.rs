@@ -6,15 +6,15 @@ mod node;
 mod object;
 mod policies;
 mod scale;
-pub(super) mod service;
+mod service;
 mod site;
-pub(super) mod spec_edit;
+mod spec_edit;
 
+use crate::execute::watch::{Posted, converge};
 use async_trait::async_trait;
 use pinnace_core::change::{Decision, OnFailure, OpenQuestion, OperatorCommand, Question, next, taken_with};
 use pinnace_core::journal::UpdateIntent;
 use pinnace_core::plan::{Direction, Step, StepKind, StepState, UnknownStep};
-use spec_edit::watch::{Posted, converge};
 
 use super::lease::LeaseLost;
 use super::run::{ChangeRun, Turn};

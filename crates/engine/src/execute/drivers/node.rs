@@ -10,11 +10,13 @@ use pinnace_core::swarm::id::{NodeId, ServiceId};
 use pinnace_core::swarm::{Node, Service, Task, UntouchedHash, nodes_by_id};
 use pinnace_core::text::problem::Problem;
 
-use super::spec_edit::watch::{Watch, WatchEnd};
-use super::spec_edit::{Preparation, Revision, SpecEditor};
+use super::spec_edit::SpecEditor;
 use crate::docker::{Docker, DockerError, NodeRevision, SpecEditState, TaskFilter};
+use crate::execute::edited_object::Preparation;
+use crate::execute::edited_object::Revision;
 use crate::execute::lease::LeaseLost;
 use crate::execute::run::{ChangeRun, Turn};
+use crate::execute::watch::{Watch, WatchEnd};
 
 /// The most services without a running successor whose stored tasks are read at once.
 const EXPLAINED: usize = 8;

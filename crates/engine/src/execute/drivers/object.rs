@@ -11,13 +11,16 @@ use pinnace_core::text::sanitize::quoted;
 use pinnace_core::timeline::limits::USUAL_START;
 
 use super::service::{self, Aim, Reading, ServiceMemory};
-use super::spec_edit::watch::{Observer, Posted, Watch, WatchEnd};
-use super::spec_edit::{PORT_TRIES, RETRY, Revision as _, TRIES, not_posted};
+use super::spec_edit::{PORT_TRIES, not_posted};
 use super::{Begun, Driver, image};
 use crate::docker::ServiceRevision;
+use crate::execute::edited_object::RETRY;
+use crate::execute::edited_object::Revision as _;
+use crate::execute::edited_object::TRIES;
 use crate::execute::gates::{Gates, Proof, Sight};
 use crate::execute::lease::LeaseLost;
 use crate::execute::run::{ChangeRun, Turn};
+use crate::execute::watch::{Observer, Posted, Watch, WatchEnd};
 
 #[async_trait]
 impl Driver for ObjectStep {

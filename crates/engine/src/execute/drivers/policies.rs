@@ -7,8 +7,10 @@ use pinnace_core::change::{OpenQuestion, OperatorCommand, Question};
 use pinnace_core::plan::{ImageStep, StepState};
 use pinnace_core::swarm::{Service, TaskState, UpdateState};
 
-use super::spec_edit::{self, RETRY, TRIES};
+use super::spec_edit::{self};
 use crate::docker::{PacedUpdate, ServiceRevision};
+use crate::execute::edited_object::RETRY;
+use crate::execute::edited_object::TRIES;
 use crate::execute::lease::LeaseLost;
 use crate::execute::run::ChangeRun;
 

@@ -14,12 +14,13 @@ use pinnace_core::text::problem::Problem;
 use pinnace_core::time::Time;
 
 use super::service::{self, Aim, Reading, ServiceMemory};
-use super::spec_edit::watch::{Watch, WatchEnd};
-use super::spec_edit::{Preparation, SpecEditor};
+use super::spec_edit::SpecEditor;
 use crate::docker::{ServiceRevision, UpdateCredentials};
+use crate::execute::edited_object::Preparation;
 use crate::execute::gates::{Gates, Proof, Sight};
 use crate::execute::lease::LeaseLost;
 use crate::execute::run::{ChangeRun, Turn};
+use crate::execute::watch::{Watch, WatchEnd};
 
 /// What the watch over a change of replicas remembers.
 pub(crate) struct ScaleMemory {

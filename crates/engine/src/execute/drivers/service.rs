@@ -24,58 +24,19 @@ use pinnace_core::time::Time;
 use pinnace_core::timeline::limits::SLACK;
 use pinnace_core::timeline::{Setting, Surplus};
 
-use super::spec_edit::watch::{Watch, WatchEnd};
-use super::spec_edit::{Preparation, RETRY, Revision, TRIES};
 use crate::cluster::Cluster;
 use crate::docker::{Docker, DockerError, ServiceRevision, SpecEditState, UpdateCredentials};
+use crate::execute::edited_object::Preparation;
+use crate::execute::edited_object::RETRY;
+use crate::execute::edited_object::Revision;
+use crate::execute::edited_object::TRIES;
+use crate::execute::edited_object::patiently;
+use crate::execute::pull_failures::explain_pull;
 use crate::execute::run::{ChangeRun, Told, Turn};
+use crate::execute::watch::{Watch, WatchEnd};
 
-/// The maximum delay of a change by one registry lookup.
-const PATIENCE: Duration = Duration::from_secs(3);
 /// The most times that a rollout is continued which the engine paused for no fault of the image.
 const CONTINUED: u32 = 3;
-
-#[async_trait]
-impl Revision for ServiceRevision {
-    type Id = ServiceId;
-    const NOUN: &str = "service";
-    const OVERTAKEN_HINT: &str = "find out who deployed it, then plan again";
-
-    async fn read(docker: &Docker, id: &ServiceId) -> Result<Self, DockerError> {
-        docker.get_for_update(id).await
-    }
-
-    fn behind(self, policies: &[TemporaryPolicy]) -> Self {
-        self.behind(policies)
-    }
-
-    async fn post(&self, docker: &Docker, turn: Turn<'_>, prepared: &Preparation) -> Result<(), DockerError> {
-        match &prepared.update {
-            Some(update) => docker.post_update(self, update, &prepared.auth).await.map(drop),
-            None => docker.post(self, turn.step.edits(), turn.direction, &prepared.auth).await.map(drop),
-        }
-    }
-
-    async fn post_as_read(&self, docker: &Docker) -> Result<(), DockerError> {
-        docker.post_as_read(self).await.map(drop)
-    }
-
-    fn index(&self) -> u64 {
-        self.index()
-    }
-
-    fn state(&self, step: &Step) -> SpecEditState {
-        step.image().map_or_else(|| self.edit_state(step.edits()), |image| self.step_state(image))
-    }
-
-    fn rest_before(&self, edits: &[SpecEdit]) -> UntouchedHash {
-        self.rest_before(edits)
-    }
-
-    fn object(&self) -> EditedObject<'_> {
-        EditedObject::Service(&self.service)
-    }
-}
 
 /// Prepares a POST with the list of present tasks, without which new tasks could not be told from older ones.
 pub(crate) async fn prepare(docker: &Docker, id: &ServiceId, auth: UpdateCredentials) -> Result<Preparation, Problem> {
@@ -83,36 +44,10 @@ pub(crate) async fn prepare(docker: &Docker, id: &ServiceId, auth: UpdateCredent
     Ok(Preparation::new(auth, tasks.into_iter().map(|task| task.id).collect()))
 }
 
-/// Repeats a read without which a step cannot start; `what` names its subject in the error.
-pub(crate) async fn patiently<T, F: Future<Output = Result<T, DockerError>>>(
-    what: &str,
-    read: impl Fn() -> F,
-) -> Result<T, Problem> {
-    let mut tries = 0;
-    loop {
-        match read().await {
-            Ok(read) => return Ok(read),
-            Err(fault) if tries >= TRIES => {
-                return Err(Problem::new(format!("not started, because {what} cannot be read: {fault}"), fault.hint()));
-            }
-            Err(_) => tries += 1,
-        }
-        tokio::time::sleep(RETRY).await;
-    }
-}
-
 /// Describes the image of a service, if it is not the one that the plan saw.
 pub(crate) fn other_image(now: &ServiceRevision, name: &str, planned: &str) -> Option<String> {
     let image = now.service.image();
     (image != planned).then(|| format!("service {name} runs {image} now, not {planned}"))
-}
-
-/// Asks the registry about an image, without delaying the change for long.
-pub(crate) async fn look_up(cluster: &Cluster, image: &ImageRef) -> Fact<ResolvedImage> {
-    tokio::time::timeout(PATIENCE, cluster.image(&image.text)).await.unwrap_or_else(|_| Fact::Failed {
-        why: LookupError::Unreachable(format!("no answer in {} s", PATIENCE.as_secs())),
-        at: cluster.docker.clock().now(),
-    })
 }
 
 /// One reading of a service with its tasks and the nodes.
@@ -372,19 +307,6 @@ impl ServiceMemory {
             None => problem,
         }
     }
-}
-
-/// Adds the cause to a failed pull, as far as it can be found from here: most engines report every one as `No such image`.
-pub(crate) async fn explain_pull(cluster: &Cluster, image: &str, host: &AssignedNode, problem: Problem) -> Problem {
-    let Ok(image) = ImageRef::parse(image) else { return problem };
-    let ours = look_up(cluster, &image).await;
-    let bare = match &ours {
-        Fact::Known { .. } => {
-            tokio::time::timeout(PATIENCE, cluster.without_credentials(&image)).await.unwrap_or_default()
-        }
-        _ => Fact::Unknown,
-    };
-    cause(&image, &ImageLookups { ours, bare }, host).map(|cause| cause.causing(&problem.why)).unwrap_or(problem)
 }
 
 /// Reports the tasks of a service: those that should run first, then the newest. `is_target` says which the step leads to.

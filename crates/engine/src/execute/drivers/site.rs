@@ -7,10 +7,10 @@ use pinnace_core::rollout::Verdict;
 use pinnace_core::text::problem::Problem;
 use pinnace_core::text::sanitize::quoted;
 
-use super::spec_edit::watch::{Observer, Posted, Watch, WatchEnd};
 use super::{Begun, Driver};
 use crate::deploy_errors::Confirmation;
 use crate::execute::run::{ChangeRun, Turn};
+use crate::execute::watch::{Observer, Posted, Watch, WatchEnd};
 use crate::sites::{SiteCheck, SiteStanding};
 
 pub(super) struct SiteDriver;

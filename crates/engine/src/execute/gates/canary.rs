@@ -15,10 +15,11 @@ use pinnace_core::text::problem::Problem;
 
 use super::{AGAIN, Gate, Ruled, Ruling, Sight};
 use crate::docker::{ServiceRevision, UpdateCredentials};
-use crate::execute::drivers::spec_edit::watch::Watch;
-use crate::execute::drivers::spec_edit::{self, Revision as _};
+use crate::execute::edited_object;
+use crate::execute::edited_object::Revision as _;
 use crate::execute::lease::LeaseLost;
 use crate::execute::run::{ChangeRun, Turn};
+use crate::execute::watch::Watch;
 
 /// The interval between two comparisons.
 const COMPARED: Duration = Duration::from_secs(10);
@@ -52,7 +53,7 @@ impl Gate for CanaryGate {
         if slot.held_unit() != Some(turn.at) {
             return Ok(());
         }
-        let problem = match spec_edit::read(image, run, &mut 0).await? {
+        let problem = match edited_object::read::<ServiceRevision>(&image.service, run, &mut 0).await? {
             Some(now) if now.service.is_held() && now.fields(turn) == EditedFieldsState::Target => {
                 run.emit(ChangeEventKind::Asked { question: Question::Held { unit: turn.at } });
                 return Ok(());

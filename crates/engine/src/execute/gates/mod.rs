@@ -25,10 +25,10 @@ use pinnace_core::rollout::{ServiceObservation, Verdict};
 use pinnace_core::swarm::ProbeAnswer;
 use pinnace_core::text::problem::Problem;
 
-use super::drivers::spec_edit::watch::{Watch, WatchEnd};
 use super::lease::LeaseLost;
 use super::run::{ChangeRun, Turn};
 use crate::docker::ServiceRevision;
+use crate::execute::watch::{Watch, WatchEnd};
 
 /// The pause before a gate that waits is asked again.
 const AGAIN: Duration = Duration::from_secs(1);

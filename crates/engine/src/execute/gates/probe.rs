@@ -13,9 +13,9 @@ use pinnace_core::timeline::limits::SLACK;
 
 use super::{Gate, Ruled, Ruling, Sight};
 use crate::docker::Job;
-use crate::execute::drivers::spec_edit::watch::Watch;
 use crate::execute::lease::LeaseLost;
 use crate::execute::run::ChangeRun;
+use crate::execute::watch::Watch;
 
 /// The interval between two probes while they fail, and while they pass or decide nothing in a hold.
 const FAILING: Duration = Duration::from_secs(1);

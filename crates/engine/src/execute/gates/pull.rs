@@ -17,10 +17,11 @@ use pinnace_core::time::span;
 
 use super::Gate;
 use crate::docker::TaskFilter;
-use crate::execute::drivers::service::{explain_pull, patiently};
-use crate::execute::drivers::spec_edit::watch::BY_ITSELF;
+use crate::execute::edited_object::patiently;
 use crate::execute::lease::LeaseLost;
+use crate::execute::pull_failures::explain_pull;
 use crate::execute::run::{ChangeRun, Turn};
+use crate::execute::watch::BY_ITSELF;
 
 const LOOK: Duration = Duration::from_millis(250);
 const AT_ONCE: usize = 16;

@@ -17,9 +17,9 @@ use pinnace_core::time::span;
 use super::peers::{FIRST_PATIENCE, Peers, asking_in_rollback, fail_later};
 use super::{AGAIN, Gate, Ruled, Ruling, Sight};
 use crate::docker::Job;
-use crate::execute::drivers::spec_edit::watch::Watch;
 use crate::execute::lease::LeaseLost;
 use crate::execute::run::{ChangeRun, Turn};
+use crate::execute::watch::Watch;
 
 type Answers = Vec<(ServiceId, CommandAnswer)>;
 

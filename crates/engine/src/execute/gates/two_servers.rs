@@ -10,9 +10,10 @@ use pinnace_core::swarm::{TaskPair, shared_database};
 use pinnace_core::text::problem::Problem;
 
 use super::{Gate, Ruled, Ruling, Sight};
-use crate::execute::drivers::spec_edit::watch::Watch;
-use crate::execute::drivers::spec_edit::{self};
+use crate::docker::ServiceRevision;
+use crate::execute::edited_object;
 use crate::execute::run::{ChangeRun, Turn};
+use crate::execute::watch::Watch;
 
 #[derive(Default)]
 pub(super) struct TwoServersGate {
@@ -25,7 +26,7 @@ impl Gate for TwoServersGate {
     async fn before(&mut self, run: &mut ChangeRun, turn: Turn<'_>, waited: Duration) -> Ruled {
         let StepKind::Scale(step) = &turn.step.kind else { return Ok(Ruling::Pass) };
         let Replicas { from: 0, to: 1.. } = step.replicas(turn.direction) else { return Ok(Ruling::Pass) };
-        let now = spec_edit::read(step, run, &mut 0).await?;
+        let now = edited_object::read::<ServiceRevision>(&step.service, run, &mut 0).await?;
         if now.is_none_or(|now| shared_database(&now.service, TaskPair::OldAndNew).is_none()) {
             return Ok(Ruling::Pass);
         }

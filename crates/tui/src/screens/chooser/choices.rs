@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use pinnace_core::history::{CandidateSource, EngineCopy, RollbackCandidate, newest_first, revision_list, wants_of};
 use pinnace_core::image::registry::tags::{DateReach, ImageRunState, matching, taken};
+use pinnace_core::image::registry::typed_tag::similar_tag;
 use pinnace_core::image::registry::{Build, Fact, FactQuery, Facts, builds_apart};
-use pinnace_core::image::typed_tag::similar_tag;
 use pinnace_core::pinning::short_forms::{self, Completed, UnlistedWord, images_of};
 use pinnace_core::pins::{MANIFEST, PinDoc};
 use pinnace_core::reference::{Digest, ImageRef, without_digest};

@@ -4,7 +4,7 @@ use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
 use super::TagCandidate;
-use crate::image::typed_tag::only_match;
+use crate::image::registry::typed_tag::only_match;
 use crate::reference::commit::{ids_in, names_tag};
 use crate::text::fuzzy::Fuzzy;
 

@@ -340,3 +340,15 @@ impl Step {
         if self.undoes_rollback() { "undo-rollback" } else { self.action.as_str() }
     }
 }
+
+impl Step {
+    /// Returns the parts that the step restores or offers; empty if only the image differs.
+    pub fn parts(&self) -> &[PlannedPart] {
+        self.image().and_then(|image| image.parts.as_ref()).map_or(&[], |parts| &parts.list)
+    }
+
+    /// Describes the parts that the step restores while the image stays: `environment DB_URL`. `None` for any other step.
+    pub fn parts_alone(&self) -> Option<String> {
+        self.image().filter(|image| image.keeps_image()).and_then(ImageStep::restored_parts).map(|words| clean(&words))
+    }
+}

@@ -1,6 +1,6 @@
 //! The words for the parts of a rollback, for verbs and screens.
 
-use crate::plan::{ImageStep, PlannedPart, Step};
+use crate::plan::PlannedPart;
 use crate::text::sanitize::clean;
 
 impl PlannedPart {
@@ -11,17 +11,5 @@ impl PlannedPart {
             (None, true) => "restored".to_owned(),
             (None, false) => "stays".to_owned(),
         }
-    }
-}
-
-impl Step {
-    /// Returns the parts that the step restores or offers; empty if only the image differs.
-    pub fn parts(&self) -> &[PlannedPart] {
-        self.image().and_then(|image| image.parts.as_ref()).map_or(&[], |parts| &parts.list)
-    }
-
-    /// Describes the parts that the step restores while the image stays: `environment DB_URL`. `None` for any other step.
-    pub fn parts_alone(&self) -> Option<String> {
-        self.image().filter(|image| image.keeps_image()).and_then(ImageStep::restored_parts).map(|words| clean(&words))
     }
 }

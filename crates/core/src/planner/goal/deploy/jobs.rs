@@ -1,14 +1,13 @@
 //! What a deploy does with jobs and periodic services.
 
 use super::tasks::wanted_tasks;
-use super::watch_step;
 use crate::finding::{Code, Finding, Severity};
 use crate::history::last_deploy_of;
 use crate::plan::{
     CredentialOrigin, Note, ProposedService, Step, StepAction, StepKind, StepState, TaskImpact, WatchReason,
 };
-use crate::planner::goal::redeploy::with_restart;
 use crate::planner::goal::{image_step, service_step};
+use crate::planner::object_steps::watch_step;
 use crate::planner::{Draft, Inputs, about};
 use crate::reference::same;
 use crate::swarm::{HealthCheck, PartsHash, RestartCondition, Service};
@@ -105,7 +104,7 @@ pub(super) fn is_due_again(input: &Inputs<'_>, service: &Service) -> bool {
 }
 
 pub(super) fn run_again(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service, proposed: &ProposedService) {
-    let target = with_restart(&service.places);
+    let target = service.places.with_restart();
     let mut image = image_step(input, service, &target);
     image.credentials = if proposed.has_login { CredentialOrigin::Operator } else { CredentialOrigin::Stored };
     let effect = TaskImpact { starts: wanted_tasks(input, service), ..TaskImpact::default() };

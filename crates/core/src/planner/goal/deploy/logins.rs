@@ -1,9 +1,9 @@
 //! What `--with-registry-auth` does to a service whose tasks would otherwise stay. A login is a part of the task's spec, which the
 //! engine ignores only for a task that runs and differs in nothing else.
 
-use super::object_step;
 use crate::finding::{Code, Severity};
 use crate::plan::{Note, ObjectStep, ProposedService, TaskImpact};
+use crate::planner::object_steps::object_step;
 use crate::planner::{Draft, Inputs, about};
 use crate::swarm::{Database, PLACEMENT, Service, ServiceMode, TemplateParts};
 use crate::timeline::Workload;

@@ -19,13 +19,13 @@ use crate::pins::{self, PinScope};
 use crate::plan::{
     CredentialOrigin, DeploySource, ImageStep, Note, ObjectStep, PartChange, PartEdit, PlannedGate, Proposal,
     ProposedService, Replaced, ReplicaTarget, Replicas, Rewrite, ServiceFate, Step, StepAction, StepKind, TaskImpact,
-    WatchReason,
 };
 use crate::planner::check::{planned_update, replicas, stakes};
 use crate::planner::goal::deploy::tasks::{effect_of, wanted_tasks};
 use crate::planner::goal::image::{credentials, rebuilt};
 use crate::planner::goal::pins::following_pin;
 use crate::planner::goal::scale::scale;
+use crate::planner::object_steps::object_step;
 use crate::planner::order::precautions::probe;
 use crate::planner::{Draft, Inputs, about, ignored_labels};
 use crate::swarm::{Database, EditableFields, FailureAction, GroupKey, MOUNTS, Service, ServiceMode, member_of};
@@ -266,20 +266,6 @@ fn create(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service, spec: &s
         check_replicas(input, draft, service, 0, count);
     }
     draft.steps.push(step);
-}
-
-/// Creates the step that only waits until a service works.
-pub(crate) fn watch_step(service: &Service, reason: WatchReason) -> Step {
-    let watch = ObjectStep::Watch { reason, image: service.image().to_owned(), template: service.template.clone() };
-    object_step(service, watch, TaskImpact::default())
-}
-
-fn object_step(service: &Service, object: ObjectStep, effect: TaskImpact) -> Step {
-    Step {
-        member: member_of(service),
-        effect,
-        ..Step::new(&service.name, StepAction::Update, StepKind::Object(object))
-    }
 }
 
 /// Lets the pins in force name the file's images. It makes none that nobody asked for.

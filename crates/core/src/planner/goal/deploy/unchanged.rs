@@ -1,9 +1,9 @@
 //! The services that have the spec of the file already, but are not known to work with it.
 
-use super::watch_step;
 use crate::finding::{Code, Severity};
 use crate::history::{has_own_trouble, last_deploy_of, revisions};
 use crate::plan::{PlannedGate, StepState, WatchReason};
+use crate::planner::object_steps::watch_step;
 use crate::planner::order::precautions::probe;
 use crate::planner::{Draft, Inputs, about};
 use crate::swarm::{HealthState, Service};

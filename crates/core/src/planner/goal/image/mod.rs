@@ -11,12 +11,14 @@ use std::sync::Arc;
 use crate::history::external_deploy_detection::workload_queries;
 use crate::history::{earlier_orders, landings};
 use crate::image::registry::FactQuery;
+use crate::plan::StepParts;
 use crate::plan::{
     CandidateNode, CredentialOrigin, CredentialPolicy, ImageStep, Note, Pace, PaceChoice, PlanKind, Step, StepAction,
     StepKind, TaskImpact, UpdateOrderOption, edits, forbids_start_first, has_start_first, with_order,
 };
 use crate::planner::goal::image::leftover_hold::without_leftover_hold;
-use crate::planner::goal::rollback::parts::ChosenParts;
+use crate::planner::task_match::matches_beside_platforms;
+use crate::planner::task_match::matches_target;
 use crate::planner::{Draft, Inputs, check};
 use crate::reference::ImageRef;
 use crate::swarm::{
@@ -247,13 +249,11 @@ pub(crate) fn effect(service: &Service, target: &EditableFields, tasks: &[Task])
     }
 }
 
-pub(crate) fn matches_target(task: &Task, service: &Service, target: &EditableFields) -> bool {
-    task.places.platforms.value == target.platforms.value && matches_beside_platforms(task, service, target)
-}
-
-/// Returns whether a task differs from the target at most by its platforms.
-pub(crate) fn matches_beside_platforms(task: &Task, service: &Service, target: &EditableFields) -> bool {
-    task.image == target.image
-        && task.places.force_count() == target.force_count()
-        && task.rest.as_ref().is_none_or(|rest| **rest == service.template)
+/// What a rollback does to a service of which more than the image differs.
+pub(crate) struct ChosenParts {
+    pub parts: StepParts,
+    /// The image, the platforms and the force counter that it gets.
+    pub places: EditableFields,
+    /// The service with the template that it gets, as far as checks and notes look at it.
+    pub result: Service,
 }

@@ -8,8 +8,8 @@ use crate::history::{
     CandidateSource, RollbackCandidate, RollbackTarget, before_rewrite, earlier, has_own_trouble, queries, revisions,
     steps,
 };
+use crate::image::registry::typed_tag::TypedTag;
 use crate::image::registry::{Build, FactQuery, builds_apart};
-use crate::image::typed_tag::TypedTag;
 use crate::plan::{ImageStep, Restore, Scope, StepState};
 use crate::planner::check::other_causes::keep_copies;
 use crate::planner::goal::deploy::undo::undo_beside_specs;

@@ -10,6 +10,7 @@ use crate::history::{
 use crate::image::registry::FactQuery;
 use crate::plan::{PlannedPart, Restore, RestoreEnd, StepParts};
 use crate::planner::check::old_passwords;
+use crate::planner::goal::image::ChosenParts;
 use crate::planner::{Draft, Inputs, about};
 use crate::reference::{apart, same};
 use crate::swarm::{
@@ -18,15 +19,6 @@ use crate::swarm::{
 };
 use crate::text::{Control, clean};
 use crate::timeline::RunVerdict;
-
-/// What a rollback does to a service of which more than the image differs.
-pub(crate) struct ChosenParts {
-    pub parts: StepParts,
-    /// The image, the platforms and the force counter that it gets.
-    pub places: EditableFields,
-    /// The service with the template that it gets, as far as checks and notes look at it.
-    pub result: Service,
-}
 
 /// Chooses the parts that go back with a target; `None` if only the image differs, or nothing else is known.
 pub(crate) fn choose_parts(

@@ -8,8 +8,8 @@ use pinnace_core::text::problem::Problem;
 use pinnace_core::timeline::limits::{SETTLED, SLACK};
 
 use super::{Aim, Reading, ServiceMemory};
-use crate::execute::drivers::spec_edit::watch::Watch;
 use crate::execute::run::ChangeRun;
+use crate::execute::watch::Watch;
 
 #[derive(Default)]
 pub(crate) struct Excused {

@@ -12,8 +12,10 @@ use pinnace_core::rollout::EditedFieldsState;
 use pinnace_core::swarm::{PartsHash, Task, TaskState, UpdateState};
 use pinnace_core::timeline::Timeline;
 
-use super::{RETRY, Revision, SpecEditor, read};
+use super::{SpecEditor, read};
 use crate::docker::Docker;
+use crate::execute::edited_object::RETRY;
+use crate::execute::edited_object::Revision;
 use crate::execute::lease::LeaseLost;
 use crate::execute::run::{ChangeRun, Turn};
 

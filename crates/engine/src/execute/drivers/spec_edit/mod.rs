@@ -2,7 +2,6 @@
 //! index, read again, and repeat until the result is known; then watch it take effect.
 
 mod fence;
-pub(crate) mod watch;
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -16,80 +15,18 @@ use pinnace_core::rollout::{EditedFieldsState, has_target};
 use pinnace_core::swarm::UntouchedHash;
 use pinnace_core::text::problem::Problem;
 
-use self::watch::{Observer, Posted, Watch, WatchEnd};
 use super::{Begun, Driver};
 use crate::docker::{Docker, DockerError, PacedUpdate, SourceSpec, SpecEditState, UpdateCredentials};
+use crate::execute::edited_object::{self, Preparation, RETRY, Revision, TRIES};
 use crate::execute::gates::Gates;
 use crate::execute::lease::LeaseLost;
 use crate::execute::run::{ChangeRun, Turn};
+use crate::execute::watch::{Observer, Posted, Watch, WatchEnd};
 
-/// The interval between two reads of an object whose update has an unknown result.
-pub(crate) const RETRY: Duration = Duration::from_millis(300);
-/// The maximum number of attempts of an update that the engine neither accepts nor finally refuses.
-pub(crate) const TRIES: u32 = 60;
 /// The same while the engine says that a port is taken.
 pub(crate) const PORT_TRIES: u32 = 5;
 /// The time after which a hanging update is reported: the engine answers reads within a second even then.
 const SLOW: Duration = Duration::from_secs(5);
-
-/// A service or a node at one version, read for an update.
-#[async_trait]
-pub(crate) trait Revision: Sized + Send + Sync {
-    type Id: Sync;
-    /// The word for such an object.
-    const NOUN: &str;
-    /// The advice after another tool changed it.
-    const OVERTAKEN_HINT: &str;
-
-    async fn read(docker: &Docker, id: &Self::Id) -> Result<Self, DockerError>;
-
-    /// Returns the object as it would be without the temporary policies of a change.
-    fn behind(self, _: &[TemporaryPolicy]) -> Self {
-        self
-    }
-
-    /// Posts the spec that was read, with the step's edits, at the version that was read.
-    async fn post(&self, docker: &Docker, turn: Turn<'_>, prepared: &Preparation) -> Result<(), DockerError>;
-
-    /// Posts the unchanged spec at the version that was read, which only moves the version.
-    async fn post_as_read(&self, docker: &Docker) -> Result<(), DockerError>;
-
-    fn index(&self) -> u64;
-
-    fn state(&self, step: &Step) -> SpecEditState;
-
-    /// Returns the hash of the rest of the spec as it was before these edits.
-    fn rest_before(&self, edits: &[SpecEdit]) -> UntouchedHash;
-
-    fn object(&self) -> EditedObject<'_>;
-
-    /// Returns the state of the edited fields, relative to the direction of a step.
-    fn fields(&self, turn: Turn<'_>) -> EditedFieldsState {
-        match (self.state(turn.step), turn.direction) {
-            (SpecEditState::Diverged, _) => EditedFieldsState::Diverged,
-            (SpecEditState::After, Direction::Forward) | (SpecEditState::Before, Direction::Back) => {
-                EditedFieldsState::Target
-            }
-            _ => EditedFieldsState::Origin,
-        }
-    }
-
-    /// Returns whether the fields that a step does not edit are as its plan saw them.
-    fn has_planned_rest(&self, step: &Step) -> bool {
-        // The replicas are among them, and what else another tool changed is kept.
-        step.rewrite().is_some_and(|rewrite| rewrite.is_scheduled)
-            || step.spec().is_some_and(|spec| self.rest_before(spec.edits) == *spec.rest)
-    }
-
-    /// Returns what another tool did, with the advice for it.
-    fn overtaken(why: String) -> Problem {
-        Problem::new(why, Self::OVERTAKEN_HINT)
-    }
-
-    fn removed() -> Problem {
-        Self::overtaken(format!("another tool removed the {}", Self::NOUN))
-    }
-}
 
 /// What a kind of step adds to the protocol.
 #[async_trait]
@@ -147,24 +84,6 @@ pub(crate) trait SpecEditor: Sync {
     /// Adds to a failure what can be found out about its cause.
     async fn explain(&self, _: &ChangeRun, _: Turn<'_>, _: &Self::Memory, problem: Problem) -> Problem {
         problem
-    }
-}
-
-/// The preparation of a step's POST, done once.
-pub(crate) struct Preparation {
-    /// The credentials for the POST, the same for each attempt.
-    pub auth: UpdateCredentials,
-    /// The ids of the service's tasks before the update.
-    pub known: BTreeSet<String>,
-    /// The copy of the revision that the step restores.
-    pub source: Option<SourceSpec>,
-    /// From [`SpecEditor::compose`], for the version that was read last.
-    pub update: Option<PacedUpdate>,
-}
-
-impl Preparation {
-    pub fn new(auth: UpdateCredentials, known: BTreeSet<String>) -> Self {
-        Self { auth, known, source: None, update: None }
     }
 }
 
@@ -410,34 +329,6 @@ async fn post(
     Ok(posted)
 }
 
-/// Reads a step's object, with retries; `None` if it no longer exists.
-pub(crate) async fn read<K: SpecEditor>(
-    kind: &K,
-    run: &mut ChangeRun,
-    tries: &mut u32,
-) -> Result<Option<K::Revision>, LeaseLost> {
-    loop {
-        match K::Revision::read(&run.cluster.docker, kind.id()).await {
-            Ok(revision) => {
-                run.trouble("");
-                return Ok(Some(revision.behind(&run.policies)));
-            }
-            Err(fault) if fault.is_not_found() => return Ok(None),
-            Err(fault) => {
-                *tries += 1;
-                if let Some(lost) = run.keeper.lost() {
-                    return Err(lost);
-                }
-                if *tries > 4 * TRIES {
-                    return Err(LeaseLost::Stuck(fault.to_string()));
-                }
-                run.report_fault(&fault);
-                tokio::time::sleep(RETRY * 3).await;
-            }
-        }
-    }
-}
-
 async fn recheck<K: SpecEditor>(kind: &K, run: &mut ChangeRun, turn: Turn<'_>) -> Result<(), LeaseLost> {
     if kind.removal().is_some() {
         return Ok(());
@@ -454,4 +345,13 @@ async fn recheck<K: SpecEditor>(kind: &K, run: &mut ChangeRun, turn: Turn<'_>) -
     run.fail(turn.at, Problem { why: format!("after its update, {}", problem.why), ..problem });
     // The slot keeps naming the POST in doubt.
     run.mark(turn.at, state, run.doubt).await
+}
+
+/// Reads a step's object, with retries; `None` if it no longer exists.
+pub(crate) async fn read<K: SpecEditor>(
+    kind: &K,
+    run: &mut ChangeRun,
+    tries: &mut u32,
+) -> Result<Option<K::Revision>, LeaseLost> {
+    edited_object::read(kind.id(), run, tries).await
 }

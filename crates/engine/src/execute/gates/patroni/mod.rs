@@ -23,9 +23,9 @@ use self::recovery::Recovery;
 use super::peers::{FIRST_PATIENCE, Peers, asking_in_rollback, fail_later};
 use super::{Gate, Ruled, Ruling, Sight};
 use crate::databases::{JobName, Patroni, Switchover};
-use crate::execute::drivers::spec_edit::watch::Watch;
 use crate::execute::lease::LeaseLost;
 use crate::execute::run::{ChangeRun, Turn};
+use crate::execute::watch::Watch;
 
 /// The time for which a switchover of an earlier owner may still take effect.
 const IN_FLIGHT: Duration = Duration::from_secs(15);

@@ -12,11 +12,11 @@ use pinnace_core::text::problem::Problem;
 use pinnace_core::time::span;
 
 use super::PatroniGate;
-use crate::execute::drivers::spec_edit::watch::Watch;
 use crate::execute::gates::peers::goes_back;
 use crate::execute::gates::{AGAIN, Ruling, Sight};
 use crate::execute::lease::LeaseLost;
 use crate::execute::run::ChangeRun;
+use crate::execute::watch::Watch;
 
 /// The time after which a replica that receives all and does not gain on the primary is taken for a delayed one.
 const NO_GAIN: Duration = Duration::from_secs(15);

@@ -6,10 +6,9 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
-use super::LocalLogError;
-use super::local_log::off_thread;
 use crate::clock;
 use crate::cluster::Cluster;
+use crate::journal::{LocalLogError, off_thread};
 use crate::private_files::{private_file, private_folder};
 use pinnace_core::journal::{UnwatchedTime, WatchedTime, unwatched};
 use pinnace_core::time::Time;

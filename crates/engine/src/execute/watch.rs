@@ -10,7 +10,7 @@ use pinnace_core::rollout::{EditedFieldsState, Verdict};
 use pinnace_core::text::problem::Problem;
 use pinnace_core::timeline::RepairWatch;
 
-use super::Revision;
+use super::edited_object::Revision;
 use crate::execute::lease::LeaseLost;
 use crate::execute::run::{ChangeRun, Turn};
 

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use super::{CommandRule, Contract, FileRules, Glob, MetadataRule, UserRule};
+use super::contract::{CommandRule, Contract, FileRules, Glob, MetadataRule, UserRule};
 use crate::image::registry::{BASE_NAME, FileEntry, FileKind, ImageInfo, named_base};
 use crate::reference::tag::constancy;
 use crate::reference::{ImageRef, Platform};

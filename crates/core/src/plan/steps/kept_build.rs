@@ -1,7 +1,7 @@
 //! The tags under which pinnace keeps the images that a node has built. containerd's image store deletes an image when its last tag is
 //! built again, even if a service has its id.
 
-use super::{ObjectStep, Step};
+use crate::plan::{ObjectStep, Step};
 use crate::reference::Digest;
 
 pub const KEPT_REPOSITORY: &str = "pinnace-kept";

@@ -1,0 +1,18 @@
+//! The steps that create, remove or only watch a service.
+
+use crate::plan::{ObjectStep, Step, StepAction, StepKind, TaskImpact, WatchReason};
+use crate::swarm::{Service, member_of};
+
+/// Creates the step that only waits until a service works.
+pub(crate) fn watch_step(service: &Service, reason: WatchReason) -> Step {
+    let watch = ObjectStep::Watch { reason, image: service.image().to_owned(), template: service.template.clone() };
+    object_step(service, watch, TaskImpact::default())
+}
+
+pub(crate) fn object_step(service: &Service, object: ObjectStep, effect: TaskImpact) -> Step {
+    Step {
+        member: member_of(service),
+        effect,
+        ..Step::new(&service.name, StepAction::Update, StepKind::Object(object))
+    }
+}
